@@ -12,6 +12,8 @@ use tally_primitives::encode::{self, DecodeError};
 use tally_primitives::hash::{BlockHash, sha256d};
 use tally_primitives::units::Timestamp;
 
+pub(crate) use tally_wire::limits::RateLimit;
+
 /// How the *date* stands to `now`.
 ///
 /// `now` comes with every call and only moves forward: everything that waits goes by it. The date is what the machine's
@@ -126,32 +128,6 @@ fn natural_log(x: f64) -> f64 {
 pub(crate) fn first_u64(hash: &[u8; 32]) -> u64 {
     let [a, b, c, d, e, f, g, h, ..] = *hash;
     u64::from_le_bytes([a, b, c, d, e, f, g, h])
-}
-
-/// How often something may happen: a burst is allowed at once, and after that one in each period.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct RateLimit {
-    burst: u64,
-    period_ms: u64,
-    /// When the whole burst is allowed again. The further ahead that is, the less is left now.
-    full_at: Timestamp,
-}
-
-impl RateLimit {
-    pub fn new(burst: u64, period_ms: u64) -> RateLimit {
-        RateLimit { burst, period_ms, full_at: Timestamp::from_millis(0) }
-    }
-
-    /// Uses up to `wanted` of what is left. Returns how much that was.
-    pub fn take(&mut self, wanted: u64, now: Timestamp) -> u64 {
-        let taken = self.left(now).min(wanted);
-        self.full_at = self.full_at.max(now).saturating_add_millis(taken * self.period_ms);
-        taken
-    }
-
-    pub fn left(&self, now: Timestamp) -> u64 {
-        self.burst.saturating_sub(self.full_at.millis_since(now).div_ceil(self.period_ms))
-    }
 }
 
 /// The last `CAPACITY` different keys, each with a value. The oldest are forgotten first.

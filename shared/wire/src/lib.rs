@@ -12,6 +12,7 @@
 //! | [`inventory`] | [`InventoryItem`]: how blocks and transactions are announced and asked for |
 //! | [`version`] | [`Version`], the first message on every connection |
 //! | [`stand_in`] | addresses for peers that only a proxy finds |
+//! | [`groups`] | which addresses one owner gets easily, and which are valid only nearby |
 //! | [`address`] | [`AddressRecord`]: where another node listens |
 //! | [`onion`] | the same for hidden services of Tor |
 //! | [`compact`] | [`CompactBlock`]: a block for peers that have most of its transactions; short ids |
@@ -31,6 +32,7 @@ pub mod compact;
 pub mod connection;
 pub mod decoder;
 pub mod frame;
+pub mod groups;
 #[cfg(feature = "noise")]
 pub mod identity;
 pub mod inventory;

@@ -1,7 +1,8 @@
-//! How long messages may be. A decoder checks these limits before it stores or decodes anything of the payload.
+//! How long messages may be, and how often they may come. A decoder checks the lengths before it stores or decodes anything of the payload.
 
 use tally_primitives::block::{Header, MAX_BLOCK_SIZE};
 use tally_primitives::filter::MAX_FILTER_BYTES;
+use tally_primitives::units::Timestamp;
 
 /// The longest payload of any kind, also of later ones: a hundred hostile peers cannot fill a laptop's memory.
 pub const MAX_PAYLOAD_BYTES: usize = 2 << 20;
@@ -105,3 +106,31 @@ pub(crate) const FILTER_HEADERS_BYTES: usize =
 const _: () = assert!(BLOCK_BYTES <= MAX_PAYLOAD_BYTES && INVENTORY_BYTES <= MAX_PAYLOAD_BYTES);
 const _: () = assert!(MAX_BLOCK_TRANSACTIONS <= u16::MAX as usize);
 const _: () = assert!(VERSION_BYTES <= MAX_HANDSHAKE_PAYLOAD_BYTES && GOODBYE_BYTES <= MAX_HANDSHAKE_PAYLOAD_BYTES);
+
+/// How often something may happen: a burst is allowed at once, and after that one in each period.
+#[derive(Clone, Copy, Debug)]
+pub struct RateLimit {
+    burst: u64,
+    period_ms: u64,
+    /// When the whole burst is allowed again. The further ahead that is, the less is left now.
+    full_at: Timestamp,
+}
+
+impl RateLimit {
+    /// A limit whose whole burst is left.
+    pub fn new(burst: u64, period_ms: u64) -> RateLimit {
+        RateLimit { burst, period_ms, full_at: Timestamp::from_millis(0) }
+    }
+
+    /// Uses up to `wanted` of what is left. Returns how much that was.
+    pub fn take(&mut self, wanted: u64, now: Timestamp) -> u64 {
+        let taken = self.left(now).min(wanted);
+        self.full_at = self.full_at.max(now).saturating_add_millis(taken * self.period_ms);
+        taken
+    }
+
+    /// How much is allowed at once at this time.
+    pub fn left(&self, now: Timestamp) -> u64 {
+        self.burst.saturating_sub(self.full_at.millis_since(now).div_ceil(self.period_ms))
+    }
+}
