@@ -14,6 +14,7 @@
 //! |---|---|
 //! | [`certificate`] | makes and reads certificates with their keys |
 //! | [`server`] | the certificate that a server shows, read again when its files change |
+//! | [`quic`] | the settings between peers, where certificates prove nothing |
 //! | `known` | the file in which clients remember servers (feature `client`) |
 //! | `client` | how a client checks a server (feature `client`) |
 
@@ -24,4 +25,5 @@ pub mod certificate;
 pub mod client;
 #[cfg(feature = "client")]
 pub mod known;
+pub mod quic;
 pub mod server;

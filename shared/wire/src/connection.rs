@@ -16,7 +16,7 @@ const MAX_FIRST_BYTES: usize = frame::HEADER_BYTES + MAX_HANDSHAKE_PAYLOAD_BYTES
 /// The receiving side of a connection. It also does the handshake of the encryption.
 ///
 /// Call [`PeerConnection::poll`] until it returns `None`, then [`PeerConnection::push`] what the peer has sent, and so
-/// on. Over something that encrypts already, use a connection in [plaintext](PeerConnection::plaintext).
+/// on. Over something that encrypts already, use [`PeerConnection::opened`].
 #[derive(Debug)]
 pub struct PeerConnection {
     magic: u32,
@@ -91,6 +91,11 @@ impl PeerConnection {
         PeerConnection::new(magic, None, State::Ready(None))
     }
 
+    /// The same, open at once.
+    pub fn opened(magic: u32) -> (PeerConnection, Encoder) {
+        (PeerConnection::new(magic, None, State::Open(None)), Encoder { magic, sealer: None })
+    }
+
     fn new(magic: u32, accepts_plaintext: Option<bool>, state: State) -> PeerConnection {
         PeerConnection { magic, accepts_plaintext, state, early: Vec::new(), decoder: Decoder::new(magic) }
     }
@@ -116,6 +121,11 @@ impl PeerConnection {
             State::Call(..) | State::Handshake(_) | State::Ready(_) => self.early.extend_from_slice(bytes),
             State::Refused | State::Closed => {}
         }
+    }
+
+    /// The decoder, for an owner that has a second stream or counts its bytes.
+    pub fn decoder(&mut self) -> &mut Decoder {
+        &mut self.decoder
     }
 
     /// What comes next; `None` if the peer must send more. After an error, end the connection.

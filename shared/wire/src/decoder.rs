@@ -2,7 +2,7 @@
 
 use tally_primitives::encode;
 
-use crate::frame::{FrameError, HEADER_BYTES, checksum};
+use crate::frame::{FrameError, HEADER_BYTES, MAX_PIECE_BYTES, PIECE_KIND, checksum};
 use crate::limits::{KIND_BYTES, MAX_HANDSHAKE_PAYLOAD_BYTES, MAX_PAYLOAD_BYTES};
 use crate::message::{Message, MessageKind};
 use crate::version::Version;
@@ -36,18 +36,24 @@ pub struct Decoder {
     skip: usize,
     max_payload: usize,
     failed: Option<FrameError>,
+    /// The second stream of frames, which urgent messages overtake. It arrives in pieces, or on a stream of QUIC.
+    bulk: Option<Box<Decoder>>,
+    /// Whether this is the decoder of such a stream. A piece has no pieces in it.
+    is_bulk: bool,
 }
 
 /// A frame's announced length and kind, after they passed their limits.
 struct Announced {
     length: usize,
-    kind: MessageKind,
+    /// `None` for a piece.
+    kind: Option<MessageKind>,
 }
 
 impl Decoder {
     /// A decoder for a new connection on the network with this magic.
     pub fn new(magic: u32) -> Decoder {
-        Decoder { magic, buffer: Vec::new(), start: 0, skip: 0, max_payload: MAX_HANDSHAKE_PAYLOAD_BYTES, failed: None }
+        let max_payload = MAX_HANDSHAKE_PAYLOAD_BYTES;
+        Decoder { magic, buffer: Vec::new(), start: 0, skip: 0, max_payload, failed: None, bulk: None, is_bulk: false }
     }
 
     /// Adds bytes as they came from the peer. After a fatal error it ignores them.
@@ -64,6 +70,13 @@ impl Decoder {
         self.buffer.extend_from_slice(&bytes[skipped..]);
     }
 
+    /// Adds bytes of the second stream. Read that stream only when [`Decoder::is_handshake_done`].
+    pub fn push_bulk(&mut self, bytes: &[u8]) {
+        if self.failed.is_none() {
+            second_stream(&mut self.bulk, self.magic).push(bytes);
+        }
+    }
+
     /// The next message; `None` when more bytes are needed. After a fatal error every call returns the same one.
     #[expect(clippy::should_implement_trait, reason = "an iterator would end at the first None; this one goes on")]
     pub fn next(&mut self) -> Result<Option<Message>, FrameError> {
@@ -74,7 +87,7 @@ impl Decoder {
         match &result {
             Err(error) if error.is_fatal() => {
                 self.failed = Some(error.clone());
-                self.buffer = Vec::new();
+                (self.buffer, self.bulk) = (Vec::new(), None);
                 self.start = 0;
             }
             Ok(Some(Message::VersionAck)) => self.max_payload = MAX_PAYLOAD_BYTES,
@@ -95,18 +108,37 @@ impl Decoder {
 
     /// The memory that the decoder holds, in bytes.
     pub fn memory(&self) -> usize {
-        self.buffer.capacity()
+        self.buffer.capacity() + self.bulk.as_ref().map_or(0, |bulk| bulk.memory())
+    }
+
+    /// How many bytes of an unfinished message the second stream has.
+    pub fn bulk_bytes(&self) -> usize {
+        self.bulk.as_ref().map_or(0, |bulk| bulk.buffer.len() - bulk.start)
     }
 
     fn decode_one(&mut self) -> Result<Option<Message>, FrameError> {
-        let Some(Announced { length, kind }) = self.announced()? else {
-            return Ok(None);
-        };
-        let pending = &self.buffer[self.start..];
-        let Some(payload) = pending.get(HEADER_BYTES..HEADER_BYTES + length) else {
-            return Ok(None);
-        };
-        if pending[8..HEADER_BYTES] != checksum(payload) {
+        loop {
+            if let Some(message) = self.bulk.as_mut().map_or(Ok(None), |bulk| bulk.next())? {
+                return Ok(Some(message));
+            }
+            let Some(Announced { length, kind }) = self.announced()? else {
+                return Ok(None);
+            };
+            let end = self.start + HEADER_BYTES + length;
+            let Some(frame) = self.buffer.get(self.start..end) else {
+                return Ok(None);
+            };
+            self.start = end;
+            match kind {
+                Some(kind) => return Decoder::decode_frame(kind, frame).map(Some),
+                None => second_stream(&mut self.bulk, self.magic).push(&frame[HEADER_BYTES + KIND_BYTES..]),
+            }
+        }
+    }
+
+    fn decode_frame(kind: MessageKind, frame: &[u8]) -> Result<Message, FrameError> {
+        let payload = &frame[HEADER_BYTES..];
+        if frame[8..HEADER_BYTES] != checksum(payload) {
             return Err(FrameError::WrongChecksum { kind });
         }
         let message = encode::decode::<Message>(payload, kind.max_payload())
@@ -122,8 +154,7 @@ impl Decoder {
         {
             return Err(FrameError::BadUserAgent);
         }
-        self.start += HEADER_BYTES + length;
-        Ok(Some(message))
+        Ok(message)
     }
 
     /// Checks a frame's header and kind, each part as soon as it arrives.
@@ -150,6 +181,10 @@ impl Decoder {
         let Some(index) = read_u32(pending, HEADER_BYTES) else {
             return Ok(None);
         };
+        let is_piece = index == PIECE_KIND && (1..=MAX_PIECE_BYTES).contains(&(length - KIND_BYTES));
+        if is_piece && self.is_handshake_done() && !self.is_bulk {
+            return Ok(Some(Announced { length, kind: None }));
+        }
         let Some(kind) = MessageKind::from_index(index) else {
             self.skip_frame(HEADER_BYTES + length);
             return Err(FrameError::UnknownKind { index, length });
@@ -157,7 +192,7 @@ impl Decoder {
         if length > kind.max_payload() {
             return Err(FrameError::KindTooLong { kind, length, max: kind.max_payload() });
         }
-        Ok(Some(Announced { length, kind }))
+        Ok(Some(Announced { length, kind: Some(kind) }))
     }
 
     /// Skips a frame of `bytes` bytes, including those that have not arrived yet.
@@ -166,6 +201,12 @@ impl Decoder {
         self.start += here;
         self.skip = bytes - here;
     }
+}
+
+fn second_stream(bulk: &mut Option<Box<Decoder>>, magic: u32) -> &mut Decoder {
+    bulk.get_or_insert_with(|| {
+        Box::new(Decoder { max_payload: MAX_PAYLOAD_BYTES, is_bulk: true, ..Decoder::new(magic) })
+    })
 }
 
 fn read_u32(bytes: &[u8], at: usize) -> Option<u32> {

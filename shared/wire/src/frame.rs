@@ -3,7 +3,7 @@
 use tally_primitives::encode::{self, DecodeError};
 use tally_primitives::hash;
 
-use crate::limits::MAX_USER_AGENT_BYTES;
+use crate::limits::{KIND_BYTES, MAX_USER_AGENT_BYTES};
 use crate::message::{Message, MessageKind};
 
 /// The size of magic, length and checksum together.
@@ -82,4 +82,17 @@ pub fn encode(magic: u32, message: &Message) -> Vec<u8> {
     frame.extend_from_slice(&checksum(&payload));
     frame.extend_from_slice(&payload);
     frame
+}
+
+/// What a piece has in place of a kind: the letters `PIEC`.
+pub const PIECE_KIND: u32 = u32::from_le_bytes(*b"PIEC");
+
+/// The most bytes in a piece. A line of 20 Mbit/s needs 13 ms for them.
+pub const MAX_PIECE_BYTES: usize = 32 << 10;
+
+/// A frame that carries the next bytes of a long frame, so that urgent messages can pass between two pieces. Its checksum is
+/// zero, because the long frame has one. Only for peers that offer [`Services::PIECES`](crate::Services::PIECES).
+pub fn encode_piece(magic: u32, piece: &[u8]) -> Vec<u8> {
+    let length = u32::try_from(KIND_BYTES + piece.len()).expect("a piece is short");
+    [&magic.to_le_bytes(), &length.to_le_bytes(), &[0; 4], &PIECE_KIND.to_le_bytes(), piece].concat()
 }

@@ -19,6 +19,11 @@ impl NodeId {
     pub const fn from_bytes(bytes: [u8; KEY_BYTES]) -> Self {
         Self(bytes)
     }
+
+    /// The public key.
+    pub const fn to_bytes(self) -> [u8; KEY_BYTES] {
+        self.0
+    }
 }
 
 impl fmt::Display for NodeId {

@@ -24,7 +24,7 @@ use crate::version::Version;
 /// 2. Add its limit to `limits.rs`. If it has a list, also limit the items in [`Message::excess_items`].
 /// 3. Add an example to `tests/frames.rs`, which then checks the limit, and a random one to `tests/common/mod.rs`.
 /// 4. Handle it in `node/core/src/node/messages.rs`. Nodes that do not know it skip it.
-/// 5. If it may be long, add it to [`Message::is_bulk`], and to `is_urgent` in `node/daemon/src/network/connection.rs`.
+/// 5. If it may be long, add it to [`Message::is_bulk`], and to `is_urgent` in `node/daemon/src/network/link.rs`.
 ///    If it answers a request and is expensive to make, add it to `price_of` in `node/core/src/node/serve.rs`.
 /// 6. Let a hostile peer send it in `node/core/tests/peer_protocol/misbehaviour.rs`.
 /// 7. Add it to the table in `docs/src/peers.md`.

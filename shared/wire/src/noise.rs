@@ -75,7 +75,8 @@ const START_BYTES: usize = 4;
 #[derive(Debug)]
 pub struct Handshake {
     noise: HandshakeState,
-    magic: u32,
+    /// `None` where a peer cannot do without encryption.
+    magic: Option<u32>,
     expected: Option<NodeId>,
     awaits: Awaits,
 }
@@ -109,7 +110,21 @@ pub enum Step {
 impl Handshake {
     /// The side that connects, and its first bytes. `magic`, the network's, shows that a peer does not encrypt.
     pub fn call(key: &NodeKey, magic: u32, expected: Option<NodeId>) -> Result<(Handshake, Vec<u8>), NoiseError> {
-        let mut noise = builder(key)?.build_initiator()?;
+        Handshake::begin_call(builder(key, &PREAMBLE)?, Some(magic), expected)
+    }
+
+    /// The same inside another encrypted connection. It succeeds only if both sides have the same `binding`: a secret of that
+    /// connection.
+    pub fn call_within(key: &NodeKey, binding: &[u8], id: Option<NodeId>) -> Result<(Handshake, Vec<u8>), NoiseError> {
+        Handshake::begin_call(builder(key, &[&PREAMBLE, binding].concat())?, None, id)
+    }
+
+    fn begin_call(
+        builder: Builder<'_>,
+        magic: Option<u32>,
+        expected: Option<NodeId>,
+    ) -> Result<(Handshake, Vec<u8>), NoiseError> {
+        let mut noise = builder.build_initiator()?;
         let mut opening = PREAMBLE.to_vec();
         opening.extend(write(&mut noise)?);
         Ok((Handshake { noise, magic, expected, awaits: Awaits::AnswerStart }, opening))
@@ -117,8 +132,14 @@ impl Handshake {
 
     /// The side that accepts a connection.
     pub fn answer(key: &NodeKey, magic: u32) -> Result<Handshake, NoiseError> {
-        let noise = builder(key)?.build_responder()?;
-        Ok(Handshake { noise, magic, expected: None, awaits: Awaits::OpeningStart })
+        let noise = builder(key, &PREAMBLE)?.build_responder()?;
+        Ok(Handshake { noise, magic: Some(magic), expected: None, awaits: Awaits::OpeningStart })
+    }
+
+    /// The other side of [`Handshake::call_within`].
+    pub fn answer_within(key: &NodeKey, binding: &[u8]) -> Result<Handshake, NoiseError> {
+        let noise = builder(key, &[&PREAMBLE, binding].concat())?.build_responder()?;
+        Ok(Handshake { noise, magic: None, expected: None, awaits: Awaits::OpeningStart })
     }
 
     /// How many bytes to read next.
@@ -174,7 +195,7 @@ impl Handshake {
 
     fn start(&self, bytes: &[u8]) -> Result<[u8; START_BYTES], NoiseError> {
         let start = first_bytes(bytes);
-        if start == self.magic.to_le_bytes() { Err(NoiseError::Plaintext) } else { Ok(start) }
+        if Some(start) == self.magic.map(u32::to_le_bytes) { Err(NoiseError::Plaintext) } else { Ok(start) }
     }
 
     fn finish_call(mut self, answer: &[u8]) -> Result<Step, NoiseError> {
@@ -188,8 +209,8 @@ impl Handshake {
     }
 }
 
-fn builder(key: &NodeKey) -> Result<Builder<'_>, NoiseError> {
-    Ok(Builder::new(PATTERN.parse()?).local_private_key(key.private())?.prologue(&PREAMBLE)?)
+fn builder<'a>(key: &'a NodeKey, prologue: &'a [u8]) -> Result<Builder<'a>, NoiseError> {
+    Ok(Builder::new(PATTERN.parse()?).local_private_key(key.private())?.prologue(prologue)?)
 }
 
 /// The next message of the handshake, with its length.

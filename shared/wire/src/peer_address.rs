@@ -1,4 +1,5 @@
-//! Addresses of peers as people write them: `host:port`, or `id@host:port` if only that node will do.
+//! Addresses of peers as people write them: `host:port`, `id@host:port` if only that node will do, or `id` alone for
+//! that node wherever it is.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -46,6 +47,19 @@ pub enum PeerAddressError {
 }
 
 impl PeerAddress {
+    /// The identity, if it stands in place of an address. No host has such a name: DNS allows 63 letters between two dots.
+    pub fn identity_alone(&self) -> Option<NodeId> {
+        match (&self.id, &self.place) {
+            (None, Place::Name(name)) => name.parse().ok(),
+            _ => None,
+        }
+    }
+
+    /// The identity that the peer must prove, if any.
+    pub fn identity(&self) -> Option<NodeId> {
+        self.id.or_else(|| self.identity_alone())
+    }
+
     /// What to look up: `host:port`, with this port if none is named.
     pub fn host_and_port(&self, default_port: u16) -> String {
         match &self.place {
@@ -76,6 +90,10 @@ impl FromStr for PeerAddress {
             Some((id, place)) => (Some(id.parse()?), place),
             None => (None, text),
         };
+        // Such a name is an identity that has lost or gained a digit while it was copied.
+        if (48..=80).contains(&place.len()) && place.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            place.parse::<NodeId>()?;
+        }
         let wrong = || PeerAddressError::Place { text: place.to_owned() };
         if let Ok(address) = place.parse::<SocketAddr>() {
             return Ok(Self { id, place: Place::Address(address) });

@@ -27,6 +27,11 @@ impl Services {
     /// Compact filters of all blocks, for wallets that keep no chain.
     pub const BLOCK_FILTERS: Services = Services(8);
 
+    /// The sender puts a frame together from [pieces](crate::frame::encode_piece).
+    pub const PIECES: Services = Services(16);
+    /// The node also speaks QUIC, at the UDP port with the same number, and is a meeting point there.
+    pub const QUIC: Services = Services(32);
+
     /// The services with these bits. Unknown bits are kept.
     pub const fn from_bits(bits: u64) -> Services {
         Services(bits)

@@ -348,3 +348,47 @@ fn a_policy_nested_without_end_is_an_error() {
     let error = error_of(&frame_of(&payload));
     assert!(matches!(error, FrameError::Malformed { kind: MessageKind::Transaction, .. }), "{error}");
 }
+
+fn greeted() -> Decoder {
+    let mut decoder = Decoder::new(MAGIC);
+    decoder.push(&encode_frame(MAGIC, &Message::VersionAck));
+    assert_eq!(decoder.next(), Ok(Some(Message::VersionAck)));
+    decoder
+}
+
+#[test]
+fn urgent_messages_pass_between_pieces() {
+    let long = Message::Inventory(vec![InventoryItem::Block(BlockHash::ZERO); MAX_INVENTORY_ITEMS]);
+    let (mut decoder, mut heard) = (greeted(), Vec::new());
+    for (nonce, piece) in (0..).zip(encode_frame(MAGIC, &long).chunks(frame::MAX_PIECE_BYTES)) {
+        let bytes = [encode_frame(MAGIC, &Message::Ping { nonce }), frame::encode_piece(MAGIC, piece)].concat();
+        for part in bytes.chunks(1_000) {
+            decoder.push(part);
+            heard.extend(std::iter::from_fn(|| decoder.next().expect("all frames are good")));
+        }
+    }
+    let pings = (0..6).map(|nonce| Message::Ping { nonce });
+    assert_eq!(heard, pings.chain([long]).collect::<Vec<_>>());
+    assert_eq!(decoder.bulk_bytes(), 0);
+}
+
+#[test]
+fn pieces_get_around_no_limit() {
+    let ping = encode_frame(MAGIC, &Message::Ping { nonce: 7 });
+    let skipped = |length| Err(FrameError::UnknownKind { index: frame::PIECE_KIND, length });
+    let mut changed = ping.clone();
+    changed[20] ^= 1;
+    let too_long = [MAGIC.to_le_bytes(), u32::MAX.to_le_bytes()].concat();
+    let cases = [
+        (Decoder::new(MAGIC), ping.clone(), skipped(28)),
+        (greeted(), Vec::new(), skipped(4)),
+        (greeted(), vec![0; frame::MAX_PIECE_BYTES + 1], skipped(frame::MAX_PIECE_BYTES + 5)),
+        (greeted(), frame::encode_piece(MAGIC, &ping), skipped(28)),
+        (greeted(), changed, Err(FrameError::WrongChecksum { kind: MessageKind::Ping })),
+        (greeted(), too_long, Err(FrameError::TooLong { length: u32::MAX as usize, max: MAX_PAYLOAD_BYTES })),
+    ];
+    for (mut decoder, piece, expected) in cases {
+        decoder.push(&frame::encode_piece(MAGIC, &piece));
+        assert_eq!(decoder.next(), expected);
+    }
+}
