@@ -9,7 +9,7 @@ const KNOTS: [(&str, &str, &str, &str); 1] =
     [("shared/consensus", "error", "header", "an error says how far ahead a header may be dated")];
 
 /// Which crates of the workspace a crate may import, and which its tests may besides. A new crate is entered here, with the edges that it needs.
-const EDGES: [(&str, &[&str], &[&str]); 27] = [
+const EDGES: [(&str, &[&str], &[&str]); 29] = [
     ("tally-lanes", &[], &[]),
     ("tally-primitives", &["tally-lanes"], &[]),
     ("tally-process", &["tally-primitives"], &[]),
@@ -17,6 +17,8 @@ const EDGES: [(&str, &[&str], &[&str]); 27] = [
     ("tally-wire", &["tally-primitives"], &[]),
     ("tally-stratum", &["tally-primitives"], &[]),
     ("tally-tls", &["tally-primitives", "tally-process"], &[]),
+    ("tally-meet", &["tally-primitives", "tally-wire"], &[]),
+    ("tally-quic", &["tally-primitives", "tally-wire", "tally-meet", "tally-tls"], &[]),
     ("tally-rpc", &["tally-primitives", "tally-tls"], &[]),
     ("tally-launch", &["tally-rpc"], &[]),
     ("tally-web", &["tally-primitives", "tally-tls"], &[]),
@@ -32,6 +34,7 @@ const EDGES: [(&str, &[&str], &[&str]); 27] = [
             "tally-rpc",
             "tally-stratum",
             "tally-kernels",
+            "tally-quic",
             "tally-tls",
             "tally-web",
         ],
@@ -39,7 +42,15 @@ const EDGES: [(&str, &[&str], &[&str]); 27] = [
     ),
     (
         "tally-wallet",
-        &["tally-primitives", "tally-process", "tally-consensus", "tally-rpc", "tally-wallet-core", "tally-wire"],
+        &[
+            "tally-primitives",
+            "tally-process",
+            "tally-consensus",
+            "tally-rpc",
+            "tally-wallet-core",
+            "tally-wire",
+            "tally-quic",
+        ],
         &["tally-launch"],
     ),
     ("tally-wallet-core", &["tally-primitives", "tally-consensus", "tally-rpc"], &[]),
@@ -127,7 +138,8 @@ const SYSTEM_WORDS: [&str; 8] = [
 ];
 
 /// Folders whose result must depend on their arguments alone, and the words that would break that.
-const PURE_FOLDERS: [&str; 11] = [
+const PURE_FOLDERS: [&str; 12] = [
+    "shared/meet/src",
     "shared/lanes/src",
     "shared/primitives/src",
     "shared/consensus/src",
@@ -188,10 +200,11 @@ const WALLET_DOOR_WORDS: [&str; 8] =
     ["std::fs", "std::env", "std::net", "std::process", "tally_process", "stdout", "stderr", "IsTerminal"];
 
 /// The only modules of the wallet's library that may have them, each with the reason.
-const WALLET_DOORS: [(&str, &str); 3] = [
+const WALLET_DOORS: [(&str, &str); 4] = [
     ("wallet/src/files/", "the wallet file and those beside it, and what the owner is told"),
     ("wallet/src/sources/light/memory.rs", "what light mode keeps beside the wallet"),
     ("wallet/src/sources/light/client.rs", "connections to peers"),
+    ("wallet/src/sources/light/by_identity.rs", "the same over QUIC"),
 ];
 
 fn rust_files() -> Vec<SourceFile> {

@@ -96,7 +96,7 @@ fn listening(encrypted: bool) -> (SocketAddr, Inbox) {
 async fn throughput(encrypted: bool, block: &Arc<Block>) -> (Duration, Duration) {
     let (address, mut theirs) = listening(encrypted);
     let (caller, mut ours) = transport(key(encrypted));
-    tokio::spawn(dial(caller, address));
+    tokio::spawn(dial(caller, address, false));
     let (near, far) = (link(&mut ours).await, link(&mut theirs).await);
     send(&near, Message::VersionAck);
     send(&far, Message::VersionAck);
@@ -122,7 +122,7 @@ async fn latency(encrypted: bool) -> Duration {
     for nonce in 0..CONNECTIONS {
         let nonce = u64::from(nonce);
         let begun = Instant::now();
-        tokio::spawn(dial(caller.clone(), address));
+        tokio::spawn(dial(caller.clone(), address, false));
         let near = link(&mut ours).await;
         send(&near, Message::Ping { nonce });
         let far = link(&mut theirs).await;

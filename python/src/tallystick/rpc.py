@@ -345,6 +345,9 @@ class PeerInfo(TypedDict):
     minfeefilter: int
     transport_protocol_type: Literal["v1", "v2"]
     node_id: NotRequired[str]
+    carrier: Literal["tcp", "quic"]
+    reached_by: Literal["address", "proxy", "identity", "meeting"]
+    meeting_point: NotRequired[str]
 
 
 class Ban(TypedDict):

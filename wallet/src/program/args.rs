@@ -62,9 +62,12 @@ pub struct Global {
     /// File with your certificate and its key, instead of a cookie, for nodes with https:// (or set TALLY_RPC_CERTIFICATE)
     #[arg(long, global = true, value_name = "FILE", conflicts_with_all = ["cookie", "rpc_user", "token_file"])]
     pub certificate: Option<PathBuf>,
-    /// Trust no node: follow the chain through this peer, as HOST:PORT or ID@HOST:PORT; several peers are compared
+    /// Trust no node: follow the chain through this peer, as HOST:PORT, ID@HOST:PORT, or ID alone for a node behind a router; several peers are compared
     #[arg(long, global = true, value_name = "PEER", conflicts_with_all = ["rpc", "cookie", "rpc_user", "token_file", "certificate"])]
     pub light: Vec<PeerAddress>,
+    /// A public node that is asked for the way to --light ID, as HOST:PORT, in addition to the network's seeds; may be repeated
+    #[arg(long, global = true, value_name = "HOST")]
+    pub seed: Vec<PeerAddress>,
     /// Connect to the peers of light mode only through this SOCKS5 proxy, such as Tor's at 127.0.0.1:9050; an account there is better kept in FILE.toml
     #[arg(long, global = true, value_name = "ADDR")]
     pub proxy: Option<ProxyAddress>,

@@ -81,6 +81,9 @@ impl Context {
         if !global.light.is_empty() {
             config.light = global.light;
         }
+        if !global.seed.is_empty() {
+            config.seed = global.seed;
+        }
         if let Some(proxy) = global.proxy {
             if config.light.is_empty() {
                 return Err(ContextError::ProxyWithoutLight.into());
@@ -187,8 +190,8 @@ impl Context {
     /// The nodes of the network, or its peers in light mode. Connects to nobody yet.
     pub fn nodes(&self, params: &Params) -> Result<Nodes, ContextError> {
         if !self.config.light.is_empty() {
-            let Config { light, proxy, .. } = self.config.clone();
-            let client = LightClient::new(light, proxy, params.clone(), self.wallet.clone());
+            let Config { light, seed, proxy, .. } = self.config.clone();
+            let client = LightClient::new(light, &seed, proxy, params.clone(), self.wallet.clone());
             return Ok(Nodes::Light(Box::new(client)));
         }
         let usual = [RpcEntry::default()];
@@ -400,6 +403,9 @@ pub struct Config {
     /// Peers for light mode. If there are any, no node is asked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub light: Vec<PeerAddress>,
+    /// Public nodes that are asked for the way to a peer without an address.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub seed: Vec<PeerAddress>,
     /// A SOCKS5 proxy, through which light mode connects to its peers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<ProxyAddress>,

@@ -298,11 +298,14 @@ pub struct NodeConfig {
     pub rechecks_new_rules: bool,
     /// Whether blocks made by this node signal that their miner is ready for new rules.
     pub signals: bool,
+    /// What the driver's connections offer, such as QUIC. Peers are told.
+    pub transport_services: Services,
 }
 
 impl NodeConfig {
     pub(crate) fn services(&self) -> Services {
         let blocks = if self.lacks_history { Services::RECENT_BLOCKS } else { Services::FULL_CHAIN };
+        let blocks = blocks.with(self.transport_services);
         if self.block_filters { blocks.with(Services::BLOCK_FILTERS) } else { blocks }
     }
 }
@@ -328,6 +331,7 @@ impl Default for NodeConfig {
             block_filters: false,
             rechecks_new_rules: true,
             signals: true,
+            transport_services: Services::NONE,
         }
     }
 }

@@ -37,7 +37,7 @@ use access::{TokenArgs, UserArgs};
 use config::LogConfig;
 use config::settings::RunArgs;
 use inspect::InspectCommand;
-use rpc::RpcArgs;
+use rpc::{NodeArgs, RpcArgs};
 use store::{CheckArgs, ReindexArgs, SnapshotCommand};
 
 const EXAMPLES: &str = "\
@@ -79,6 +79,8 @@ pub enum Command {
     Snapshot(SnapshotCommand),
     /// Call a method of a running node (`node rpc help` lists them)
     Rpc(RpcArgs),
+    /// Show the identity of a running node, its peers, and how each connection came about
+    Peers(NodeArgs),
     /// Make a line of the settings that lets another user in, with limits
     User(UserArgs),
     /// Make a token that lets somebody in for some hours, or end all tokens
@@ -119,6 +121,7 @@ pub fn execute(cli: Cli) -> Result<()> {
         Some(Command::Reindex(args)) => store::reindex(&args),
         Some(Command::Snapshot(what)) => store::run_snapshot(&what),
         Some(Command::Rpc(args)) => rpc::run(&args),
+        Some(Command::Peers(args)) => rpc::peers(&args),
         Some(Command::User(args)) => access::make_user(&args),
         Some(Command::Token(args)) => access::token(&args),
         Some(Command::Completions { shell }) => print(&arguments::completions(shell, Cli::command(), "node")),

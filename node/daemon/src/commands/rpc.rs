@@ -1,9 +1,10 @@
-//! `node rpc`: one call to a running node.
+//! `node rpc` and `node peers`: one call to a running node.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use serde::Deserialize;
 use serde_json::Value;
 use tally_primitives::printable;
 use tally_process::lines;
@@ -15,9 +16,11 @@ use super::config::Location;
 use super::config::settings::LocationArgs;
 use super::{print, print_json};
 use crate::machine::{CommandError, Result, exit_code};
+use crate::network::link::Route;
 
+/// Which node to ask, and as whom.
 #[derive(Debug, Args)]
-pub struct RpcArgs {
+pub struct NodeArgs {
     #[command(flatten)]
     pub location: LocationArgs,
     /// Address of the node's RPC server: a URL, a host or a port [default: the one in DATA_DIR/node.json]
@@ -35,6 +38,12 @@ pub struct RpcArgs {
     /// File with a certificate and its key, in place of the cookie (or set TALLY_RPC_CERTIFICATE); `node user` makes one
     #[arg(long, value_name = "FILE", conflicts_with_all = ["user", "password", "token_file"])]
     pub certificate: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub struct RpcArgs {
+    #[command(flatten)]
+    pub node: NodeArgs,
     /// The method
     pub method: String,
     /// Parameters of the method: JSON, or plain text
@@ -46,6 +55,37 @@ pub struct RpcArgs {
 const CALL_LIMIT: Duration = Duration::from_secs(600);
 
 pub fn run(args: &RpcArgs) -> Result<()> {
+    let params = args.params.iter().map(|text| parameter(text)).collect();
+    match call(&args.node, &args.method, params)? {
+        Value::Null => Ok(()),
+        // Text without quotes, as bitcoin-cli prints it.
+        Value::String(text) => print(format!("{}\n", printable::lines(&text)).as_bytes()),
+        other => print_json(&other),
+    }
+}
+
+/// Prints the node's identity and its peers, with how each connection came about.
+pub fn peers(args: &NodeArgs) -> Result<()> {
+    let network = call(args, "getnetworkinfo", Vec::new())?;
+    let mut text = network["node_id"].as_str().map(|id| format!("this node is {id}\n")).unwrap_or_default();
+    let peers = call(args, "getpeerinfo", Vec::new())?;
+    let peers = peers.as_array().map_or(&[][..], Vec::as_slice);
+    let field = |peer: &Value, name: &str| peer[name].as_str().unwrap_or("-").to_owned();
+    let width = peers.iter().map(|peer| field(peer, "addr").len()).fold("address".len(), usize::max);
+    text += &match peers {
+        [] => "no peers are connected\n".to_owned(),
+        _ => format!("{:width$}  identity  caller     connection\n", "address"),
+    };
+    for peer in peers {
+        let (address, id) = (field(peer, "addr"), field(peer, "node_id"));
+        let caller = if peer["inbound"] == true { "the peer" } else { "this node" };
+        let route = Route::deserialize(peer).unwrap_or_default();
+        text += &format!("{address:width$}  {id:8.8}  {caller:9}  {route}\n");
+    }
+    print(printable::lines(&text).as_bytes())
+}
+
+fn call(args: &NodeArgs, method: &str, params: Vec<Value>) -> Result<Value> {
     let (location, own) = Location::resolve_with_rpc(&args.location)?;
     let file = NodeFile::read(location.data_dir());
     let url = match (&args.url, &file) {
@@ -63,14 +103,7 @@ pub fn run(args: &RpcArgs) -> Result<()> {
     };
     let timeouts = Timeouts { call: CALL_LIMIT, ..Timeouts::default() };
     let client = Client::with_timeouts(url, auth, timeouts).trusting_node_in(location.data_dir()).telling(lines::say);
-    let params = args.params.iter().map(|text| parameter(text)).collect();
-    let answer: Value = client.call(&args.method, params).map_err(|error| failure(&error))?;
-    match answer {
-        Value::Null => Ok(()),
-        // Text without quotes, as bitcoin-cli prints it.
-        Value::String(text) => print(format!("{}\n", printable::lines(&text)).as_bytes()),
-        other => print_json(&other),
-    }
+    client.call(method, params).map_err(|error| failure(&error))
 }
 
 /// JSON stays JSON, everything else is text. A long word of digits is text too: it is a hash or hex, not a number.

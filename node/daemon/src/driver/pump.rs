@@ -18,7 +18,7 @@ use tally_primitives::params::Params;
 use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::Timestamp;
 use tally_process::tally::commands_in;
-use tally_wire::Message;
+use tally_wire::{Message, Services};
 use tokio::time::Instant;
 
 use super::{DriverError, Glance, Loop, SHOW_PAUSE};
@@ -39,12 +39,7 @@ impl Loop {
                         has_stored |= !is_collected;
                     }
                     Output::Send { peer, message } => cut_off.extend(self.send(peer, message)),
-                    Output::Dial { address } => {
-                        if let Some(onion) = self.core.node.address_book().onion(address) {
-                            self.transport.name(&onion.to_string(), address.port());
-                        }
-                        tokio::spawn(dial(self.transport.clone(), address));
-                    }
+                    Output::Dial { address } => self.dial(address),
                     Output::ResolveSeeds { names } => {
                         tokio::spawn(resolve_seeds(self.transport.clone(), names));
                     }
@@ -72,6 +67,24 @@ impl Loop {
             };
             self.core.remove_peer(peer);
             self.core.node.handle_peer_gone(clock::now(), peer, &reason);
+        }
+    }
+
+    fn dial(&self, address: SocketAddr) {
+        let book = self.core.node.address_book();
+        if let Some(onion) = book.onion(address) {
+            self.transport.name(&onion.to_string(), address.port());
+        }
+        // A seed tells no services, so only a peer that we have met is known not to speak it.
+        let may_speak_quic = book.services_if_tried(address).is_none_or(|services| services.contains(Services::QUIC));
+        tokio::spawn(dial(self.transport.clone(), address, may_speak_quic));
+    }
+
+    /// Others can ask a node for its meeting points. So peers for blocks only, which must stay unknown, are none.
+    fn use_as_meeting_point(&self, id: PeerId, address: SocketAddr) {
+        let speaks_quic = self.core.traffic(id).is_some_and(|traffic| traffic.offers(Services::QUIC));
+        if speaks_quic && self.core.node.peers(clock::now()).any(|peer| peer.id == id && peer.relays) {
+            self.transport.wait_at(address);
         }
     }
 
@@ -156,6 +169,9 @@ impl Loop {
         log(&event, self.core.node.chain().is_syncing(), &self.transport);
         self.core.counts.count(&event);
         match &event {
+            Event::PeerConnected { peer, address, inbound: false } => {
+                self.use_as_meeting_point(PeerId(*peer), *address)
+            }
             Event::TipChanged { new, .. } => {
                 let tip = *new;
                 self.work.send_modify(|work| {

@@ -1,128 +1,44 @@
-//! One TCP connection: a task that does the handshake and then reads, a task that writes, and the driver's [`Link`] to
-//! both. [`tally_wire::connection`] does the rest without I/O, and this module reads and writes its bytes.
+//! One connection: a task that does the handshake and then reads, and a task that writes. [`tally_wire::connection`] does
+//! the rest without I/O.
+//!
+//! An urgent message must not wait behind old blocks. QUIC has a second stream for those. TCP has one, so long frames go
+//! in pieces, and the system may hold only a few of them.
 
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tally_node_core::node::limits::PROXY_HANDSHAKE_TIMEOUT_MS;
 use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_process::system::limit_unsent;
+use tally_quic::PeerStreams;
 use tally_wire::connection::{ConnectionError, Encoder, Event, PeerConnection};
+use tally_wire::frame::{MAX_PIECE_BYTES, encode_piece};
 use tally_wire::identity::{KEY_BYTES, NodeId, NodeKey};
 use tally_wire::noise::{NoiseError, PREAMBLE};
 use tally_wire::stand_in::is_stand_in;
-use tally_wire::{FrameError, Message, encode_frame};
+use tally_wire::{FrameError, Message, Services, encode_frame};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
-use tokio::task::AbortHandle;
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::{sleep, timeout};
 
-use super::{
-    AcceptPlaintext, Backlog, INBOX_BYTES_PER_PEER, PeerEvent, QUEUE_BYTES, QUEUE_MESSAGES, ROOM_UNIT, SendError,
-    Traffic, Transport, URGENT_MESSAGES,
-};
+use super::link::{Carrier, Link, QueueState, Queued, Queues, ReachedBy, Route, Traffic, is_urgent};
+use super::{AcceptPlaintext, INBOX_BYTES_PER_PEER, PeerEvent, ROOM_UNIT, Transport};
 use crate::machine::{self, CommandError, KEY_FILE, clock, lock};
 
-#[derive(Debug)]
-pub(super) struct QueueState {
-    pub bytes: AtomicUsize,
-    /// When a message was last written, or the first one began to wait, in milliseconds.
-    pub moved_at: AtomicU64,
-    pub total: Arc<AtomicUsize>,
-    /// The driver has been notified that messages were written, and has not checked the backlog yet.
-    pub is_notified: AtomicBool,
+/// What carries a connection.
+pub(super) enum Line {
+    Tcp(TcpStream),
+    /// It has proved both identities already.
+    Quic(Box<PeerStreams>),
 }
 
-pub(super) type Queued = (Message, usize);
-
-pub(super) struct Queues {
-    pub urgent: mpsc::Receiver<Queued>,
-    pub bulk: mpsc::Receiver<Queued>,
-}
-
-/// The driver's side of a connection. Dropping it closes the connection after the queued messages have been written, if
-/// the peer reads them soon.
-#[derive(Debug)]
-pub struct Link {
-    urgent: mpsc::Sender<Queued>,
-    bulk: mpsc::Sender<Queued>,
-    waiting: Arc<QueueState>,
-    reader: AbortHandle,
-    /// Dropped with the link. Then the writer has a moment to write the rest of the queue.
-    _open: oneshot::Sender<()>,
-    traffic: Arc<Traffic>,
-}
-
-impl Link {
-    /// Queues a message.
-    /// Fails if the peer reads too slowly or is gone. Then the caller must drop the link.
-    pub fn send(&self, message: Message) -> Result<(), SendError> {
-        let size = message.payload_size();
-        let before = self.waiting.bytes.fetch_add(size, Ordering::Relaxed);
-        self.waiting.total.fetch_add(size, Ordering::Relaxed);
-        if before == 0 {
-            self.waiting.moved_at.store(clock::now().as_millis(), Ordering::Relaxed);
-        }
-        let bytes = before + size;
-        if bytes > QUEUE_BYTES {
-            return Err(SendError::QueueFull { bytes });
-        }
-        let queue = if is_urgent(&message) { &self.urgent } else { &self.bulk };
-        queue.try_send((message, size)).map_err(|error| match error {
-            mpsc::error::TrySendError::Full(_) => SendError::QueueFull { bytes },
-            mpsc::error::TrySendError::Closed(_) => SendError::Closed,
-        })
-    }
-
-    /// The waiting messages. The driver must call this after each [`PeerEvent::Drained`].
-    pub fn backlog(&self) -> Backlog {
-        self.waiting.is_notified.store(false, Ordering::Release);
-        let moved_at = self.waiting.moved_at.load(Ordering::Relaxed);
-        Backlog {
-            bytes: self.waiting.bytes.load(Ordering::Relaxed),
-            stalled_millis: clock::now().as_millis().saturating_sub(moved_at),
-        }
-    }
-
-    pub fn traffic(&self) -> &Traffic {
-        &self.traffic
-    }
-}
-
-impl Drop for Link {
-    fn drop(&mut self) {
-        self.reader.abort();
-    }
-}
-
-impl Drop for QueueState {
-    /// The connection has ended, so its messages do not wait any more.
-    fn drop(&mut self) {
-        self.total.fetch_sub(*self.bytes.get_mut(), Ordering::Relaxed);
-    }
-}
-
-/// Whether a message is small and urgent: a handshake, a ping, headers, a request, or a new compact block. All others, such
-/// as requested blocks, wait behind the urgent ones. Otherwise messages stay in order.
-const fn is_urgent(message: &Message) -> bool {
-    !matches!(
-        message,
-        Message::Block(_)
-            | Message::Transaction(_)
-            | Message::Inventory(_)
-            | Message::Addresses(_)
-            | Message::OnionAddresses(_)
-            | Message::NotFound(_)
-            | Message::Filters { .. }
-            | Message::FilterHeaders { .. }
-    )
-}
+type Input = Box<dyn AsyncRead + Send + Sync + Unpin>;
+type Output = Box<dyn AsyncWrite + Send + Sync + Unpin>;
 
 #[derive(Clone)]
 pub(super) struct Connection {
@@ -147,67 +63,107 @@ const UNSENT_BYTES: u32 = 16 * 1024;
 /// Starts the tasks of a connection, and reports it to the driver. `slot` is released when the connection ends.
 pub(super) async fn start(
     transport: Transport,
-    stream: TcpStream,
+    line: Line,
     address: SocketAddr,
     direction: Direction,
     slot: Option<OwnedSemaphorePermit>,
 ) {
-    // Small messages must leave at once, because the peers wait for answers.
-    let _ = stream.set_nodelay(true);
-    limit_unsent(&stream, UNSENT_BYTES);
     let peer = PeerId(transport.next_peer.fetch_add(1, Ordering::Relaxed));
-    let traffic = Arc::new(Traffic::default());
-    if is_stand_in(address.ip()) {
-        let _ = traffic.name.set(transport.show(address));
-    }
+    let traffic = Arc::new(describe(&transport, &line, address, direction));
     let total = Arc::clone(&transport.waiting);
     let (bytes, moved_at, is_notified) = Default::default();
     let waiting = Arc::new(QueueState { bytes, moved_at, total, is_notified });
-    let (urgent, urgent_queue) = mpsc::channel(URGENT_MESSAGES);
-    let (bulk, bulk_queue) = mpsc::channel(QUEUE_MESSAGES);
     let (registered, go) = oneshot::channel::<()>();
-    let (open, closed) = oneshot::channel();
-    let connection = Connection {
-        transport: transport.clone(),
-        peer,
-        address,
-        direction,
-        traffic: Arc::clone(&traffic),
-        waiting: Arc::clone(&waiting),
-    };
-    let task = tokio::spawn(async move {
-        // Reads and computes nothing before the driver knows the connection.
-        if go.await.is_ok() {
-            run(connection, stream, Queues { urgent: urgent_queue, bulk: bulk_queue }, closed).await;
-        }
-        drop(slot);
+    let connection = Connection { transport: transport.clone(), peer, address, direction, traffic, waiting };
+    let link = Link::new(Arc::clone(&connection.traffic), Arc::clone(&connection.waiting), |queues, closed| {
+        let task = tokio::spawn(async move {
+            // Reads and computes nothing before the driver knows the connection.
+            if go.await.is_ok() {
+                let reason = match line {
+                    Line::Tcp(stream) => run_tcp(&connection, stream, queues, closed).await,
+                    Line::Quic(streams) => run_quic(&connection, *streams, queues, closed).await,
+                };
+                connection.gone(reason).await;
+            }
+            drop(slot);
+        });
+        task.abort_handle()
     });
-    let link = Link { urgent, bulk, waiting, reader: task.abort_handle(), _open: open, traffic };
     let connected = PeerEvent::Connected { peer, address, direction, link };
     if transport.inbox.send(connected).await.is_ok() {
         let _ = registered.send(());
     }
 }
 
+fn describe(transport: &Transport, line: &Line, address: SocketAddr, direction: Direction) -> Traffic {
+    let is_named = is_stand_in(address.ip());
+    let mut traffic = Traffic::default();
+    match line {
+        Line::Tcp(_) => {
+            if transport.has_proxy() && direction == Direction::Outbound {
+                traffic.route.reached_by = ReachedBy::Proxy;
+            }
+            if is_named {
+                traffic.name = transport.show(address).into();
+            }
+        }
+        Line::Quic(streams) => {
+            let reached_by = match (streams.meeting_point, is_named) {
+                (Some(_), _) => ReachedBy::Meeting,
+                (None, true) => ReachedBy::Identity,
+                (None, false) => ReachedBy::Address,
+            };
+            traffic.route = Route { carrier: Carrier::Quic, reached_by, meeting_point: streams.meeting_point };
+            traffic.identity = streams.peer.into();
+            if is_named {
+                traffic.name = streams.address.to_string().into();
+            }
+        }
+    }
+    traffic
+}
+
+/// Returns why the connection has ended.
+async fn run_tcp(connection: &Connection, mut stream: TcpStream, queues: Queues, closed: Closed) -> String {
+    // Small messages must leave at once, because the peers wait for answers.
+    let _ = stream.set_nodelay(true);
+    limit_unsent(&stream, UNSENT_BYTES);
+    let (wire, encoder) = match secure(connection, &mut stream).await {
+        Ok(secured) => secured,
+        Err(reason) => return reason,
+    };
+    let (read, write) = stream.into_split();
+    write_until(closed, Writer::new(connection, Box::new(write), encoder).run(queues));
+    Reader::new(connection, Box::new(read), None, wire).run().await
+}
+
+async fn run_quic(connection: &Connection, streams: PeerStreams, queues: Queues, closed: Closed) -> String {
+    let PeerStreams { urgent, bulk, connection: quic, .. } = streams;
+    let magic = connection.transport.config.magic;
+    let writer = |write| Writer::new(connection, Box::new(write), PeerConnection::opened(magic).1);
+    let (first, second) = (writer(urgent.0), writer(bulk.0));
+    let [urgent_queue, bulk_queue] = queues.split();
+    write_until(closed, async move {
+        tokio::join!(first.run(urgent_queue), second.run(bulk_queue));
+        // QUIC forgets what is still under way when its connection is dropped.
+        quic.closed().await;
+    });
+    Reader::new(connection, Box::new(urgent.1), Some(Box::new(bulk.1)), PeerConnection::opened(magic).0).run().await
+}
+
+/// Ends when the driver drops the link.
+type Closed = oneshot::Receiver<()>;
+
 /// How long the last messages may take when a connection is closed.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-async fn run(connection: Connection, mut stream: TcpStream, queues: Queues, closed: oneshot::Receiver<()>) {
-    let (wire, encoder) = match secure(&connection, &mut stream).await {
-        Ok(secured) => secured,
-        Err(reason) => return connection.gone(reason).await,
-    };
-    let (read, write) = stream.into_split();
-    let writer = Writer { connection: connection.clone(), write, encoder, acknowledged: false };
+fn write_until(closed: Closed, writing: impl Future<Output = ()> + Send + 'static) {
     tokio::spawn(async move {
         tokio::select! {
-            () = writer.run(queues) => {}
+            () = writing => {}
             () = async { let _ = closed.await; sleep(CLOSE_TIMEOUT).await; } => {}
         }
     });
-    let mut reader = Reader::new(connection.clone(), read, wire);
-    let reason = reader.run().await;
-    connection.gone(reason).await;
 }
 
 const NOISE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -288,10 +244,12 @@ const LONG_BYTES: usize = 64 * 1024;
 /// Turns bytes into messages for the driver's inbox, and reads no faster than the driver takes them.
 struct Reader {
     connection: Connection,
-    read: OwnedReadHalf,
+    read: Input,
+    /// The second stream of QUIC, until it ends.
+    bulk: Option<Input>,
     wire: PeerConnection,
     room: Arc<Semaphore>,
-    /// Bytes received since the last message.
+    /// Bytes received for the next message.
     cost: usize,
     /// Whether an unfinished message of this connection is in `Unfinished`.
     counted: bool,
@@ -305,22 +263,32 @@ impl Drop for Reader {
 }
 
 impl Reader {
-    pub fn new(connection: Connection, read: OwnedReadHalf, wire: PeerConnection) -> Self {
+    fn new(connection: &Connection, read: Input, bulk: Option<Input>, wire: PeerConnection) -> Self {
         let room = Arc::new(Semaphore::new(INBOX_BYTES_PER_PEER / ROOM_UNIT));
         let cut_off = Arc::new(Notify::new());
-        Self { connection, read, wire, room, cost: 0, counted: false, cut_off }
+        Self { connection: connection.clone(), read, bulk, wire, room, cost: 0, counted: false, cut_off }
     }
 
-    pub async fn run(&mut self) -> String {
+    async fn run(&mut self) -> String {
         let mut buffer = vec![0; READ_BYTES];
+        let mut bulk_buffer = vec![0; if self.bulk.is_some() { READ_BYTES } else { 0 }];
         loop {
-            let read = tokio::select! {
-                read = self.read.read(&mut buffer) => read,
+            // After a lost packet, a payment could overtake the peer's `VersionAck`.
+            let is_greeted = self.wire.decoder().is_handshake_done();
+            let bulk = self.bulk.as_mut().filter(|_| is_greeted);
+            let (read, is_bulk) = tokio::select! {
+                read = self.read.read(&mut buffer) => (read, false),
+                Some(read) = async { Some(bulk?.read(&mut bulk_buffer).await) } => (read, true),
                 () = self.cut_off.notified() => {
                     return "its message did not end, and others need the memory".to_owned();
                 }
             };
             let count = match read {
+                // The first stream may still have the peer's reason.
+                Ok(0) | Err(_) if is_bulk => {
+                    self.bulk = None;
+                    continue;
+                }
                 Ok(0) => return "the peer closed the connection".to_owned(),
                 Ok(count) => count,
                 Err(error) => return error.to_string(),
@@ -328,7 +296,11 @@ impl Reader {
             self.connection.traffic.received.fetch_add(count as u64, Ordering::Relaxed);
             self.connection.traffic.last_received.store(u64::from(clock::date().as_seconds()), Ordering::Relaxed);
             self.cost += count;
-            self.wire.push(&buffer[..count]);
+            if is_bulk {
+                self.wire.decoder().push_bulk(&bulk_buffer[..count]);
+            } else {
+                self.wire.push(&buffer[..count]);
+            }
             if let Err(reason) = self.deliver().await {
                 return reason;
             }
@@ -353,7 +325,10 @@ impl Reader {
                 Ok(Some(Event::Message(message))) => {
                     let units = self.cost.div_ceil(ROOM_UNIT).clamp(1, INBOX_BYTES_PER_PEER / ROOM_UNIT);
                     let units = u32::try_from(units).unwrap_or(1);
-                    self.cost = 0;
+                    self.cost = self.wire.decoder().bulk_bytes();
+                    if let Message::Version(version) = &message {
+                        let _ = self.connection.traffic.services.set(version.services);
+                    }
                     let mine = Arc::clone(&self.room).acquire_many_owned(units).await.map_err(|_| stops())?;
                     let all = Arc::clone(&self.connection.transport.room);
                     let all = all.acquire_many_owned(units).await.map_err(|_| stops())?;
@@ -438,7 +413,7 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 /// Writes urgent messages first, and several small messages together.
 struct Writer {
     connection: Connection,
-    write: OwnedWriteHalf,
+    write: Output,
     encoder: Encoder,
     /// Whether the handshake is done on our side. Until then each message is written alone, because the peer accepts
     /// only one at a time.
@@ -448,40 +423,34 @@ struct Writer {
 #[derive(Default)]
 struct Batch {
     bytes: Vec<u8>,
+    /// A long frame, which follows in pieces.
+    long: Vec<u8>,
     size: usize,
     /// Whether the driver must be notified when they are written.
     counted: bool,
 }
 
 impl Writer {
+    fn new(connection: &Connection, write: Output, encoder: Encoder) -> Self {
+        Self { connection: connection.clone(), write, encoder, acknowledged: false }
+    }
+
     /// Writes all queued messages until the link is dropped and the queue is empty.
-    pub async fn run(mut self, mut queues: Queues) {
-        while let Some(first) = next(&mut queues).await {
-            let batch = self.gather(first, &mut queues);
-            let failure = match timeout(WRITE_TIMEOUT, self.write_out(&batch.bytes)).await {
-                Ok(Ok(())) => None,
-                Ok(Err(reason)) => Some(reason),
-                Err(_) => Some("the peer does not read".to_owned()),
-            };
-            let waiting = &self.connection.waiting;
-            waiting.bytes.fetch_sub(batch.size, Ordering::Relaxed);
-            waiting.total.fetch_sub(batch.size, Ordering::Relaxed);
-            waiting.moved_at.store(clock::now().as_millis(), Ordering::Relaxed);
-            if let Some(reason) = failure {
+    async fn run(mut self, mut queues: Queues) {
+        while let Some(first) = queues.next().await {
+            let batch = self.gather(first, || queues.urgent.try_recv().or_else(|_| queues.bulk.try_recv()).ok());
+            let written = timeout(WRITE_TIMEOUT, self.write_batch(&batch, &mut queues)).await;
+            if let Err(reason) = written.unwrap_or_else(|_| Err("the peer does not read".to_owned())) {
                 return self.connection.gone(reason).await;
             }
-            self.connection.traffic.last_sent.store(u64::from(clock::date().as_seconds()), Ordering::Relaxed);
-            if batch.counted && !self.connection.waiting.is_notified.swap(true, Ordering::AcqRel) {
-                let drained = PeerEvent::Drained { peer: self.connection.peer };
-                if self.connection.transport.inbox.send(drained).await.is_err() {
-                    return;
-                }
-            }
+            self.note_written(&batch).await;
         }
         let _ = self.write.shutdown().await;
     }
 
-    fn gather(&mut self, first: Queued, queues: &mut Queues) -> Batch {
+    fn gather(&mut self, first: Queued, mut more: impl FnMut() -> Option<Queued>) -> Batch {
+        let traffic = &self.connection.traffic;
+        let may_cut = traffic.route.carrier == Carrier::Tcp && traffic.offers(Services::PIECES);
         let mut batch = Batch::default();
         let mut queued = Some(first);
         while let Some((message, size)) = queued {
@@ -489,19 +458,47 @@ impl Writer {
             // The node serves blocks only as fast as the peer reads them, so it must know when they are written.
             batch.counted |= message.is_bulk();
             let frame = encode_frame(self.connection.transport.config.magic, &message);
+            if may_cut && frame.len() > MAX_PIECE_BYTES && !is_urgent(&message) {
+                batch.long = frame;
+                break;
+            }
             if batch.bytes.is_empty() {
                 batch.bytes = frame;
             } else {
                 batch.bytes.extend_from_slice(&frame);
             }
-            let alone = !self.acknowledged;
+            let alone = !self.acknowledged && traffic.route.carrier == Carrier::Tcp;
             self.acknowledged |= matches!(message, Message::VersionAck);
             if alone || batch.bytes.len() >= BATCH_BYTES {
                 break;
             }
-            queued = queues.urgent.try_recv().or_else(|_| queues.bulk.try_recv()).ok();
+            queued = more();
         }
         batch
+    }
+
+    async fn write_batch(&mut self, batch: &Batch, queues: &mut Queues) -> Result<(), String> {
+        self.write_out(&batch.bytes).await?;
+        for piece in batch.long.chunks(MAX_PIECE_BYTES) {
+            while let Ok(first) = queues.urgent.try_recv() {
+                let urgent = self.gather(first, || queues.urgent.try_recv().ok());
+                self.write_out(&urgent.bytes).await?;
+                self.note_written(&urgent).await;
+            }
+            self.write_out(&encode_piece(self.connection.transport.config.magic, piece)).await?;
+        }
+        Ok(())
+    }
+
+    async fn note_written(&self, batch: &Batch) {
+        let Connection { waiting, traffic, transport, peer, .. } = &self.connection;
+        waiting.bytes.fetch_sub(batch.size, Ordering::Relaxed);
+        waiting.total.fetch_sub(batch.size, Ordering::Relaxed);
+        waiting.moved_at.store(clock::now().as_millis(), Ordering::Relaxed);
+        traffic.last_sent.store(u64::from(clock::date().as_seconds()), Ordering::Relaxed);
+        if batch.counted && !waiting.is_notified.swap(true, Ordering::AcqRel) {
+            let _ = transport.inbox.send(PeerEvent::Drained { peer: *peer }).await;
+        }
     }
 
     async fn write_out(&mut self, bytes: &[u8]) -> Result<(), String> {
@@ -510,15 +507,6 @@ impl Writer {
             self.write.write_all(&piece).await.map_err(|error| error.to_string())?;
         }
         Ok(())
-    }
-}
-
-/// The next message, urgent ones first; `None` when the link is dropped and the queue is empty.
-async fn next(queues: &mut Queues) -> Option<Queued> {
-    tokio::select! {
-        biased;
-        Some(urgent) = queues.urgent.recv() => Some(urgent),
-        bulk = queues.bulk.recv() => bulk,
     }
 }
 

@@ -1,4 +1,4 @@
-//! Encrypted TCP connections to peers. Each connection has two tasks, which turn bytes into messages and back.
+//! Encrypted connections to peers, over TCP or [`quic`]. Each connection has two tasks, which turn bytes into messages and back.
 //!
 //! Nothing here makes decisions: every connection, message and failure goes to the driver's inbox as a [`PeerEvent`], in
 //! the order in which it happened. The first event of a connection has its [`Link`], through which the driver sends.
@@ -9,7 +9,9 @@
 //! [`TOTAL_QUEUE_BYTES`]).
 
 pub mod connection;
+pub mod link;
 pub mod proxy;
+pub mod quic;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -32,12 +34,13 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 
 use crate::machine::{CommandError, SPARE_INBOUND, clock, lock, share_descriptors};
-use connection::Unfinished;
+use connection::{Line, Unfinished};
 use proxy::Proxy;
+use quic::QuicPeers;
 
 pub use tally_wire::identity::{NodeId, NodeKey};
 
-pub use connection::Link;
+pub use link::{Backlog, Link, SendError, Traffic};
 
 /// Maximum size of one peer's messages that wait for the driver. Above it, its connection is not read for a while.
 pub const INBOX_BYTES_PER_PEER: usize = 4 << 20;
@@ -153,6 +156,8 @@ pub struct Transport {
     /// Room for all messages that wait for the driver.
     room: Arc<Semaphore>,
     unfinished: Arc<Unfinished>,
+    /// Empty if the node has no UDP port.
+    quic: Arc<OnceLock<QuicPeers>>,
 }
 
 impl Transport {
@@ -166,6 +171,7 @@ impl Transport {
             waiting: Arc::default(),
             room: Arc::new(Semaphore::new(TOTAL_INBOX_BYTES / ROOM_UNIT)),
             unfinished: Arc::new(Unfinished::new(TOTAL_UNFINISHED_BYTES)),
+            quic: Arc::default(),
         }
     }
 
@@ -186,8 +192,12 @@ impl Transport {
         lock(&self.config.pins).get(&address).copied()
     }
 
-    /// The address of a peer. Behind a proxy a name gets a stand-in; otherwise it is looked up.
+    /// The address of a peer. An identity gets a stand-in, and so does a name behind a proxy; other names are looked up.
     pub async fn resolve(&self, peer: &PeerAddress) -> Result<SocketAddr, String> {
+        if let Some(id) = peer.identity_alone() {
+            let no_port = || "a call by identity needs a UDP port, and this node has none".to_owned();
+            return self.quic.get().map(|_| quic::stand_in_for(id)).ok_or_else(no_port);
+        }
         match &peer.place {
             Place::Address(address) => Ok(*address),
             Place::Name(name) => {
@@ -214,7 +224,7 @@ impl Transport {
     /// An address as people know it: a stand-in is shown as the name that it stands for.
     pub fn show(&self, address: SocketAddr) -> String {
         let name = self.config.proxy.as_ref().and_then(|proxy| proxy.name_of(address));
-        name.unwrap_or_else(|| address.to_string())
+        name.or_else(|| self.identity_at(address).map(|id| id.to_string())).unwrap_or_else(|| address.to_string())
     }
 
     /// The proxy will need the name of this peer, which other peers know.
@@ -241,34 +251,6 @@ impl Transport {
         now.saturating_sub(last) >= WARNING_PAUSE_SECONDS
             && self.warned_at.compare_exchange(last, now, Ordering::Relaxed, Ordering::Relaxed).is_ok()
     }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Backlog {
-    pub bytes: usize,
-    /// How long the peer has read nothing, in milliseconds.
-    pub stalled_millis: u64,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SendError {
-    #[error("the peer does not read: {bytes} bytes wait for it")]
-    QueueFull { bytes: usize },
-    #[error("the connection has ended")]
-    Closed,
-}
-
-#[derive(Debug, Default)]
-pub struct Traffic {
-    pub received: AtomicU64,
-    pub sent: AtomicU64,
-    /// When something was last received, in seconds since the Unix epoch.
-    pub last_received: AtomicU64,
-    pub last_sent: AtomicU64,
-    /// The peer's identity after the handshake. It stays empty without encryption.
-    pub identity: OnceLock<NodeId>,
-    /// Host and port, if only the proxy knows the peer's IP address.
-    pub name: OnceLock<String>,
 }
 
 /// Length of the system's queue of connections that are not accepted yet.
@@ -317,27 +299,45 @@ pub async fn listen(transport: Transport, listener: TcpListener) {
             return;
         };
         let (stream, address) = listener.next().await;
-        tokio::spawn(connection::start(transport.clone(), stream, caller(address), Direction::Inbound, Some(slot)));
+        let (line, address) = (Line::Tcp(stream), caller(address));
+        tokio::spawn(connection::start(transport.clone(), line, address, Direction::Inbound, Some(slot)));
     }
 }
 
+/// For each of QUIC and TCP. The node's core waits 15 seconds.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Opens a connection. Success or failure goes to the inbox.
-pub async fn dial(transport: Transport, address: SocketAddr) {
-    let connected = match &transport.config.proxy {
+/// Opens a connection. Success or failure goes to the inbox. `may_speak_quic` is false if the peer is known not to.
+pub async fn dial(transport: Transport, address: SocketAddr, may_speak_quic: bool) {
+    let failure = match open_line(&transport, address, may_speak_quic).await {
+        Ok(line) => return connection::start(transport, line, address, Direction::Outbound, None).await,
+        Err(failure) => failure,
+    };
+    tracing::debug!(address = transport.show(address), reason = failure, "cannot connect");
+    let _ = transport.inbox.send(PeerEvent::DialFailed { address }).await;
+}
+
+async fn open_line(transport: &Transport, address: SocketAddr, may_speak_quic: bool) -> Result<Line, String> {
+    if let Some(quic) = transport.quic.get() {
+        if let Some(id) = transport.identity_at(address) {
+            return Ok(Line::Quic(Box::new(quic.call_identity(id).await.map_err(|error| error.to_string())?)));
+        }
+        // If the identity is wrong, TCP finds that too, and reports it.
+        if quic.is_preferred
+            && may_speak_quic
+            && let Ok(Ok(streams)) = timeout(DIAL_TIMEOUT, quic.port.call(address, transport.pin(address))).await
+        {
+            return Ok(Line::Quic(Box::new(streams)));
+        }
+    }
+    let stream = match &transport.config.proxy {
         Some(proxy) => proxy.connect(address).await.map_err(|error| error.to_string()),
         None => match timeout(DIAL_TIMEOUT, TcpStream::connect(address)).await {
             Ok(connected) => connected.map_err(|error| error.to_string()),
             Err(_) => Err("no answer".to_owned()),
         },
     };
-    let failure = match connected {
-        Ok(stream) => return connection::start(transport, stream, address, Direction::Outbound, None).await,
-        Err(failure) => failure,
-    };
-    tracing::debug!(address = transport.show(address), reason = failure, "cannot connect");
-    let _ = transport.inbox.send(PeerEvent::DialFailed { address }).await;
+    stream.map(Line::Tcp)
 }
 
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(20);

@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use mdns_sd::{ResolvedService, ServiceInfo};
 use tally_node_core::node::peers::peer::Direction;
+use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
+use tally_primitives::units::Height;
 use tally_wire::identity::{NodeId, NodeKey};
 use tally_wire::peer_address::PeerAddress;
-use tally_wire::{Message, encode_frame};
+use tally_wire::{Message, Services, encode_frame};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
@@ -86,7 +88,7 @@ async fn messages_arrive_in_order() {
         let (our_key, their_key) = (key_of(encrypted), key_of(encrypted));
         let (address, mut inbox) = listening_as(their_key.clone());
         let (caller, mut our_inbox) = transport(our_key.clone());
-        tokio::spawn(dial(caller, address));
+        tokio::spawn(dial(caller, address, false));
         let (ours, direction) = connected(&mut our_inbox).await;
         assert_eq!(direction, Direction::Outbound);
         let (theirs, direction) = connected(&mut inbox).await;
@@ -206,7 +208,7 @@ async fn a_call_to_nobody_fails() {
     let address = free.local_addr().unwrap();
     drop(free);
     let (caller, mut inbox) = transport(None);
-    tokio::spawn(dial(caller, address));
+    tokio::spawn(dial(caller, address, false));
     match next(&mut inbox).await {
         PeerEvent::DialFailed { address: failed } => assert_eq!(failed, address),
         other => panic!("{other:?}"),
@@ -250,7 +252,7 @@ async fn mismatched_encryption_is_reported_on_both_sides() {
     for encrypting_caller in [true, false] {
         let (address, mut inbox) = listening_as((!encrypting_caller).then(key));
         let (caller, mut our_inbox) = transport(encrypting_caller.then(key));
-        tokio::spawn(dial(caller, address));
+        tokio::spawn(dial(caller, address, false));
         let (ours, _) = connected(&mut our_inbox).await;
         let (theirs, _) = connected(&mut inbox).await;
         // A caller speaks at once; a node called by a stranger names its network.
@@ -269,7 +271,7 @@ async fn an_encrypting_node_accepts_plaintext_from_this_machine() {
     for accept in [AcceptPlaintext::Local, AcceptPlaintext::All] {
         let (address, mut inbox) = listening_with(Some(key()), accept);
         let (caller, mut our_inbox) = transport(None);
-        tokio::spawn(dial(caller, address));
+        tokio::spawn(dial(caller, address, false));
         let (ours, _) = connected(&mut our_inbox).await;
         let (theirs, _) = connected(&mut inbox).await;
         ours.send(Message::Ping { nonce: 1 }).unwrap();
@@ -286,7 +288,7 @@ async fn a_pinned_address_only_accepts_its_identity() {
     let (address, mut inbox) = listening_as(Some(right.clone()));
     let (caller, mut our_inbox) = transport(Some(key()));
     caller.set_pin(address, Some(key().id()));
-    tokio::spawn(dial(caller.clone(), address));
+    tokio::spawn(dial(caller.clone(), address, false));
     let (_ours, _) = connected(&mut our_inbox).await;
     let (_theirs, _) = connected(&mut inbox).await;
     let reason = end(&mut our_inbox).await;
@@ -294,7 +296,7 @@ async fn a_pinned_address_only_accepts_its_identity() {
     end(&mut inbox).await;
 
     caller.set_pin(address, Some(right.id()));
-    tokio::spawn(dial(caller, address));
+    tokio::spawn(dial(caller, address, false));
     let (ours, _) = connected(&mut our_inbox).await;
     let (_theirs, _) = connected(&mut inbox).await;
     ours.send(Message::Ping { nonce: 1 }).unwrap();
@@ -305,7 +307,7 @@ async fn a_pinned_address_only_accepts_its_identity() {
 async fn urgent_messages_overtake_large_ones() {
     let (address, mut inbox) = listening_as(Some(key()));
     let (caller, mut our_inbox) = transport(Some(key()));
-    tokio::spawn(dial(caller, address));
+    tokio::spawn(dial(caller, address, false));
     let (ours, _) = connected(&mut our_inbox).await;
     let (theirs, _) = connected(&mut inbox).await;
     // Both have finished the handshake, so long frames are allowed.
@@ -391,4 +393,37 @@ fn nodes_of_one_network_find_each_other() {
     let mut silent = seen(&other);
     silent.addresses = HashSet::new();
     assert_eq!(neighbours(&silent, &own_name, GENESIS), []);
+}
+
+/// Sends long messages to a peer that does not read yet, and then a ping. Returns where the ping begins in the peer's
+/// stream, counted from the first long message, and how long each of these is.
+#[cfg(target_os = "linux")]
+async fn place_of_an_urgent_message(services: Services) -> (usize, usize) {
+    let (address, mut inbox) = listening();
+    let mut stream = TcpStream::connect(address).await.unwrap();
+    let (link, _) = connected(&mut inbox).await;
+    link.traffic().services.set(services).unwrap();
+    let long = Message::Filters { start: Height::GENESIS, filters: vec![BlockFilter::from_bytes(vec![0; 500]); 990] };
+    (0..20).for_each(|_| link.send(long.clone()).unwrap());
+    let mut bytes = vec![stream.read_u8().await.unwrap()];
+    let ping = encode_frame(MAGIC, &Message::Ping { nonce: u64::MAX });
+    link.send(Message::Ping { nonce: u64::MAX }).unwrap();
+    loop {
+        let searched = bytes.len().saturating_sub(ping.len());
+        stream.read_buf(&mut bytes).await.unwrap();
+        if let Some(place) = bytes[searched..].windows(ping.len()).position(|window| window == ping) {
+            return (searched + place, encode_frame(MAGIC, &long).len());
+        }
+    }
+}
+
+// Only Linux can limit what waits in the system.
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn an_urgent_message_passes_a_long_one() {
+    let (place, length) = place_of_an_urgent_message(Services::PIECES).await;
+    assert!(place < length, "{place} bytes came first");
+    // An older node gets whole frames.
+    let (place, length) = place_of_an_urgent_message(Services::NONE).await;
+    assert_eq!(place, length);
 }

@@ -18,6 +18,7 @@ mod peers;
 mod process;
 mod proxy;
 mod prune;
+mod quic;
 mod repair;
 mod settings;
 mod signals;

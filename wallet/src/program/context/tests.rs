@@ -29,6 +29,7 @@ fn paths_below_the_wallets_directory_are_stored_relative() {
             },
         ],
         light: vec!["192.0.2.7:9740".parse().unwrap()],
+        seed: vec!["seed.example.org".parse().unwrap()],
         proxy: Some("127.0.0.1:9050".parse().unwrap()),
     };
     config.save(&wallet).unwrap();

@@ -17,11 +17,12 @@ use tally_process::proxy::{PATIENCE, ProxyAddress};
 use tally_rpc::transaction::TransactionInfo;
 use tally_wire::connection::{ConnectionError, Encoder, Event, PeerConnection};
 use tally_wire::noise::{NodeKey, NoiseError};
-use tally_wire::peer_address::PeerAddress;
+use tally_wire::peer_address::{PeerAddress, with_default_port};
 use tally_wire::version::PROTOCOL_VERSION;
 use tally_wire::{InventoryItem, Message, Services, Version};
 use tokio::runtime::Builder;
 
+use super::by_identity::Call;
 use super::chain::HeaderChain;
 use super::memory::{Findings, Memory};
 use super::sync::{Found, Outside, Peer, synchronise};
@@ -42,10 +43,23 @@ const SILENCE_SECONDS: u64 = 30;
 
 const READ_BYTES: usize = 64 << 10;
 
+/// How peers are reached.
+#[derive(Debug)]
+pub struct Ways {
+    pub proxy: Option<ProxyAddress>,
+    /// Public nodes as `host:port`, which are asked for peers without an address.
+    pub seeds: Vec<String>,
+}
+
 hide_in_debug!(Link);
 
+enum Line {
+    Tcp(TcpStream),
+    Quic(Box<Call>),
+}
+
 pub struct Link {
-    stream: TcpStream,
+    line: Line,
     connection: PeerConnection,
     encoder: Encoder,
     buffer: Vec<u8>,
@@ -58,33 +72,37 @@ impl Link {
     /// Connects to a peer and makes both handshakes. Returns also the height that the peer claims.
     pub fn connect(
         peer: &PeerAddress,
-        proxy: Option<&ProxyAddress>,
+        ways: &Ways,
         params: &Params,
         now: Timestamp,
     ) -> Result<(Link, Height), PeerFault> {
         let unreachable = |source| PeerFault::Unreachable { source };
-        let place = peer.host_and_port(params.peer_port);
-        let dialled = proxy.map_or_else(|| dial(&place), |proxy| dial_through(proxy, &place));
-        let mut stream = dialled.map_err(unreachable)?;
-        let patience = if proxy.is_some() { PROXY_SECONDS } else { CONNECT_SECONDS };
-        let limit = Some(Duration::from_secs(patience));
-        stream.set_read_timeout(limit).and_then(|()| stream.set_write_timeout(limit)).map_err(unreachable)?;
-        stream.set_nodelay(true).map_err(unreachable)?;
+        let patience = if ways.proxy.is_some() { PROXY_SECONDS } else { CONNECT_SECONDS };
         // A new key each time, so that peers cannot recognise the wallet.
         let key = NodeKey::generate().map_err(|source| NoiseError::Crypto { source })?;
-        let mut connection = PeerConnection::call(&key, params.magic, peer.id)?;
-        let encoder = shake_hands(&mut stream, &mut connection)?;
-        let mut link = Link {
-            stream,
-            connection,
-            encoder,
-            buffer: vec![0; READ_BYTES],
-            min_fee_rate: FeeRate::ZERO,
-            ready_at: Instant::now(),
+        let (line, (connection, encoder)) = match (peer.identity_alone(), &ways.proxy) {
+            (Some(_), Some(_)) => return Err(PeerFault::BesideProxy),
+            (Some(id), None) => {
+                let call = Call::connect(id, &ways.seeds, key, params.genesis_hash()).map_err(unreachable)?;
+                (Line::Quic(Box::new(call)), PeerConnection::opened(params.magic))
+            }
+            (None, proxy) => {
+                let place = peer.host_and_port(params.peer_port);
+                let dialled = proxy.as_ref().map_or_else(|| dial(&place), |proxy| dial_through(proxy, &place));
+                let mut stream = dialled.map_err(unreachable)?;
+                let limit = |seconds| Some(Duration::from_secs(seconds));
+                stream.set_read_timeout(limit(patience)).map_err(unreachable)?;
+                stream.set_write_timeout(limit(patience.max(SILENCE_SECONDS))).map_err(unreachable)?;
+                stream.set_nodelay(true).map_err(unreachable)?;
+                let mut connection = PeerConnection::call(&key, params.magic, peer.id)?;
+                let encoder = shake_hands(&mut stream, &mut connection)?;
+                (Line::Tcp(stream), (connection, encoder))
+            }
         };
+        let buffer = vec![0; READ_BYTES];
+        let mut link =
+            Link { line, connection, encoder, buffer, min_fee_rate: FeeRate::ZERO, ready_at: Instant::now() };
         let height = link.introduce(params, now, patience)?;
-        let limit = Some(Duration::from_secs(SILENCE_SECONDS));
-        link.stream.set_write_timeout(limit).map_err(unreachable)?;
         link.ready_at = Instant::now();
         Ok((link, height))
     }
@@ -131,7 +149,12 @@ impl Link {
 
     pub fn send(&mut self, messages: &[Message]) -> Result<(), PeerFault> {
         for message in messages {
-            self.stream.write_all(&self.encoder.encode(message)).map_err(|error| closed(&error))?;
+            let bytes = self.encoder.encode(message);
+            let written = match &mut self.line {
+                Line::Tcp(stream) => stream.write_all(&bytes),
+                Line::Quic(call) => call.write(&bytes, Duration::from_secs(SILENCE_SECONDS)),
+            };
+            written.map_err(|error| closed(&error))?;
         }
         Ok(())
     }
@@ -161,13 +184,16 @@ impl Link {
             return Ok(false);
         }
         let limit = left.min(Duration::from_secs(SILENCE_SECONDS));
-        self.stream.set_read_timeout(Some(limit)).map_err(|error| closed(&error))?;
-        match self.stream.read(&mut self.buffer) {
-            Ok(0) => Err(PeerFault::Closed { reason: "it hung up".to_owned() }),
-            Ok(count) => {
-                self.connection.push(&self.buffer[..count]);
-                Ok(true)
+        let read = match &mut self.line {
+            Line::Tcp(stream) => {
+                let read = stream.set_read_timeout(Some(limit)).and_then(|()| stream.read(&mut self.buffer));
+                read.inspect(|count| self.connection.push(&self.buffer[..*count]))
             }
+            Line::Quic(call) => call.read(&mut self.connection, &mut self.buffer, limit),
+        };
+        match read {
+            Ok(0) => Err(PeerFault::Closed { reason: "it hung up".to_owned() }),
+            Ok(_) => Ok(true),
             Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut) => Ok(false),
             Err(error) if error.kind() == io::ErrorKind::Interrupted => Ok(true),
             Err(error) => Err(closed(&error)),
@@ -253,7 +279,7 @@ struct AccountFindings {
 #[derive(Debug)]
 struct Calls {
     addresses: Vec<PeerAddress>,
-    proxy: Option<ProxyAddress>,
+    ways: Ways,
     params: Params,
     /// One for each peer; `None` if there is no connection.
     links: Vec<Option<Link>>,
@@ -276,12 +302,12 @@ fn now() -> Timestamp {
 impl Calls {
     fn call(&mut self, peer: usize) -> Result<Height, PeerFault> {
         self.links[peer] = None;
-        let is_shown = self.shown.is_some() && self.proxy.is_some();
+        let is_shown = self.shown.is_some() && self.ways.proxy.is_some();
         if is_shown {
             let address = &self.addresses[peer];
             notice::progress(format_args!("calling {address} through the proxy; Tor may need two minutes at first"));
         }
-        let connected = Link::connect(&self.addresses[peer], self.proxy.as_ref(), &self.params, now());
+        let connected = Link::connect(&self.addresses[peer], &self.ways, &self.params, now());
         if is_shown {
             notice::progress("");
         }
@@ -359,17 +385,23 @@ impl Outside for Calls {
 }
 
 impl LightClient {
-    /// Saves its findings beside the wallet file `wallet`. Connects to nobody yet.
+    /// Saves its findings beside the wallet file `wallet`. Connects to nobody yet. A peer without an address is looked for at `seeds`, at the
+    /// other peers, and at the network's seeds.
     pub fn new(
         addresses: Vec<PeerAddress>,
+        seeds: &[PeerAddress],
         proxy: Option<ProxyAddress>,
         params: Params,
         wallet: PathBuf,
     ) -> LightClient {
+        let public = seeds.iter().chain(&addresses).filter(|peer| peer.identity_alone().is_none());
+        let usual = params.seeds.iter().map(|seed| with_default_port(seed, params.peer_port));
+        let ways =
+            Ways { proxy, seeds: public.map(|peer| peer.host_and_port(params.peer_port)).chain(usual).collect() };
         let (links, question, deadline) = (addresses.iter().map(|_| None).collect(), Vec::new(), Instant::now());
         let shown = notice::is_watched().then(Instant::now);
         let calls =
-            Calls { addresses, proxy, params, links, question, deadline, is_repeated: false, memory: None, shown };
+            Calls { addresses, ways, params, links, question, deadline, is_repeated: false, memory: None, shown };
         LightClient { wallet, peers: Vec::new(), calls, known: None }
     }
 

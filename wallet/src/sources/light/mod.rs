@@ -5,6 +5,7 @@
 //!
 //! [`sync`] decides what to ask which peer next, and [`client`] does it: commands use only that.
 
+mod by_identity;
 pub mod chain;
 pub mod client;
 pub mod memory;
@@ -35,6 +36,8 @@ pub(super) fn and(spelling: &Option<String>) -> String {
 pub enum PeerFault {
     #[error("cannot be reached: {source}")]
     Unreachable { source: io::Error },
+    #[error("has no address, and the search for it would pass beside the proxy: give ID@HOST:PORT")]
+    BesideProxy,
     #[error(transparent)]
     Noise(#[from] NoiseError),
     #[error("closed the connection: {reason}")]

@@ -125,6 +125,11 @@ impl AddressBook {
         self.entries.get(&canonical(address)).is_some_and(|entry| entry.tried)
     }
 
+    /// What a node offered when it shook hands with us.
+    pub fn services_if_tried(&self, address: SocketAddr) -> Option<Services> {
+        self.entries.get(&canonical(address)).filter(|entry| entry.tried).map(|entry| entry.services)
+    }
+
     pub(crate) fn is_own(&self, address: SocketAddr) -> bool {
         self.own.contains(&canonical(address))
     }

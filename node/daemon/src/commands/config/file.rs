@@ -67,7 +67,7 @@ impl ConfigFile {
 }
 
 /// Each key, what it takes, and an example.
-const FORMS: [(&str, &str, &str); 49] = [
+const FORMS: [(&str, &str, &str); 50] = [
     ("network", "the name of a network, or a network file", "'testnet'"),
     ("data-dir", "a directory", "'~/chain'"),
     ("index-engine", "fjall, sled or redb", "'fjall'"),
@@ -94,6 +94,7 @@ const FORMS: [(&str, &str, &str); 49] = [
     ("tor-control", "the address of Tor's control port", "'127.0.0.1:9051'"),
     ("tor-password", "a password", "'correct horse'"),
     ("discover-lan", "true or false", "true"),
+    ("quic", "accept, prefer or off", "'prefer'"),
     ("max-upload", "a number of megabytes a day", "500"),
     (
         "minimum-chain-work",

@@ -42,6 +42,7 @@ use crate::machine::{CommandError, Result, shortened};
 use crate::mining::MineConfig;
 use crate::network::AcceptPlaintext;
 use crate::network::proxy::Proxy;
+use crate::network::quic::UseQuic;
 use crate::rpc::access::accounts::{Account, AccountError};
 use crate::store::StoreConfig;
 use crate::store::directory::{GENESIS_FILE, holds_chain};
@@ -63,6 +64,7 @@ pub struct Config {
     pub discover_lan: bool,
     pub encrypt_peers: bool,
     pub accept_plaintext: AcceptPlaintext,
+    pub quic: UseQuic,
     pub rpc: RpcConfig,
     pub web_listen: Option<SocketAddr>,
     /// Only users and holders of tokens see the explorer.
@@ -138,6 +140,7 @@ impl Config {
             discover_lan: settings.peers.discover_lan.unwrap_or(false),
             encrypt_peers: encrypt_peers(&given)?,
             accept_plaintext: settings.peers.accept_plaintext.unwrap_or_default(),
+            quic: quic(&given)?,
             rpc: rpc(&given, here(params.rpc_port))?,
             web_closed: settings.web_closed.unwrap_or(false),
             web_listen: settings.web_listen.map(|address| address.or(here(params.web_port))),
@@ -207,6 +210,29 @@ fn encrypt_peers(given: &Given<'_>) -> Result<bool> {
             .with_hint("leave out --plaintext-peers, or the part before the @"));
     }
     Ok(is_encrypted)
+}
+
+/// QUIC is off where it would undo another setting. If the owner wants both, the node says that it cannot.
+fn quic(given: &Given<'_>) -> Result<UseQuic> {
+    let peers = &given.settings.peers;
+    let obstacles = [
+        (peers.proxy.is_some(), "--proxy", "UDP would pass beside the proxy"),
+        (peers.plaintext_peers == Some(true), "--plaintext-peers", "QUIC always encrypts"),
+        (peers.max_inbound == Some(0), "--max-inbound 0", "a node that accepts no peers opens no UDP port"),
+        (peers.quic == Some(UseQuic::Off), "--quic off", "only QUIC passes through routers"),
+    ];
+    let Some((_, option, reason)) = obstacles.into_iter().find(|(applies, ..)| *applies) else {
+        return Ok(peers.quic.unwrap_or_default());
+    };
+    if let Some(peer) = given.settings.connect.iter().find(|peer| peer.identity_alone().is_some()) {
+        return Err(given
+            .wrong("connect", format!("{peer} has no address, and {option} forbids looking for it: {reason}"))
+            .with_hint(format!("give ID@HOST:PORT, or leave out {option}")));
+    }
+    if peers.quic.is_some_and(|wanted| wanted != UseQuic::Off) {
+        return Err(given.wrong("quic", reason).with_hint(format!("leave out --quic or {option}")));
+    }
+    Ok(UseQuic::Off)
 }
 
 const TOR_CONTROL_PORT: u16 = 9_051;
@@ -577,11 +603,12 @@ fn max_inbound(given: &Given<'_>) -> Result<usize> {
     Ok(count)
 }
 
-/// How the node finds peers by itself. One that has peers to stay connected to looks for no others, unless it is told
-/// to.
+/// How the node finds peers by itself. One that has addresses to stay connected to looks for no others, unless it is told
+/// to. An identity alone is not enough: other peers must say where it is.
 fn finding(given: &Given<'_>, params: &Params) -> Result<FindingConfig> {
     let peers = &given.settings.peers;
-    let has_its_peers = !given.settings.connect.is_empty() && peers.discover_lan != Some(true);
+    let has_address = given.settings.connect.iter().any(|peer| peer.identity_alone().is_none());
+    let has_its_peers = has_address && peers.discover_lan != Some(true);
     let full_peers = peers.max_outbound.unwrap_or(if has_its_peers { 0 } else { OUTBOUND_PEERS });
     if full_peers > MAX_OUTBOUND {
         return Err(given.wrong("max-outbound", format!("must be at most {MAX_OUTBOUND}")));

@@ -24,6 +24,7 @@ use tally_process::server::ServerAddress;
 use tally_wire::peer_address::PeerAddress;
 
 use crate::network::AcceptPlaintext;
+use crate::network::quic::UseQuic;
 use crate::store::index::Engine;
 
 /// All settings of `node run`.
@@ -62,8 +63,8 @@ pub struct Settings {
     /// Address that is paid for blocks of miners that name no address of their own [default: the address of --mine]
     #[arg(long, value_name = "ADDRESS", env = "TALLY_PAYOUT")]
     pub payout: Option<String>,
-    /// A peer to stay connected to, as HOST:PORT or ID@HOST:PORT; may be repeated. The node then looks for no other
-    /// peers, unless --max-outbound is given
+    /// A peer to stay connected to, as HOST:PORT, ID@HOST:PORT, or ID alone for a node behind a router; may be repeated.
+    /// With a HOST, the node looks for no other peers, unless --max-outbound is given
     #[arg(long, value_name = "PEER", env = "TALLY_CONNECT", value_delimiter = ',')]
     pub connect: Vec<PeerAddress>,
     #[command(flatten)]
@@ -231,6 +232,10 @@ pub struct PeerArgs {
     /// everything else is still checked [default: none, check all]
     #[arg(long, value_name = "HASH", env = "TALLY_ASSUME_VALID")]
     pub assume_valid: Option<BlockHash>,
+    /// Use of QUIC, at the UDP port with the number of --listen: accept (others can call by it, also through routers),
+    /// prefer (also call by it, before TCP) or off [default: accept; off with --proxy, --plaintext-peers or --max-inbound 0]
+    #[arg(long, value_name = "USE", env = "TALLY_QUIC", value_parser = word::<UseQuic>(["accept", "prefer", "off"]))]
+    pub quic: Option<UseQuic>,
     /// Do not encrypt connections, so that everybody can read them; other nodes accept such callers only from their own machine
     #[arg(long, value_name = "BOOL", env = "TALLY_PLAINTEXT_PEERS", num_args = 0..=1, default_missing_value = "true")]
     pub plaintext_peers: Option<bool>,

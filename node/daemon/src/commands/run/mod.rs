@@ -15,7 +15,9 @@ use tally_node_core::chain::store::StoreError;
 use tally_node_core::node::discovery::buckets::Secret;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::{Node, NodeConfig};
+use tally_quic::QuicConfig;
 use tally_rpc::node_file::NodeFile;
+use tally_wire::Services;
 use tally_wire::identity::NodeKey;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -32,6 +34,7 @@ use crate::driver::onion::{self, OnionConfig};
 use crate::driver::{Driver, DriverError, Kept, NodeHandle};
 use crate::machine::{CommandError, LastRun, Replaceable, Result, clock, lock, random_bytes};
 use crate::mining::{Miner, MinerStatus, Stratum};
+use crate::network::quic::UseQuic;
 use crate::network::{Lan, Transport, TransportConfig, listen};
 use crate::rpc::{self, Coinbases, Context};
 use crate::store::Store;
@@ -74,7 +77,7 @@ fn log_plan(config: &Config) {
 
 /// Runs everything above the store, until the node is told to stop or finds its store damaged.
 async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) -> Result<Ended> {
-    let (node, replaceable) = match make_node(&process, &store, sockets.peers.1.port()).await? {
+    let (node, replaceable) = match make_node(&process, &store, &sockets).await? {
         Ok(made) => made,
         Err(reason) => return Ok(Ended::Damaged { reason }),
     };
@@ -112,8 +115,10 @@ async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) ->
 async fn make_node(
     process: &Arc<Process>,
     store: &Store,
-    listen_port: u16,
+    sockets: &Sockets,
 ) -> Result<Result<(Node, Replaceable), String>> {
+    let listen_port = sockets.peers.1.port();
+    let transport_services = Services::PIECES.with(if sockets.udp.is_some() { Services::QUIC } else { Services::NONE });
     let (process, store) = (Arc::clone(process), store.clone());
     off_thread(move || {
         let (location, usual) = (&process.config.location, process.config.node.clone());
@@ -123,6 +128,7 @@ async fn make_node(
         let rules_file = location.data_dir().join(RULES_FILE);
         let node_config = NodeConfig {
             listen_port,
+            transport_services,
             rechecks_new_rules: fs::read_to_string(&rules_file).ok().as_ref() != Some(&rules),
             estimates: last_run.estimates,
             bans: last_run.bans,
@@ -212,11 +218,12 @@ async fn serve(
     let (peers, listen_address) = open_socket(&sockets.peers)?;
     let (stop, _) = watch::channel(false);
     forward_stop(process, stop.clone());
+    start_quic(process, sockets, &transport);
     let survivors = std::mem::take(&mut *lock(&process.survivors));
     restore_state(survivors.node, handle);
 
     tokio::spawn(listen(transport.clone(), peers));
-    connect_to_peers(config, handle, &transport);
+    connect_to_peers(process, handle, &transport);
     open_hidden_service(config, handle, listen_address);
     let _lan = discover_lan(config, &process.key, listen_address, &transport);
     let miner = start_miner(config, survivors.miner_limit, handle, tasks)?;
@@ -254,8 +261,22 @@ async fn serve(
         process.withdraw();
         keeper.keep().await;
     }
+    context.transport.close_quic();
     context.stop.send_replace(true);
     Ok((is_told_to_stop, miner))
+}
+
+/// A node also works without, for example on a system whose sockets lack an option.
+fn start_quic(process: &Process, sockets: &Sockets, transport: &Transport) {
+    let Some(socket) = &sockets.udp else { return };
+    let Process { config, key, .. } = process;
+    let FindingConfig { own_address: external_address, groups, .. } = config.node.finding;
+    let genesis = config.location.params.genesis_hash();
+    let quic = QuicConfig { key: key.clone(), genesis, callers: None, external_address, groups };
+    let start = |socket| transport.start_quic(socket, quic, config.quic == UseQuic::Prefer);
+    if let Err(error) = socket.try_clone().and_then(start) {
+        tracing::warn!("cannot use QUIC: {error}. The node uses TCP only");
+    }
 }
 
 /// If the process stops, so does this run. A run may also stop alone, when a repair follows.
@@ -300,8 +321,9 @@ const RESOLVE_PAUSE: Duration = Duration::from_secs(30);
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Connects to the peers of the configuration. A name that is not found is looked up again until it is.
-fn connect_to_peers(config: &Config, handle: &NodeHandle, transport: &Transport) {
-    for peer in &config.connect {
+fn connect_to_peers(process: &Process, handle: &NodeHandle, transport: &Transport) {
+    // Friends share one list of their identities.
+    for peer in process.config.connect.iter().filter(|peer| peer.identity_alone() != Some(process.key.id())) {
         let (peer, handle, transport) = (peer.clone(), handle.clone(), transport.clone());
         tokio::spawn(async move {
             let mut is_reported = false;
@@ -316,7 +338,7 @@ fn connect_to_peers(config: &Config, handle: &NodeHandle, transport: &Transport)
                 }
                 sleep(RESOLVE_PAUSE).await;
             };
-            transport.set_pin(address, peer.id);
+            transport.set_pin(address, peer.identity());
             // It fails if two names have the same address, or if the node stops: both are fine.
             let _ = handle.call(move |core, now| core.node.add_node(now, address)).await;
         });

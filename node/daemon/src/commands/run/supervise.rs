@@ -9,7 +9,7 @@
 //! saved everything does not wait for its index.
 
 use std::future::pending;
-use std::net::{SocketAddr, TcpListener as StdListener};
+use std::net::{SocketAddr, TcpListener as StdListener, UdpSocket};
 use std::path::Path;
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
@@ -37,6 +37,7 @@ use crate::commands::store::open_store_to_run;
 use crate::driver::Kept;
 use crate::machine::{self, CommandError, PrivateFile, Result, lock};
 use crate::network::connection::open_key;
+use crate::network::quic::UseQuic;
 use crate::network::{Pins, bind};
 use crate::rpc::{Guard, refuse_during_repair};
 use crate::store::directory::{check_password_file, protect, refuse_foreign_files};
@@ -332,6 +333,8 @@ pub(super) type Listening<Listener> = (Listener, SocketAddr);
 /// runtime, and each run of the node has its own runtime: [`open_socket`] makes them.
 pub(super) struct Sockets {
     pub(super) peers: Listening<StdListener>,
+    /// At the same address, for QUIC.
+    pub(super) udp: Option<UdpSocket>,
     pub(super) rpc: Listening<StdListener>,
     pub(super) web: Option<Listening<StdListener>>,
     pub(super) stratum: Option<Listening<StdListener>>,
@@ -344,8 +347,26 @@ impl Sockets {
             let bound = listener.local_addr().map_err(CommandError::failure)?;
             Ok((listener.into_std().map_err(CommandError::failure)?, bound))
         };
+        // The system chooses a port that is free for TCP. For UDP it may be taken.
+        let mut tries = if config.listen.port() == 0 { 10 } else { 1 };
+        let (peers, udp) = loop {
+            let peers = bind(config.listen, "--listen")?;
+            tries -= 1;
+            match (config.quic != UseQuic::Off).then(|| tally_quic::bind(peers.1)).transpose() {
+                Ok(udp) => break (peers, udp),
+                Err(_) if tries > 0 => {}
+                Err(error) => {
+                    let port = peers.1.port();
+                    tracing::warn!(
+                        "cannot open UDP port {port}: {error}. The node uses TCP only; --listen chooses another port"
+                    );
+                    break (peers, None);
+                }
+            }
+        };
         Ok(Self {
-            peers: bind(config.listen, "--listen")?,
+            peers,
+            udp,
             rpc: bind(config.rpc.listen, "--rpc-listen")?,
             web: config.web_listen.map(|address| bind(address, "--web-listen")).transpose()?,
             stratum: config.stratum_listen.map(|address| bind(address, "--stratum-listen")).transpose()?,

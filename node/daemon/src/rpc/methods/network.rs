@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
+use serde::Serialize;
 use serde_json::Value;
 use tally_node_core::chain::Chain;
 use tally_node_core::node::NodeConfig;
@@ -20,10 +21,12 @@ use tally_rpc::error::{
 use tally_rpc::methods::{self, MAX_CLOCK_AHEAD_SECONDS};
 use tally_rpc::network::{BannedPeer, ConnectionType, LocalAddress, NetworkInfo, PeerInfo};
 use tally_wire::peer_address::{PeerAddress, Place};
+use tally_wire::stand_in::is_stand_in;
 
 use super::json_of;
 use crate::driver::Core;
 use crate::machine::{self, BANS_FILE, clock};
+use crate::network::link::Route;
 use crate::rpc::{Context, Result, blocking};
 
 const DEFAULT_BAN_SECONDS: u64 = 24 * 60 * 60;
@@ -41,7 +44,16 @@ pub(super) async fn getpeerinfo(context: &Context) -> Result<Value> {
     json_of(&peers.await?)
 }
 
-pub(crate) fn describe(core: &Core, peer: &CorePeer) -> PeerInfo {
+/// One entry of `getpeerinfo`.
+#[derive(Serialize)]
+pub(crate) struct ConnectedPeer {
+    #[serde(flatten)]
+    pub info: PeerInfo,
+    #[serde(flatten)]
+    pub route: Route,
+}
+
+pub(crate) fn describe(core: &Core, peer: &CorePeer) -> ConnectedPeer {
     let traffic = core.traffic(peer.id);
     let count = |counter: fn(&crate::network::Traffic) -> &std::sync::atomic::AtomicU64| {
         traffic.map_or(0, |traffic| counter(traffic).load(Ordering::Relaxed))
@@ -50,7 +62,7 @@ pub(crate) fn describe(core: &Core, peer: &CorePeer) -> PeerInfo {
     let as_seconds = |millis: u64| millis as f64 / 1000.0;
     let inbound = peer.direction == Direction::Inbound;
     let identity = traffic.and_then(|traffic| traffic.identity.get());
-    PeerInfo {
+    let info = PeerInfo {
         id: peer.id.0,
         addr: traffic.and_then(|traffic| traffic.name.get()).map_or_else(|| peer.address.to_string(), String::clone),
         listen_port: peer.listen_address.map_or(0, |address| address.port()),
@@ -84,7 +96,8 @@ pub(crate) fn describe(core: &Core, peer: &CorePeer) -> PeerInfo {
         minfeefilter: peer.fee_filter,
         transport_protocol_type: if identity.is_some() { "v2" } else { "v1" }.to_owned(),
         node_id: identity.map(ToString::to_string),
-    }
+    };
+    ConnectedPeer { info, route: traffic.map(|traffic| traffic.route).unwrap_or_default() }
 }
 
 /// The height of the last block that a peer's best chain and the active chain have in common.
@@ -149,6 +162,9 @@ pub(super) async fn addnode(context: &Context, arguments: &Arguments) -> Result<
     if peer.id.is_some() && !context.transport.is_encrypted() {
         return Err(RpcError::invalid_parameter("without encryption a peer cannot prove its identity"));
     }
+    if peer.identity_alone() == Some(context.id) {
+        return Err(RpcError::new(MISC_ERROR, format!("{peer} is this node itself")));
+    }
     let address = context
         .transport
         .resolve(&peer)
@@ -156,8 +172,8 @@ pub(super) async fn addnode(context: &Context, arguments: &Arguments) -> Result<
         .map_err(|reason| RpcError::invalid_parameter(format!("{text:?} is not found: {reason}")))?;
     let earlier = context.transport.pin(address);
     let is_removal = command == "remove";
-    if peer.id.is_some() && !is_removal {
-        context.transport.set_pin(address, peer.id);
+    if peer.identity().is_some() && !is_removal {
+        context.transport.set_pin(address, peer.identity());
     }
     let outcome = context.node.call(move |core, now| match command.as_str() {
         "add" => core.node.add_node(now, address),
@@ -179,7 +195,9 @@ pub(super) async fn addnode(context: &Context, arguments: &Arguments) -> Result<
             ManualPeerError::NotAdded { .. } => CLIENT_NODE_NOT_ADDED,
             _ => MISC_ERROR,
         };
-        RpcError::new(code, error.to_string())
+        // A stand-in means nothing to the user.
+        let shown = if is_stand_in(address.ip()) { peer.to_string() } else { address.to_string() };
+        RpcError::new(code, error.to_string().replace(&address.to_string(), &shown))
     })?;
     Ok(Value::Null)
 }
@@ -194,10 +212,18 @@ pub(super) async fn disconnectnode(context: &Context, arguments: &Arguments) -> 
             // Behind a proxy, peers are listed by name.
             let address = match address.parse::<PeerAddress>().map_err(|_| odd())? {
                 PeerAddress { place: Place::Address(address), .. } => address,
-                peer if context.transport.has_proxy() => context.transport.resolve(&peer).await.map_err(|_| odd())?,
+                peer if context.transport.has_proxy() || peer.identity_alone().is_some() => {
+                    context.transport.resolve(&peer).await.map_err(|_| odd())?
+                }
                 _ => return Err(odd()),
             };
-            context.node.call(move |core, now| core.node.disconnect_address(now, address)).await
+            let disconnect = context.node.call(move |core, now| {
+                // A peer that was called by its identity is listed with the address at which it was found.
+                let is_listed = |peer: &CorePeer| describe(core, peer).info.addr == address.to_string();
+                let known_as = core.node.peers(now).find(is_listed).map_or(address, |peer| peer.address);
+                core.node.disconnect_address(now, known_as)
+            });
+            disconnect.await
         }
         (None, Some(id)) => context.node.call(move |core, now| core.node.disconnect_peer(now, PeerId(id))).await,
         _ => return Err(RpcError::invalid_parameter("give either an address or a nodeid")),

@@ -14,13 +14,13 @@ use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tally_rpc::chain::{ChainTip, ChainTipStatus, DeploymentInfo, SignalStatistics};
-use tally_rpc::network::{ConnectionType, PeerInfo};
+use tally_rpc::network::ConnectionType;
 
 use super::{App, Asked};
 use crate::driver::Core;
 use crate::rpc::methods::chain::{body, difficulty};
 use crate::rpc::methods::mining::{HASH_RATE_BLOCKS, hash_rate};
-use crate::rpc::methods::network::{count_peers, describe};
+use crate::rpc::methods::network::{ConnectedPeer, count_peers, describe};
 use crate::web::parts::{self, Failure, Page, Result};
 
 const BLOCKS: u32 = 15;
@@ -398,7 +398,7 @@ const MAX_PEERS: usize = 500;
 
 #[derive(Serialize)]
 pub(super) struct PeersPage {
-    peers: Vec<PeerInfo>,
+    peers: Vec<ConnectedPeer>,
 }
 
 pub(super) async fn read_peers(app: &App) -> Result<PeersPage> {
@@ -439,7 +439,7 @@ impl Page for PeersPage {
     }
 }
 
-fn row(peer: &PeerInfo) -> Markup {
+fn row(ConnectedPeer { info: peer, route }: &ConnectedPeer) -> Markup {
     html! {
         tr {
             td { (peer.addr) }
@@ -447,6 +447,7 @@ fn row(peer: &PeerInfo) -> Markup {
             td {
                 (kind(peer.connection_type))
                 @if peer.transport_protocol_type == "v1" { ", " span.warn { "not encrypted" } }
+                br; span.faint { (route) }
             }
             td.number { @if let Some(ping) = peer.pingtime { (format!("{:.1} ms", ping * 1000.0)) } @else { "–" } }
             td.number { @if peer.synced_headers < 0 { "–" } @else { (peer.synced_headers) } }
