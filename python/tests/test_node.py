@@ -1,6 +1,8 @@
 """What a node shows."""
 
-from tallystick import Network
+import pytest
+
+from tallystick import Network, Refused
 
 
 def test_mempool_shows_fees_and_contains_ids(network: Network) -> None:
@@ -11,3 +13,14 @@ def test_mempool_shows_fees_and_contains_ids(network: Network) -> None:
     assert {waiting.txid: waiting.fee_rate for waiting in node.mempool} == {payment.txid: 2, child.txid: 7}
     assert [waiting.depends for waiting in node.mempool if waiting == child.txid] == [[payment.txid]]
     assert "fee_rate" in repr(node.mempool)
+
+
+def test_changed_payment_of_the_chain_is_called_forged(network: Network) -> None:
+    node, payment = network.nodes[0], network.alice.sign(network.bob, 5)
+    node.send_transaction(payment)
+    network.mine()
+    with pytest.raises(Refused, match=r"already confirmed$"):
+        node.send_transaction(payment)
+    for name, value in [("inputs[0].witness.signatures[0]", bytes(64)), ("outputs[0].lock", bytes(32))]:
+        with pytest.raises(Refused, match="Its signature is not valid either"):
+            node.send_transaction(payment.change(name, value))

@@ -27,6 +27,7 @@ def test_node_answers_a_ping(peer: Peer) -> None:
     assert pong.content == pack("<Q", 7)
     assert (pong.fields[-1].name, pong.fields[-1].value) == ("nonce", "7")
     assert "nonce" in repr(pong)
+    assert pong.fields[0].value.isdigit(), "the magic number is this network's"
 
 
 def test_node_sends_its_headers(net: Network, peer: Peer) -> None:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, SupportsIndex
 
 from .block import Block
 from .errors import NodeDown, Refused, TallyError, expect
-from .keys import tagged_hash
+from .keys import tagged_hash, verify
 from .peer import Peer
 from .programs import Programs
 from .rows import make_row
@@ -66,6 +66,11 @@ class Node:
         except NodeDown:
             return False
         return True
+
+    @property
+    def listens_at(self) -> str:
+        """Where peers and light wallets call it: `HOST:PORT`."""
+        return str(json.loads((self._directory / "node.json").read_text())["listen"])
 
     @property
     def height(self) -> int:
@@ -143,10 +148,27 @@ class Node:
 
     def send_transaction(self, transaction: Transaction | bytes | str) -> str:
         """Sends a transaction, also as bytes or in hex, and returns its txid. Raises `Refused` with the rule that it breaks."""
-        txid = self.rpc.sendrawtransaction(hex_of(transaction))
+        try:
+            txid = self.rpc.sendrawtransaction(hex_of(transaction))
+        except Refused as refusal:
+            # A node checks no signature if the coin is gone. A student who changes a payment of the chain would learn nothing.
+            if re.search("already confirmed|missing or spent", refusal.message) and self._is_forged(Transaction(hex_of(transaction), program=self._programs)):
+                raise Refused(f"{refusal.message}. Its signature is not valid either", refusal.hint, refusal.code, refusal.rule) from None
+            raise
         if network := self._network():
             network.spread(txid)
         return txid
+
+    def _is_forged(self, transaction: Transaction) -> bool:
+        """Whether an input with a single key has a signature that does not fit. Without the coins, nobody can tell."""
+        try:
+            message = self.message_to_sign(transaction.unsigned)
+        except TallyError:
+            return False
+        values = {field.name: field.value for field in transaction.fields}
+        witnesses = [name.removesuffix("policy.kind") for name, value in values.items() if name.endswith(".witness.policy.kind") and value == "0 key"]
+        signed = ((values[f"{witness}policy"], values.get(f"{witness}signatures[0]", "")) for witness in witnesses)
+        return not all(verify(bytes.fromhex(key), message, bytes.fromhex(signature)) for key, signature in signed)
 
     def send_block(self, block: Block | bytes | str) -> None:
         """Sends a block, also as bytes or in hex. Raises `Refused` with the rule that it breaks."""
@@ -158,9 +180,8 @@ class Node:
 
     def connect(self, *, shake_hands: bool = True) -> Peer:
         """Connects to it as a peer does, to send any message. Without the handshake, the node refuses all but `Version`."""
-        address = json.loads((self._directory / "node.json").read_text())["listen"]
         magic = re.findall(r"^magic = (\d+)", (self._directory.parent / "network.toml").read_text(), re.MULTILINE)[0]
-        peer = Peer(self.name, address, int(magic), self._programs)
+        peer = Peer(self.name, self.listens_at, int(magic), self._programs)
         if shake_hands:
             peer.shake_hands(bytes.fromhex(self.rpc.getblockhash(0))[::-1])
         return peer

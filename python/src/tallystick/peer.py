@@ -6,7 +6,7 @@ import random
 import socket
 import time
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from struct import pack
 from types import TracebackType
@@ -41,7 +41,9 @@ class Message:
     @cached_property
     def fields(self) -> Table[Field]:
         """Every field in the order of the bytes."""
-        return find_fields("message", self.raw, self._programs)
+        magic, *others = find_fields("message", self.raw, self._programs)
+        # The program does not know this network, and would call its magic number another one's.
+        return Table([replace(magic, value=str(int.from_bytes(self.raw[:4], "little"))), *others])
 
     def __repr__(self) -> str:
         return draw(self.name, self.raw, self.fields)
