@@ -12,7 +12,7 @@ import re
 import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from decimal import Decimal
 from math import isclose
 from numbers import Real
@@ -37,8 +37,10 @@ ERRORS = {
     "fromhex() argument must be str, not bytes": "These are bytes already.",
     "object supporting the buffer API": "The hash of a hash needs its bytes. `.digest()` returns them.",
     "between instances of 'str' and 'int'": "A text cannot be compared with a number. `int(text, 16)` makes a number of a hash.",
+    "between instances of 'bytes' and 'int'": 'Bytes cannot be compared with a number. `int.from_bytes(data, "little")` makes a number of them.',
     "KeyError: 'miner'": "Nobody mined the block at height 0, so begin with 1.",
     "no block 000000": "The first block has no parent, so its `previous` has only zeros. Stop there.",
+    "'Row' object is not": "Its parts have names, which you write behind a dot.",
     "positional argument": "The first line of the function says which arguments it gets. Leave it as it was.",
 }
 
@@ -137,6 +139,35 @@ def check_function(
                 reasons.append(f" The result should be {kind(plain(good))}, and this is {kind(plain(result))}.")
             return Verdict("wrong", f"{call(answer, case)} returns `{short(result)}`, but `{short(good)}` is right.{''.join(reasons[:1])}")
     return Verdict("right", why)
+
+
+@dataclass(frozen=True)
+class Example:
+    """Arguments for a student's function that are too long to show, so `what` describes them."""
+
+    what: str
+    arguments: tuple[Any, ...]
+    right: object
+    hint: str
+    mistakes: Mapping[Any, str] = field(default_factory=dict)
+    """The reason for each typical wrong result. `hint` is for all others."""
+
+
+def try_examples(answer: Any, examples: Sequence[Example]) -> Verdict | None:
+    """What to say about the first example that the student's function gets wrong."""
+    if verdict := no_function(answer):
+        return verdict
+    for example in examples:
+        start = f"For {example.what}, your function"
+        result = attempt(answer, *copy.deepcopy(example.arguments), shown=start)
+        if result is None:
+            return Verdict("wrong", f"{start} returns nothing. Each way through it must end with a `return`.")
+        if verdict := result if isinstance(result, Verdict) else check_result(result):
+            return verdict
+        if plain(result) != plain(example.right):
+            reason = next((reason for mistake, reason in example.mistakes.items() if plain(mistake) == plain(result)), example.hint)
+            return Verdict("wrong", f"{start} returns `{short(result)}`, but `{short(example.right)}` is right. {reason}")
+    return None
 
 
 def no_function(answer: object) -> Verdict | None:

@@ -47,12 +47,12 @@ def company_coins(net: Network) -> list[dict[str, Any]]:
     return [dict(coin) for coin in found if coin["height"] and not coin["spent_by"]]
 
 
-def pack_payment(node: Node, coin: dict[str, Any], outputs: list[tuple[int, bytes]]) -> bytes:
+def pack_payment(node: Node, coin: dict[str, Any], outputs: list[tuple[int, bytes]], secret: int = SECRET) -> bytes:
     """A payment by hand, as in lesson 2."""
     start = pack("<IQ32sI", 1, 1, bytes.fromhex(coin["txid"])[::-1], coin["index"])
     end = pack("<Q", len(outputs)) + b"".join(pack("<Q32s", value, owner) for value, owner in outputs) + bytes(8)
-    signature = sign(SECRET, node.message_to_sign(start + end))
-    return start + pack("<I32sQ64sQ", 0, public_key(SECRET), 1, signature, 0) + end
+    signature = sign(secret, node.message_to_sign(start + end))
+    return start + pack("<I32sQ64sQ", 0, public_key(secret), 1, signature, 0) + end
 
 
 def fee_rate(payment: Payment, answer: object) -> Verdict:
