@@ -18,7 +18,7 @@ use tally_primitives::transaction::{MAX_ENCODED_SIZE, Transaction};
 use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
-use tally_rpc::error::{IN_WARMUP, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN};
+use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN};
 use tally_rpc::transaction::TransactionInfo;
 
 use crate::files::notice;
@@ -290,6 +290,11 @@ impl RpcNodes {
         match (submitted, doubts.into_inner()) {
             (Ok(_), _) => Ok(()),
             (Err(NodesError::Refused { source, .. }), _) if source.code == VERIFY_ALREADY_IN_CHAIN => Ok(()),
+            // A node that stops in the middle of the call may have passed the transaction on.
+            (Err(NodesError::Refused { url, source }), mut reasons) if source.code == INTERNAL_ERROR => {
+                reasons.push(format!("the node at {url} failed: {source}"));
+                Err(NodesError::Unanswered { txid, reasons })
+            }
             (Err(error), reasons) if reasons.is_empty() => Err(error),
             (Err(NodesError::Refused { url, source }), mut reasons) => {
                 reasons.push(format!("the node at {url} refused: {source}"));

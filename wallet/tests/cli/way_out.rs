@@ -88,6 +88,19 @@ fn a_refusal_after_a_lost_answer_is_no_refusal() {
     assert_eq!(node.ledger().mempool.len(), 2, "a second payment is made on purpose, and spends another coin");
 }
 
+#[test]
+fn a_node_that_stops_has_not_refused() {
+    let (desk, node, address, bob) = two_wallets("stopped");
+    node.pay(&address, 10 * TALLY, Some(40), false);
+    let pay = || alice(&desk, &["send", &bob, "4", "--purpose", "rent", "--yes", "--json"]);
+    node.ledger().refuses = Some(RpcError::internal("the node has stopped"));
+    let txid = unanswered(&pay());
+    node.ledger().refuses = None;
+    let again = pay().json();
+    assert_eq!((&again["txid"], &again["repeated"]), (&json!(txid), &json!(true)));
+    assert_eq!(node.ledger().mempool.len(), 1);
+}
+
 /// The first node shows the payments and fails before it shows the coins. The coins of the second one, which has another mempool, do not fit.
 #[test]
 fn a_look_comes_from_one_node() {

@@ -175,6 +175,25 @@ fn a_peer_that_hung_up_is_called_again() {
     json(&wallet(directory.path(), &["send", &to, "0.01", "--yes", "--light", &honest]));
 }
 
+/// The peer hangs up after it has got a payment. When the wallet calls again, its mempool lacks the payment, as after a block with it.
+#[test]
+fn a_peer_that_hung_up_has_not_refused() {
+    let directory = tempfile::tempdir().unwrap();
+    let lock = created(directory.path(), &[]);
+    let mut chain = TestChain::new();
+    chain.mine(vec![from_stranger(1, vec![output(lock, 5_000_000)])]);
+    let to = Address::new(params().address_prefix, LockHash::from_bytes([4; 32])).to_string();
+    let send = |most_by_call| {
+        let mut peer = TestPeer::new(&chain);
+        (peer.takes, peer.most_by_call) = (false, most_by_call);
+        wallet(directory.path(), &["send", &to, "0.01", "--yes", "--light", &serve(peer).0.to_string()])
+    };
+    assert_eq!(send(usize::MAX).status.code(), Some(4));
+    let sent = send(1);
+    assert_eq!(sent.status.code(), Some(5), "{sent:?}");
+    assert_eq!(serde_json::from_slice::<Value>(&sent.stdout).unwrap()["answer"], "unknown");
+}
+
 #[test]
 fn peers_come_from_settings_and_lies_are_reported() {
     let directory = tempfile::tempdir().unwrap();

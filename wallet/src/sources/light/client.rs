@@ -340,6 +340,10 @@ impl Calls {
         loop {
             match self.hear(peer)? {
                 Message::Transaction(found) if found.wtxid() == transaction.wtxid() => return Ok(true),
+                // It may have accepted the first copy, and put it into a block.
+                Message::NotFound(items) if items.contains(&wanted) && self.is_repeated => {
+                    return Err(closed(&"it hung up before it answered"));
+                }
                 Message::NotFound(items) if items.contains(&wanted) => return Ok(false),
                 _ => {}
             }
