@@ -15,6 +15,8 @@ use tally_primitives::units::{Amount, Height};
 use tally_rpc::error::FORBIDDEN;
 use tally_wallet_core::outbox::Written;
 
+use super::fees::list;
+use super::outbox::warn_of_doubt;
 use super::{Wallet, few};
 use crate::files::notice;
 use crate::keys::KeyPath;
@@ -57,7 +59,14 @@ struct ChainView<'a> {
 
 impl Wallet {
     /// A node that refuses a payment does not make the command fail: the owner asked for something else.
-    pub(super) fn check_payments(&mut self, nodes: &mut Nodes, scope: Scope, snapshot: &Snapshot) -> CheckedPayments {
+    /// `leaving` are payments that another process may be sending right now.
+    pub(super) fn check_payments(
+        &mut self,
+        nodes: &mut Nodes,
+        scope: Scope,
+        snapshot: &Snapshot,
+        leaving: &BTreeSet<Txid>,
+    ) -> CheckedPayments {
         let mut checked = CheckedPayments::default();
         if scope == Scope::Addresses {
             return checked;
@@ -73,8 +82,10 @@ impl Wallet {
                 checked.changes.merge(ChangeSet::sent(SentTransaction::new(record.time, transaction)));
             }
         }
-        let states = self.payment_states(nodes, snapshot);
-        for written in state.unanswered().iter().filter(|written| states.is_there(&written.transaction().txid())) {
+        let mut states = self.payment_states(nodes, snapshot);
+        states.unknown.extend(leaving);
+        let has_arrived = |txid: Txid| states.is_there(&txid) && !leaving.contains(&txid);
+        for written in state.unanswered().iter().filter(|written| has_arrived(written.transaction().txid())) {
             checked.changes.merge(self.accepted(written));
             checked.changes.news.push(self.arrived(written));
         }
@@ -104,9 +115,24 @@ impl Wallet {
         let mut wanted: Vec<Txid> = plan.resend.iter().filter(is_wanted).copied().collect();
         self.leave_out_paid_again(nodes, &mut wanted, &mut checked.changes);
         self.send_again(nodes, &wanted, &seen, &mut checked);
+        self.hold_unanswered(&states, &mut checked);
         self.report_returned(&states, &mut checked.changes);
         self.follow_notes(nodes, snapshot, &mut checked.changes);
         checked
+    }
+
+    /// Shows payments without an answer about which this look has found out nothing, for example because the node lacks the newest blocks. Their
+    /// coins stay reserved.
+    fn hold_unanswered(&self, states: &PaymentStates, checked: &mut CheckedPayments) {
+        for written in self.file.state().unanswered() {
+            let (transaction, changes) = (written.transaction(), &checked.changes);
+            let txid = transaction.txid();
+            let is_settled = changes.sent.contains_key(&txid) || changes.ended.contains_key(&txid);
+            if !states.is_there(&txid) && !is_settled && !checked.promised.values().any(|unsent| *unsent == txid) {
+                checked.promised.extend(transaction.inputs.iter().map(|input| (input.outpoint, txid)));
+                warn_of_doubt(txid);
+            }
+        }
     }
 
     /// Finds out which payments are in the chain and which in the mempool.
@@ -670,7 +696,13 @@ impl Wallet {
     fn arrived(&self, written: &Written) -> String {
         let (txid, payment) = (written.transaction().txid(), self.ended(written.payment(), None));
         let what = if payment.paid > Amount::ZERO { format!(" of {} TALLY", payment.paid) } else { String::new() };
-        notice::as_note(format_args!("your payment {txid}{what} had no answer, but a node has it: do not pay it again"))
+        let instead = match written.payment().replaces.as_slice() {
+            [] => String::new(),
+            old => format!(". It replaces {}", list(old)),
+        };
+        notice::as_note(format_args!(
+            "your payment {txid}{what} had no answer, but a node has it: do not pay it again{instead}"
+        ))
     }
 
     /// Inserts the payments that no node has into the history: first those that will be sent again, and in the order of their times those that are gone.
@@ -746,7 +778,7 @@ pub struct PaymentStates {
     pub confirmed: BTreeMap<Txid, Height>,
     /// In the mempool.
     pub waiting: BTreeSet<Txid>,
-    /// Payments about which no node answers now. They are left alone.
+    /// Payments about which no node answers now, or that another process is sending. They are left alone.
     pub unknown: BTreeSet<Txid>,
 }
 

@@ -97,7 +97,8 @@ impl Wallet {
 
     /// Asks a node for everything in `scope`, and remembers what is useful the next time. Sends payments again that the node has forgotten.
     pub fn sync(&mut self, nodes: &mut Nodes, scope: Scope) -> Result<Snapshot> {
-        let mut snapshot = self.catch_up(nodes, scope).inspect_err(|_| self.warn_of_unanswered())?;
+        let leaving = self.leaving();
+        let mut snapshot = self.catch_up(nodes, scope, &leaving).inspect_err(|_| self.warn_of_unanswered())?;
         self.tell(&mut snapshot.changes);
         self.file.remember(&snapshot.changes);
         self.try_save_cache(&snapshot);
@@ -113,14 +114,14 @@ impl Wallet {
 
     /// [`Wallet::sync`] for a caller that holds the lock.
     pub fn sync_locked(&mut self, lock: &FileLock, nodes: &mut Nodes, scope: Scope) -> Result<Snapshot> {
-        let mut snapshot = self.catch_up(nodes, scope).inspect_err(|_| self.warn_of_unanswered())?;
+        let mut snapshot = self.catch_up(nodes, scope, &BTreeSet::new()).inspect_err(|_| self.warn_of_unanswered())?;
         self.tell(&mut snapshot.changes);
         self.file.update_locked(lock, &snapshot.changes)?;
         self.save_cache(&snapshot);
         Ok(snapshot)
     }
 
-    fn catch_up(&mut self, nodes: &mut Nodes, scope: Scope) -> Result<Snapshot> {
+    fn catch_up(&mut self, nodes: &mut Nodes, scope: Scope, leaving: &BTreeSet<Txid>) -> Result<Snapshot> {
         // Before any of these payments is forgotten: a pruned node may not know their recipients later.
         self.file.state().sent.iter().for_each(|(txid, sent)| self.cache.learn(*txid, &sent.transaction));
         let before = self.ledger.blocks.last().map(|block| block.height);
@@ -133,7 +134,7 @@ impl Wallet {
                 snapshot.height
             ));
         }
-        let checked = self.check_payments(nodes, scope, &snapshot);
+        let checked = self.check_payments(nodes, scope, &snapshot, leaving);
         if checked.is_resent {
             snapshot =
                 Snapshot { is_behind: snapshot.is_behind, ..self.look_for(self.file.state().rows, nodes, scope)? };

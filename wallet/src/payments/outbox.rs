@@ -1,6 +1,8 @@
 //! The one way out of the wallet: every payment of its own leaves through [`Desk::send_out`], which takes the steps of [`tally_wallet_core::outbox`] with a
 //! file and a node. Also what the owner must hear of it, and payments for a purpose, which are made at most once.
 
+use std::collections::BTreeSet;
+
 use tally_primitives::hash::{Txid, sha256};
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
@@ -8,6 +10,7 @@ use tally_wallet_core::outbox::{Answer, Outgoing, Written};
 
 use super::{Desk, Result, Wallet, WalletError};
 use crate::files::replace::FileLock;
+use crate::files::wallet_file::FileError;
 use crate::files::{failpoint, notice};
 use crate::ledger::{ChangeSet, Label, PaidPurpose, SentTransaction, Snapshot};
 use crate::policies::UnixTime;
@@ -45,6 +48,12 @@ impl Desk {
 /// A payment that was signed just now.
 pub fn just_signed(transaction: &Transaction) -> Outgoing {
     Outgoing::new(SentTransaction::new(UnixTime::now(), transaction.clone()))
+}
+
+pub(super) fn warn_of_doubt(txid: Txid) {
+    notice::warning(format_args!(
+        "your payment {txid} may have been sent: do not pay it again. The wallet sends it again until a node has it"
+    ));
 }
 
 impl Wallet {
@@ -101,11 +110,24 @@ impl Wallet {
 
     /// Nobody can say now what became of these payments.
     pub(super) fn warn_of_unanswered(&self) {
-        for written in self.file.state().unanswered() {
-            notice::warning(format_args!(
-                "your payment {} may have been sent: do not pay it again. The wallet sends it again when a node answers",
-                written.transaction().txid()
-            ));
+        self.file.state().unanswered().iter().for_each(|written| warn_of_doubt(written.transaction().txid()));
+    }
+
+    /// The payments that another process may be sending right now. A look must not send them too: that process may find no node, forget its payment,
+    /// and say that nothing was sent.
+    pub(super) fn leaving(&mut self) -> BTreeSet<Txid> {
+        if self.file.state().unanswered().is_empty() {
+            return BTreeSet::new();
+        }
+        match self.file.try_lock() {
+            Err(FileError::Locked { .. }) => {
+                self.file.state().unanswered().iter().map(|written| written.transaction().txid()).collect()
+            }
+            _lock => {
+                // That process may have noted its answer since the file was opened.
+                let _ = self.file.refresh();
+                BTreeSet::new()
+            }
         }
     }
 

@@ -1,10 +1,12 @@
 //! The way of a payment out of the wallet, on which answers get lost: one purpose, one payment.
 
 use std::fs;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use tally_primitives::params::Params;
-use tally_rpc::error::RpcError;
+use tally_rpc::error::{FORBIDDEN, RpcError};
+use tally_wallet::files::replace::FileLock;
 
 use super::node::MockNode;
 use super::run::{Desk, Outcome, two_wallets};
@@ -71,6 +73,57 @@ fn a_payment_that_no_node_accepts_yet_is_shown() {
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
     let blind = alice(&desk, &["balance", "--rpc", &closed, "--cookie", "cookie"]);
     assert!(blind.code == 5 && blind.stderr.contains(&format!("your payment {txid} may have been sent")), "{blind:?}");
+}
+
+/// The node that answers now is one block behind, and does not know the payment's coin.
+#[test]
+fn a_late_node_hides_no_unanswered_payment() {
+    let (desk, node, address, bob) = two_wallets("late");
+    node.pay(&address, 10 * TALLY, Some(100), false);
+    node.ledger().hangs_up = Some("sendrawtransaction");
+    let txid = unanswered(&alice(&desk, &["send", &bob, "4", "--yes", "--json"]));
+    node.ledger().hangs_up = None;
+    node.rewind(99);
+    let history = alice(&desk, &["history", "--json"]);
+    assert_eq!((&history.json()[0]["txid"], &history.json()[0]["unsent"]), (&json!(txid), &json!(true)));
+    assert!(history.stderr.contains(&format!("your payment {txid} may have been sent")), "{history:?}");
+}
+
+/// The test holds the lock, like a command that has written its payment down and looks for a node.
+#[test]
+fn a_look_leaves_a_payment_to_its_sender() {
+    let (desk, node, address, bob) = two_wallets("two processes");
+    node.pay(&address, 10 * TALLY, Some(40), false);
+    assert!(desk.run_killed_at("payment.written", &["--wallet", "alice", "send", &bob, "4", "--yes"]));
+    let lock = FileLock::acquire(&desk.path("alice"), Duration::ZERO).unwrap();
+    let balance = alice(&desk, &["balance", "--json"]);
+    assert!(balance.stderr.contains("may have been sent"), "{balance:?}");
+    assert_eq!((&balance.json()["spendable"], node.ledger().mempool.len()), (&json!(0), 0));
+    drop(lock);
+    // Another thread of the tests may have started a process, which shares the lock for a moment.
+    assert_eq!(alice(&desk, &["send", &bob, "1", "--dry-run"]).code, 0);
+    assert_eq!(node.ledger().mempool.len(), 1);
+}
+
+#[test]
+fn a_replacement_without_an_answer_names_the_old_payment() {
+    let (desk, node, address, bob) = two_wallets("killed cancel");
+    node.pay(&address, 10 * TALLY, Some(40), false);
+    let old = alice(&desk, &["send", &bob, "4", "--yes", "--json"]).json()["txid"].as_str().unwrap().to_owned();
+    assert!(desk.run_killed_at("payment.written", &["--wallet", "alice", "cancel", &old, "--yes"]));
+    let told = alice(&desk, &["balance"]).stderr;
+    assert!(told.contains(&format!("It replaces {old}")), "{told}");
+}
+
+#[test]
+fn a_user_who_only_reads_is_not_told_to_cancel() {
+    let (desk, node, address, bob) = two_wallets("reader");
+    node.pay(&address, 10 * TALLY, Some(40), false);
+    assert_eq!(alice(&desk, &["send", &bob, "4", "--yes"]).code, 0);
+    node.forget();
+    node.ledger().refuses = Some(RpcError::new(FORBIDDEN, "only: read"));
+    let told = alice(&desk, &["balance"]).stderr;
+    assert!(told.contains("lets this user only read") && !told.contains("cancel"), "{told}");
 }
 
 /// The first node has the payment and hangs up. The refusal of the second says nothing about that.
