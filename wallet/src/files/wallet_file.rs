@@ -248,6 +248,11 @@ impl WalletFile {
         }
     }
 
+    /// Whether there is something for the owner that only this process knows.
+    pub fn has_unwritten_news(&self) -> bool {
+        !self.unwritten.news.is_empty()
+    }
+
     /// Adds changes in memory. Returns whether they made a difference.
     fn take(&mut self, changes: &ChangeSet) -> bool {
         self.unwritten.merge(changes.clone());

@@ -177,9 +177,10 @@ impl Wallet {
         Ok(look_at_chain(&mut self.addresses, &mut self.ledger, rows, scope, nodes, place)?)
     }
 
-    /// An unwritten cache only costs time. Findings of a node that is behind are not kept: another node knew more.
+    /// An unwritten cache only costs time. Findings of a node that is behind are not kept: another node knew more. Neither are findings
+    /// whose news the wallet's file lacks: only the old cache lets the next look notice that a payment has left the chain.
     fn save_cache(&mut self, snapshot: &Snapshot) {
-        if snapshot.is_behind {
+        if snapshot.is_behind || self.file.has_unwritten_news() {
             return;
         }
         let _ = self.cache.save(&self.file.path, &self.addresses, &mut self.ledger);

@@ -172,7 +172,15 @@ fn a_look_comes_from_one_node() {
     assert_eq!(both, [true, true]);
 }
 
-/// The shell forbids all writes to files, as on a full disk.
+/// Runs a command while no file can have more than this many blocks of 512 bytes, as on a full disk.
+#[cfg(target_os = "linux")]
+fn alice_with_room(desk: &Desk, blocks: u32, arguments: &[&str]) -> std::process::Output {
+    let mut command = std::process::Command::new("sh");
+    let line = format!(r#"ulimit -f {blocks}; trap '' XFSZ; exec "$0" --wallet alice "$@""#);
+    command.args(["-c", &line, env!("CARGO_BIN_EXE_wallet")]).args(arguments).current_dir(desk.directory.path());
+    command.env("HOME", desk.directory.path()).output().unwrap()
+}
+
 #[test]
 #[cfg(target_os = "linux")]
 fn nothing_leaves_that_cannot_be_written_down() {
@@ -180,10 +188,7 @@ fn nothing_leaves_that_cannot_be_written_down() {
     node.pay(&address, 10 * TALLY, Some(40), false);
     // It has nothing else to write.
     assert_eq!(alice(&desk, &["balance"]).code, 0);
-    let mut command = std::process::Command::new("sh");
-    let line = r#"ulimit -f 0; trap '' XFSZ; exec "$0" --wallet alice send "$1" 4 --yes"#;
-    command.args(["-c", line, env!("CARGO_BIN_EXE_wallet"), &bob]).current_dir(desk.directory.path());
-    let output = command.env("HOME", desk.directory.path()).output().unwrap();
+    let output = alice_with_room(&desk, 0, &["send", &bob, "4", "--yes"]);
     let text = String::from_utf8_lossy(&output.stderr);
     assert!(text.contains("nothing was sent, because the payment cannot be written down first"), "{output:?}");
     assert_eq!((output.status.code(), node.ledger().mempool.len()), (Some(1), 0));
@@ -251,6 +256,24 @@ fn a_warning_waits_until_a_person_looks() {
     assert_eq!((background.code, background.stderr.as_str()), (0, ""), "{background:?}");
     assert!(alice(&desk, &["balance"]).stderr.contains("4.00000000 TALLY will not arrive"));
     assert_eq!(alice(&desk, &["balance"]).stderr, "");
+}
+
+/// The disk has room for the cache, but not for the wallet's file with its many labels.
+#[test]
+#[cfg(target_os = "linux")]
+fn a_warning_survives_a_file_that_cannot_be_written() {
+    let (desk, node, address, _) = two_wallets("little room");
+    let label = |number: u32| json!({"type": "tx", "ref": format!("{number:064x}"), "label": "x".repeat(200)});
+    let labels: Vec<String> = (0..200).map(|number| label(number).to_string()).collect();
+    fs::write(desk.path("labels"), labels.join("\n")).unwrap();
+    assert_eq!(alice(&desk, &["labels", "import", "labels"]).code, 0);
+    node.pay(&address, 10 * TALLY, Some(95), false);
+    assert_eq!(alice(&desk, &["balance"]).code, 0);
+    node.ledger().coins.clear();
+    node.ledger().fork = (90, 7);
+    assert!(alice_with_room(&desk, 64, &["--background", "balance"]).status.success());
+    let told = alice(&desk, &["balance"]).stderr;
+    assert!(told.contains("of 10.00000000 TALLY is lost"), "{told}");
 }
 
 #[test]
