@@ -116,6 +116,16 @@ fn a_replacement_without_an_answer_names_the_old_payment() {
 }
 
 #[test]
+fn a_channel_without_an_answer_may_lock_coins() {
+    let (desk, node, address, bob) = two_wallets("channel");
+    node.pay(&address, 10 * TALLY, Some(40), false);
+    let key = desk.run(&["--wallet", "bob", "policy", "key", "--json"]).json()["key"].as_str().unwrap().to_owned();
+    node.ledger().hangs_up = Some("sendrawtransaction");
+    let opened = alice(&desk, &["channel", "open", "cafe", &key, &bob, "2", "--lock", "30", "--yes"]);
+    assert!(opened.code == 5 && opened.stderr.contains("2.00000000 TALLY may be locked until block 131"), "{opened:?}");
+}
+
+#[test]
 fn a_user_who_only_reads_is_not_told_to_cancel() {
     let (desk, node, address, bob) = two_wallets("reader");
     node.pay(&address, 10 * TALLY, Some(40), false);

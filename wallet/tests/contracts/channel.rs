@@ -261,7 +261,10 @@ fn an_unclosed_channel_is_refunded() {
     assert!(channel.receiver.error(1, &["channel", "receive", "earn", &late]).contains("close the channel now"));
     channel.network.mine_until(refund_height - 2);
     channel.payer.error(1, &["channel", "refund", "pay"]);
+    let status = || channel.receiver.text(&["channel", "status", "earn"]);
+    assert!(status().contains("its time lock ends soon"));
     channel.network.mine(1);
+    assert!(status().contains("its time lock has ended"));
     let refund = channel.payer.json(&["channel", "refund", "pay"]);
     assert_eq!((&refund["state"], &refund["paid"]), (&"refunding".into(), &0.into()));
     assert!(channel.payer.error(1, &["channel", "pay", "pay", "1"]).contains("taken everything back"));

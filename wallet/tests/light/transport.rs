@@ -194,6 +194,26 @@ fn a_peer_that_hung_up_has_not_refused() {
     assert_eq!(serde_json::from_slice::<Value>(&sent.stdout).unwrap()["answer"], "unknown");
 }
 
+/// The disk has room for everything but the payment's copy among the findings, which is written last.
+#[test]
+#[cfg(target_os = "linux")]
+fn a_full_disk_does_not_deny_a_sent_payment() {
+    let directory = tempfile::tempdir().unwrap();
+    let lock = created(directory.path(), &[]);
+    let mut chain = TestChain::new();
+    chain.mine((0..300).map(|number| from_stranger(number, vec![output(lock, 5_000_000)])).collect());
+    let peer = serve(TestPeer::new(&chain)).0.to_string();
+    json(&wallet(directory.path(), &["balance", "--light", &peer]));
+    let blocks = directory.path().join("w.light").metadata().unwrap().len().div_ceil(512);
+    let to = Address::new(params().address_prefix, LockHash::from_bytes([4; 32]));
+    let line = format!(r#"ulimit -f {blocks}; trap '' XFSZ; exec "$0" --wallet w --json send {to} 0.5 --yes "$@""#);
+    let mut command = Command::new("sh");
+    command.args(["-c", &line, env!("CARGO_BIN_EXE_wallet"), "--light", &peer]);
+    let sent = command.env("HOME", directory.path()).current_dir(directory.path()).output().unwrap();
+    assert!(String::from_utf8_lossy(&sent.stderr).contains("note: cannot use"), "{sent:?}");
+    assert_eq!(json(&wallet(directory.path(), &["history", "--light", &peer]))[0]["txid"], json(&sent)["txid"]);
+}
+
 #[test]
 fn peers_come_from_settings_and_lies_are_reported() {
     let directory = tempfile::tempdir().unwrap();
