@@ -1,5 +1,5 @@
 //! The way between a wallet and its node, on which connections break. Inside one program a call has an answer. Here it may be lost, or the call may arrive
-//! twice.
+//! twice, or long after the wallet has stopped waiting.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -16,6 +16,8 @@ pub enum Break {
     After,
     /// The call arrives twice, and only the second answer comes back.
     Twice,
+    /// The connection ends, and the call arrives after this many more commands.
+    Late(u32),
 }
 
 /// What happens on the way of one command.
@@ -35,8 +37,9 @@ const CALLS: u32 = 12;
 
 impl Fault {
     pub fn random(numbers: &mut Numbers) -> Fault {
+        let late = Break::Late(numbers.below(4));
         Fault {
-            how: numbers.choose(&[Break::Before, Break::After, Break::After, Break::Twice]),
+            how: numbers.choose(&[Break::Before, Break::After, Break::After, Break::Twice, late]),
             call: numbers.once_in(2).then(|| 1 + numbers.below(CALLS)),
             stays_down: numbers.once_in(3),
             has_second: numbers.once_in(3),
@@ -57,9 +60,15 @@ struct State {
     fault: Option<Fault>,
     calls: u32,
     is_down: bool,
+    /// Calls that are still on their way, and the commands that come before each.
+    late: Vec<(Vec<u8>, u32)>,
 }
 
 impl State {
+    fn new(node: SocketAddr) -> State {
+        State { node, fault: None, calls: 0, is_down: false, late: Vec::new() }
+    }
+
     /// What happens to the next call.
     fn judge(&mut self, body: &[u8]) -> Option<Break> {
         self.calls += 1;
@@ -80,7 +89,7 @@ impl Border {
     pub fn open() -> Border {
         let listener = TcpListener::bind("127.0.0.1:0").expect("the system has ports");
         let address = listener.local_addr().expect("it listens");
-        let state = Arc::new(Mutex::new(State { node: address, fault: None, calls: 0, is_down: false }));
+        let state = Arc::new(Mutex::new(State::new(address)));
         let shared = Arc::clone(&state);
         thread::spawn(move || {
             for stream in listener.incoming().map_while(Result::ok) {
@@ -98,14 +107,23 @@ impl Border {
     /// Sets what happens to the next command. `node` is where its calls go.
     pub fn expect(&self, node: SocketAddr, fault: Option<Fault>) {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        *state = State { node, fault, calls: 0, is_down: false };
+        *state = State { fault, late: std::mem::take(&mut state.late), ..State::new(node) };
+    }
+
+    /// A command has ended. Returns how many late calls the node has got now.
+    pub fn deliver_late(&self, node: SocketAddr) -> usize {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let due: Vec<_> = state.late.extract_if(.., |(_, commands)| *commands == 0).collect();
+        state.late.iter_mut().for_each(|(_, commands)| *commands -= 1);
+        due.iter().for_each(|(request, _)| drop(ask(node, request).expect("the node answers")));
+        due.len()
     }
 }
 
 impl Drop for Border {
     /// Wakes the thread, which ends then.
     fn drop(&mut self) {
-        self.state = Arc::new(Mutex::new(State { node: self.address, fault: None, calls: 0, is_down: false }));
+        self.state = Arc::new(Mutex::new(State::new(self.address)));
         drop(TcpStream::connect(self.address));
     }
 }
@@ -119,21 +137,26 @@ fn pass_on(client: &TcpStream, state: &Mutex<State>) -> io::Result<()> {
             let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
             (state.node, state.judge(&request))
         };
-        let ask = || {
-            let mut node = TcpStream::connect(node)?;
-            node.write_all(&request)?;
-            read_message(&mut BufReader::new(&node))
-        };
         match fault {
-            None => (&mut &*client).write_all(&ask()?)?,
+            None => (&mut &*client).write_all(&ask(node, &request)?)?,
             Some(Break::Twice) => {
-                ask()?;
-                (&mut &*client).write_all(&ask()?)?;
+                ask(node, &request)?;
+                (&mut &*client).write_all(&ask(node, &request)?)?;
             }
             Some(Break::Before) => return Ok(()),
-            Some(Break::After) => return ask().map(drop),
+            Some(Break::After) => return ask(node, &request).map(drop),
+            Some(Break::Late(commands)) => {
+                state.lock().unwrap_or_else(PoisonError::into_inner).late.push((request, commands));
+                return Ok(());
+            }
         }
     }
+}
+
+fn ask(node: SocketAddr, request: &[u8]) -> io::Result<Vec<u8>> {
+    let mut node = TcpStream::connect(node)?;
+    node.write_all(request)?;
+    read_message(&mut BufReader::new(&node))
 }
 
 /// Reads a request or an answer: its head, and as many bytes as that announces.

@@ -23,7 +23,10 @@ pub struct Said {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Failure {
     Refused(String),
+    /// Before it had decided to pay.
     Killed,
+    /// While it wrote a payment down, sent it, or noted the answer.
+    KilledPaying,
 }
 
 impl Said {
@@ -57,24 +60,22 @@ pub struct Gate {
     pub may_go_on: Receiver<()>,
 }
 
-struct Killed;
+struct Killed(Failure);
 
-/// Runs `work` and abandons it at a visit of a point. Returns `None` if it got there. No error is handled on the way out, so the files look like those
+/// Runs `work` and abandons it at a visit of a point. Fails if it got there. No error is handled on the way out, so the files look like those
 /// of a killed program.
-fn crash_at<T>((point, visit): Crash, work: impl FnOnce() -> T) -> Option<T> {
-    let mut visits = 0;
+fn crash_at<T>((point, visit): Crash, work: impl FnOnce() -> T) -> Result<T, Failure> {
+    let (mut visits, mut is_paying) = (0, false);
     let watcher = move |name| {
+        is_paying |= name == "payment.decided";
         visits += u32::from(name == point);
         if visits >= visit.max(1) {
             // Without the panic's message and backtrace.
-            resume_unwind(Box::new(Killed));
+            resume_unwind(Box::new(Killed(if is_paying { Failure::KilledPaying } else { Failure::Killed })));
         }
     };
-    match catch_unwind(AssertUnwindSafe(|| failpoint::watch(Box::new(watcher), work))) {
-        Ok(result) => Some(result),
-        Err(panic) if panic.is::<Killed>() => None,
-        Err(panic) => resume_unwind(panic),
-    }
+    let outcome = catch_unwind(AssertUnwindSafe(|| failpoint::watch(Box::new(watcher), work)));
+    outcome.map_err(|panic| panic.downcast::<Killed>().unwrap_or_else(|panic| resume_unwind(panic)).0)
 }
 
 /// Runs `work`, and pauses it once at a point.
@@ -99,18 +100,18 @@ pub fn run(arguments: &[String], fate: Fate) -> Said {
     };
     let command = || commands::run(arguments);
     let (outcome, mut notices) = notice::collect(|| match fate {
-        Fate::Undisturbed => Some(command()),
+        Fate::Undisturbed => Ok(command()),
         Fate::Killed(crash) => crash_at(crash, command),
-        Fate::Paused(gate) => Some(pause_at("payment.decided", gate, command)),
+        Fate::Paused(gate) => Ok(pause_at("payment.decided", gate, command)),
     });
     let parse = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| Value::String(text.to_owned()));
     let result = match outcome {
-        Some(Ok(printed)) => {
+        Ok(Ok(printed)) => {
             notices.extend(printed.doubt.as_ref().map(|doubt| format!("error: {doubt}")));
             Ok(parse(printed.as_str()))
         }
-        Some(Err(error)) => Err(Failure::Refused(error.to_string())),
-        None => Err(Failure::Killed),
+        Ok(Err(error)) => Err(Failure::Refused(error.to_string())),
+        Err(killed) => Err(killed),
     };
     Said { result, notices }
 }

@@ -114,10 +114,16 @@ impl Mishap {
     fn random(numbers: &mut Numbers) -> Mishap {
         match numbers.below(5) {
             0 => Mishap::Nothing,
-            1 => Mishap::Crash((numbers.choose(&failpoint::NAMES), 1 + numbers.below(2))),
+            1 => Mishap::Crash(crash_in_way_out(numbers)),
             _ => Mishap::Border(Fault::random(numbers)),
         }
     }
+}
+
+/// A command that pays writes its file twice, but passes each other point only once.
+fn crash_in_way_out(numbers: &mut Numbers) -> Crash {
+    let point = numbers.choose(&failpoint::NAMES);
+    (point, if point.starts_with("file.") { 1 + numbers.below(2) } else { 1 })
 }
 
 /// Amounts as they are typed, most of them small, so that many payments are possible.
@@ -176,6 +182,7 @@ impl Step {
             0 => Step::order(numbers),
             1 if numbers.once_in(4) => Step::Abroad(Pick::random(numbers)),
             1 => Step::Border(Fault::random(numbers), Box::new(Step::pay(numbers))),
+            2 if numbers.once_in(4) => Step::Crash(crash_in_way_out(numbers), Box::new(Step::change(numbers))),
             2 => Step::Border(Fault::random(numbers), Box::new(Step::change(numbers))),
             _ => Step::random(numbers),
         }

@@ -9,8 +9,9 @@ use crate::act;
 use crate::checkers::sent::sent_by;
 use crate::checkers::{Complaint, check};
 use crate::numbers::Numbers;
+use crate::program::{Failure, Said};
 use crate::step::{Recipient, Step};
-use crate::world::{Light, World};
+use crate::world::{Done, Light, World};
 
 /// Names of a wallet's side files. For one copy of the wallet, somebody else's notes have them.
 const SIDE_FILES: [&str; 4] = [".cache", ".tmp", ".light", ".headers"];
@@ -38,6 +39,25 @@ pub struct Outcome {
     pub commands: usize,
     /// Payments that they sent.
     pub payments: usize,
+    /// Those of them that had no answer.
+    pub unanswered: usize,
+    /// Commands that were killed in a payment's way out.
+    pub kills: usize,
+}
+
+impl Outcome {
+    /// Counts what happened in these commands.
+    pub fn of<'a>(log: impl Iterator<Item = &'a Done> + Clone) -> Outcome {
+        let count = |is_counted: fn(&Said) -> bool| log.clone().filter(|done| is_counted(&done.said)).count();
+        Outcome {
+            complaints: Vec::new(),
+            script: String::new(),
+            commands: count(|_| true),
+            payments: log.clone().filter_map(sent_by).count(),
+            unanswered: count(|said| said.text("answer").is_some()),
+            kills: count(|said| said.result == Err(Failure::KilledPaying)),
+        }
+    }
 }
 
 impl Trial {
@@ -80,10 +100,10 @@ impl Trial {
     pub fn run(&self) -> Outcome {
         let mut world = World::new(self.seed);
         let played = catch_unwind(AssertUnwindSafe(|| self.play(&mut world)));
-        let (commands, payments) = (world.log.len(), world.log.iter().filter_map(sent_by).count());
+        let counted = Outcome::of(world.log.iter());
         let checked = played.and_then(|()| catch_unwind(AssertUnwindSafe(|| check(&mut world))));
         let complaints = checked.unwrap_or_else(|panic| vec![Complaint::panic(panic.as_ref())]);
-        Outcome { complaints, script: world.script.text(), commands, payments }
+        Outcome { complaints, script: world.script.text(), ..counted }
     }
 
     fn play(&self, world: &mut World) {

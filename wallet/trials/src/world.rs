@@ -258,6 +258,9 @@ impl World {
             None => program::run(&typed, crash.map_or(Fate::Undisturbed, Fate::Killed)),
         };
         self.script.wallet(&name, way == Way::Light, arguments, crash, &said);
+        if self.border.deliver_late(self.node.rpc()) > 0 {
+            self.script.line("# A late call reaches the node.".to_owned());
+        }
         let arguments = arguments.iter().map(|argument| (*argument).to_owned()).collect();
         self.log.push(Done { wallet, arguments, said: said.clone() });
         self.advice = commands_in(&said).into_iter().map(|command| (wallet, command)).collect();

@@ -3,6 +3,7 @@
 //! ```text
 //! cargo test -p tally-trials                                            a few, within seconds
 //! cargo test -p tally-trials --test sequences -- --sequences 5000 --seed 7
+//! cargo test -p tally-trials --test sequences -- --border --sequences 3000     connections that break, and kills
 //! cargo test -p tally-trials --test sequences -- --seed 137 --sequences 1      that sequence again
 //! cargo test -p tally-trials --test sequences -- --hours 72 --sequences 1      500 payments and 50 reorganisations
 //! ```
@@ -96,10 +97,11 @@ fn main() -> ExitCode {
     }
     let begun = Instant::now();
     let sums = run(&args);
-    let Sums { failed, commands, payments } = sums;
+    let Sums { failed, commands, payments, unanswered, kills } = sums;
     let seconds = begun.elapsed().as_secs_f64();
     println!(
-        "\n{} sequences from seed {}: {commands} commands, {payments} payments, {seconds:.0} s; {failed} failed",
+        "\n{} sequences from seed {}: {commands} commands, {payments} payments, {unanswered} without an answer, \
+         {kills} kills in the way out, {seconds:.0} s; {failed} failed",
         args.sequences, args.seed
     );
     if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
@@ -110,6 +112,8 @@ fn main() -> ExitCode {
 struct Sums {
     commands: usize,
     payments: usize,
+    unanswered: usize,
+    kills: usize,
     failed: usize,
 }
 
@@ -168,6 +172,8 @@ fn run(args: &Args) -> Sums {
                     let mut done = done.lock().expect("no thread panics with it");
                     done.0.commands += outcome.commands;
                     done.0.payments += outcome.payments;
+                    done.0.unanswered += outcome.unanswered;
+                    done.0.kills += outcome.kills;
                     if !outcome.complaints.is_empty() {
                         done.0.failed += 1;
                         done.1.insert(seed, outcome);

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`restore`] | the words restore all money, or a warning was printed |
 //! | [`sent`] | a payment that was reported as sent is confirmed, still waits, or has ended with a reason |
+//! | [`purposes`] | a purpose is paid at most once, and networks are told apart |
 //! | [`policies`] | no policy that holds money is forgotten without a question |
 //! | [`files`] | files that are not the wallet's survive |
 //! | [`traps`] | a policy that locks coins for years, or forever, is not added without a warning |

@@ -43,10 +43,10 @@ fn caught(play: impl FnOnce() -> Vec<Complaint>) -> Vec<Complaint> {
 }
 
 fn outcome(complaints: Vec<Complaint>, worlds: &[World]) -> Outcome {
-    let commands = worlds.iter().map(|world| world.log.len()).sum();
+    let counted = Outcome::of(worlds.iter().flat_map(|world| &world.log));
     let sends = |world: &World| world.log.iter().filter(|done| done.said.text("txid").is_some()).count();
     let script = worlds.first().map(|world| world.script.text()).unwrap_or_default();
-    Outcome { complaints, script, commands, payments: worlds.iter().map(sends).sum() }
+    Outcome { complaints, script, payments: worlds.iter().map(sends).sum(), ..counted }
 }
 
 /// The whole balance of a wallet, with its policies.
