@@ -225,7 +225,8 @@ pub fn check_store(args: &CheckArgs) -> Result<()> {
     bar.clear();
     if args.json {
         print_json(&outcome)?;
-    } else {
+    } else if outcome.ok {
+        // A check that fails has counted nothing, and its zeros would look like an empty store.
         print(describe(&outcome).as_bytes())?;
     }
     match (outcome.ok, outcome.problem) {
@@ -245,7 +246,6 @@ fn describe(outcome: &Checked) -> String {
         text.push_str(&format!("repaired: {problem}\n"));
     }
     match outcome.missing {
-        _ if !outcome.ok => {}
         0 => text.push_str("all good\n"),
         1 => text.push_str("1 block is missing: the node downloads it again from a peer\n"),
         many => text.push_str(&format!("{many} blocks are missing: the node downloads them again from a peer\n")),

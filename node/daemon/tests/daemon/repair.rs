@@ -353,6 +353,7 @@ fn check_repairs_a_wrong_genesis_file() {
     let told = place.offline("check", "node", &[]);
     assert_eq!(told.status.code(), Some(1));
     assert!(stderr(&told).contains("genesis"), "{}", stderr(&told));
+    assert!(told.stdout.is_empty(), "nothing was counted: {told:?}");
     let repaired = place.offline("check", "node", &["--repair", "--json"]);
     assert!(repaired.status.success());
     let outcome: Value = serde_json::from_slice(&repaired.stdout).unwrap();
