@@ -369,6 +369,12 @@ fn no_chain_begins_without_its_disk() {
     assert!(!data_dir.exists());
     std::fs::create_dir(&data_dir).unwrap();
     assert!(refused().contains("its disk is not mounted at /dev/shm;"), "only its mount point is there");
+    let disks = place.directory.path().join(".tallystick/disks");
+    let known = std::fs::read_to_string(&disks).unwrap();
+    std::fs::write(&disks, [b"caf\xe9\n", known.as_bytes()].concat()).unwrap();
+    assert!(refused().contains("disks: line 1 is not UTF-8"), "a file that cannot be read still protects");
+    std::fs::write(&disks, known.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap();
+    assert!(refused().contains("its disk is not mounted at /dev/shm;"), "an editor has saved the file");
     std::fs::remove_dir(&data_dir).unwrap();
 
     mount();
