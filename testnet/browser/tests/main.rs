@@ -4,4 +4,5 @@ mod browser;
 mod calls;
 mod lecture;
 mod missions;
+mod released;
 mod scripts;

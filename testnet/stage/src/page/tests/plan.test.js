@@ -92,3 +92,18 @@ test("notes have paragraphs, lists and marks", () => {
         { isList: true, lines: [[plain("one")], [plain("two", "em")]] },
     ]);
 });
+
+// Lecturers keep such files, so this text never changes.
+test("a plan that a released version saved stays good", () => {
+    const shown = [
+        ...["payment", "fork", "split", "attack", "patience", "luck", "difficulty", "gossip", "upgrade", "selfish", "latency", "eclipse"].map((name) => [`scene: ${name}`, `#scene=${name}`]),
+        ...["hash", "signature", "break", "details"].map((name) => [`view: ${name}`, `#${name}`]),
+        ...["double-spend", "selfish", "latency", "partition"].map((name) => [`lab: ${name}`, `#lab=${name}`]),
+        ["world: https://example.org/play.html#3f9a#v1&seed=7&do=30:partition-1..4,90:heal&at=95", "#v1&seed=7&do=30:partition-1..4,90:heal&at=95"],
+        ["words: Who keeps the list?", "#lecture"],
+        ["stage", "#"],
+    ];
+    const plan = readPlan(`# Mine\n\nTwo rooms.\n${shown.map(([line]) => `\n## A step (1,5 Min.)\n${line}\n\n- **Say:** hello.\n`).join("")}`);
+    assert.deepEqual(plan.mistakes, []);
+    assert.deepEqual(plan.steps.map((step) => [addressOfStep(step), step.minutes, step.notes]), shown.map(([, address]) => [address, 1.5, "- **Say:** hello."]));
+});
