@@ -12,13 +12,15 @@ use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Timestamp};
+use tally_sim::play::actions::node_down;
 use tally_sim::play::settings::MAX_SHARE;
-use tally_sim::play::{Action, Done, Play, Refusal as PlayRefusal};
+use tally_sim::play::{Action, Done, Play};
 use tally_sim::world::host::Host;
+use tally_stage::languages::Said;
 use tally_stage::model::{self, Action as Control};
+use tally_stage::refusal::Refusal;
 
 use crate::inside;
-use crate::question::Refusal;
 
 /// One request may mine this many blocks.
 const MOST_BLOCKS: u32 = 100;
@@ -59,7 +61,7 @@ impl Request {
         } else {
             serde_json::from_value(request).map(Request::Usual)
         };
-        read.map_err(|error| Refusal::unreadable(&error))
+        read.map_err(Refusal::unreadable)
     }
 }
 
@@ -101,7 +103,7 @@ fn usual(play: &mut Play, control: &Control) -> Result<Value, Refusal> {
         Control::Cut { a, b } => Action::Cut { a: node_of(play, a)?, b: node_of(play, b)? },
         Control::Heal { a: Some(a), b: Some(b) } => Action::Heal { a: node_of(play, a)?, b: node_of(play, b)? },
         Control::Heal { a: None, b: None } => Action::HealAll,
-        Control::Heal { .. } => return Err(Refusal::OneEnd),
+        Control::Heal { .. } => return Err(Refusal::plain("refusal.one-end")),
         Control::Partition { side } => {
             Action::Partition { side: side.iter().map(|node| node_of(play, node)).collect::<Result<_, _>>()? }
         }
@@ -121,7 +123,7 @@ fn usual(play: &mut Play, control: &Control) -> Result<Value, Refusal> {
         Control::Check { transaction, output, to, amount } => {
             let receiver = play.people()[person_of(play, to)?].lock;
             let changed = model::change_payment(transaction, *output, receiver, amount_of(amount)?);
-            return check(play, changed.map_err(|reason| Refusal::Unfit { reason })?);
+            return check(play, changed.map_err(Refusal::unfit)?);
         }
         Control::Ask { .. }
         | Control::Answer { .. }
@@ -131,11 +133,11 @@ fn usual(play: &mut Play, control: &Control) -> Result<Value, Refusal> {
         | Control::Arm { .. }
         | Control::Mute { .. }
         | Control::Cheat { .. } => {
-            return Err(Refusal::Unfit { reason: "a simulated network has no class".to_owned() });
+            return Err(Refusal::unfit("a simulated network has no class"));
         }
         // How long messages take is a setting of the whole world.
         Control::Slow { .. } => {
-            return Err(Refusal::Unfit { reason: "single links of a simulated network cannot be slow".to_owned() });
+            return Err(Refusal::unfit("single links of a simulated network cannot be slow"));
         }
         // This changes nothing in the network, and is answered elsewhere.
         Control::Offer { .. } => return Ok(json!({})),
@@ -163,7 +165,7 @@ fn act(play: &mut Play, action: Action) -> Result<Value, Refusal> {
 
 fn mine(play: &mut Play, name: &str, blocks: u32) -> Result<Value, Refusal> {
     if !(1..=MOST_BLOCKS).contains(&blocks) {
-        return Err(Refusal::OutOfRange { what: "range.number-of-blocks", low: 1, high: MOST_BLOCKS });
+        return Err(outside("range.number-of-blocks", 1, MOST_BLOCKS));
     }
     let node = node_of(play, name)?;
     let mut last = json!({});
@@ -190,14 +192,14 @@ fn sign(play: &Play, from: &str, to: &str, amount: &str, by: &str) -> Result<Val
 fn check(play: &Play, payment: Transaction) -> Result<Value, Refusal> {
     let world = play.world();
     let running = (0..play.settings().nodes).find_map(|index| Some((index, world.node(index)?)));
-    let (index, node) = running.ok_or(PlayRefusal::NodeDown { node: 0 })?;
+    let (index, node) = running.ok_or_else(|| node_down(0))?;
     let now = play.began_at().saturating_add_millis(play.now_ms());
     let verdict = node.mempool().check(Arc::new(payment), node.chain(), now);
     Ok(json!({ "node": play.name_of(index), "reason": verdict.err().map(|error| error.to_string()) }))
 }
 
 fn amount_of(text: &str) -> Result<Amount, Refusal> {
-    text.parse().map_err(|_| Refusal::NoAmount { text: text.to_owned() })
+    text.parse().map_err(|_| Refusal::new("refusal.amount", json!({ "text": format!("{text:?}") })))
 }
 
 /// The number of a node, from its name.
@@ -205,14 +207,14 @@ fn node_of(play: &Play, name: &str) -> Result<usize, Refusal> {
     let nodes = play.settings().nodes;
     let number = name.strip_prefix("node-").and_then(|number| number.parse::<usize>().ok());
     let node = number.and_then(|number| number.checked_sub(1)).filter(|node| *node < nodes);
-    node.ok_or_else(|| Refusal::NoSuchNode { name: name.to_owned(), nodes })
+    node.ok_or_else(|| Refusal::new("refusal.node-name", json!({ "name": format!("{name:?}"), "nodes": nodes })))
 }
 
 fn person_of(play: &Play, name: &str) -> Result<usize, Refusal> {
     let people = play.people();
     people.iter().position(|person| person.name == name).ok_or_else(|| {
         let known: Vec<&str> = people.iter().map(|person| person.name).collect();
-        Refusal::NoSuchPerson { name: name.to_owned(), known: known.join(", ") }
+        Refusal::new("refusal.person-name", json!({ "name": format!("{name:?}"), "known": known.join(", ") }))
     })
 }
 
@@ -220,17 +222,21 @@ fn person_of(play: &Play, name: &str) -> Result<usize, Refusal> {
 fn share_of(play: &Play, rate: f64) -> Result<u32, Refusal> {
     let share = (rate / play.hashes_per_share()).round();
     if !(0.0..=f64::from(MAX_SHARE)).contains(&share) {
-        return Err(Refusal::NoRate { rate: rate.to_string() });
+        return Err(Refusal::new("refusal.rate", json!({ "rate": rate.to_string() })));
     }
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "0 <= share <= MAX_SHARE")]
     let share = share as u32;
     Ok(share)
 }
 
+fn outside(what: &'static str, low: u32, high: u32) -> Refusal {
+    Refusal::new("refusal.limits", json!({ "what": Said::plain(what), "low": low, "high": high }))
+}
+
 /// A share between 0 and 1 in percent.
 fn percent(what: &'static str, share: f64) -> Result<u32, Refusal> {
     if !(0.0..=1.0).contains(&share) {
-        return Err(Refusal::OutOfRange { what, low: 0, high: 1 });
+        return Err(outside(what, 0, 1));
     }
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "0 <= share <= 1")]
     let percent = (share * 100.0).round() as u32;
@@ -254,7 +260,7 @@ impl Drafts {
         change: impl FnOnce(Block) -> Result<Block, String>,
     ) -> Result<Value, Refusal> {
         let changed = change(Block::clone(&*inside::find_block(play.world(), original)?));
-        let block = Arc::new(changed.map_err(|reason| Refusal::Unfit { reason })?);
+        let block = Arc::new(changed.map_err(Refusal::unfit)?);
         let now = play.began_at().saturating_add_millis(play.now_ms());
         // Nodes with the same tip say the same.
         let mut known: BTreeMap<BlockHash, Option<String>> = BTreeMap::new();

@@ -4,10 +4,11 @@ use serde_json::{Value, json};
 use tally_sim::play::{Action, Play, Settings, Story};
 use tally_stage::languages::Said;
 use tally_stage::model::{self, Action as Control, Event};
+use tally_stage::refusal::Refusal;
 
 use crate::controls::{self, Drafts, Request};
 use crate::feed::Stage;
-use crate::question::{Question, Refusal};
+use crate::question::Question;
 use crate::{inside, words};
 
 /// News are taken after steps of this length, so that they never fill the memory.
@@ -81,7 +82,7 @@ impl Game {
             })),
             Question::Inside { node } => inside::look(&self.play, node),
             // The playground answers these itself.
-            Question::New(_) | Question::Open(_) | Question::Lab(_) => Err(Refusal::NoWorld),
+            Question::New(_) | Question::Open(_) | Question::Lab(_) => Err(Refusal::plain("refusal.no-network")),
         }
     }
 

@@ -12,14 +12,15 @@ use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
-use tally_sim::play::{Play, Refusal as PlayRefusal};
+use tally_sim::play::Play;
+use tally_sim::play::actions::{no_such_node, node_down};
 use tally_sim::world::World;
 use tally_sim::world::host::{PORT, host_at};
 use tally_sim::world::news::{Letter, Refused, Way};
+use tally_stage::refusal::Refusal;
 use tally_stage::room::Described;
 use tally_wire::Message;
 
-use crate::question::Refusal;
 use crate::words::{self, Names};
 
 /// Blocks from the tip downwards, and payments from the newest backwards.
@@ -32,10 +33,10 @@ const RELAY_PAGE: &str = "mempool.html";
 pub(crate) fn look(play: &Play, index: usize) -> Result<Value, Refusal> {
     let nodes = play.settings().nodes;
     if index >= play.world().hosts().len() {
-        return Err(PlayRefusal::NoSuchNode { node: index, nodes }.into());
+        return Err(no_such_node(index, nodes));
     }
     let letters: Vec<&Letter> = play.letters(index).collect();
-    let node = play.world().node(index).ok_or(PlayRefusal::NodeDown { node: index })?;
+    let node = play.world().node(index).ok_or_else(|| node_down(index))?;
     let names = names(node, &letters);
     let messages = letters.iter().map(|letter| message(play, letter, &names));
     let waiting: Vec<_> = node.mempool().entries().collect();
@@ -173,5 +174,5 @@ pub fn describe_block(chain: &Chain, hash: &BlockHash) -> Option<Described> {
 pub(crate) fn find_block(world: &World, hash: &BlockHash) -> Result<std::sync::Arc<Block>, Refusal> {
     let nodes = world.hosts().iter().filter_map(|host| host.node());
     let mut found = nodes.filter_map(|node| node.chain().block(hash).ok().flatten());
-    found.next().ok_or_else(|| Refusal::NoSuchBlock { hash: hash.to_string() })
+    found.next().ok_or_else(|| Refusal::new("refusal.block", json!({ "hash": hash })))
 }

@@ -3,8 +3,9 @@
 use serde_json::{Value, json};
 use tally_sim::labs::Plot;
 use tally_sim::labs::live::{LiveLab, MAX_PARTS, Question};
+use tally_stage::refusal::Refusal;
 
-use crate::question::{LabQuestion, Refusal};
+use crate::question::LabQuestion;
 
 /// Everybody sees the same figures.
 const SEED: u64 = 1;
@@ -19,7 +20,7 @@ impl Bench {
     pub(crate) fn measure(&mut self, asked: &LabQuestion) -> Result<Value, Refusal> {
         let question = Question::named(&asked.name).ok_or_else(|| {
             let known = Question::ALL.map(|question| question.about().lab).join(", ");
-            Refusal::NoSuchLab { name: asked.name.clone(), known }
+            Refusal::new("refusal.lab", json!({ "name": format!("{:?}", asked.name), "known": known }))
         })?;
         let setting = question.setting();
         let value = asked.settings.get(setting.name).and_then(Value::as_f64).unwrap_or(setting.usual);

@@ -8,7 +8,7 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | [`question`] | what the page can ask, and why it gets no answer |
+//! | [`question`] | what the page can ask |
 //! | [`words`] | messages and actions in plain words |
 //! | [`inside`] | what a node knows |
 //! | [`feed`] | tells the stage what happens, as the control room does for real networks |
@@ -37,10 +37,11 @@ pub mod question;
 pub mod words;
 
 use serde_json::{Value, json};
+use tally_stage::refusal::Refusal;
 
 use crate::game::Game;
 use crate::lab::Bench;
-use crate::question::{Question, Refusal};
+use crate::question::Question;
 
 /// The state of the module: at most one network, and at most one lab.
 #[derive(Default)]
@@ -52,7 +53,7 @@ pub struct Playground {
 impl Playground {
     /// Answers a [`Question`]. A refusal is an object with the field `error`, and sometimes a `hint`.
     pub fn call(&mut self, question: &str) -> String {
-        let answer = serde_json::from_str(question).map_err(|error| Refusal::unreadable(&error));
+        let answer = serde_json::from_str(question).map_err(Refusal::unreadable);
         answer.and_then(|question| self.answer(question)).unwrap_or_else(|refusal| refusal.to_json()).to_string()
     }
 
@@ -61,7 +62,7 @@ impl Playground {
             Question::New(settings) => self.begin(Game::new(settings)?),
             Question::Open(link) => self.begin(Game::open(&link)?),
             Question::Lab(lab) => self.bench.measure(&lab),
-            other => self.game.as_mut().ok_or(Refusal::NoWorld)?.answer(other),
+            other => self.game.as_mut().ok_or(Refusal::plain("refusal.no-network"))?.answer(other),
         }
     }
 

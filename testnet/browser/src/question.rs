@@ -2,10 +2,9 @@
 //! starts at 0. Nodes are counted from 0, except in controls, which name them as the control room does.
 
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tally_primitives::hash::BlockHash;
-use tally_sim::play::{self, Settings};
-use tally_stage::languages::Said;
+use tally_sim::play::Settings;
 
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
@@ -51,95 +50,4 @@ pub struct LabQuestion {
     /// Part 0 shows the theory. Each further part adds to what was measured.
     #[serde(default)]
     pub part: usize,
-}
-
-/// Why the page does not get what it asked for.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{}", self.said())]
-pub enum Refusal {
-    Unreadable {
-        reason: String,
-    },
-    NoWorld,
-    Play(#[from] play::Refusal),
-    NoSuchNode {
-        name: String,
-        nodes: usize,
-    },
-    NoSuchPerson {
-        name: String,
-        known: String,
-    },
-    NoAmount {
-        text: String,
-    },
-    NoRate {
-        rate: String,
-    },
-    /// `what` is the key of the number's name.
-    OutOfRange {
-        what: &'static str,
-        low: u32,
-        high: u32,
-    },
-    OneEnd,
-    NoSuchBlock {
-        hash: String,
-    },
-    Unfit {
-        reason: String,
-    },
-    NoSuchLab {
-        name: String,
-        known: String,
-    },
-}
-
-impl Refusal {
-    pub(crate) fn unreadable(error: &serde_json::Error) -> Refusal {
-        Refusal::Unreadable { reason: error.to_string() }
-    }
-
-    pub fn said(&self) -> Said {
-        match self {
-            Refusal::Unreadable { reason } => Said::new("refusal.unreadable", json!({ "reason": reason })),
-            Refusal::NoWorld => Said::plain("refusal.no-network"),
-            Refusal::Play(refusal) => refusal.said(),
-            Refusal::NoSuchNode { name, nodes } => {
-                Said::new("refusal.node-name", json!({ "name": format!("{name:?}"), "nodes": nodes }))
-            }
-            Refusal::NoSuchPerson { name, known } => {
-                Said::new("refusal.person-name", json!({ "name": format!("{name:?}"), "known": known }))
-            }
-            Refusal::NoAmount { text } => Said::new("refusal.amount", json!({ "text": format!("{text:?}") })),
-            Refusal::NoRate { rate } => Said::new("refusal.rate", json!({ "rate": rate })),
-            Refusal::OutOfRange { what, low, high } => {
-                Said::new("refusal.limits", json!({ "what": Said::plain(what), "low": low, "high": high }))
-            }
-            Refusal::OneEnd => Said::plain("refusal.one-end"),
-            Refusal::NoSuchBlock { hash } => Said::new("refusal.block", json!({ "hash": hash })),
-            Refusal::Unfit { reason } => Said::new("refusal.unfit", json!({ "reason": reason })),
-            Refusal::NoSuchLab { name, known } => {
-                Said::new("refusal.lab", json!({ "name": format!("{name:?}"), "known": known }))
-            }
-        }
-    }
-
-    /// What the user can do.
-    pub fn hint(&self) -> Option<Said> {
-        match self {
-            Refusal::Play(refusal) => refusal.hint(),
-            _ => None,
-        }
-    }
-
-    /// The answer to the page.
-    pub fn to_json(&self) -> Value {
-        let mut answer = json!({ "error": self.to_string(), "error_said": self.said() });
-        if let Some(hint) = self.hint() {
-            answer["hint"] = json!(hint.to_string());
-            answer["hint_said"] = json!(hint);
-        }
-        answer
-    }
 }

@@ -10,6 +10,7 @@
 //! | [`topology`] | which nodes are linked |
 //! | [`words`] | counts, amounts and hashes for people |
 //! | [`languages`] | all words of the pages, in each language |
+//! | [`refusal`] | why somebody does not get what they asked for |
 //! | [`attack`] | how the 51 % attack goes, and the states of all attacks |
 //! | [`model`] | the JSON that the page gets and sends |
 //! | [`room`] | what the page shows, as state |
@@ -20,6 +21,7 @@ pub mod attack;
 pub mod languages;
 pub mod model;
 pub mod page;
+pub mod refusal;
 pub mod room;
 pub mod scripts;
 pub mod topology;

@@ -4,6 +4,7 @@ use serde_json::Value;
 use tally_primitives::units::Amount;
 use tally_process::lines::say;
 use tally_stage::model::Action;
+use tally_stage::refusal::BAD_REQUEST;
 use tally_stage::words::short_amount;
 
 use super::CommonArgs;
@@ -16,9 +17,6 @@ use crate::terminal::{self, print_done};
 /// Why a network stands still that somebody left in the middle of a lesson.
 pub const ATTACK_WAITS: &str =
     "note: an attack in the control room waits to go on, and all miners are paused; `testnet stop-attack` ends it";
-
-/// The exit code for a name that does not exist, for example.
-const BAD_REQUEST: u8 = 2;
 
 /// The exit code of `wallet send` for a payment without an answer.
 const NO_ANSWER: u8 = 5;

@@ -20,6 +20,7 @@ use tally_rpc::client::{Client, ClientError};
 use tally_rpc::mining::BlockTemplate;
 use tally_stage::languages::Said;
 use tally_stage::model::{self, Action};
+use tally_stage::refusal::Refusal;
 use tally_stage::room::Parties;
 use tally_stage::topology::{self, Link};
 
@@ -84,7 +85,7 @@ impl Controls {
                 let all: Vec<Link> = cut.into_iter().chain(cables.into_keys()).collect();
                 Ok(self.set_cut(&all, false))
             }
-            Action::Heal { .. } => Err(Error::Control(Said::plain("refusal.one-end"))),
+            Action::Heal { .. } => Err(Refusal::plain("refusal.one-end").into()),
             Action::Partition { side } => self.partition(side),
             Action::Kill { node } => self.kill(node),
             Action::Start { node } => self.start(node),
@@ -121,7 +122,7 @@ impl Controls {
             | Action::Tap { .. }
             | Action::Arm { .. }
             | Action::Mute { .. }
-            | Action::Cheat { .. } => Err(Error::Control(Said::plain("refusal.no-class"))),
+            | Action::Cheat { .. } => Err(Refusal::plain("refusal.no-class").into()),
             Action::Check { transaction, output, to, amount } => {
                 let amount = amount.parse().map_err(|_| Error::bad(format!("{amount:?} is not an amount in TALLY")))?;
                 let changed = model::change_payment(transaction, *output, self.person(to)?.address.lock, amount);
@@ -133,7 +134,7 @@ impl Controls {
     /// Saves the network as [`Layout::saved`]. All nodes stop until their files are copied. Returns when they answer again.
     pub fn save(&self) -> Result<Value, Error> {
         if is_running(&self.layout) {
-            return Err(Error::AttackRuns);
+            return Err(attack_runs());
         }
         let (saved, ran) = {
             // Until the end: nobody may start a node now.
@@ -171,7 +172,7 @@ impl Controls {
 
     /// A client for a node. Fails if the node is down.
     fn client(&self, node: &NodeState) -> Result<Client, Error> {
-        patient_client(&self.layout, node).ok_or_else(|| Error::NodeDown { name: node.name.clone() })
+        patient_client(&self.layout, node).ok_or_else(|| Error::node_down(&node.name))
     }
 
     /// Mines blocks until there are enough or [`MANY_BLOCKS_LIMIT`] is over. Before each block the nodes' date moves on by the spacing: blocks that
@@ -195,7 +196,7 @@ impl Controls {
         }
         let ahead = self.supervisor().advance_clock(0);
         save_date(&self.layout, ahead)?;
-        let hash = last.ok_or_else(|| Error::Control(Said::plain("refusal.no-block")))?;
+        let hash = last.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
         self.hub.with(|room, _| room.ordered(hash, mined));
         let height = client.header(&hash).map_err(failed)?.height;
         Ok(json!({ "node": name, "hash": hash, "height": height, "blocks": mined }))
@@ -203,15 +204,13 @@ impl Controls {
 
     fn limit(&self, name: &str, rate: f64) -> Result<Value, Error> {
         if !(0.0..=MAX_RATE).contains(&rate) {
-            return Err(Error::Control(Said::new(
-                "refusal.bad-rate",
-                json!({ "high": format!("{MAX_RATE:e}"), "rate": rate }),
-            )));
+            let values = json!({ "high": format!("{MAX_RATE:e}"), "rate": rate });
+            return Err(Refusal::new("refusal.bad-rate", values).into());
         }
         let (index, node) = self.node(name)?;
         // Saved first, because a node that is down, or ends just now, gets it at its next start.
         if !self.supervisor().set_limit(index, rate) {
-            return Err(Error::NoMiner { name: name.to_owned() });
+            return Err(Refusal::about("refusal.no-miner", name).with_code(1).into());
         }
         self.hub.with(|room, _| room.limited(index, rate));
         if node.pid.is_some() {
@@ -234,7 +233,7 @@ impl Controls {
             _ => None,
         });
         let neighbours = ends.map(topology::node_name).collect::<Vec<_>>().join(", ");
-        Err(Error::NoSuchLink { a: a.to_owned(), b: b.to_owned(), neighbours })
+        Err(Refusal::new("refusal.link-list", json!({ "a": a, "b": b, "neighbours": neighbours })).into())
     }
 
     /// Makes messages over a link take this long. Returns when its nodes are connected again.
@@ -291,7 +290,7 @@ impl Controls {
         let between: Vec<Link> =
             all.into_iter().filter(|link| side.contains(&link.from) != side.contains(&link.to)).collect();
         if between.is_empty() {
-            return Err(Error::Control(Said::plain("refusal.one-side")));
+            return Err(Refusal::plain("refusal.one-side").into());
         }
         Ok(self.set_cut(&between, true))
     }
@@ -319,7 +318,7 @@ impl Controls {
     fn kill(&self, name: &str) -> Result<Value, Error> {
         let (index, node) = self.node(name)?;
         if !self.supervisor().kill(index) {
-            return Err(Error::NodeDown { name: name.to_owned() });
+            return Err(Error::node_down(name));
         }
         self.wait(KILL_LIMIT, || self.supervisor().is_down(index).then_some(())).ok_or_else(|| Error::DoesNotStop {
             dir: self.layout.dir().to_owned(),
@@ -331,7 +330,7 @@ impl Controls {
     fn start(&self, name: &str) -> Result<Value, Error> {
         let (index, node) = self.node(name)?;
         if node.pid.is_some() {
-            return Err(Error::NodeRuns { name: name.to_owned() });
+            return Err(Refusal::about("refusal.runs", name).with_hint("hint.restart").with_code(1).into());
         }
         self.supervisor().restart(index, Instant::now());
         self.wait_until_ready(index, name, None)
@@ -347,7 +346,7 @@ impl Controls {
     fn upgrade(&self, name: &str) -> Result<Value, Error> {
         let (index, _) = self.node(name)?;
         if !self.supervisor().upgrade(index) {
-            return Err(Error::Control(Said::new("refusal.new-rules", json!({ "name": name }))));
+            return Err(Refusal::about("refusal.new-rules", name).into());
         }
         change_settings(&self.layout, |settings| settings.old_rules.retain(|old| *old != index))?;
         self.restart(name)
@@ -357,7 +356,7 @@ impl Controls {
     fn mine_wrong(&self, name: &str) -> Result<Value, Error> {
         let (index, node) = self.node(name)?;
         if !self.supervisor().has_old_rules(index) {
-            return Err(Error::Control(Said::new("refusal.new-rules", json!({ "name": name }))));
+            return Err(Refusal::about("refusal.new-rules", name).into());
         }
         let (client, failed) = (self.client(&node)?, |error: ClientError| Error::node(name, error));
         let is_active = |client: &Client| {
@@ -365,7 +364,7 @@ impl Controls {
             known.values().any(|deployment| deployment.active)
         };
         if !self.hub.clients().iter().any(|(_, client)| is_active(client)) {
-            return Err(Error::Control(Said::plain("refusal.rules-wait")));
+            return Err(Refusal::plain("refusal.rules-wait").into());
         }
         let template: BlockTemplate = client.call("getblocktemplate", vec![]).map_err(failed)?;
         let wrong = FilterCommitment::after(None, &FilterHash::default());
@@ -389,8 +388,9 @@ impl Controls {
             let pid = supervisor.state().nodes.get(index)?.pid;
             pid.filter(|pid| supervisor.is_ready(index) && Some(*pid) != before)
         };
-        let log = self.layout.node_log(name);
-        let late = || Error::NotBack { name: name.to_owned(), seconds: START_LIMIT.as_secs(), log };
+        let log = self.layout.node_log(name).display().to_string();
+        let values = json!({ "name": name, "seconds": START_LIMIT.as_secs(), "log": log });
+        let late = || Refusal::new("refusal.not-back", values).with_hint("hint.see-file").with_code(5);
         let pid = self.wait(START_LIMIT, ready).ok_or_else(late)?;
         let (wiring, nodes) = {
             let supervisor = self.supervisor();
@@ -421,7 +421,7 @@ impl Controls {
     /// miners.
     fn set_speed(&self, speed: f64) -> Result<(), Error> {
         if !(0.0..=1.0).contains(&speed) {
-            return Err(Error::Control(Said::new("refusal.bad-speed", json!({ "speed": speed }))));
+            return Err(Refusal::new("refusal.bad-speed", json!({ "speed": speed })).into());
         }
         let mut miners = lock(&self.miner_speed);
         miners.pace.speed = speed;
@@ -441,7 +441,7 @@ impl Controls {
     fn go_on(&self) -> Result<Value, Error> {
         let mut miners = lock(&self.miner_speed);
         if !miners.is_held {
-            return Err(Error::Control(Said::plain("refusal.nobody-waits")));
+            return Err(Refusal::plain("refusal.nobody-waits").into());
         }
         miners.pace.steps += 1;
         miners.pace.save(&self.layout)?;
@@ -549,7 +549,7 @@ const NOT_FOLLOWED: [&str; 3] = ["inconclusive", "duplicate", "duplicate-inconcl
 fn find_block(clients: &[(String, Client)], hash: BlockHash) -> Result<Block, Error> {
     let text =
         clients.iter().find_map(|(_, client)| client.call::<String>("getblock", vec![json!(hash), json!(0)]).ok());
-    let text = text.ok_or_else(|| Error::Control(Said::new("refusal.block", json!({ "hash": hash }))))?;
+    let text = text.ok_or_else(|| Refusal::new("refusal.block", json!({ "hash": hash })))?;
     encode::decode_hex(&text, MAX_BLOCK_SIZE)
         .map_err(|error| Error::bad(format!("cannot read the block {hash}: {error}")))
 }
@@ -589,7 +589,12 @@ fn check_payment(clients: &[(String, Client)], payment: &Transaction) -> Result<
 
 fn no_such_wallet(name: &str, people: &[Person]) -> Error {
     let names: Vec<&str> = people.iter().map(|person| person.name.as_str()).collect();
-    Error::NoSuchWallet { name: name.to_owned(), known: names.join(", ") }
+    let values = json!({ "name": format!("{name:?}"), "known": names.join(", ") });
+    Refusal::new("refusal.wallet", values).with_hint("hint.person").into()
+}
+
+fn attack_runs() -> Error {
+    Refusal::plain("refusal.attack-runs").with_hint("hint.wait").with_code(1).into()
 }
 
 /// How long an attack may take to stop before it is killed: longer than its miner and its node may take together.
@@ -632,18 +637,18 @@ impl AttackProcess {
         steps: bool,
     ) -> Result<Value, Error> {
         if !(0.01..=0.99).contains(&share) {
-            return Err(Error::Control(Said::new("refusal.bad-share", json!({ "share": share }))));
+            return Err(Refusal::new("refusal.bad-share", json!({ "share": share })).into());
         }
         if confirmations > MAX_CONFIRMATIONS {
             let values = json!({ "high": MAX_CONFIRMATIONS, "confirmations": confirmations });
-            return Err(Error::Control(Said::new("refusal.confirmations", values)));
+            return Err(Refusal::new("refusal.confirmations", values).into());
         }
         let mut state = lock(&self.state);
         if state.closed {
             return Err(layout.not_running());
         }
         if state.child.is_some() || state.stopping {
-            return Err(Error::AttackRuns);
+            return Err(attack_runs());
         }
         let path = layout.attack_log();
         let log = File::create(&path).map_err(Error::file("write", &path))?;
@@ -663,8 +668,8 @@ impl AttackProcess {
     }
 
     pub fn stop(&self, layout: &Layout) -> Result<Value, Error> {
-        let nothing = if lock(&self.state).over { Error::AttackIsOver } else { Error::NoAttack };
-        let child = self.take().ok_or(nothing)?;
+        let nothing = if lock(&self.state).over { "refusal.attack-over" } else { "refusal.no-attack" };
+        let child = self.take().ok_or(Refusal::plain(nothing).with_code(1))?;
         let pid = child.id();
         self.end(child, layout);
         Ok(json!({ "pid": pid }))

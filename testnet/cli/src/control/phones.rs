@@ -10,8 +10,8 @@ use tally_primitives::encode;
 use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::MAX_ENCODED_SIZE;
 use tally_primitives::units::Amount;
-use tally_stage::languages::Said;
 use tally_stage::model::{Action, change_payment};
+use tally_stage::refusal::Refusal;
 use tally_stage::topology::{self, Link};
 
 use super::controls::{Controls, MINE_LIMIT};
@@ -104,10 +104,10 @@ impl Controls {
         self.tell_date();
         let before = height(hall);
         if !hall.with(|class, _| seat(end).is_some_and(|seat| class.mine_now(seat))) {
-            return Err(Error::NodeDown { name: name.to_owned() });
+            return Err(Error::node_down(name));
         }
         let mined = self.wait(MINE_LIMIT, || height(hall).filter(|now| Some(*now) > before));
-        let height = mined.ok_or_else(|| Error::Control(Said::plain("refusal.no-block")))?;
+        let height = mined.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
         let hash = hall.with(|class, _| seat(end).map(|seat| class.seats()[seat].state.tip));
         Ok(json!({ "node": name, "hash": hash, "height": height, "blocks": 1 }))
     }
@@ -129,7 +129,7 @@ impl Controls {
         let known: Vec<LockHash> =
             hall.with(|class, _| class.seats().iter().filter_map(|seat| seat.state.lock).collect());
         if known.is_empty() {
-            return Err(Error::Control(Said::plain("refusal.no-phones")));
+            return Err(Refusal::plain("refusal.no-phones").into());
         }
         Ok(known.into_iter().map(|lock| Address::new(prefix.clone(), lock)).collect())
     }

@@ -400,14 +400,10 @@ async fn carry_out(app: &App, work: impl FnOnce() -> Result<Value, Error> + Send
         }
         Ok(Err(error)) => {
             let status = if error.exit_code() == 2 { StatusCode::BAD_REQUEST } else { StatusCode::CONFLICT };
-            let mut answer = refusal_fields(&error.to_string(), error.hint().as_deref(), error.exit_code());
-            if let Some(said) = error.sentence() {
-                answer["error_said"] = json!(said);
+            match error {
+                Error::Refusal(refusal) => (status, Json(refusal.to_json())).into_response(),
+                error => refusal(status, &error.to_string(), error.hint().as_deref(), error.exit_code()),
             }
-            if let Some(said) = error.hint_said() {
-                answer["hint_said"] = json!(said);
-            }
-            (status, Json(answer)).into_response()
         }
         Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, 1),
     }
@@ -415,15 +411,11 @@ async fn carry_out(app: &App, work: impl FnOnce() -> Result<Value, Error> + Send
 
 /// An answer with an error. `code` becomes the exit code of the subcommand that sent the request.
 fn refusal(status: StatusCode, error: &str, hint: Option<&str>, code: u8) -> Response {
-    (status, Json(refusal_fields(error, hint, code))).into_response()
-}
-
-fn refusal_fields(error: &str, hint: Option<&str>, code: u8) -> Value {
     let mut answer = json!({ "error": error, "code": code });
     if let Some(hint) = hint {
         answer["hint"] = json!(hint);
     }
-    answer
+    (status, Json(answer)).into_response()
 }
 
 /// The scripts of this server. The first one starts the page.

@@ -5,209 +5,89 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use serde_json::json;
 use tally_launch::StartError;
 use tally_process::shell;
 use tally_rpc::client::ClientError;
-use tally_sim::play::Refusal;
-use tally_stage::languages::Said;
+use tally_stage::refusal::Refusal;
 use tally_tls::certificate::CertificateError;
 
-/// Every failure of `testnet`. `dir` is the network's directory. Those without a text here are answers of the control room: [`Error::sentence`] names their texts.
+/// Every failure of `testnet`. `dir` is the network's directory.
 #[derive(Debug, thiserror::Error)]
-#[error("{}", self.sentence().map_or_else(String::new, |said| said.to_string()))]
 pub enum Error {
     #[error("cannot {action} {}: {source}", path.display())]
-    File {
-        action: &'static str,
-        path: PathBuf,
-        source: io::Error,
-    },
+    File { action: &'static str, path: PathBuf, source: io::Error },
     /// One of our own files has the wrong content.
     #[error("{} is damaged: {reason}", path.display())]
-    Damaged {
-        path: PathBuf,
-        reason: String,
-        dir: PathBuf,
-    },
+    Damaged { path: PathBuf, reason: String, dir: PathBuf },
     #[error("{} is in use by another `testnet up`{}", dir.display(), pid.map(|pid| format!(" (pid {pid})")).unwrap_or_default())]
-    InUse {
-        dir: PathBuf,
-        pid: Option<u32>,
-    },
+    InUse { dir: PathBuf, pid: Option<u32> },
     #[error("`testnet up` (pid {pid}) in {} does not stop", dir.display())]
-    DoesNotStop {
-        dir: PathBuf,
-        pid: u32,
-    },
+    DoesNotStop { dir: PathBuf, pid: u32 },
     #[error("no network runs in {}", dir.display())]
-    NotRunning {
-        dir: PathBuf,
-    },
+    NotRunning { dir: PathBuf },
     #[error("{} holds {found}, but is not a network that `testnet up` made", dir.display())]
-    NotOurs {
-        dir: PathBuf,
-        found: String,
-    },
+    NotOurs { dir: PathBuf, found: String },
     /// The drawing of a lab would replace a file that is not a drawing.
     #[error("{} exists and is not a plot that `testnet lab` drew; it stays as it is", path.display())]
-    NotAPlot {
-        path: PathBuf,
-    },
+    NotAPlot { path: PathBuf },
     #[error("{} exists and is not a worksheet that `testnet worksheet` made; it stays as it is", path.display())]
-    NotAWorksheet {
-        path: PathBuf,
-    },
+    NotAWorksheet { path: PathBuf },
     /// `testnet save` would replace a file that is not a saved network.
     #[error("{} exists and is not a network that `testnet save` saved; it stays as it is", path.display())]
-    NotReplaced {
-        path: PathBuf,
-    },
+    NotReplaced { path: PathBuf },
     #[error("{} is not a saved network, or is damaged: {reason}", path.display())]
-    NotSaved {
-        path: PathBuf,
-        reason: String,
-    },
+    NotSaved { path: PathBuf, reason: String },
     #[error("{} was saved by version {program}, in a format that this version ({}) cannot read", path.display(), env!("CARGO_PKG_VERSION"))]
-    OtherFormat {
-        path: PathBuf,
-        program: String,
-    },
+    OtherFormat { path: PathBuf, program: String },
     /// `up --from` would mix two networks.
     #[error("{} is not empty: it holds {found}", dir.display())]
-    NotEmpty {
-        dir: PathBuf,
-        found: String,
-    },
+    NotEmpty { dir: PathBuf, found: String },
     /// Nodes of a killed `up` still write to their files.
     #[error("nodes still run in {}, but the `testnet up` that started them was killed", dir.display())]
-    Orphans {
-        dir: PathBuf,
-    },
+    Orphans { dir: PathBuf },
     #[error("the program `{name}` is missing: {} does not exist", path.display())]
-    MissingProgram {
-        name: &'static str,
-        path: PathBuf,
-    },
+    MissingProgram { name: &'static str, path: PathBuf },
     #[error("cannot start {}: {source}", path.display())]
-    Start {
-        path: PathBuf,
-        source: io::Error,
-    },
+    Start { path: PathBuf, source: io::Error },
     #[error(transparent)]
     Launch(#[from] StartError),
     /// The wallet program did not do what we need it for.
     #[error("`{command}`: {reason}")]
-    Wallet {
-        command: String,
-        reason: String,
-    },
+    Wallet { command: String, reason: String },
     #[error("port {port} ({purpose}) is in use by another program")]
-    PortInUse {
-        port: u16,
-        purpose: String,
-    },
+    PortInUse { port: u16, purpose: String },
     /// A node ended, or does not answer, where all nodes are needed. `how` is a verb phrase.
     #[error("{name} {how}{}", if log.is_empty() { String::new() } else { format!("; its log ends with: {log}") })]
-    NodeFailed {
-        name: String,
-        how: String,
-        log: String,
-    },
+    NodeFailed { name: String, how: String, log: String },
     /// The nodes are not connected, or not at the same block.
     #[error("the nodes are not in step after {seconds} s: {missing}")]
-    NotInStep {
-        seconds: u64,
-        missing: String,
-        dir: PathBuf,
-    },
-    NoSuchNode {
-        name: String,
-        known: String,
-    },
-    NotBack {
-        name: String,
-        seconds: u64,
-        log: PathBuf,
-    },
-    NodeRuns {
-        name: String,
-    },
-    NodeDown {
-        name: String,
-    },
-    NoMiner {
-        name: String,
-    },
-    NoSuchLink {
-        a: String,
-        b: String,
-        neighbours: String,
-    },
-    NoSuchWallet {
-        name: String,
-        known: String,
-    },
-    /// A request that cannot be carried out as it was written.
-    #[error("{reason}")]
-    BadControl {
-        reason: String,
-    },
-    /// The same, in a sentence that pages can say in another language.
-    Control(Said),
+    NotInStep { seconds: u64, missing: String, dir: PathBuf },
+    /// A control, a playground link or a setting is refused.
+    #[error(transparent)]
+    Refusal(#[from] Refusal),
     /// A node refuses a call, or does not answer.
     #[error("{name}: {source}")]
-    Node {
-        name: String,
-        source: ClientError,
-    },
-    AttackRuns,
-    NoAttack,
-    AttackIsOver,
+    Node { name: String, source: ClientError },
     #[error("the control room cannot listen on {address}: {source}")]
-    Web {
-        address: SocketAddr,
-        source: io::Error,
-    },
+    Web { address: SocketAddr, source: io::Error },
     #[error("the network in {} was started without its control room", dir.display())]
-    NoControls {
-        dir: PathBuf,
-    },
+    NoControls { dir: PathBuf },
     #[error(transparent)]
     Certificate(#[from] CertificateError),
     /// There are no tokens, because everybody may look.
     #[error("the network in {} is open: everybody who reaches its address may look", dir.display())]
-    NotClosed {
-        dir: PathBuf,
-    },
+    NotClosed { dir: PathBuf },
     /// The control room or another program refuses. The error is passed on as that program wrote it.
     #[error("{message}")]
-    Refused {
-        message: String,
-        hint: Option<String>,
-        code: u8,
-    },
-    /// A playground link cannot be read, or its world cannot be made.
-    #[error(transparent)]
-    Link(#[from] Refusal),
+    Refused { message: String, hint: Option<String>, code: u8 },
     #[error("{failed} of {worlds} worlds failed")]
-    WorldsFailed {
-        failed: usize,
-        worlds: u64,
-    },
+    WorldsFailed { failed: usize, worlds: u64 },
     #[error("lab {lab}: the measurements do not fit the theory")]
-    LabFailed {
-        lab: &'static str,
-    },
+    LabFailed { lab: &'static str },
     #[error("no node mines in {}: an attack is a race against other miners", dir.display())]
-    NobodyMines {
-        dir: PathBuf,
-    },
+    NobodyMines { dir: PathBuf },
     #[error("another `testnet attack`{} attacks {}", pid.map(|pid| format!(" (pid {pid})")).unwrap_or_default(), dir.display())]
-    UnderAttack {
-        dir: PathBuf,
-        pid: Option<u32>,
-    },
+    UnderAttack { dir: PathBuf, pid: Option<u32> },
     /// Standard output was closed before the work was done.
     #[error("nobody reads the output any more")]
     NobodyReads,
@@ -215,28 +95,17 @@ pub enum Error {
     #[error("interrupted before the end")]
     Interrupted,
     #[error("{failed} of {labs} labs failed")]
-    LabsFailed {
-        failed: usize,
-        labs: usize,
-    },
+    LabsFailed { failed: usize, labs: usize },
     #[error("{mistakes} {} not right", if *mistakes == 1 { "answer is" } else { "answers are" })]
-    Examined {
-        mistakes: usize,
-    },
+    Examined { mistakes: usize },
     #[error(transparent)]
     Exam(#[from] tally_examiner::ExamError),
     /// The real node of a lab does not do what the lab needs. `what` is a verb phrase.
     #[error("the lab's node {what}: {reason}")]
-    LabNode {
-        what: &'static str,
-        reason: String,
-    },
+    LabNode { what: &'static str, reason: String },
     /// `what` is something that the system always has, such as "get random numbers".
     #[error("cannot {what}: {reason}")]
-    System {
-        what: &'static str,
-        reason: String,
-    },
+    System { what: &'static str, reason: String },
 }
 
 impl Error {
@@ -246,7 +115,11 @@ impl Error {
     }
 
     pub fn bad(reason: impl Into<String>) -> Error {
-        Error::BadControl { reason: reason.into() }
+        Refusal::unfit(reason.into()).into()
+    }
+
+    pub fn node_down(name: &str) -> Error {
+        Refusal::about("refusal.down", name).with_hint("hint.start").with_code(5).into()
     }
 
     /// For `map_err`: an error about a file.
@@ -281,61 +154,13 @@ impl Error {
 
     pub fn exit_code(&self) -> u8 {
         match self {
-            Error::NoSuchNode { .. }
-            | Error::NoSuchLink { .. }
-            | Error::NoSuchWallet { .. }
-            | Error::BadControl { .. }
-            | Error::Certificate(_)
-            | Error::Control(_)
-            | Error::Link(_) => 2,
+            Error::Refusal(refusal) => refusal.code,
+            Error::Certificate(_) => 2,
             Error::Node { source: ClientError::Rpc(_), .. } => 4,
-            Error::NotRunning { .. }
-            | Error::NotInStep { .. }
-            | Error::NotBack { .. }
-            | Error::NodeDown { .. }
-            | Error::Node { .. } => 5,
+            Error::NotRunning { .. } | Error::NotInStep { .. } | Error::Node { .. } => 5,
             Error::Refused { code, .. } => *code,
             _ => 1,
         }
-    }
-
-    /// The sentence of an error with which the control room answers.
-    pub fn sentence(&self) -> Option<Said> {
-        Some(match self {
-            Error::NoSuchNode { name, known } => {
-                Said::new("refusal.node-list", json!({ "name": format!("{name:?}"), "known": known }))
-            }
-            Error::NotBack { name, seconds, .. } => {
-                Said::new("refusal.not-back", json!({ "name": name, "seconds": seconds }))
-            }
-            Error::NodeRuns { name } => Said::new("refusal.runs", json!({ "name": name })),
-            Error::NodeDown { name } => Said::new("refusal.down", json!({ "name": name })),
-            Error::NoMiner { name } => Said::new("refusal.no-miner", json!({ "name": name })),
-            Error::NoSuchLink { a, b, neighbours } => {
-                Said::new("refusal.link-list", json!({ "a": a, "b": b, "neighbours": neighbours }))
-            }
-            Error::NoSuchWallet { name, known } => {
-                Said::new("refusal.wallet", json!({ "name": format!("{name:?}"), "known": known }))
-            }
-            Error::Control(said) => said.clone(),
-            Error::AttackRuns => Said::plain("refusal.attack-runs"),
-            Error::NoAttack => Said::plain("refusal.no-attack"),
-            Error::AttackIsOver => Said::plain("refusal.attack-over"),
-            Error::Link(refusal) => refusal.said(),
-            _ => return None,
-        })
-    }
-
-    /// The hint, if pages can say it in another language.
-    pub fn hint_said(&self) -> Option<Said> {
-        Some(match self {
-            Error::NodeDown { name } => Said::new("hint.start", json!({ "name": name })),
-            Error::NodeRuns { name } => Said::new("hint.restart", json!({ "name": name })),
-            Error::AttackRuns => Said::plain("hint.wait"),
-            Error::NoSuchWallet { .. } => Said::plain("hint.person"),
-            Error::Link(refusal) => return refusal.hint(),
-            _ => return None,
-        })
     }
 
     pub fn hint(&self) -> Option<String> {
@@ -365,7 +190,6 @@ impl Error {
             }
             Error::PortInUse { .. } => "choose another --base-port, or omit it to use free ports".to_owned(),
             Error::NotInStep { dir, .. } => format!("see {}/node-*/node.log", dir.display()),
-            Error::NotBack { log, .. } => format!("see {}", log.display()),
             Error::NobodyMines { dir } => {
                 format!("start it with miners: `testnet up --dir {} --hashrate 400k`", shell::word(dir))
             }
@@ -379,7 +203,8 @@ impl Error {
             Error::NotClosed { .. } => "start it with `testnet up --closed`".to_owned(),
             Error::Refused { hint, .. } => return hint.clone(),
             Error::DoesNotStop { pid, .. } => format!("kill -9 {pid}, then `testnet down` again"),
-            _ => return self.hint_said().map(|said| said.to_string()),
+            Error::Refusal(refusal) => refusal.hint()?.to_string(),
+            _ => return None,
         })
     }
 }

@@ -15,11 +15,13 @@ use std::thread;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::params::Params;
 use tally_primitives::units::Amount;
 use tally_process::files::is_lock_file;
 use tally_rpc::node_file::NodeFile;
+use tally_stage::refusal::Refusal;
 
 use crate::files::{self, Error, Layout, MINER, PEOPLE, json_in, load_json, save_json};
 
@@ -243,9 +245,9 @@ impl State {
     }
 
     pub fn node(&self, name: &str) -> Result<&NodeState, Error> {
-        self.nodes.iter().find(|node| node.name == name).ok_or_else(|| Error::NoSuchNode {
-            name: name.to_owned(),
-            known: self.nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", "),
+        self.nodes.iter().find(|node| node.name == name).ok_or_else(|| {
+            let known: Vec<&str> = self.nodes.iter().map(|node| node.name.as_str()).collect();
+            Refusal::new("refusal.node-list", json!({ "name": format!("{name:?}"), "known": known.join(", ") })).into()
         })
     }
 }

@@ -12,7 +12,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
-use tally_stage::languages::Said;
+use tally_stage::refusal::Refusal;
 use tally_stage::topology::Link;
 
 use super::lock;
@@ -23,7 +23,7 @@ use crate::network::{MAX_DELAY, NodeState};
 pub fn delay(seconds: f64) -> Result<Duration, Error> {
     let delay = Duration::try_from_secs_f64(seconds).ok().filter(|delay| *delay <= MAX_DELAY);
     let values = || json!({ "high": MAX_DELAY.as_secs(), "seconds": seconds });
-    delay.ok_or_else(|| Error::Control(Said::new("refusal.bad-delay", values())))
+    delay.ok_or_else(|| Refusal::new("refusal.bad-delay", values()).into())
 }
 
 /// Bytes that are read at a time.

@@ -1,8 +1,10 @@
 //! What somebody can do in a world, and how each action is carried out.
 
+use serde_json::json;
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::{Amount, Height};
+use tally_stage::topology::node_name;
 
 use crate::network::Link;
 use crate::play::mining::memo_of;
@@ -85,7 +87,7 @@ impl Play {
     /// Carries out an action and notes it in the story. If it is refused, the world is as it was.
     pub(super) fn carry_out(&mut self, action: Action) -> Result<Done, Refusal> {
         if self.story.actions.len() >= MAX_ACTIONS {
-            return Err(Refusal::TooManyActions { max: MAX_ACTIONS });
+            return Err(Refusal::new("refusal.actions", json!({ "max": MAX_ACTIONS })).with_hint("hint.new-network"));
         }
         let done = self.try_action(&action)?;
         let words = story::write_action(&action, self.settings().people);
@@ -122,12 +124,12 @@ impl Play {
 
     pub(super) fn known(&self, node: usize) -> Result<(), Refusal> {
         let nodes = self.settings().nodes;
-        if node < nodes { Ok(()) } else { Err(Refusal::NoSuchNode { node, nodes }) }
+        if node < nodes { Ok(()) } else { Err(no_such_node(node, nodes)) }
     }
 
     fn mine(&mut self, node: usize) -> Result<Done, Refusal> {
         self.running(node)?;
-        let (hash, height) = self.find_block(node).ok_or(Refusal::NodeDown { node })?;
+        let (hash, height) = self.find_block(node).ok_or_else(|| node_down(node))?;
         Ok(Done::Mined { hash, height })
     }
 
@@ -159,7 +161,8 @@ impl Play {
         self.known(a)?;
         self.known(b)?;
         let link = (a.max(b), a.min(b));
-        if self.links.contains(&link) { Ok(link) } else { Err(Refusal::NoSuchLink { a, b }) }
+        let missing = || Refusal::new("refusal.link", json!({ "a": node_name(a), "b": node_name(b) }));
+        self.links.contains(&link).then_some(link).ok_or_else(missing)
     }
 
     fn cut(&mut self, mut links: Vec<Link>) -> Done {
@@ -187,7 +190,7 @@ impl Play {
         side.iter().try_for_each(|node| self.known(*node))?;
         let is_between = |(a, b): &Link| side.contains(a) != side.contains(b);
         let between: Vec<Link> = self.links.iter().copied().filter(is_between).collect();
-        if between.is_empty() { Err(Refusal::OneSide) } else { Ok(self.cut(between)) }
+        if between.is_empty() { Err(Refusal::plain("refusal.one-side")) } else { Ok(self.cut(between)) }
     }
 
     fn kill(&mut self, node: usize) -> Result<Done, Refusal> {
@@ -200,7 +203,7 @@ impl Play {
     fn start(&mut self, node: usize) -> Result<Done, Refusal> {
         self.known(node)?;
         if self.world.node(node).is_some() {
-            return Err(Refusal::NodeRuns { node });
+            return Err(Refusal::about("refusal.runs", &node_name(node)));
         }
         self.world.start(node);
         self.call_again(node);
@@ -216,10 +219,7 @@ impl Play {
     }
 
     fn upgrade(&mut self, node: usize) -> Result<Done, Refusal> {
-        self.running(node)?;
-        if self.has_new_rules(node) {
-            return Err(Refusal::HasNewRules { node });
-        }
+        self.check_old_rules(node)?;
         self.world.adopt(node, self.world.params().clone());
         self.call_again(node);
         self.mining.change(&mut self.world);
@@ -227,27 +227,38 @@ impl Play {
     }
 
     fn mine_wrong(&mut self, node: usize) -> Result<Done, Refusal> {
-        self.running(node)?;
-        if self.has_new_rules(node) {
-            return Err(Refusal::HasNewRules { node });
-        }
+        self.check_old_rules(node)?;
         let applies = |host: usize| {
             let deployments = self.world.node(host)?.chain().deployments();
             deployments.first().map(|(_, status)| status.state == DeploymentState::Active)
         };
         if !(0..self.settings().nodes).any(|host| applies(host) == Some(true)) {
-            return Err(Refusal::RulesWait);
+            return Err(Refusal::plain("refusal.rules-wait"));
         }
-        let rewards = self.people.last().map(|miner| miner.lock).ok_or(Refusal::NobodyMines)?;
+        let rewards = self.people.last().map(|miner| miner.lock).ok_or_else(nobody_mines)?;
         let found = self.world.find_block_with(node, rewards, &memo_of(node), true);
-        let (hash, height) = found.ok_or(Refusal::NodeDown { node })?;
+        let (hash, height) = found.ok_or_else(|| node_down(node))?;
         Ok(Done::Mined { hash, height })
     }
 
-    fn has_new_rules(&self, node: usize) -> bool {
-        let rules = &self.world.hosts()[node].params;
-        rules.deployments == self.world.params().deployments
+    /// Fails unless the node runs and lacks the newest rules.
+    fn check_old_rules(&self, node: usize) -> Result<(), Refusal> {
+        self.running(node)?;
+        let is_new = self.world.hosts()[node].params.deployments == self.world.params().deployments;
+        if is_new { Err(Refusal::about("refusal.new-rules", &node_name(node))) } else { Ok(()) }
     }
+}
+
+pub fn no_such_node(node: usize, nodes: usize) -> Refusal {
+    Refusal::new("refusal.node", json!({ "number": node + 1, "nodes": nodes }))
+}
+
+pub fn node_down(node: usize) -> Refusal {
+    Refusal::about("refusal.down", &node_name(node)).with_hint("hint.start-node")
+}
+
+pub(super) fn nobody_mines() -> Refusal {
+    Refusal::plain("refusal.nobody-mines").with_hint("hint.let-mine")
 }
 
 /// Sorted pairs of nodes, the lower one first.

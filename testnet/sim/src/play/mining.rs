@@ -10,6 +10,7 @@
 
 use std::sync::Arc;
 
+use serde_json::json;
 use tally_consensus::header::{MEDIAN_TIME_SPAN, VERSION_TOP_BITS, median_time_past};
 use tally_consensus::subsidy::subsidy;
 use tally_node_core::chain::Chain;
@@ -91,7 +92,7 @@ impl Mining {
 
     pub fn check(&self, shares: u64, speed_percent: u32) -> Result<(), Refusal> {
         let is_too_much = shares * u64::from(speed_percent) > MAX_GROWTH * PERCENT * self.usual;
-        if is_too_much { Err(Refusal::TooMuchHashRate { times: MAX_GROWTH }) } else { Ok(()) }
+        if is_too_much { Err(Refusal::new("refusal.hash-rate", json!({ "times": MAX_GROWTH }))) } else { Ok(()) }
     }
 
     /// The same with another hash rate of one node.

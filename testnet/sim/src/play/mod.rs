@@ -34,8 +34,9 @@ pub use crate::play::actions::{Action, Done};
 pub use crate::play::attackers::Siege;
 pub use crate::play::attackers::selfish::Pool;
 pub use crate::play::people::Person;
-pub use crate::play::settings::{Delay, Refusal, Settings};
+pub use crate::play::settings::{Delay, Settings};
 pub use crate::play::story::Story;
+pub use tally_stage::refusal::Refusal;
 
 /// Mean delay before a node announces a payment: as in a network whose blocks come often.
 const TRICKLE_MS: u64 = 50;
@@ -111,7 +112,8 @@ impl Play {
     pub fn continue_with(&mut self, story: &Story) -> Result<(), Refusal> {
         let rest = story.actions.strip_prefix(&self.story.actions[..]);
         let rest = rest.filter(|rest| rest.first().is_none_or(|(at_ms, _)| *at_ms >= self.now_ms()));
-        let rest = rest.filter(|_| story.settings == self.story.settings).ok_or(Refusal::OtherStory)?;
+        let rest = rest.filter(|_| story.settings == self.story.settings);
+        let rest = rest.ok_or(Refusal::plain("refusal.other-network"))?;
         (self.script, self.broken) = (rest.iter().cloned().collect(), None);
         Ok(())
     }

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use serde_json::json;
 use tally_node_core::mempool::{Accepted, MempoolError};
 use tally_node_core::node::Node;
 use tally_node_core::testing;
@@ -10,8 +11,9 @@ use tally_primitives::hash::LockHash;
 use tally_primitives::keys::SecretKey;
 use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate};
-use tally_stage::topology::home;
+use tally_stage::topology::{home, node_name};
 
+use crate::play::actions::node_down;
 use crate::play::settings::NAMES;
 use crate::play::{Done, Play, Refusal};
 use crate::world::news::{Alarm, What};
@@ -75,7 +77,8 @@ impl Order {
 
 impl Play {
     pub(super) fn person(&self, person: usize) -> Result<&Person, Refusal> {
-        self.people.get(person).ok_or(Refusal::NoSuchPerson { person, people: self.people.len() })
+        let missing = || Refusal::new("refusal.person", json!({ "number": person + 1, "people": self.people.len() }));
+        self.people.get(person).ok_or_else(missing)
     }
 
     pub(super) fn pay(&mut self, from: usize, to: usize, amount: Amount, node: Option<usize>) -> Result<Done, Refusal> {
@@ -98,7 +101,9 @@ impl Play {
         let Order { from, to, amount, .. } = *order;
         let coins = self.coins_for(order, node)?;
         let payment = Arc::new(self.sign(order, &coins));
-        let refused = |error: MempoolError| Refusal::PaymentRefused { node, reason: error.to_string() };
+        let refused = |error: MempoolError| {
+            Refusal::new("refusal.payment", json!({ "name": node_name(node), "reason": error.to_string() }))
+        };
         self.world.verify_for_all(node, &payment);
         // A refused payment leaves its traces in a node, so ask first.
         let (machine, clock) = (self.running(node)?, self.world.host_time(node));
@@ -113,7 +118,7 @@ impl Play {
     /// Coins of the payer that are enough for a payment and its fee, the oldest first.
     pub(super) fn coins_for(&self, order: &Order, node: usize) -> Result<Vec<(OutPoint, Output)>, Refusal> {
         if order.amount < DUST_LIMIT {
-            return Err(Refusal::TooLittle { least: DUST_LIMIT });
+            return Err(Refusal::new("refusal.little", json!({ "least": DUST_LIMIT.to_string() })));
         }
         let payer = self.person(order.from)?;
         let mut available = Amount::ZERO;
@@ -126,7 +131,9 @@ impl Play {
                 return Ok(chosen);
             }
         }
-        Err(Refusal::TooPoor { person: payer.name.to_owned(), available, needed: order.amount })
+        let values =
+            json!({ "person": payer.name, "available": available.to_string(), "needed": order.amount.to_string() });
+        Err(Refusal::new("refusal.poor", values).with_hint("hint.pay-less"))
     }
 
     /// The coins of a lock that a node would let its owner spend: confirmed ones, then those of unconfirmed payments.
@@ -194,7 +201,7 @@ impl Play {
 
     pub(super) fn running(&self, node: usize) -> Result<&Node, Refusal> {
         self.known(node)?;
-        self.world.node(node).ok_or(Refusal::NodeDown { node })
+        self.world.node(node).ok_or_else(|| node_down(node))
     }
 }
 

@@ -1,10 +1,10 @@
-//! What a world is made of, with the limits of each setting, and why it refuses what the user wants.
+//! What a world is made of, with the limits of each setting.
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tally_node_core::input::Random;
-use tally_primitives::units::Amount;
 use tally_stage::languages::Said;
+use tally_stage::refusal::Refusal;
 use tally_stage::topology;
 
 use crate::network::Link;
@@ -98,7 +98,7 @@ impl Settings {
         within("range.people", self.people as u64, 2, MAX_PEOPLE as u64)?;
         within("range.old-rules", self.old_rules.unwrap_or(0) as u64, 0, self.nodes as u64)?;
         if !self.shares.is_empty() && self.shares.len() != self.nodes {
-            return Err(Refusal::WrongShares { shares: self.shares.len(), nodes: self.nodes });
+            return Err(Refusal::new("refusal.shares", json!({ "shares": self.shares.len(), "nodes": self.nodes })));
         }
         self.shares.iter().try_for_each(|share| within("range.shares", u64::from(*share), 0, MAX_SHARE.into()))
     }
@@ -111,163 +111,12 @@ impl Settings {
 /// A shorter half-life would let the difficulty jump with every block.
 const MIN_HALF_LIFE_BLOCKS: u32 = 4;
 
+/// `what` is the key of the number's name.
 pub(crate) fn within(what: &'static str, value: u64, low: u64, high: u64) -> Result<(), Refusal> {
-    if (low..=high).contains(&value) { Ok(()) } else { Err(Refusal::OutOfRange { what, value, low, high }) }
-}
-
-/// Why something is refused. Nodes are counted from 0 here, and named from 1 in the text.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{}", self.said())]
-pub enum Refusal {
-    /// `what` is the key of the number's name.
-    OutOfRange {
-        what: &'static str,
-        value: u64,
-        low: u64,
-        high: u64,
-    },
-    WrongShares {
-        shares: usize,
-        nodes: usize,
-    },
-    NoSuchNode {
-        node: usize,
-        nodes: usize,
-    },
-    NoSuchPerson {
-        person: usize,
-        people: usize,
-    },
-    NodeDown {
-        node: usize,
-    },
-    NodeRuns {
-        node: usize,
-    },
-    HasNewRules {
-        node: usize,
-    },
-    RulesWait,
-    NoSuchLink {
-        a: usize,
-        b: usize,
-    },
-    OneSide,
-    TooMuchHashRate {
-        times: u64,
-    },
-    NobodyMines,
-    TooPoor {
-        person: String,
-        available: Amount,
-        needed: Amount,
-    },
-    TooLittle {
-        least: Amount,
-    },
-    PaymentRefused {
-        node: usize,
-        reason: String,
-    },
-    /// `what` is the key of an attack's name.
-    Busy {
-        what: &'static str,
-    },
-    /// As above.
-    NothingToEnd {
-        what: &'static str,
-    },
-    DoesNotWait,
-    TooManyActions {
-        max: usize,
-    },
-    LinkTooLong {
-        length: usize,
-        max: usize,
-        actions: usize,
-    },
-    OtherStory,
-    UnknownVersion {
-        found: String,
-        known: &'static str,
-    },
-    DamagedLink {
-        part: String,
-        reason: String,
-    },
-}
-
-impl Refusal {
-    pub(super) fn damaged(part: &str, reason: &str) -> Refusal {
-        Refusal::DamagedLink { part: part.to_owned(), reason: reason.to_owned() }
+    if (low..=high).contains(&value) {
+        return Ok(());
     }
-
-    pub fn said(&self) -> Said {
-        match self {
-            Refusal::OutOfRange { what, value, low, high } => {
-                let what = Said::plain(what);
-                Said::new("refusal.range", json!({ "what": what, "value": value, "low": low, "high": high }))
-            }
-            Refusal::WrongShares { shares, nodes } => {
-                Said::new("refusal.shares", json!({ "shares": shares, "nodes": nodes }))
-            }
-            Refusal::NoSuchNode { node, nodes } => {
-                Said::new("refusal.node", json!({ "number": node + 1, "nodes": nodes }))
-            }
-            Refusal::NoSuchPerson { person, people } => {
-                Said::new("refusal.person", json!({ "number": person + 1, "people": people }))
-            }
-            Refusal::NodeDown { node } => Said::new("refusal.down", json!({ "name": name(*node) })),
-            Refusal::NodeRuns { node } => Said::new("refusal.runs", json!({ "name": name(*node) })),
-            Refusal::RulesWait => Said::plain("refusal.rules-wait"),
-            Refusal::HasNewRules { node } => Said::new("refusal.new-rules", json!({ "name": name(*node) })),
-            Refusal::NoSuchLink { a, b } => Said::new("refusal.link", json!({ "a": name(*a), "b": name(*b) })),
-            Refusal::OneSide => Said::plain("refusal.one-side"),
-            Refusal::TooMuchHashRate { times } => Said::new("refusal.hash-rate", json!({ "times": times })),
-            Refusal::NobodyMines => Said::plain("refusal.nobody-mines"),
-            Refusal::TooPoor { person, available, needed } => {
-                let (available, needed) = (available.to_string(), needed.to_string());
-                Said::new("refusal.poor", json!({ "person": person, "available": available, "needed": needed }))
-            }
-            Refusal::TooLittle { least } => Said::new("refusal.little", json!({ "least": least.to_string() })),
-            Refusal::PaymentRefused { node, reason } => {
-                Said::new("refusal.payment", json!({ "name": name(*node), "reason": reason }))
-            }
-            Refusal::Busy { what } => Said::new("refusal.busy", json!({ "what": Said::plain(what) })),
-            Refusal::NothingToEnd { what } => Said::new("refusal.nothing", json!({ "what": Said::plain(what) })),
-            Refusal::DoesNotWait => Said::plain("refusal.no-wait"),
-            Refusal::TooManyActions { max } => Said::new("refusal.actions", json!({ "max": max })),
-            Refusal::LinkTooLong { length, max, actions } => {
-                Said::new("refusal.long-link", json!({ "length": length, "max": max, "actions": actions }))
-            }
-            Refusal::OtherStory => Said::plain("refusal.other-network"),
-            Refusal::UnknownVersion { found, known } => {
-                Said::new("refusal.version", json!({ "found": format!("{found:?}"), "known": known }))
-            }
-            Refusal::DamagedLink { part, reason } => {
-                Said::new("refusal.damaged", json!({ "part": format!("{part:?}"), "reason": reason }))
-            }
-        }
-    }
-
-    /// What the user can do.
-    pub fn hint(&self) -> Option<Said> {
-        Some(Said::plain(match self {
-            Refusal::NodeDown { .. } => "hint.start-node",
-            Refusal::NobodyMines => "hint.let-mine",
-            Refusal::TooPoor { .. } => "hint.pay-less",
-            Refusal::Busy { .. } => "hint.wait",
-            Refusal::TooManyActions { .. } => "hint.new-network",
-            Refusal::LinkTooLong { .. } => "hint.go-back",
-            Refusal::UnknownVersion { .. } => "hint.newer-program",
-            Refusal::DamagedLink { .. } => "hint.copy-again",
-            _ => return None,
-        }))
-    }
-}
-
-fn name(node: usize) -> String {
-    format!("node-{}", node + 1)
+    Err(Refusal::new("refusal.range", json!({ "what": Said::plain(what), "value": value, "low": low, "high": high })))
 }
 
 /// Up to this many nodes the links are those of a network of real processes. The page can draw them.

@@ -9,6 +9,7 @@
 use std::fmt::{self, Write};
 use std::str::FromStr;
 
+use serde_json::json;
 use tally_primitives::units::Amount;
 use tally_stage::words::short_amount;
 
@@ -36,10 +37,11 @@ impl Story {
     /// The text of the story, if it is short enough for a link. A page has it behind the `#` of its address.
     pub fn link(&self) -> Result<String, Refusal> {
         let text = self.to_string();
-        match text.len() {
-            0..=MAX_LINK_LENGTH => Ok(text),
-            length => Err(Refusal::LinkTooLong { length, max: MAX_LINK_LENGTH, actions: self.actions.len() }),
+        if text.len() <= MAX_LINK_LENGTH {
+            return Ok(text);
         }
+        let values = json!({ "length": text.len(), "max": MAX_LINK_LENGTH, "actions": self.actions.len() });
+        Err(Refusal::new("refusal.long-link", values).with_hint("hint.go-back"))
     }
 
     /// The same without settings that have their usual values, for people who must type it.
@@ -99,10 +101,10 @@ impl FromStr for Story {
         // Actions can only be read when all settings are known.
         let (mut actions, mut packed) = (None, None);
         for part in parts {
-            let damaged = |reason: &str| Refusal::damaged(part, reason);
-            let (key, value) = part.split_once('=').ok_or_else(|| damaged("a setting is written as name=value"))?;
+            let (key, value) =
+                part.split_once('=').ok_or_else(|| damaged(part, "a setting is written as name=value"))?;
             if known.contains(&key) {
-                return Err(damaged("it comes twice"));
+                return Err(damaged(part, "it comes twice"));
             }
             known.push(key);
             let settings = &mut story.settings;
@@ -120,7 +122,7 @@ impl FromStr for Story {
                 "do" => actions = Some(value),
                 "packed" => packed = Some(value),
                 "at" => story.look_at_ms = read_seconds(value)?,
-                _ => return Err(damaged("this setting is unknown")),
+                _ => return Err(damaged(part, "this setting is unknown")),
             }
         }
         story.settings.check()?;
@@ -132,7 +134,7 @@ impl FromStr for Story {
             story.actions = unpack_actions(&story.settings, packed)?;
         }
         if !story.actions.is_sorted_by_key(|(at_ms, _)| *at_ms) {
-            return Err(Refusal::damaged("do", "the actions are not in the order of time"));
+            return Err(damaged("do", "the actions are not in the order of time"));
         }
         Ok(story)
     }
@@ -263,12 +265,18 @@ fn seconds(ms: u64) -> String {
     decimal.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
+fn damaged(part: &str, reason: &str) -> Refusal {
+    Refusal::new("refusal.damaged", json!({ "part": format!("{part:?}"), "reason": reason }))
+        .with_hint("hint.copy-again")
+}
+
 fn wrong_beginning(found: &str) -> Refusal {
     let is_version = found.strip_prefix('v').is_some_and(|number| !number.is_empty() && number.parse::<u32>().is_ok());
     if is_version {
-        return Refusal::UnknownVersion { found: found.to_owned(), known: VERSION };
+        let values = json!({ "found": format!("{found:?}"), "known": VERSION });
+        return Refusal::new("refusal.version", values).with_hint("hint.newer-program");
     }
-    Refusal::damaged(found, &format!("a link begins with its version, as in {VERSION}"))
+    damaged(found, &format!("a link begins with its version, as in {VERSION}"))
 }
 
 /// Some programs write signs of an address as `%2C`.
@@ -286,12 +294,12 @@ fn unescaped(text: &str) -> String {
 }
 
 fn number<T: std::str::FromStr>(text: &str) -> Result<T, Refusal> {
-    text.parse().map_err(|_| Refusal::damaged(text, "a whole number is needed, and not too large a one"))
+    text.parse().map_err(|_| damaged(text, "a whole number is needed, and not too large a one"))
 }
 
 fn read_seconds(text: &str) -> Result<u64, Refusal> {
     let (whole, decimals) = text.split_once('.').unwrap_or((text, ""));
-    let wrong = || Refusal::damaged(text, "a time is written in seconds of the first week, as in 12.5");
+    let wrong = || damaged(text, "a time is written in seconds of the first week, as in 12.5");
     let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
     if whole.is_empty() || decimals.len() > 3 || !digits(whole) || !digits(decimals) {
         return Err(wrong());
@@ -306,7 +314,7 @@ fn read_shares(text: &str) -> Result<Vec<u32>, Refusal> {
         let (share, times) = group.split_once('x').unwrap_or((group, "1"));
         let times: usize = number(times)?;
         if shares.len() + times > crate::play::settings::MAX_NODES {
-            return Err(Refusal::damaged(group, "there are more hash rates than a network can have nodes"));
+            return Err(damaged(group, "there are more hash rates than a network can have nodes"));
         }
         shares.extend(std::iter::repeat_n(number::<u32>(share)?, times));
     }
@@ -314,16 +322,16 @@ fn read_shares(text: &str) -> Result<Vec<u32>, Refusal> {
 }
 
 fn read_action(text: &str, people: usize) -> Result<(u64, Action), Refusal> {
-    let wrong = || Refusal::damaged(text, "this is not an action, as in 12.5:mine-3");
+    let wrong = || damaged(text, "this is not an action, as in 12.5:mine-3");
     let (time, action) = text.split_once(':').ok_or_else(wrong)?;
     let at_ms = read_seconds(time)?;
     let parts: Vec<&str> = action.split('-').collect();
     let place = |text: &str| number::<usize>(text)?.checked_sub(1).ok_or_else(wrong);
     let person = |text: &str| {
         let known = NAMES[..people].iter().position(|name| *name == text).or((text == MINER).then_some(people));
-        known.ok_or_else(|| Refusal::damaged(text, "there is no such person"))
+        known.ok_or_else(|| damaged(text, "there is no such person"))
     };
-    let amount = |text: &str| text.parse::<Amount>().map_err(|error| Refusal::damaged(text, &error.to_string()));
+    let amount = |text: &str| text.parse::<Amount>().map_err(|error| damaged(text, &error.to_string()));
     let action = match parts[..] {
         ["mine", node] => Action::Mine { node: place(node)? },
         ["pay", from, to, value] => {
@@ -364,7 +372,7 @@ fn read_side(parts: &[&str]) -> Result<Vec<usize>, Refusal> {
         let (first, last) = part.split_once("..").unwrap_or((part, part));
         let (first, last) = (number::<usize>(first)?, number::<usize>(last)?);
         if first == 0 || last < first || last > crate::play::settings::MAX_NODES {
-            return Err(Refusal::damaged(part, "nodes are numbered from 1 to 500"));
+            return Err(damaged(part, "nodes are numbered from 1 to 500"));
         }
         side.extend(first - 1..last);
     }
@@ -568,7 +576,7 @@ fn unpack_actions(settings: &Settings, text: &str) -> Result<Vec<(u64, Action)>,
         }
         Some(actions)
     };
-    read().ok_or_else(|| Refusal::damaged(text, "these are not packed actions"))
+    read().ok_or_else(|| damaged(text, "these are not packed actions"))
 }
 
 fn unpack_action(reader: &mut Reader<'_>, settings: &Settings) -> Option<Action> {

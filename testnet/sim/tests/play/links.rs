@@ -3,7 +3,7 @@
 use tally_node_core::input::Random;
 use tally_primitives::units::Amount;
 use tally_sim::play::story::MAX_LINK_LENGTH;
-use tally_sim::play::{Action, Delay, Play, Refusal, Settings, Story};
+use tally_sim::play::{Action, Delay, Play, Settings, Story};
 
 /// Draws an action that a world of ten nodes and four people could have.
 fn random_action(random: &mut Random) -> Action {
@@ -71,7 +71,7 @@ fn three_hundred_actions_fit_into_a_link() {
     let link = random_story(300, &mut Random::new(2)).link().expect("it is short enough");
     assert!(link.len() <= MAX_LINK_LENGTH && link.contains("&packed="), "{link}");
     let refusal = random_story(1_000, &mut Random::new(2)).link().expect_err("it is too long");
-    assert!(matches!(refusal, Refusal::LinkTooLong { .. }), "{refusal}");
+    assert!(refusal.to_string().ends_with("more than 2000"), "{refusal}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Money moves between people, and nobody makes or loses any.
 
 use tally_primitives::units::Amount;
-use tally_sim::play::{Action, Done, Play, Refusal, Settings};
+use tally_sim::play::{Action, Done, Play, Settings};
 use tally_sim::world::news::What;
 
 use super::{act, agree, play, settle, small, wait};
@@ -66,7 +66,8 @@ fn change_can_be_spent_at_once() {
     }
     let refusal =
         play.act(Action::Pay { from: 0, to: 1, amount: Amount::ONE_TALLY.checked_mul(105).unwrap(), node: None });
-    assert!(matches!(refusal, Err(Refusal::TooPoor { .. })), "{refusal:?}");
+    let refusal = refusal.expect_err("she has less").to_string();
+    assert!(refusal.ends_with("to spend, and needs 105.00000000"), "{refusal}");
 }
 
 #[test]
@@ -76,7 +77,7 @@ fn nobody_pays_by_a_node_that_is_down() {
     act(&mut play, Action::Kill { node: home });
     let amount = Amount::ONE_TALLY;
     let refusal = play.act(Action::Pay { from: 1, to: 0, amount, node: None }).expect_err("the home is down");
-    assert_eq!(refusal, Refusal::NodeDown { node: home });
+    assert_eq!(refusal.to_string(), format!("node-{} is down", home + 1));
     assert_eq!(play.balance(1), None);
     act(&mut play, Action::Pay { from: 1, to: 0, amount, node: Some(0) });
 }

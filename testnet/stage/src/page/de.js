@@ -1054,6 +1054,7 @@ export const de = {
     "hint.start-node": "ihn zuerst starten",
     "hint.start": "`testnet start {name}` startet ihn",
     "hint.restart": "`testnet restart {name}` hält ihn an und startet ihn neu",
+    "hint.see-file": "siehe {log}",
     "hint.let-mine": "einem Knoten Hashrate geben und die Miner arbeiten lassen",
     "hint.pay-less": "auf einen Block warten oder weniger zahlen",
     "hint.wait": "das Ende abwarten oder abbrechen",

@@ -1054,6 +1054,7 @@ export const en = {
     "hint.start-node": "start it first",
     "hint.start": "start it with `testnet start {name}`",
     "hint.restart": "`testnet restart {name}` stops it and starts it again",
+    "hint.see-file": "see {log}",
     "hint.let-mine": "give a node some hash rate, and let the miners work",
     "hint.pay-less": "wait for a block, or pay less",
     "hint.wait": "wait until it is over, or stop it",

@@ -7,13 +7,16 @@ pub mod selfish;
 
 use std::sync::Arc;
 
+use serde_json::json;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 use tally_stage::attack::{Eclipse, PRICE_TALLY, PrivateBlock};
+use tally_stage::languages::Said;
 
 use crate::network::Link;
+use crate::play::actions::nobody_mines;
 use crate::play::people::{self, Order};
 use crate::play::settings::within;
 use crate::play::{Done, Play, Refusal};
@@ -78,10 +81,12 @@ impl Play {
 
     fn check_attacker(&self, share_percent: u32) -> Result<(), Refusal> {
         if let Some(kind) = self.attacker.at_work {
-            return Err(Refusal::Busy { what: kind.name() });
+            return Err(
+                Refusal::new("refusal.busy", json!({ "what": Said::plain(kind.name()) })).with_hint("hint.wait")
+            );
         }
         within("range.attacker", share_percent.into(), 1, MAX_SHARE_PERCENT.into())?;
-        if self.mining.is_at_work() { Ok(()) } else { Err(Refusal::NobodyMines) }
+        if self.mining.is_at_work() { Ok(()) } else { Err(nobody_mines()) }
     }
 
     fn begin_attacking(&mut self, kind: Kind) {
@@ -93,7 +98,8 @@ impl Play {
 
     fn check_at_work(&self, kind: Kind) -> Result<(), Refusal> {
         let is_at_work = self.attacker.at_work == Some(kind);
-        if is_at_work { Ok(()) } else { Err(Refusal::NothingToEnd { what: kind.name() }) }
+        let nothing = || Refusal::new("refusal.nothing", json!({ "what": Said::plain(kind.name()) }));
+        is_at_work.then_some(()).ok_or_else(nothing)
     }
 
     fn end_attacking(&mut self) {

@@ -58,8 +58,9 @@ impl Play {
 
     pub(in crate::play) fn go_on(&mut self) -> Result<Done, Refusal> {
         self.check_at_work(Kind::Attack)?;
-        let race = self.attacker.attack.as_mut().ok_or(Refusal::DoesNotWait)?;
-        race.shown.allow(race.shown.waits_for.ok_or(Refusal::DoesNotWait)?);
+        let no_wait = || Refusal::plain("refusal.no-wait");
+        let race = self.attacker.attack.as_mut().ok_or_else(no_wait)?;
+        race.shown.allow(race.shown.waits_for.ok_or_else(no_wait)?);
         self.hold_miners(false);
         self.continue_race();
         Ok(Done::Changed)

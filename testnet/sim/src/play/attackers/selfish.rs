@@ -15,6 +15,7 @@ use tally_stage::attack::SelfishPool;
 use tally_wire::Message;
 
 use crate::labs::selfish::revenue;
+use crate::play::actions::nobody_mines;
 use crate::play::attackers::{Kind, counted};
 use crate::play::{Done, Play, Refusal};
 use crate::world::news::Alarm;
@@ -72,7 +73,7 @@ impl Play {
     pub(in crate::play) fn start_selfish(&mut self, share_percent: u32) -> Result<Done, Refusal> {
         self.check_attacker(share_percent)?;
         let peers = self.some_honest();
-        let first = *peers.first().ok_or(Refusal::NobodyMines)?;
+        let first = *peers.first().ok_or_else(nobody_mines)?;
         self.begin_attacking(Kind::Selfish);
         let (lair, spy) = (self.lair(), self.spy());
         self.world.start_copy(lair, first, &[]);

@@ -1,0 +1,79 @@
+//! Why somebody does not get what they asked for. Real and simulated networks refuse in the same way, and the texts are in the files of the languages.
+
+use std::fmt::{self, Display, Formatter};
+
+use serde_json::{Value, json};
+
+use crate::languages::Said;
+
+/// The exit code for a request that is wrong as it was written.
+pub const BAD_REQUEST: u8 = 2;
+
+/// A sentence, what the user can do, and the exit code of a command that gets this answer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Refusal {
+    key: &'static str,
+    /// For the sentence and the hint.
+    values: Value,
+    hint: Option<&'static str>,
+    pub code: u8,
+}
+
+impl Refusal {
+    pub fn new(key: &'static str, values: Value) -> Refusal {
+        Refusal { key, values, hint: None, code: BAD_REQUEST }
+    }
+
+    pub fn plain(key: &'static str) -> Refusal {
+        Refusal::new(key, Value::Null)
+    }
+
+    /// With the reason of another program or a library, which is only in English.
+    pub fn unfit(reason: impl Display) -> Refusal {
+        Refusal::new("refusal.unfit", json!({ "reason": reason.to_string() }))
+    }
+
+    /// For a request that is not the JSON that it must be.
+    pub fn unreadable(error: serde_json::Error) -> Refusal {
+        Refusal::new("refusal.unreadable", json!({ "reason": error.to_string() }))
+    }
+
+    /// A sentence about the node with this name.
+    pub fn about(key: &'static str, name: &str) -> Refusal {
+        Refusal::new(key, json!({ "name": name }))
+    }
+
+    pub fn with_hint(self, key: &'static str) -> Refusal {
+        Refusal { hint: Some(key), ..self }
+    }
+
+    pub fn with_code(self, code: u8) -> Refusal {
+        Refusal { code, ..self }
+    }
+
+    pub fn said(&self) -> Said {
+        Said::new(self.key, self.values.clone())
+    }
+
+    pub fn hint(&self) -> Option<Said> {
+        self.hint.map(|key| Said::new(key, self.values.clone()))
+    }
+
+    /// The answer for pages and programs.
+    pub fn to_json(&self) -> Value {
+        let mut answer = json!({ "error": self.to_string(), "error_said": self.said(), "code": self.code });
+        if let Some(hint) = self.hint() {
+            answer["hint"] = json!(hint.to_string());
+            answer["hint_said"] = json!(hint);
+        }
+        answer
+    }
+}
+
+impl Display for Refusal {
+    fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
+        self.said().fmt(formatter)
+    }
+}
+
+impl std::error::Error for Refusal {}
