@@ -322,7 +322,7 @@ class Network:
         return command.run([*self.programs.testnet, name, "--json", "--dir", str(self.directory), *words])
 
     def control(self, action: str, **fields: object) -> dict[str, Any]:
-        """Sends any control of the control room, such as `net.control("speed", factor=0.5)`. Raises `Refused` with the reason."""
+        """Sends any control of the control room, such as `net.control("speed", factor=0.5)`. The answer's `text` says what was done. Raises `Refused`."""
         return self._ask("/api/control", {"action": action, **fields})
 
     @property

@@ -1,9 +1,8 @@
-//! Carries out what the user does. The JSON is that of the control room's `POST /api/control`, with a few more actions that only a simulated network has.
+//! Carries out what the user does. The JSON is that of the control room's `POST /api/control`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::Deserialize;
 use serde_json::{Value, json};
 use tally_consensus::error::RuleId;
 use tally_node_core::chain::ids::BlockIds;
@@ -11,13 +10,13 @@ use tally_node_core::chain::{Chain, ChainError};
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::transaction::Transaction;
-use tally_primitives::units::{Amount, Timestamp};
-use tally_sim::play::actions::node_down;
+use tally_primitives::units::Timestamp;
+use tally_sim::play::actions::{node_down, outside};
 use tally_sim::play::settings::MAX_SHARE;
-use tally_sim::play::{Action, Done, Play};
+use tally_sim::play::{Done, Play};
 use tally_sim::world::host::Host;
-use tally_stage::languages::Said;
-use tally_stage::model::{self, Action as Control};
+use tally_stage::controls::{Action, read_amount};
+use tally_stage::model;
 use tally_stage::refusal::Refusal;
 
 use crate::inside;
@@ -25,127 +24,33 @@ use crate::inside;
 /// One request may mine this many blocks.
 const MOST_BLOCKS: u32 = 100;
 
-/// Actions that real networks do not have.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(tag = "action", rename_all = "snake_case", deny_unknown_fields)]
-pub enum Further {
-    /// Starts a miner who withholds blocks.
-    Selfish {
-        /// Its share of the whole hash rate, between 0 and 1.
-        share: f64,
-    },
-    /// The selfish miner gives up.
-    StopSelfish {},
-    /// Surrounds a node with peers of an attacker.
-    Eclipse { node: String },
-    /// The surrounded node finds honest peers again.
-    EndEclipse {},
-    /// Sets the hash rate of a node, as a number without a unit. 100 is usual.
-    Share { node: String, share: u32 },
-}
-
-const FURTHER: [&str; 5] = ["selfish", "stop_selfish", "eclipse", "end_eclipse", "share"];
-
-/// A control, as the page sends it.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Request {
-    Usual(Control),
-    Further(Further),
-}
-
-impl Request {
-    pub(crate) fn read(request: Value) -> Result<Request, Refusal> {
-        let is_further = request["action"].as_str().is_some_and(|name| FURTHER.contains(&name));
-        let read = if is_further {
-            serde_json::from_value(request).map(Request::Further)
-        } else {
-            serde_json::from_value(request).map(Request::Usual)
-        };
-        read.map_err(Refusal::unreadable)
-    }
-}
-
-/// Carries out a control, and returns the fields of its answer.
-pub(crate) fn carry_out(play: &mut Play, request: &Request) -> Result<Value, Refusal> {
-    match request {
-        Request::Usual(control) => usual(play, control),
-        Request::Further(further) => {
-            let action = match further {
-                Further::Selfish { share } => Action::Selfish { share_percent: percent("range.share", *share)? },
-                Further::StopSelfish {} => Action::StopSelfish,
-                Further::Eclipse { node } => Action::Eclipse { victim: node_of(play, node)? },
-                Further::EndEclipse {} => Action::EndEclipse,
-                Further::Share { node, share } => Action::Share { node: node_of(play, node)?, share: *share },
-            };
-            act(play, action)
+/// Carries out a control, and returns the fields of its answer. Those that a link cannot contain are made of others, or only ask.
+pub(crate) fn carry_out(play: &mut Play, control: &Action) -> Result<Value, Refusal> {
+    match control {
+        Action::Mine { node, blocks } => mine(play, node, blocks.unwrap_or(1)),
+        Action::Restart { node } => {
+            act(play, &Action::Kill { node: node.clone() })?;
+            act(play, &Action::Start { node: node.clone() })
         }
-    }
-}
-
-fn usual(play: &mut Play, control: &Control) -> Result<Value, Refusal> {
-    let action = match control {
-        Control::Mine { node, blocks } => return mine(play, node, blocks.unwrap_or(1)),
-        Control::Restart { node } => {
-            let node = node_of(play, node)?;
-            play.act(Action::Kill { node })?;
-            Action::Start { node }
+        Action::Limit { node, rate } => {
+            let share = share_of(play, *rate)?;
+            act(play, &Action::Share { node: node.clone(), share })
         }
-        Control::Pay { from, to, amount, node } => Action::Pay {
-            from: person_of(play, from)?,
-            to: person_of(play, to)?,
-            amount: amount_of(amount)?,
-            node: node.as_deref().map(|node| node_of(play, node)).transpose()?,
-        },
-        Control::Limit { node, rate } => {
-            let node = node_of(play, node)?;
-            Action::Share { node, share: share_of(play, *rate)? }
+        Action::Sign { from, to, amount, by } => sign(play, from, to, amount, by.as_deref().unwrap_or(from)),
+        Action::Check { transaction, output, to, amount } => {
+            let receiver = play.people()[play.person_called(to)?].lock;
+            let changed = model::change_payment(transaction, *output, receiver, read_amount(amount)?);
+            check(play, changed.map_err(Refusal::unfit)?)
         }
-        Control::Cut { a, b } => Action::Cut { a: node_of(play, a)?, b: node_of(play, b)? },
-        Control::Heal { a: Some(a), b: Some(b) } => Action::Heal { a: node_of(play, a)?, b: node_of(play, b)? },
-        Control::Heal { a: None, b: None } => Action::HealAll,
-        Control::Heal { .. } => return Err(Refusal::plain("refusal.one-end")),
-        Control::Partition { side } => {
-            Action::Partition { side: side.iter().map(|node| node_of(play, node)).collect::<Result<_, _>>()? }
-        }
-        Control::Kill { node } => Action::Kill { node: node_of(play, node)? },
-        Control::Start { node } => Action::Start { node: node_of(play, node)? },
-        Control::Upgrade { node } => Action::Upgrade { node: node_of(play, node)? },
-        Control::MineWrong { node } => Action::MineWrong { node: node_of(play, node)? },
-        Control::Attack { share, confirmations, steps } => Action::Attack {
-            share_percent: percent("range.share", *share)?,
-            confirmations: *confirmations,
-            steps: *steps,
-        },
-        Control::GoOn {} => Action::GoOn,
-        Control::StopAttack {} => Action::StopAttack,
-        Control::Speed { factor } => Action::Speed { percent: percent("range.speed-factor", *factor)? },
-        Control::Sign { from, to, amount, by } => return sign(play, from, to, amount, by.as_deref().unwrap_or(from)),
-        Control::Check { transaction, output, to, amount } => {
-            let receiver = play.people()[person_of(play, to)?].lock;
-            let changed = model::change_payment(transaction, *output, receiver, amount_of(amount)?);
-            return check(play, changed.map_err(Refusal::unfit)?);
-        }
-        Control::Ask { .. }
-        | Control::Answer { .. }
-        | Control::Coins { .. }
-        | Control::Lock { .. }
-        | Control::Tap { .. }
-        | Control::Arm { .. }
-        | Control::Mute { .. }
-        | Control::Cheat { .. } => {
-            return Err(Refusal::unfit("a simulated network has no class"));
-        }
+        Action::Heal { a, b } if a.is_some() != b.is_some() => Err(Refusal::plain("refusal.one-end")),
         // How long messages take is a setting of the whole world.
-        Control::Slow { .. } => {
-            return Err(Refusal::unfit("single links of a simulated network cannot be slow"));
-        }
-        // This changes nothing in the network, and is answered elsewhere.
-        Control::Offer { .. } => return Ok(json!({})),
-    };
-    act(play, action)
+        Action::Slow { .. } => Err(Refusal::unfit("single links of a simulated network cannot be slow")),
+        _ => act(play, control),
+    }
 }
 
-fn act(play: &mut Play, action: Action) -> Result<Value, Refusal> {
+fn act(play: &mut Play, control: &Action) -> Result<Value, Refusal> {
+    let action = play.with_numbers(control)?;
     let done = play.act(action)?;
     let pairs = |links: &[(usize, usize)]| -> Vec<Value> {
         links.iter().map(|(a, b)| json!({ "a": play.name_of(*a), "b": play.name_of(*b) })).collect()
@@ -167,10 +72,9 @@ fn mine(play: &mut Play, name: &str, blocks: u32) -> Result<Value, Refusal> {
     if !(1..=MOST_BLOCKS).contains(&blocks) {
         return Err(outside("range.number-of-blocks", 1, MOST_BLOCKS));
     }
-    let node = node_of(play, name)?;
     let mut last = json!({});
     for _ in 0..blocks {
-        last = act(play, Action::Mine { node })?;
+        last = act(play, &Action::Mine { node: name.to_owned(), blocks: None })?;
     }
     last["node"] = json!(name);
     last["blocks"] = json!(blocks);
@@ -179,12 +83,12 @@ fn mine(play: &mut Play, name: &str, blocks: u32) -> Result<Value, Refusal> {
 
 /// Has a person sign a payment from somebody, usually their own.
 fn sign(play: &Play, from: &str, to: &str, amount: &str, by: &str) -> Result<Value, Refusal> {
-    let (payer, receiver) = (person_of(play, from)?, person_of(play, to)?);
+    let (payer, receiver) = (play.person_called(from)?, play.person_called(to)?);
     // The coins are locked to the payer's key.
-    if play.people()[person_of(play, by)?].lock != play.people()[payer].lock {
+    if play.people()[play.person_called(by)?].lock != play.people()[payer].lock {
         return Ok(json!({ "refused": "no key of this wallet can sign it" }));
     }
-    let payment = play.signed_payment(payer, receiver, amount_of(amount)?)?;
+    let payment = play.signed_payment(payer, receiver, read_amount(amount)?)?;
     Ok(model::describe_signed(&payment, play.people()[receiver].lock))
 }
 
@@ -198,26 +102,6 @@ fn check(play: &Play, payment: Transaction) -> Result<Value, Refusal> {
     Ok(json!({ "node": play.name_of(index), "reason": verdict.err().map(|error| error.to_string()) }))
 }
 
-fn amount_of(text: &str) -> Result<Amount, Refusal> {
-    text.parse().map_err(|_| Refusal::new("refusal.amount", json!({ "text": format!("{text:?}") })))
-}
-
-/// The number of a node, from its name.
-fn node_of(play: &Play, name: &str) -> Result<usize, Refusal> {
-    let nodes = play.settings().nodes;
-    let number = name.strip_prefix("node-").and_then(|number| number.parse::<usize>().ok());
-    let node = number.and_then(|number| number.checked_sub(1)).filter(|node| *node < nodes);
-    node.ok_or_else(|| Refusal::new("refusal.node-name", json!({ "name": format!("{name:?}"), "nodes": nodes })))
-}
-
-fn person_of(play: &Play, name: &str) -> Result<usize, Refusal> {
-    let people = play.people();
-    people.iter().position(|person| person.name == name).ok_or_else(|| {
-        let known: Vec<&str> = people.iter().map(|person| person.name).collect();
-        Refusal::new("refusal.person-name", json!({ "name": format!("{name:?}"), "known": known.join(", ") }))
-    })
-}
-
 /// The share without a unit that stands for a hash rate.
 fn share_of(play: &Play, rate: f64) -> Result<u32, Refusal> {
     let share = (rate / play.hashes_per_share()).round();
@@ -227,20 +111,6 @@ fn share_of(play: &Play, rate: f64) -> Result<u32, Refusal> {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "0 <= share <= MAX_SHARE")]
     let share = share as u32;
     Ok(share)
-}
-
-fn outside(what: &'static str, low: u32, high: u32) -> Refusal {
-    Refusal::new("refusal.limits", json!({ "what": Said::plain(what), "low": low, "high": high }))
-}
-
-/// A share between 0 and 1 in percent.
-fn percent(what: &'static str, share: f64) -> Result<u32, Refusal> {
-    if !(0.0..=1.0).contains(&share) {
-        return Err(outside(what, 0, 1));
-    }
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "0 <= share <= 1")]
-    let percent = (share * 100.0).round() as u32;
-    Ok(percent)
 }
 
 /// Changed blocks that are kept, because later ones build on them.

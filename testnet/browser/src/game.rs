@@ -1,15 +1,16 @@
 //! A network that runs, with its stage. It does what the user wants now, and what a link says that somebody did.
 
 use serde_json::{Value, json};
-use tally_sim::play::{Action, Play, Settings, Story};
+use tally_sim::play::{self, Play, Settings, Story};
+use tally_stage::controls::Action;
 use tally_stage::languages::Said;
-use tally_stage::model::{self, Action as Control, Event};
+use tally_stage::model::{self, Event};
 use tally_stage::refusal::Refusal;
 
-use crate::controls::{self, Drafts, Request};
+use crate::controls::{self, Drafts};
 use crate::feed::Stage;
+use crate::inside;
 use crate::question::Question;
-use crate::{inside, words};
 
 /// News are taken after steps of this length, so that they never fill the memory.
 const STEP_MS: u64 = 1_000;
@@ -87,17 +88,17 @@ impl Game {
     }
 
     fn control(&mut self, control: Value) -> Result<Value, Refusal> {
-        let request = Request::read(control)?;
-        if let Request::Usual(Control::Offer { block, header, coinbase, payments }) = request {
-            let change = |block| model::change_block(block, &header, &coinbase, &payments);
-            return self.drafts.offer(&self.play, &block, change);
+        let control: Action = serde_json::from_value(control).map_err(Refusal::unreadable)?;
+        if let Action::Offer { block, header, coinbase, payments } = &control {
+            let change = |block| model::change_block(block, header, coinbase, payments);
+            return Ok(control.with_sentence(self.drafts.offer(&self.play, block, change)?));
         }
-        let mut answer = controls::carry_out(&mut self.play, &request)?;
+        let mut answer = controls::carry_out(&mut self.play, &control)?;
         self.stage.user_acted(&self.play, &answer);
         self.stage.follow(&mut self.play);
         self.stage.settings_changed(&self.play);
         answer["ok"] = json!(true);
-        Ok(answer)
+        Ok(control.with_sentence(answer))
     }
 
     fn run(&mut self, until_ms: u64, silent: bool) -> Value {
@@ -135,11 +136,10 @@ impl Game {
         self.in_words(&self.link.actions)
     }
 
-    fn in_words(&self, actions: &[(u64, Action)]) -> Vec<Value> {
-        let told = |(at_ms, action): &(u64, Action)| {
-            let said = words::action(action, &self.play);
-            json!({ "at_ms": at_ms, "text": said.to_string(), "text_said": said })
+    fn in_words(&self, actions: &[(u64, play::Action)]) -> Vec<Value> {
+        let told = |(at_ms, action): &(u64, play::Action)| {
+            Some(self.play.with_names(action).ok()?.with_sentence(json!({ "at_ms": at_ms })))
         };
-        actions.iter().map(told).collect()
+        actions.iter().filter_map(told).collect()
     }
 }

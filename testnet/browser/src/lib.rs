@@ -9,7 +9,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`question`] | what the page can ask |
-//! | [`words`] | messages and actions in plain words |
+//! | [`words`] | messages in plain words |
 //! | [`inside`] | what a node knows |
 //! | [`feed`] | tells the stage what happens, as the control room does for real networks |
 //! | [`controls`] | what the user does, also to blocks |

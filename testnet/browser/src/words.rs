@@ -1,4 +1,4 @@
-//! Messages and actions in plain words. A message is what its sender says, so the same words fit on both sides.
+//! Messages in plain words. A message is what its sender says, so the same words fit on both sides.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -7,9 +7,7 @@ use serde_json::{Value, json};
 use tally_primitives::hash::{Txid, Wtxid};
 use tally_primitives::printable::one_line;
 use tally_primitives::transaction::Transaction;
-use tally_sim::play::{Action, Play};
 use tally_stage::languages::Said;
-use tally_stage::words::short_amount;
 use tally_wire::{InventoryItem, Message};
 
 /// Digits of a hash that are shown at both ends, as on the rest of the page.
@@ -111,41 +109,5 @@ fn about_blocks(message: &Message) -> Said {
         Message::Goodbye { reason, .. } => Said::new("talk.goodbye", json!({ "reason": one_line(reason) })),
         // The other function has the rest.
         _ => Said::new("talk.other", json!({ "name": message.kind().name() })),
-    }
-}
-
-/// What the user did.
-pub fn action(action: &Action, play: &Play) -> Said {
-    let named = |node: &usize| json!({ "node": play.name_of(*node) });
-    let person = |person: &usize| play.people().get(*person).map_or("?", |person| person.name);
-    match action {
-        Action::Mine { node } => Said::new("did.mine", named(node)),
-        Action::Pay { from, to, amount, .. } => {
-            Said::new("did.pay", json!({ "from": person(from), "to": person(to), "amount": short_amount(*amount) }))
-        }
-        Action::Share { node, share: 0 } => Said::new("did.switch-off", named(node)),
-        Action::Share { node, share } => Said::new("did.share", json!({ "node": play.name_of(*node), "share": share })),
-        Action::Speed { percent: 0 } => Said::plain("did.pause"),
-        Action::Speed { percent } => Said::new("did.speed", json!({ "percent": percent })),
-        Action::Cut { a, b } => Said::new("did.cut", json!({ "a": play.name_of(*a), "b": play.name_of(*b) })),
-        Action::Heal { a, b } => Said::new("did.heal", json!({ "a": play.name_of(*a), "b": play.name_of(*b) })),
-        Action::HealAll => Said::plain("did.heal-all"),
-        Action::Partition { side } => match &side[..] {
-            [node] => Said::new("did.separate", named(node)),
-            _ => Said::new("did.partition", json!({ "n": side.len() })),
-        },
-        Action::Kill { node } => Said::new("did.kill", named(node)),
-        Action::Start { node } => Said::new("did.start", named(node)),
-        Action::Upgrade { node } => Said::new("did.upgrade", named(node)),
-        Action::MineWrong { node } => Said::new("did.minewrong", named(node)),
-        Action::Attack { share_percent, confirmations, .. } => {
-            Said::new("did.attack", json!({ "percent": share_percent, "confirmations": confirmations }))
-        }
-        Action::GoOn => Said::plain("did.go-on"),
-        Action::StopAttack => Said::plain("did.stop-attack"),
-        Action::Selfish { share_percent } => Said::new("did.selfish", json!({ "percent": share_percent })),
-        Action::StopSelfish => Said::plain("did.stop-selfish"),
-        Action::Eclipse { victim } => Said::new("did.eclipse", named(victim)),
-        Action::EndEclipse => Said::plain("did.end-eclipse"),
     }
 }

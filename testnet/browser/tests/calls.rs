@@ -122,7 +122,7 @@ fn a_link_repeats_a_world() {
         answer["actions"].as_array().expect("a list").iter().filter_map(|one| one["text"].as_str()).collect();
     assert_eq!(
         done,
-        ["2 nodes were separated from the others", "alice paid 1.5 TALLY to bob", "all links were healed"]
+        ["node-1, node-2 are separated from the others", "alice paid 1.5 TALLY to bob", "all links are healed"]
     );
     let mut other = Page(Playground::default());
     let world = other.ask(json!({ "open": answer["link"] }));
@@ -156,7 +156,7 @@ fn controls_answer_as_in_the_control_room() {
     page.control(json!({ "action": "cut", "a": "node-1", "b": "node-2" }));
     let links = page.state()["links"].clone();
     assert_eq!(links[0], json!({ "a": 0, "b": 1, "state": "cut" }));
-    page.control(json!({ "action": "kill", "node": "node-4" }));
+    assert_eq!(page.control(json!({ "action": "kill", "node": "node-4" }))["text"], "node-4 is killed and stays down");
     assert_eq!(page.state()["nodes"][3]["running"], false);
     page.control(json!({ "action": "start", "node": "node-4" }));
     assert_eq!(page.state()["nodes"][3]["running"], true);
@@ -187,6 +187,7 @@ fn refusals_name_the_cause() {
     assert!(control(json!({ "action": "start", "node": "node-1" })).contains("already running"));
     assert!(control(json!({ "action": "attack", "share": 1.5, "confirmations": 3 })).contains("from 0 to 1"));
     assert!(control(json!({ "action": "heal", "a": "node-1" })).contains("two ends"));
+    assert_eq!(control(json!({ "action": "lock", "locked": true })), "a simulated network does not have this control");
 }
 
 #[test]

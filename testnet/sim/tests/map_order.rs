@@ -13,7 +13,9 @@ const KEY: &str = "TALLY_SIM_MAP_KEY";
 fn hashes() -> String {
     let mut hashes: Vec<String> = (0..4).map(|seed| Scenario::random(seed).run().log_hash.to_string()).collect();
     let mut play = Play::new(Settings { payments_a_minute: 120, ..Settings::default() }).expect("good settings");
-    for action in [Action::Partition { side: vec![0, 1, 2, 3] }, Action::HealAll, Action::Kill { node: 3 }] {
+    for action in
+        [Action::Partition { side: vec![0, 1, 2, 3] }, Action::Heal { a: None, b: None }, Action::Kill { node: 3 }]
+    {
         play.run_until(play.now_ms() + 20_000);
         play.act(action).expect("it is possible");
     }

@@ -1,10 +1,7 @@
 // The network of the playground, as a source for the stage. It runs in a worker; here is what the page knows about it.
 
-import { CONTROLS } from "./controls.js";
 import { Thread } from "./thread.js";
 
-/** What only a simulated network can do. */
-const MORE = ["share", "selfish", "stop_selfish", "eclipse", "end_eclipse"];
 /** Between two messages, the page's clock goes on by itself for at most this time. */
 const AHEAD_MS = 300;
 
@@ -16,7 +13,7 @@ export class Simulation {
     constructor(parts) {
         this.parts = parts;
         this.allowed = true;
-        this.controls = new Set([...CONTROLS, ...MORE]);
+        this.isSimulated = true;
         /** The date at which the network's time begins. */
         this.start_ms = 0;
         /** @type {import("./engine.js").Batch} */

@@ -3,9 +3,8 @@
 use serde_json::Value;
 use tally_primitives::units::Amount;
 use tally_process::lines::say;
-use tally_stage::model::Action;
+use tally_stage::controls::Action;
 use tally_stage::refusal::BAD_REQUEST;
-use tally_stage::words::short_amount;
 
 use super::CommonArgs;
 use crate::control::access;
@@ -52,45 +51,28 @@ fn notices_for(layout: &Layout, payer: &str) -> Vec<String> {
         .unwrap_or_default()
 }
 
+/// The control's sentence, and what a terminal has space for.
 fn in_words(action: &Action, answer: &Value) -> String {
-    let is_held = answer["attack_waits"] == true;
-    let is_idle = !is_held && answer["nobody_mines"] == true;
-    if is_held {
+    if answer["attack_waits"] == true {
         say(ATTACK_WAITS);
+    } else if answer["nobody_mines"] == true && matches!(action, Action::Pay { .. }) {
+        say("note: no miner works, so the payment waits; `testnet mine node-1` makes a block");
     }
-    let then = if is_held { "after the attack, " } else { "" };
-    match action {
-        Action::Pay { from, to, amount, .. } => {
-            if is_idle {
-                say("note: no miner works, so the payment waits; `testnet mine node-1` makes a block");
-            }
+    let said = action.said(answer);
+    let links = answer["cut"].as_array().or(answer["healed"].as_array());
+    let link = |link: &Value| format!("{}–{}", text(link, "a"), text(link, "b"));
+    match (action, links) {
+        (Action::Pay { .. }, _) => {
             let fee: Amount = serde_json::from_value(answer["fee"].clone()).unwrap_or_default();
-            format!("{from} paid {} to {} (fee {fee}): {}", in_tally(amount), to.trim(), text(answer, "txid"))
+            format!("{said} (fee {fee}): {}", text(answer, "txid"))
         }
-        Action::Kill { node } => format!("{node} is killed and stays down"),
-        Action::Start { node } => format!("{node} runs (pid {})", text(answer, "pid")),
-        Action::Restart { node } => format!("{node} runs again (pid {})", text(answer, "pid")),
-        Action::Upgrade { node } => format!("{node} has the newest rules (pid {})", text(answer, "pid")),
-        Action::MineWrong { node } => {
-            format!(
-                "{node} mined block {} {}, which breaks the newest rule",
-                text(answer, "height"),
-                text(answer, "hash")
-            )
+        (_, Some(links)) if links.is_empty() => format!("{said} (no link had to change)"),
+        (Action::Partition { .. } | Action::Heal { a: None, .. }, Some(links)) => {
+            format!("{said}: {}", links.iter().map(link).collect::<Vec<_>>().join(", "))
         }
-        Action::Limit { node, rate } if *rate <= 0.0 => format!("the miner of {node} is paused"),
-        Action::Limit { node, rate } => format!("{node} makes at most {rate} hashes a second"),
-        Action::Speed { factor } if *factor <= 0.0 => "all miners are paused".to_owned(),
-        Action::Speed { .. } if is_idle => {
-            "no miner works, because all hash rates are 0; `testnet limit node-1 100k` changes one".to_owned()
-        }
-        Action::Speed { factor } if *factor >= 1.0 => format!("{then}all miners work at their full hash rates"),
-        Action::Speed { factor } => format!("{then}all miners work at {factor} of their hash rates"),
-        Action::Slow { a, b, seconds } if *seconds <= 0.0 => format!("{a}–{b} is quick again"),
-        Action::Slow { a, b, seconds } => format!("messages between {a} and {b} take {seconds} s"),
-        Action::Heal { .. } => links(answer, "healed"),
-        Action::StopAttack {} => "the attack is stopped".to_owned(),
-        _ => links(answer, "cut"),
+        _ if answer["hash"].is_string() => format!("{said} {}", text(answer, "hash")),
+        _ if answer["node"].is_string() && answer["pid"].is_number() => format!("{said} (pid {})", answer["pid"]),
+        _ => said.to_string(),
     }
 }
 
@@ -117,28 +99,7 @@ pub fn mine(node: &str, blocks: u32, common: &CommonArgs) -> Result<(), Error> {
         }
         bar.finish_and_clear();
         answer["blocks"] = blocks.into();
-        let (height, hash) = (text(&answer, "height"), text(&answer, "hash"));
-        return print_done(common.json, &answer, || match blocks {
-            1 => format!("{node} mined block {height} {hash}"),
-            blocks => format!("{node} mined {blocks} blocks, the last is block {height} {hash}"),
-        });
+        let answer = action.with_sentence(answer);
+        return print_done(common.json, &answer, || in_words(&action, &answer));
     }
 }
-
-/// The amount as the user typed it, but shorter and with its unit. `max` stays.
-fn in_tally(typed: &str) -> String {
-    typed.parse::<Amount>().map_or_else(|_| typed.trim().to_owned(), |amount| format!("{} TALLY", short_amount(amount)))
-}
-
-/// One line with the links that were cut or healed.
-fn links(answer: &Value, what: &str) -> String {
-    let changed = answer[what].as_array().map(Vec::as_slice).unwrap_or_default();
-    if changed.is_empty() {
-        return format!("nothing to do: no link had to be {what}");
-    }
-    let link = |link: &Value| format!("{}–{}", text(link, "a"), text(link, "b"));
-    format!("{what}: {}", changed.iter().map(link).collect::<Vec<_>>().join(", "))
-}
-
-#[cfg(test)]
-mod tests;

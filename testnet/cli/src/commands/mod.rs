@@ -22,7 +22,7 @@ use clap::{Args as ClapArgs, CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
 use tally_process::{arguments, lines};
 use tally_sim::labs::whole;
-use tally_stage::model::Action;
+use tally_stage::controls::Action;
 
 use crate::control::class::relay::{self, RelayArgs};
 use crate::control::remote::{self, WatchArgs};

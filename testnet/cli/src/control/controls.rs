@@ -18,8 +18,9 @@ use tally_primitives::units::Amount;
 use tally_process::system::CommandExt;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::mining::BlockTemplate;
+use tally_stage::controls::{Action, read_amount};
 use tally_stage::languages::Said;
-use tally_stage::model::{self, Action};
+use tally_stage::model;
 use tally_stage::refusal::Refusal;
 use tally_stage::room::Parties;
 use tally_stage::topology::{self, Link};
@@ -80,11 +81,7 @@ impl Controls {
             Action::Cut { a, b } => Ok(self.set_cut(&[self.link(a, b)?], true)),
             Action::Slow { a, b, seconds } => self.slow(self.link(a, b)?, delay(*seconds)?),
             Action::Heal { a: Some(a), b: Some(b) } => Ok(self.set_cut(&[self.link(a, b)?], false)),
-            Action::Heal { a: None, b: None } => {
-                let Wiring { cut, cables } = self.supervisor().wiring().clone();
-                let all: Vec<Link> = cut.into_iter().chain(cables.into_keys()).collect();
-                Ok(self.set_cut(&all, false))
-            }
+            Action::Heal { a: None, b: None } => Ok(self.heal_all()),
             Action::Heal { .. } => Err(Refusal::plain("refusal.one-end").into()),
             Action::Partition { side } => self.partition(side),
             Action::Kill { node } => self.kill(node),
@@ -123,8 +120,13 @@ impl Controls {
             | Action::Arm { .. }
             | Action::Mute { .. }
             | Action::Cheat { .. } => Err(Refusal::plain("refusal.no-class").into()),
+            Action::Share { .. }
+            | Action::Selfish { .. }
+            | Action::StopSelfish {}
+            | Action::Eclipse { .. }
+            | Action::EndEclipse {} => Err(Refusal::plain("refusal.only-simulated").into()),
             Action::Check { transaction, output, to, amount } => {
-                let amount = amount.parse().map_err(|_| Error::bad(format!("{amount:?} is not an amount in TALLY")))?;
+                let amount = read_amount(amount)?;
                 let changed = model::change_payment(transaction, *output, self.person(to)?.address.lock, amount);
                 check_payment(&self.hub.clients(), &changed.map_err(Error::bad)?)
             }
@@ -281,6 +283,12 @@ impl Controls {
         let names = |link: &Link| json!({ "a": nodes[link.to].name, "b": nodes[link.from].name });
         let list: Vec<Value> = changed.iter().map(names).collect();
         json!({ if cut { "cut" } else { "healed" }: list })
+    }
+
+    fn heal_all(&self) -> Value {
+        let Wiring { cut, cables } = self.supervisor().wiring().clone();
+        let all: Vec<Link> = cut.into_iter().chain(cables.into_keys()).collect();
+        self.set_cut(&all, false)
     }
 
     fn partition(&self, side: &[String]) -> Result<Value, Error> {

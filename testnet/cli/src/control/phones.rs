@@ -10,7 +10,8 @@ use tally_primitives::encode;
 use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::MAX_ENCODED_SIZE;
 use tally_primitives::units::Amount;
-use tally_stage::model::{Action, change_payment};
+use tally_stage::controls::Action;
+use tally_stage::model::change_payment;
 use tally_stage::refusal::Refusal;
 use tally_stage::topology::{self, Link};
 

@@ -20,7 +20,7 @@ use futures_util::stream;
 use maud::{DOCTYPE, PreEscaped, html};
 use serde_json::{Value, json};
 use tally_primitives::hash::BlockHash;
-use tally_stage::model::Action;
+use tally_stage::controls::Action;
 use tally_stage::page as stage;
 use tally_stage::scripts::{Script, join};
 use tally_tls::server::ServerCertificate;
@@ -374,12 +374,12 @@ async fn control(State(app): State<App>, request: Request) -> Response {
     let Some(controls) = controls_for(&app, request.headers()) else {
         return refuse_stranger(&app, request).await;
     };
-    let action = match timeout(BODY_LIMIT, Json::<Action>::from_request(request, &())).await {
+    let action: Action = match timeout(BODY_LIMIT, Json::<Action>::from_request(request, &())).await {
         Ok(Ok(Json(action))) => action,
         Ok(Err(rejection)) => return refusal(StatusCode::BAD_REQUEST, &rejection.body_text(), None, 2),
         Err(_) => return refusal(StatusCode::REQUEST_TIMEOUT, "the request did not arrive in time", None, 1),
     };
-    carry_out(&app, move || controls.run(&action)).await
+    carry_out(&app, move || Ok(action.with_sentence(controls.run(&action)?))).await
 }
 
 /// Does the work of a control, and answers with its result.

@@ -1,71 +1,149 @@
-//! What somebody can do in a world, and how each action is carried out.
+//! Which controls a world has, and how each is carried out. [`tally_stage::controls`] says how to add one.
 
-use serde_json::json;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::{Amount, Height};
+use tally_stage::controls::{self, read_amount};
+use tally_stage::languages::Said;
 use tally_stage::topology::node_name;
+use tally_stage::words::short_amount;
 
 use crate::network::Link;
 use crate::play::mining::memo_of;
 use crate::play::settings::{MAX_SHARE, within};
 use crate::play::{Play, Refusal, story};
 use crate::world::news::What;
+use Field::{Flag, MaybeNode, Money, Node, Nodes, Number, Percent, Person};
 
 /// Something that the user does. Nodes and people are counted from 0.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Action {
-    /// A node finds a block now.
-    Mine { node: usize },
-    /// Somebody pays somebody else.
-    Pay {
-        from: usize,
-        to: usize,
-        amount: Amount,
-        /// The node that gets the payment first. `None`: the payer's home node.
-        node: Option<usize>,
-    },
-    /// Sets the hash rate of a node, from 0 to [`MAX_SHARE`].
-    Share { node: usize, share: u32 },
-    /// All miners work at this part of their hash rates, from 0 to 1,000 percent.
-    Speed { percent: u32 },
-    /// Cuts a link until it is healed.
-    Cut { a: usize, b: usize },
-    /// Heals a link.
-    Heal { a: usize, b: usize },
-    /// Heals all links.
-    HealAll,
-    /// Cuts all links between these nodes and the others.
-    Partition { side: Vec<usize> },
-    /// Kills a node. It stays down, and keeps what it has stored.
-    Kill { node: usize },
-    /// Starts a node that is down.
-    Start { node: usize },
-    /// Ends a node without the newest rules, and starts it again with them.
-    Upgrade { node: usize },
-    /// A node finds a block now that breaks the newest rule.
-    MineWrong { node: usize },
-    /// Starts a 51 % attack by the first person on the second one.
-    Attack {
-        /// The attacker's share of the whole hash rate, from 1 to 95 percent.
-        share_percent: u32,
-        /// Confirmations that the merchant waits for, up to 20.
-        confirmations: u32,
-        /// Whether all miners pause before each phase until [`Action::GoOn`].
-        steps: bool,
-    },
-    /// Lets the attack continue with its next phase.
-    GoOn,
-    /// Ends the 51 % attack.
-    StopAttack,
-    /// Starts a selfish pool with this share of the whole hash rate, from 1 to 95 percent.
-    Selfish { share_percent: u32 },
-    /// Ends the selfish pool.
-    StopSelfish,
-    /// Surrounds a node with peers of an attacker.
-    Eclipse { victim: usize },
-    /// Lets the surrounded node find honest peers again.
-    EndEclipse,
+pub type Action = controls::Action<usize>;
+
+/// What a field of an action holds. That decides how a link writes it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Field {
+    Node,
+    /// A node that may be missing. Like the next two, it can only be the last field.
+    MaybeNode,
+    Nodes,
+    Flag,
+    Person,
+    Money,
+    /// A part of a whole, which a link has in percent. With the key of its name.
+    Percent(&'static str),
+    /// A whole number, which usually has about this many bits.
+    Number(u32),
+}
+
+/// The word for an action in a link, its name in JSON, and its fields.
+pub(super) type Form = (&'static str, &'static str, &'static [(&'static str, Field)]);
+
+/// All that a simulated network can do. A packed link has the place of a row in place of its word, so new rows come at the end. There is space for 31.
+pub(super) const FORMS: &[Form] = &[
+    ("mine", "mine", &[("node", Node)]),
+    ("pay", "pay", &[("from", Person), ("to", Person), ("amount", Money), ("node", MaybeNode)]),
+    ("share", "share", &[("node", Node), ("share", Number(7))]),
+    ("speed", "speed", &[("factor", Percent("range.speed-factor"))]),
+    ("cut", "cut", &[("a", Node), ("b", Node)]),
+    ("heal", "heal", &[("a", Node), ("b", Node)]),
+    ("heal", "heal", &[]),
+    ("partition", "partition", &[("side", Nodes)]),
+    ("kill", "kill", &[("node", Node)]),
+    ("start", "start", &[("node", Node)]),
+    ("attack", "attack", &[("share", Percent("range.share")), ("confirmations", Number(4)), ("steps", Flag)]),
+    ("go", "go_on", &[]),
+    ("endattack", "stop_attack", &[]),
+    ("selfish", "selfish", &[("share", Percent("range.share"))]),
+    ("endselfish", "stop_selfish", &[]),
+    ("eclipse", "eclipse", &[("node", Node)]),
+    ("endeclipse", "end_eclipse", &[]),
+    ("upgrade", "upgrade", &[("node", Node)]),
+    ("minewrong", "mine_wrong", &[("node", Node)]),
+];
+
+/// The place in [`FORMS`] of the row that fits an action's JSON.
+pub(super) fn find_form(action: &Value) -> Option<usize> {
+    FORMS.iter().position(|(_, name, fields)| {
+        let given = fields.iter().filter(|(name, _)| !action[name].is_null()).count();
+        let is_whole = fields.iter().all(|(name, field)| *field == MaybeNode || !action[name].is_null());
+        action["action"] == *name && is_whole && action.as_object().is_some_and(|all| all.len() == 1 + given)
+    })
+}
+
+/// Makes the action of a row. `value` returns each field, in order.
+pub(super) fn fill_form<A: DeserializeOwned>(
+    (_, name, fields): &Form,
+    mut value: impl FnMut(&str, Field) -> Result<Value, Refusal>,
+) -> Result<A, Refusal> {
+    let mut action = json!({ "action": name });
+    for (name, field) in *fields {
+        action[name] = value(name, *field)?;
+    }
+    serde_json::from_value(action).map_err(Refusal::unreadable)
+}
+
+/// The same action with other values in its fields.
+fn translate<A: DeserializeOwned>(
+    action: &Value,
+    change: impl Fn(Field, &Value) -> Result<Value, Refusal>,
+) -> Result<A, Refusal> {
+    let form = find_form(action).ok_or(Refusal::plain("refusal.not-simulated"))?;
+    fill_form(&FORMS[form], |name, field| match &action[name] {
+        Value::Null => Ok(Value::Null),
+        Value::Array(all) => all.iter().map(|one| change(field, one)).collect(),
+        one => change(field, one),
+    })
+}
+
+/// A world counts in whole percent.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast stops at 0 and at the maximum")]
+pub(super) fn percent(part: f64) -> u32 {
+    (part * 100.0).round() as u32
+}
+
+impl Play {
+    /// The action for a control, exactly as a link would contain it.
+    pub fn with_numbers(&self, control: &controls::Action) -> Result<Action, Refusal> {
+        translate(&json!(control), |field, value| {
+            let (text, part) = (value.as_str().unwrap_or_default(), value.as_f64().unwrap_or_default());
+            Ok(match field {
+                Node | MaybeNode | Nodes => json!(self.node_called(text)?),
+                Person => json!(self.person_called(text)?),
+                Money => json!(short_amount(read_amount(text)?)),
+                Percent(what) if !(0.0..=1.0).contains(&part) => return Err(outside(what, 0, 1)),
+                Percent(_) => json!(f64::from(percent(part)) / 100.0),
+                Number(_) | Flag => value.clone(),
+            })
+        })
+    }
+
+    /// The control for an action.
+    pub fn with_names(&self, action: &Action) -> Result<controls::Action, Refusal> {
+        translate(&json!(action), |field, value| {
+            let place = usize::deserialize(value).unwrap_or_default();
+            Ok(match field {
+                Node | MaybeNode | Nodes => json!(self.name_of(place)),
+                Person => json!(self.people.get(place).map_or("?", |person| person.name)),
+                _ => value.clone(),
+            })
+        })
+    }
+
+    fn node_called(&self, name: &str) -> Result<usize, Refusal> {
+        let nodes = self.settings().nodes;
+        let number = name.strip_prefix("node-").and_then(|number| number.parse::<usize>().ok());
+        let node = number.and_then(|number| number.checked_sub(1)).filter(|node| *node < nodes);
+        node.ok_or_else(|| Refusal::new("refusal.node-name", json!({ "name": format!("{name:?}"), "nodes": nodes })))
+    }
+
+    pub fn person_called(&self, name: &str) -> Result<usize, Refusal> {
+        self.people.iter().position(|person| person.name == name).ok_or_else(|| {
+            let known: Vec<&str> = self.people.iter().map(|person| person.name).collect();
+            Refusal::new("refusal.person-name", json!({ "name": format!("{name:?}"), "known": known.join(", ") }))
+        })
+    }
 }
 
 /// Links are pairs of nodes, the lower one first.
@@ -98,27 +176,26 @@ impl Play {
 
     fn try_action(&mut self, action: &Action) -> Result<Done, Refusal> {
         match *action {
-            Action::Mine { node } => self.mine(node),
-            Action::Pay { from, to, amount, node } => self.pay(from, to, amount, node),
+            Action::Mine { node, blocks: None } => self.mine(node),
+            Action::Pay { from, to, ref amount, node } => self.pay(from, to, read_amount(amount)?, node),
             Action::Share { node, share } => self.set_share(node, share),
-            Action::Speed { percent } => self.set_speed(percent),
+            Action::Speed { factor } => self.set_speed(percent(factor)),
             Action::Cut { a, b } => Ok(self.cut(vec![self.link(a, b)?])),
-            Action::Heal { a, b } => Ok(self.heal(vec![self.link(a, b)?])),
-            Action::HealAll => Ok(self.heal(self.cut.iter().copied().collect())),
+            Action::Heal { a: Some(a), b: Some(b) } => Ok(self.heal(vec![self.link(a, b)?])),
+            Action::Heal { a: None, b: None } => Ok(self.heal(self.cut.iter().copied().collect())),
             Action::Partition { ref side } => self.partition(side),
             Action::Kill { node } => self.kill(node),
             Action::Start { node } => self.start(node),
             Action::Upgrade { node } => self.upgrade(node),
             Action::MineWrong { node } => self.mine_wrong(node),
-            Action::Attack { share_percent, confirmations, steps } => {
-                self.start_attack(share_percent, confirmations, steps)
-            }
-            Action::GoOn => self.go_on(),
-            Action::StopAttack => self.stop_attack(),
-            Action::Selfish { share_percent } => self.start_selfish(share_percent),
-            Action::StopSelfish => self.stop_selfish(),
-            Action::Eclipse { victim } => self.start_eclipse(victim),
-            Action::EndEclipse => self.end_eclipse(),
+            Action::Attack { share, confirmations, steps } => self.start_attack(percent(share), confirmations, steps),
+            Action::GoOn {} => self.go_on(),
+            Action::StopAttack {} => self.stop_attack(),
+            Action::Selfish { share } => self.start_selfish(percent(share)),
+            Action::StopSelfish {} => self.stop_selfish(),
+            Action::Eclipse { node } => self.start_eclipse(node),
+            Action::EndEclipse {} => self.end_eclipse(),
+            _ => Err(Refusal::plain("refusal.not-simulated")),
         }
     }
 
@@ -247,6 +324,11 @@ impl Play {
         let is_new = self.world.hosts()[node].params.deployments == self.world.params().deployments;
         if is_new { Err(Refusal::about("refusal.new-rules", &node_name(node))) } else { Ok(()) }
     }
+}
+
+/// `what` is the key of the number's name.
+pub fn outside(what: &'static str, low: u32, high: u32) -> Refusal {
+    Refusal::new("refusal.limits", json!({ "what": Said::plain(what), "low": low, "high": high }))
 }
 
 pub fn no_such_node(node: usize, nodes: usize) -> Refusal {

@@ -9,11 +9,14 @@
 use std::fmt::{self, Write};
 use std::str::FromStr;
 
-use serde_json::json;
+use serde::Deserialize;
+use serde_json::{Value, json};
 use tally_primitives::units::Amount;
+use tally_stage::controls::read_amount;
 use tally_stage::words::short_amount;
 
 use crate::events::LogHash;
+use crate::play::actions::{FORMS, Field, Form, fill_form, find_form, percent};
 use crate::play::people::MINER;
 use crate::play::settings::NAMES;
 use crate::play::{Action, Delay, Play, Refusal, Settings};
@@ -21,7 +24,7 @@ use crate::play::{Action, Delay, Play, Refusal, Settings};
 /// Longer links get lost: some programs cut them off.
 pub const MAX_LINK_LENGTH: usize = 2_000;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Story {
     pub settings: Settings,
     /// What the user did, each with the virtual milliseconds when.
@@ -215,39 +218,44 @@ fn write_actions(settings: &Settings, actions: &[(u64, Action)]) -> String {
     if all.is_empty() { all } else { format!("&do={all}") }
 }
 
+/// Stands for an action that no world can do. A link with it cannot be read.
+const UNKNOWN: (usize, Form) = (31, ("unknown", "", &[]));
+
+/// The row of an action with its place, and the values of its fields.
+fn take_apart(action: &Action) -> ((usize, Form), Value) {
+    let values = json!(action);
+    (find_form(&values).map_or(UNKNOWN, |kind| (kind, FORMS[kind])), values)
+}
+
+/// The numbers in a field: of one node or person, of several, or none.
+fn places(value: &Value) -> Vec<usize> {
+    Vec::deserialize(value).unwrap_or_else(|_| Vec::from_iter(usize::deserialize(value).ok()))
+}
+
+fn amount_in(value: &Value) -> Amount {
+    read_amount(value.as_str().unwrap_or_default()).unwrap_or_default()
+}
+
+fn percent_in(value: &Value) -> u32 {
+    percent(value.as_f64().unwrap_or_default())
+}
+
 pub(super) fn write_action(action: &Action, people: usize) -> String {
-    let number = |place: usize| (place + 1).to_string();
-    let name = |person: usize| if person == people { MINER } else { NAMES.get(person).copied().unwrap_or("nobody") };
-    let (word, parts) = match action {
-        Action::Mine { node } => ("mine", vec![number(*node)]),
-        Action::Pay { from, to, amount, node } => {
-            let mut parts = vec![name(*from).to_owned(), name(*to).to_owned(), short_amount(*amount)];
-            parts.extend(node.map(number));
-            ("pay", parts)
+    let ((_, (word, _, fields)), values) = take_apart(action);
+    let person = |person: usize| if person == people { MINER } else { NAMES.get(person).copied().unwrap_or("nobody") };
+    let mut parts = vec![word.to_owned()];
+    for (name, field) in fields {
+        let value = &values[name];
+        match field {
+            Field::Node | Field::MaybeNode | Field::Nodes => parts.extend(write_side(&places(value))),
+            Field::Flag => parts.extend((*value == true).then(|| (*name).to_owned())),
+            Field::Person => parts.extend(places(value).into_iter().map(person).map(str::to_owned)),
+            Field::Money => parts.push(short_amount(amount_in(value))),
+            Field::Percent(_) => parts.push(percent_in(value).to_string()),
+            Field::Number(_) => parts.push(value.to_string()),
         }
-        Action::Share { node, share } => ("share", vec![number(*node), share.to_string()]),
-        Action::Speed { percent } => ("speed", vec![percent.to_string()]),
-        Action::Cut { a, b } => ("cut", vec![number(*a), number(*b)]),
-        Action::Heal { a, b } => ("heal", vec![number(*a), number(*b)]),
-        Action::HealAll => ("heal", vec![]),
-        Action::Partition { side } => ("partition", write_side(side)),
-        Action::Kill { node } => ("kill", vec![number(*node)]),
-        Action::Start { node } => ("start", vec![number(*node)]),
-        Action::Upgrade { node } => ("upgrade", vec![number(*node)]),
-        Action::MineWrong { node } => ("minewrong", vec![number(*node)]),
-        Action::Attack { share_percent, confirmations, steps } => {
-            let mut parts = vec![share_percent.to_string(), confirmations.to_string()];
-            parts.extend(steps.then(|| "steps".to_owned()));
-            ("attack", parts)
-        }
-        Action::GoOn => ("go", vec![]),
-        Action::StopAttack => ("endattack", vec![]),
-        Action::Selfish { share_percent } => ("selfish", vec![share_percent.to_string()]),
-        Action::StopSelfish => ("endselfish", vec![]),
-        Action::Eclipse { victim } => ("eclipse", vec![number(*victim)]),
-        Action::EndEclipse => ("endeclipse", vec![]),
-    };
-    std::iter::once(word.to_owned()).chain(parts).collect::<Vec<_>>().join("-")
+    }
+    parts.join("-")
 }
 
 /// Neighbours are written as a range: `1..5`.
@@ -325,44 +333,40 @@ fn read_action(text: &str, people: usize) -> Result<(u64, Action), Refusal> {
     let wrong = || damaged(text, "this is not an action, as in 12.5:mine-3");
     let (time, action) = text.split_once(':').ok_or_else(wrong)?;
     let at_ms = read_seconds(time)?;
-    let parts: Vec<&str> = action.split('-').collect();
-    let place = |text: &str| number::<usize>(text)?.checked_sub(1).ok_or_else(wrong);
-    let person = |text: &str| {
-        let known = NAMES[..people].iter().position(|name| *name == text).or((text == MINER).then_some(people));
-        known.ok_or_else(|| damaged(text, "there is no such person"))
+    let all: Vec<&str> = action.split('-').collect();
+    let (word, parts) = all.split_first().ok_or_else(wrong)?;
+    let fits = |(known, _, fields): &&Form| {
+        let is_enough = match fields.last() {
+            Some((_, Field::Nodes)) => parts.len() + 1 >= fields.len(),
+            Some((_, Field::MaybeNode | Field::Flag)) => [parts.len(), parts.len() + 1].contains(&fields.len()),
+            _ => parts.len() == fields.len(),
+        };
+        known == word && is_enough
     };
-    let amount = |text: &str| text.parse::<Amount>().map_err(|error| damaged(text, &error.to_string()));
-    let action = match parts[..] {
-        ["mine", node] => Action::Mine { node: place(node)? },
-        ["pay", from, to, value] => {
-            Action::Pay { from: person(from)?, to: person(to)?, amount: amount(value)?, node: None }
+    let mut parts_left = parts.iter();
+    let action = fill_form(FORMS.iter().find(fits).ok_or_else(wrong)?, |name, field| {
+        if field == Field::Nodes {
+            return Ok(json!(read_side(parts_left.as_slice())?));
         }
-        ["pay", from, to, value, node] => {
-            Action::Pay { from: person(from)?, to: person(to)?, amount: amount(value)?, node: Some(place(node)?) }
-        }
-        ["share", node, share] => Action::Share { node: place(node)?, share: number(share)? },
-        ["speed", percent] => Action::Speed { percent: number(percent)? },
-        ["cut", a, b] => Action::Cut { a: place(a)?, b: place(b)? },
-        ["heal", a, b] => Action::Heal { a: place(a)?, b: place(b)? },
-        ["heal"] => Action::HealAll,
-        ["partition", ref side @ ..] => Action::Partition { side: read_side(side)? },
-        ["kill", node] => Action::Kill { node: place(node)? },
-        ["start", node] => Action::Start { node: place(node)? },
-        ["upgrade", node] => Action::Upgrade { node: place(node)? },
-        ["minewrong", node] => Action::MineWrong { node: place(node)? },
-        ["attack", share, confirmations, ref rest @ ..] if matches!(rest, [] | ["steps"]) => Action::Attack {
-            share_percent: number(share)?,
-            confirmations: number(confirmations)?,
-            steps: !rest.is_empty(),
-        },
-        ["go"] => Action::GoOn,
-        ["endattack"] => Action::StopAttack,
-        ["selfish", share] => Action::Selfish { share_percent: number(share)? },
-        ["endselfish"] => Action::StopSelfish,
-        ["eclipse", victim] => Action::Eclipse { victim: place(victim)? },
-        ["endeclipse"] => Action::EndEclipse,
-        _ => return Err(wrong()),
-    };
+        let Some(&part) = parts_left.next() else {
+            return Ok(if field == Field::Flag { json!(false) } else { Value::Null });
+        };
+        Ok(match field {
+            Field::Node | Field::MaybeNode | Field::Nodes => {
+                json!(number::<usize>(part)?.checked_sub(1).ok_or_else(wrong)?)
+            }
+            Field::Flag => json!((part == name).then_some(true).ok_or_else(wrong)?),
+            Field::Person => {
+                let known = NAMES[..people].iter().position(|name| *name == part).or((part == MINER).then_some(people));
+                json!(known.ok_or_else(|| damaged(part, "there is no such person"))?)
+            }
+            Field::Money => {
+                json!(short_amount(part.parse::<Amount>().map_err(|error| damaged(part, &error.to_string()))?))
+            }
+            Field::Percent(_) => json!(f64::from(number::<u32>(part)?) / 100.0),
+            Field::Number(_) => json!(number::<u32>(part)?),
+        })
+    })?;
     Ok((at_ms, action))
 }
 
@@ -383,9 +387,8 @@ fn read_side(parts: &[&str]) -> Result<Vec<usize>, Refusal> {
 const SIGNS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 const SIGN_BITS: u32 = 6;
 
-/// Orders of the codes, for what is usual: some seconds between two actions, a share of 100, percent, a few digits.
+/// Orders of the codes, for what is usual: some seconds between two actions, percent, a few digits.
 const TIME: u32 = 12;
-const SHARE: u32 = 7;
 const PERCENT: u32 = 6;
 const DIGITS: u32 = 4;
 const COUNT: u32 = 8;
@@ -471,10 +474,6 @@ impl Reader<'_> {
     fn small(&mut self, order: u32) -> Option<u32> {
         u32::try_from(self.golomb(order)?).ok()
     }
-
-    fn place(&mut self, bits: u32) -> Option<usize> {
-        usize::try_from(self.fixed(bits)?).ok()
-    }
 }
 
 /// Bits for a number below `count`.
@@ -497,71 +496,33 @@ fn pack_actions(settings: &Settings, actions: &[(u64, Action)]) -> String {
 
 fn pack_action(writer: &mut Writer, settings: &Settings, action: &Action) {
     let (node_bits, person_bits) = (bits_below(settings.nodes), bits_below(settings.people + 1));
-    writer.fixed(kind(action), KIND_BITS);
-    let mut nodes = |nodes: &[usize]| nodes.iter().for_each(|node| writer.fixed(*node as u64, node_bits));
-    match action {
-        Action::Mine { node }
-        | Action::Kill { node }
-        | Action::Start { node }
-        | Action::Upgrade { node }
-        | Action::MineWrong { node } => nodes(&[*node]),
-        Action::Eclipse { victim } => nodes(&[*victim]),
-        Action::Cut { a, b } | Action::Heal { a, b } => nodes(&[*a, *b]),
-        Action::Share { node, share } => {
-            nodes(&[*node]);
-            writer.golomb((*share).into(), SHARE);
+    let ((kind, (_, _, fields)), values) = take_apart(action);
+    writer.fixed(kind as u64, KIND_BITS);
+    for (name, field) in fields {
+        let (value, places) = (&values[name], places(&values[name]));
+        match field {
+            Field::Node => places.iter().for_each(|node| writer.fixed(*node as u64, node_bits)),
+            Field::MaybeNode => {
+                writer.bit(!places.is_empty());
+                places.iter().for_each(|node| writer.fixed(*node as u64, node_bits));
+            }
+            Field::Nodes => (0..settings.nodes).for_each(|node| writer.bit(places.contains(&node))),
+            Field::Flag => writer.bit(*value == true),
+            Field::Person => places.iter().for_each(|person| writer.fixed(*person as u64, person_bits)),
+            Field::Money => pack_amount(writer, amount_in(value)),
+            Field::Percent(_) => writer.golomb(percent_in(value).into(), PERCENT),
+            Field::Number(order) => writer.golomb(value.as_u64().unwrap_or_default(), *order),
         }
-        Action::Pay { from, to, amount, node } => {
-            writer.fixed(*from as u64, person_bits);
-            writer.fixed(*to as u64, person_bits);
-            write_amount(writer, *amount);
-            writer.bit(node.is_some());
-            node.iter().for_each(|node| writer.fixed(*node as u64, node_bits));
-        }
-        Action::Speed { percent } => writer.golomb((*percent).into(), PERCENT),
-        Action::Partition { side } => (0..settings.nodes).for_each(|node| writer.bit(side.contains(&node))),
-        Action::Attack { share_percent, confirmations, steps } => {
-            writer.golomb((*share_percent).into(), PERCENT);
-            writer.golomb((*confirmations).into(), DIGITS);
-            writer.bit(*steps);
-        }
-        Action::Selfish { share_percent } => writer.golomb((*share_percent).into(), PERCENT),
-        Action::HealAll | Action::GoOn | Action::StopAttack | Action::StopSelfish | Action::EndEclipse => {}
     }
 }
 
-fn write_amount(writer: &mut Writer, amount: Amount) {
+fn pack_amount(writer: &mut Writer, amount: Amount) {
     let (mut number, mut power) = (amount.to_notches(), 0);
     while number > 0 && number % 10 == 0 && power < MAX_POWER {
         (number, power) = (number / 10, power + 1);
     }
     writer.fixed(power.into(), POWER_BITS);
     writer.golomb(number, DIGITS);
-}
-
-/// The number of a kind of action. It is a part of the format, so it never changes.
-const fn kind(action: &Action) -> u64 {
-    match action {
-        Action::Mine { .. } => 0,
-        Action::Pay { .. } => 1,
-        Action::Share { .. } => 2,
-        Action::Speed { .. } => 3,
-        Action::Cut { .. } => 4,
-        Action::Heal { .. } => 5,
-        Action::HealAll => 6,
-        Action::Partition { .. } => 7,
-        Action::Kill { .. } => 8,
-        Action::Start { .. } => 9,
-        Action::Attack { .. } => 10,
-        Action::GoOn => 11,
-        Action::StopAttack => 12,
-        Action::Selfish { .. } => 13,
-        Action::StopSelfish => 14,
-        Action::Eclipse { .. } => 15,
-        Action::EndEclipse => 16,
-        Action::Upgrade { .. } => 17,
-        Action::MineWrong { .. } => 18,
-    }
 }
 
 /// Reads what [`pack_actions`] has written, without the name in front.
@@ -580,44 +541,28 @@ fn unpack_actions(settings: &Settings, text: &str) -> Result<Vec<(u64, Action)>,
 }
 
 fn unpack_action(reader: &mut Reader<'_>, settings: &Settings) -> Option<Action> {
-    let (node_bits, person_bits) = (bits_below(settings.nodes), bits_below(settings.people + 1));
-    Some(match reader.fixed(KIND_BITS)? {
-        0 => Action::Mine { node: reader.place(node_bits)? },
-        1 => Action::Pay {
-            from: reader.place(person_bits)?,
-            to: reader.place(person_bits)?,
-            amount: read_amount(reader)?,
-            node: if reader.bit()? { Some(reader.place(node_bits)?) } else { None },
-        },
-        2 => Action::Share { node: reader.place(node_bits)?, share: reader.small(SHARE)? },
-        3 => Action::Speed { percent: reader.small(PERCENT)? },
-        4 => Action::Cut { a: reader.place(node_bits)?, b: reader.place(node_bits)? },
-        5 => Action::Heal { a: reader.place(node_bits)?, b: reader.place(node_bits)? },
-        6 => Action::HealAll,
-        7 => {
+    let form = FORMS.get(usize::try_from(reader.fixed(KIND_BITS)?).ok()?)?;
+    // The caller says what is wrong.
+    fill_form(form, |_, field| unpack_field(reader, settings, field).ok_or_else(|| Refusal::unfit(""))).ok()
+}
+
+fn unpack_field(reader: &mut Reader<'_>, settings: &Settings, field: Field) -> Option<Value> {
+    Some(match field {
+        Field::MaybeNode if !reader.bit()? => Value::Null,
+        Field::Node | Field::MaybeNode => json!(reader.fixed(bits_below(settings.nodes))?),
+        Field::Nodes => {
             let on_side = (0..settings.nodes).map(|_| reader.bit()).collect::<Option<Vec<bool>>>()?;
-            Action::Partition { side: (0..).zip(on_side).filter_map(|(node, is_on)| is_on.then_some(node)).collect() }
+            (0..settings.nodes).filter(|node| on_side[*node]).collect()
         }
-        8 => Action::Kill { node: reader.place(node_bits)? },
-        9 => Action::Start { node: reader.place(node_bits)? },
-        10 => Action::Attack {
-            share_percent: reader.small(PERCENT)?,
-            confirmations: reader.small(DIGITS)?,
-            steps: reader.bit()?,
-        },
-        11 => Action::GoOn,
-        12 => Action::StopAttack,
-        13 => Action::Selfish { share_percent: reader.small(PERCENT)? },
-        14 => Action::StopSelfish,
-        15 => Action::Eclipse { victim: reader.place(node_bits)? },
-        16 => Action::EndEclipse,
-        17 => Action::Upgrade { node: reader.place(node_bits)? },
-        18 => Action::MineWrong { node: reader.place(node_bits)? },
-        _ => return None,
+        Field::Flag => json!(reader.bit()?),
+        Field::Person => json!(reader.fixed(bits_below(settings.people + 1))?),
+        Field::Money => json!(short_amount(unpack_amount(reader)?)),
+        Field::Percent(_) => json!(f64::from(reader.small(PERCENT)?) / 100.0),
+        Field::Number(order) => json!(reader.small(order)?),
     })
 }
 
-fn read_amount(reader: &mut Reader<'_>) -> Option<Amount> {
+fn unpack_amount(reader: &mut Reader<'_>) -> Option<Amount> {
     let power = 10_u64.checked_pow(u32::try_from(reader.fixed(POWER_BITS)?).ok()?)?;
     reader.golomb(DIGITS)?.checked_mul(power).map(Amount::from_notches)
 }

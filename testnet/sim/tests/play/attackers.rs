@@ -15,7 +15,7 @@ fn ideal(seed: u32) -> Settings {
 fn attacked(settings: Settings, share_percent: u32, confirmations: u32) -> (Play, Standing) {
     let mut play = play(settings);
     wait(&mut play, 5);
-    act(&mut play, Action::Attack { share_percent, confirmations, steps: false });
+    act(&mut play, Action::Attack { share: f64::from(share_percent) / 100.0, confirmations, steps: false });
     for _ in 0..1_000 {
         wait(&mut play, 60);
         let attack = play.attack().expect("it has begun").clone();
@@ -66,7 +66,7 @@ fn a_majority_takes_its_coin_back() {
 fn a_lecturer_steps_through_an_attack() {
     let mut play = play(small(2));
     wait(&mut play, 5);
-    act(&mut play, Action::Attack { share_percent: 90, confirmations: 1, steps: true });
+    act(&mut play, Action::Attack { share: 0.9, confirmations: 1, steps: true });
     let mut phases = Vec::new();
     for _ in 0..3 {
         for _ in 0..1_000 {
@@ -80,7 +80,7 @@ fn a_lecturer_steps_through_an_attack() {
         let height = play.world().height(0);
         wait(&mut play, 500);
         assert!(play.world().height(0) <= height + 1, "miners pause, and only a block on its way arrives");
-        act(&mut play, Action::GoOn);
+        act(&mut play, Action::GoOn {});
     }
     assert_eq!(phases, [Phase::Paying, Phase::Shipped, Phase::Publishing]);
     wait(&mut play, 60);
@@ -91,20 +91,20 @@ fn a_lecturer_steps_through_an_attack() {
 #[test]
 fn one_attacker_at_a_time() {
     let mut play = play(small(3));
-    act(&mut play, Action::Selfish { share_percent: 30 });
-    let refusal = play.act(Action::Eclipse { victim: 0 }).expect_err("a pool is at work");
+    act(&mut play, Action::Selfish { share: 0.3 });
+    let refusal = play.act(Action::Eclipse { node: 0 }).expect_err("a pool is at work");
     assert_eq!(refusal.to_string(), "selfish pool is already under way");
-    act(&mut play, Action::StopSelfish);
-    act(&mut play, Action::Attack { share_percent: 30, confirmations: 3, steps: false });
-    act(&mut play, Action::StopAttack);
+    act(&mut play, Action::StopSelfish {});
+    act(&mut play, Action::Attack { share: 0.3, confirmations: 3, steps: false });
+    act(&mut play, Action::StopAttack {});
     assert_eq!(play.attack().map(|attack| attack.phase), Some(Phase::Done));
-    act(&mut play, Action::Eclipse { victim: 0 });
+    act(&mut play, Action::Eclipse { node: 0 });
 }
 
 #[test]
 fn a_selfish_pool_earns_what_theory_says() {
     let mut play = play(Settings { nodes: 8, half_life_blocks: 0, ..small(4) });
-    act(&mut play, Action::Selfish { share_percent: 40 });
+    act(&mut play, Action::Selfish { share: 0.4 });
     wait(&mut play, 20_000);
     let pool = play.selfish().expect("it works").clone();
     let earned = pool.revenue().expect("there are blocks");
@@ -112,7 +112,7 @@ fn a_selfish_pool_earns_what_theory_says() {
     assert!(pool.shown.own_blocks + pool.shown.others_blocks > 1_000, "{pool:?}");
     assert!((earned - revenue(0.4, gamma)).abs() < 0.04, "{earned} instead of {}: {pool:?}", revenue(0.4, gamma));
     assert!(earned > 0.43, "it pays: {pool:?}");
-    act(&mut play, Action::StopSelfish);
+    act(&mut play, Action::StopSelfish {});
     super::settle(&mut play);
     assert!(agree(&play), "{:?}", heights(&play));
     assert_eq!(play.world().violations(), Vec::<String>::new());
@@ -122,7 +122,7 @@ fn a_selfish_pool_earns_what_theory_says() {
 fn an_eclipsed_node_sees_another_chain() {
     let mut play = play(small(5));
     wait(&mut play, 30);
-    act(&mut play, Action::Eclipse { victim: 3 });
+    act(&mut play, Action::Eclipse { node: 3 });
     wait(&mut play, 600);
     let eclipse = play.eclipse().expect("it has begun").clone();
     let node = play.world().node(3).expect("it runs");
@@ -130,7 +130,7 @@ fn an_eclipsed_node_sees_another_chain() {
     let shown = &eclipse.shown;
     assert!(shown.confirmations >= 3 && shown.honest_blocks > shown.victim_blocks, "{eclipse:?}");
     assert!(!agree(&play));
-    act(&mut play, Action::EndEclipse);
+    act(&mut play, Action::EndEclipse {});
     super::settle(&mut play);
     assert!(agree(&play), "{:?}", heights(&play));
     let after = play.eclipse().expect("it is shown");

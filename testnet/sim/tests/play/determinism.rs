@@ -1,28 +1,23 @@
 //! A world is a function of its settings and of what the user did.
 
 use tally_node_core::input::Random;
-use tally_primitives::units::Amount;
 use tally_sim::play::{Action, Delay, Play, Settings, Story};
 
 use super::{act, play, small, wait};
 
-fn tally(amount: u64) -> Amount {
-    Amount::from_tally(amount).expect("a small amount")
-}
-
 /// An eventful minute and a half.
 fn eventful() -> Story {
     let actions = vec![
-        (3_000, Action::Mine { node: 2 }),
-        (3_000, Action::Pay { from: 0, to: 1, amount: tally(5), node: None }),
+        (3_000, Action::Mine { node: 2, blocks: None }),
+        (3_000, Action::Pay { from: 0, to: 1, amount: "5".into(), node: None }),
         (9_500, Action::Partition { side: vec![0, 1, 2] }),
         (20_000, Action::Share { node: 4, share: 500 }),
         (21_001, Action::Kill { node: 5 }),
-        (40_000, Action::HealAll),
+        (40_000, Action::Heal { a: None, b: None }),
         (41_000, Action::Start { node: 5 }),
-        (50_000, Action::Selfish { share_percent: 40 }),
-        (80_000, Action::StopSelfish),
-        (80_000, Action::Speed { percent: 250 }),
+        (50_000, Action::Selfish { share: 0.4 }),
+        (80_000, Action::StopSelfish {}),
+        (80_000, Action::Speed { factor: 2.5 }),
     ];
     Story { settings: Settings { payments_a_minute: 60, ..small(7) }, actions, look_at_ms: 90_000, check: None }
 }
@@ -34,7 +29,9 @@ fn any_steps_give_the_same_world() {
     for seed in 0..3 {
         let mut random = Random::new(seed);
         let mut play = play(story.settings.clone());
-        for (at_ms, action) in story.actions.iter().cloned().chain([(story.look_at_ms, Action::HealAll)]) {
+        for (at_ms, action) in
+            story.actions.iter().cloned().chain([(story.look_at_ms, Action::Heal { a: None, b: None })])
+        {
             while play.now_ms() < at_ms {
                 // Questions change nothing either.
                 play.log_hash();
@@ -92,25 +89,27 @@ fn a_refused_action_changes_nothing() {
     let mut quiet = play(small(3));
     wait(&mut asked, 20);
     wait(&mut quiet, 20);
-    let poor = Amount::from_tally(100_000).expect("it fits");
     let refused = [
-        Action::Mine { node: 6 },
-        Action::Pay { from: 0, to: 1, amount: poor, node: None },
-        Action::Pay { from: 0, to: 1, amount: Amount::from_notches(1), node: None },
-        Action::Pay { from: 0, to: 9, amount: tally(1), node: None },
-        Action::Pay { from: 0, to: 1, amount: tally(1), node: Some(77) },
+        Action::Mine { node: 6, blocks: None },
+        Action::Pay { from: 0, to: 1, amount: "100000".into(), node: None },
+        Action::Pay { from: 0, to: 1, amount: "0.00000001".into(), node: None },
+        Action::Pay { from: 0, to: 9, amount: "1".into(), node: None },
+        Action::Pay { from: 0, to: 1, amount: "1".into(), node: Some(77) },
         Action::Share { node: 0, share: 10_001 },
-        Action::Speed { percent: 1_001 },
+        Action::Speed { factor: 10.01 },
         Action::Cut { a: 0, b: 2 },
         Action::Partition { side: (0..6).collect() },
         Action::Start { node: 0 },
-        Action::Attack { share_percent: 0, confirmations: 1, steps: false },
-        Action::Attack { share_percent: 50, confirmations: 21, steps: false },
-        Action::GoOn,
-        Action::StopAttack,
-        Action::StopSelfish,
-        Action::EndEclipse,
-        Action::Eclipse { victim: 6 },
+        Action::Attack { share: 0.0, confirmations: 1, steps: false },
+        Action::Attack { share: 0.5, confirmations: 21, steps: false },
+        Action::GoOn {},
+        Action::StopAttack {},
+        Action::StopSelfish {},
+        Action::EndEclipse {},
+        Action::Eclipse { node: 6 },
+        Action::Heal { a: Some(0), b: None },
+        Action::Mine { node: 0, blocks: Some(2) },
+        Action::Lock { locked: true },
     ];
     for action in refused {
         let text = format!("{action:?}");
@@ -129,7 +128,7 @@ fn who_acts_in_a_replay_writes_another_ending() {
     let mut play = Play::open(&story).expect("good settings");
     play.run_until(10_000);
     assert_eq!(play.story().actions, story.actions[..3]);
-    act(&mut play, Action::HealAll);
+    act(&mut play, Action::Heal { a: None, b: None });
     play.run_until(90_000);
     assert_eq!(play.story().actions.len(), 4);
     assert!(play.refused().is_none());

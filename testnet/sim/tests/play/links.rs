@@ -4,6 +4,7 @@ use tally_node_core::input::Random;
 use tally_primitives::units::Amount;
 use tally_sim::play::story::MAX_LINK_LENGTH;
 use tally_sim::play::{Action, Delay, Play, Settings, Story};
+use tally_stage::words::short_amount;
 
 /// Draws an action that a world of ten nodes and four people could have.
 fn random_action(random: &mut Random) -> Action {
@@ -12,30 +13,34 @@ fn random_action(random: &mut Random) -> Action {
     let percent = u32::try_from(random.between(1, 95)).expect("it fits");
     let most = 1 << random.between(1, 50);
     match random.below(17) {
-        0 => Action::Mine { node },
+        0 => Action::Mine { node, blocks: None },
         1 => Action::Pay {
             from: random.index(5),
             to: random.index(5),
-            amount: Amount::from_notches(random.between(1, most)),
+            amount: short_amount(Amount::from_notches(random.between(1, most))),
             node: random.chance(1, 2).then_some(node),
         },
         2 => Action::Share { node, share: 10 * percent },
-        3 => Action::Speed { percent },
+        3 => Action::Speed { factor: f64::from(percent) / 100.0 },
         4 => Action::Cut { a: node, b: other },
-        5 => Action::Heal { a: node, b: other },
-        6 => Action::HealAll,
+        5 => Action::Heal { a: Some(node), b: Some(other) },
+        6 => Action::Heal { a: None, b: None },
         7 => Action::Partition {
             side: (0..10).filter(|_| random.chance(1, 2)).chain([10]).take(5).take_while(|node| *node < 10).collect(),
         },
         8 => Action::Kill { node },
         9 => Action::Start { node },
-        10 => Action::Attack { share_percent: percent, confirmations: percent % 20, steps: random.chance(1, 2) },
-        11 => Action::GoOn,
-        12 => Action::StopAttack,
-        13 => Action::Selfish { share_percent: percent },
-        14 => Action::StopSelfish,
-        15 => Action::Eclipse { victim: node },
-        _ => Action::EndEclipse,
+        10 => Action::Attack {
+            share: f64::from(percent) / 100.0,
+            confirmations: percent % 20,
+            steps: random.chance(1, 2),
+        },
+        11 => Action::GoOn {},
+        12 => Action::StopAttack {},
+        13 => Action::Selfish { share: f64::from(percent) / 100.0 },
+        14 => Action::StopSelfish {},
+        15 => Action::Eclipse { node },
+        _ => Action::EndEclipse {},
     }
 }
 
@@ -76,10 +81,9 @@ fn three_hundred_actions_fit_into_a_link() {
 
 #[test]
 fn few_actions_can_be_read() {
-    let amount = "12.5".parse().expect("an amount");
     let actions = vec![
-        (12_500, Action::Mine { node: 2 }),
-        (20_000, Action::Pay { from: 0, to: 4, amount, node: Some(0) }),
+        (12_500, Action::Mine { node: 2, blocks: None }),
+        (20_000, Action::Pay { from: 0, to: 4, amount: "12.5".into(), node: Some(0) }),
         (20_001, Action::Partition { side: vec![0, 1, 2, 7] }),
     ];
     let shares = [&[100; 9][..], &[500]].concat();
@@ -152,6 +156,8 @@ fn a_wrong_link_names_its_fault() {
         ("v1&do=5:dance", "not an action"),
         ("v1&do=mine-1", "not an action"),
         ("v1&do=5:mine-0", "not an action"),
+        ("v1&do=5:heal-1", "not an action"),
+        ("v1&do=5:attack-60-2-fast", "not an action"),
         ("v1&do=5:pay-alice-zoe-1", "no such person"),
         ("v1&do=5:pay-alice-bob-1,5", "not an action"),
         ("v1&do=9:mine-1,5:mine-1&at=10", "order of time"),

@@ -30,7 +30,7 @@ fn act(play: &mut Play, action: Action) {
 
 /// Stops all miners, and waits until every block has reached every node.
 fn settle(play: &mut Play) {
-    act(play, Action::Speed { percent: 0 });
+    act(play, Action::Speed { factor: 0.0 });
     wait(play, 10);
 }
 

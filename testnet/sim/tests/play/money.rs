@@ -3,6 +3,7 @@
 use tally_primitives::units::Amount;
 use tally_sim::play::{Action, Done, Play, Settings};
 use tally_sim::world::news::What;
+use tally_stage::words::short_amount;
 
 use super::{act, agree, play, settle, small, wait};
 
@@ -23,7 +24,7 @@ fn money_is_neither_made_nor_lost() {
         wait(&mut play, 60);
         act(&mut play, Action::Partition { side });
         wait(&mut play, 60);
-        act(&mut play, Action::HealAll);
+        act(&mut play, Action::Heal { a: None, b: None });
     }
     wait(&mut play, 30);
     settle(&mut play);
@@ -37,16 +38,18 @@ fn money_is_neither_made_nor_lost() {
 fn a_payment_arrives_with_a_block() {
     let mut play = play(small(2));
     wait(&mut play, 5);
-    act(&mut play, Action::Speed { percent: 0 });
+    act(&mut play, Action::Speed { factor: 0.0 });
     let before = balances(&play);
     let amount = Amount::from_tally(150).expect("it fits");
-    let Ok(Done::Paid { txid, fee }) = play.act(Action::Pay { from: 0, to: 1, amount, node: None }) else {
+    let Ok(Done::Paid { txid, fee }) =
+        play.act(Action::Pay { from: 0, to: 1, amount: short_amount(amount), node: None })
+    else {
         panic!("Alice has 1,000 TALLY");
     };
     wait(&mut play, 3);
     assert_eq!(balances(&play), before, "no block has it yet");
     assert!((0..6).all(|node| play.world().node(node).is_some_and(|node| node.mempool().contains(&txid))));
-    act(&mut play, Action::Mine { node: 4 });
+    act(&mut play, Action::Mine { node: 4, blocks: None });
     wait(&mut play, 3);
     let after = balances(&play);
     assert_eq!(after[0], before[0] - amount.to_notches() - fee.to_notches());
@@ -58,14 +61,13 @@ fn a_payment_arrives_with_a_block() {
 fn change_can_be_spent_at_once() {
     let mut play = play(small(3));
     wait(&mut play, 5);
-    act(&mut play, Action::Speed { percent: 0 });
+    act(&mut play, Action::Speed { factor: 0.0 });
     // Each payment needs the change of the one before.
     for _ in 0..9 {
         let amount = Amount::from_tally(105).expect("it fits");
-        act(&mut play, Action::Pay { from: 0, to: 1, amount, node: None });
+        act(&mut play, Action::Pay { from: 0, to: 1, amount: short_amount(amount), node: None });
     }
-    let refusal =
-        play.act(Action::Pay { from: 0, to: 1, amount: Amount::ONE_TALLY.checked_mul(105).unwrap(), node: None });
+    let refusal = play.act(Action::Pay { from: 0, to: 1, amount: "105".into(), node: None });
     let refusal = refusal.expect_err("she has less").to_string();
     assert!(refusal.ends_with("to spend, and needs 105.00000000"), "{refusal}");
 }
@@ -76,8 +78,10 @@ fn nobody_pays_by_a_node_that_is_down() {
     let home = play.people()[1].home;
     act(&mut play, Action::Kill { node: home });
     let amount = Amount::ONE_TALLY;
-    let refusal = play.act(Action::Pay { from: 1, to: 0, amount, node: None }).expect_err("the home is down");
+    let refusal = play
+        .act(Action::Pay { from: 1, to: 0, amount: short_amount(amount), node: None })
+        .expect_err("the home is down");
     assert_eq!(refusal.to_string(), format!("node-{} is down", home + 1));
     assert_eq!(play.balance(1), None);
-    act(&mut play, Action::Pay { from: 1, to: 0, amount, node: Some(0) });
+    act(&mut play, Action::Pay { from: 1, to: 0, amount: short_amount(amount), node: Some(0) });
 }

@@ -25,16 +25,16 @@ fn a_partition_makes_two_branches() {
     let cut = play.act(Action::Partition { side: vec![0, 1, 2] }).expect("two sides");
     assert_eq!(cut, Done::Cut { links: vec![(0, 3), (0, 5), (2, 3)] });
     for node in [0, 0, 4] {
-        act(&mut play, Action::Mine { node });
+        act(&mut play, Action::Mine { node, blocks: None });
         wait(&mut play, 2);
     }
-    act(&mut play, Action::Speed { percent: 0 });
+    act(&mut play, Action::Speed { factor: 0.0 });
     wait(&mut play, 60);
     let branches = play.branches();
     let sides: Vec<Vec<usize>> = branches.iter().map(|branch| branch.nodes.clone()).collect();
     assert!(sides.contains(&vec![0, 1, 2]) && sides.contains(&vec![3, 4, 5]), "{branches:?}");
 
-    act(&mut play, Action::HealAll);
+    act(&mut play, Action::Heal { a: None, b: None });
     wait(&mut play, SOON_SECONDS);
     assert!(agree(&play), "{:?}", heights(&play));
     assert_eq!(play.world().violations(), Vec::<String>::new());
@@ -48,8 +48,8 @@ fn a_healed_link_connects_soon() {
     assert!(play.is_cut(1, 0));
     wait(&mut play, 1_000);
     assert!(!agree(&play));
-    act(&mut play, Action::Speed { percent: 0 });
-    act(&mut play, Action::Heal { a: 1, b: 0 });
+    act(&mut play, Action::Speed { factor: 0.0 });
+    act(&mut play, Action::Heal { a: Some(1), b: Some(0) });
     wait(&mut play, SOON_SECONDS);
     assert!(agree(&play), "{:?}", heights(&play));
 }
@@ -59,7 +59,7 @@ fn only_the_cut_link_is_silent() {
     let mut play = play(small(4));
     wait(&mut play, 5);
     act(&mut play, Action::Cut { a: 0, b: 1 });
-    act(&mut play, Action::Mine { node: 0 });
+    act(&mut play, Action::Mine { node: 0, blocks: None });
     wait(&mut play, 3);
     settle(&mut play);
     // The block takes another way.
@@ -71,10 +71,10 @@ fn a_killed_node_comes_back() {
     let mut play = play(small(5));
     wait(&mut play, 5);
     act(&mut play, Action::Kill { node: 3 });
-    assert!(play.act(Action::Mine { node: 3 }).is_err());
+    assert!(play.act(Action::Mine { node: 3, blocks: None }).is_err());
     wait(&mut play, 300);
     assert!(play.world().node(3).is_none());
-    act(&mut play, Action::Speed { percent: 0 });
+    act(&mut play, Action::Speed { factor: 0.0 });
     wait(&mut play, 5);
     act(&mut play, Action::Start { node: 3 });
     wait(&mut play, SOON_SECONDS);
@@ -101,7 +101,7 @@ fn the_difficulty_follows_the_hash_rate() {
     wait(&mut play, 2_000);
     let later = found_in(&mut play, 300);
     assert!((0.85..1.15).contains(&later), "{later} blocks in a spacing when the difficulty has followed");
-    act(&mut play, Action::Speed { percent: 10 });
+    act(&mut play, Action::Speed { factor: 0.1 });
     let slow = found_in(&mut play, 30);
     assert!(slow < 0.6, "{slow} blocks in a spacing right after the hash rate has fallen to a tenth");
     wait(&mut play, 3_000);

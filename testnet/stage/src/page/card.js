@@ -19,7 +19,7 @@ export class Card {
     /**
      * @param {import("./state.js").Room} room
      * @param {import("./page.js").Source} source
-     * @param {Set<string>} can The controls that can be used.
+     * @param {(action: string) => boolean} can The controls that can be used.
      * @param {() => boolean} isStill Whether nothing moves on the stage.
      */
     constructor(room, source, can, isStill) {

@@ -3,10 +3,10 @@
 import { byId, html, setAttribute, setText, short } from "./dom.js";
 import { LIST, Links } from "./links.js";
 import { person } from "./money.js";
-import { refusal, say } from "./words.js";
+import { asSentence, refusal, say, told } from "./words.js";
 
-/** What the control room can do. A source that can do less or more says so. */
-export const CONTROLS = ["mine", "pay", "limit", "cut", "slow", "heal", "partition", "kill", "start", "restart", "upgrade", "mine_wrong", "attack", "go_on", "stop_attack", "speed", "offer", "sign", "check", "ask", "answer", "coins", "lock", "tap", "arm", "mute", "cheat"];
+/** Real networks lack these controls. */
+const SIMULATED = ["share", "selfish", "stop_selfish", "eclipse", "end_eclipse"];
 
 export class Controls {
     /**
@@ -16,8 +16,9 @@ export class Controls {
     constructor(room, source) {
         this.room = room;
         this.source = source;
-        this.can = new Set(source.controls ?? CONTROLS);
-        for (const element of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-control]"))) element.classList.toggle("cannot", !this.can.has(element.dataset.control));
+        /** Whether the network has a control. The page hides the others, and the scenes that need them. @param {string} action */
+        this.can = (action) => source.isSimulated || !SIMULATED.includes(action);
+        for (const element of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-control]"))) element.classList.toggle("cannot", !this.can(element.dataset.control));
         // If time itself can be slowed and stopped, nobody needs to slow the miners.
         if (source.pace) byId("speeds").classList.add("cannot");
         this.links = new Links(room, this);
@@ -52,7 +53,7 @@ export class Controls {
         // A payment without an answer is no failure: the wallet sends it again by itself.
         const isUnknown = result.ok && result.answer === "unknown";
         if (isUnknown) reply(answer, say("done.unknown"), "");
-        else reply(answer, result.ok ? done(action, body, result) : refusal(result), result.ok ? "good" : "bad");
+        else reply(answer, result.ok ? done(result) : refusal(result), result.ok ? "good" : "bad");
         return result.ok;
     }
 
@@ -79,7 +80,7 @@ export class Controls {
     }
 
     toggleLink(link) {
-        if (!this.allowed || !this.can.has("cut")) return;
+        if (!this.allowed || !this.can("cut")) return;
         const [a, b] = [this.room.name(link.a), this.room.name(link.b)];
         this.send(link.state === "cut" ? "heal" : "cut", { a, b }, byId("network-answer"));
     }
@@ -124,35 +125,9 @@ export function reply(output, text, kind) {
     setAttribute(output, "class", `answer ${kind}`);
 }
 
-function done(action, body, result) {
-    const id = result.txid ?? result.hash ?? result.block;
-    return `${whatIsDone(action, body, result)}${typeof id === "string" ? `: ${short(id)}` : ""}.`;
-}
-
-function whatIsDone(action, body, result) {
-    const { a, b, side = [] } = body;
-    switch (action) {
-        case "mine": return say("done.mine", { n: result.blocks ?? 1 });
-        case "pay": return say(result.nobody_mines ? "done.pay-waits" : "done.pay", { amount: body.amount, to: body.to?.length > 20 ? short(body.to) : body.to });
-        case "limit": return say(body.rate === 0 ? "done.miner-paused" : "done.limit");
-        case "cut": return say("done.cut", { a, b });
-        case "slow": return say("done.slow", { a, b, seconds: body.seconds });
-        case "heal": return a ? say("done.heal", { a, b }) : say("done.heal-all");
-        case "partition": return side.length > 8 ? say("done.partition-many", { n: side.length }) : say("done.partition", { nodes: side.join(", ") });
-        case "kill": return say("done.kill");
-        case "start": return say("done.start");
-        case "restart": return say("done.restart");
-        case "upgrade": return say("done.upgrade");
-        case "mine_wrong": return say("done.mine", { n: 1 });
-        case "attack": return say("done.attack");
-        case "stop_attack": return say("done.stop-attack");
-        case "coins": return say("done.coins", { n: result.people ?? 0, amount: body.amount });
-        case "cheat": return say(body.forged ? "done.forge" : "done.cheat");
-        case "share": return say("done.share");
-        case "selfish": return say("done.selfish");
-        case "stop_selfish": return say("done.stop-selfish");
-        case "eclipse": return say("done.eclipse");
-        case "end_eclipse": return say("done.end-eclipse");
-        default: return say("done.other");
-    }
+/** What was done, with the payment or the block that came of it. @param {Record<string, any>} answer */
+function done({ text, text_said: said, txid, hash, nobody_mines: isIdle }) {
+    const what = txid && isIdle ? say("done.pay-waits", { what: told(text, said) }) : told(text, said);
+    const id = txid ?? hash;
+    return asSentence(id ? `${what}: ${short(id)}` : what);
 }

@@ -69,7 +69,7 @@ export class Links {
         setText(row.state, seconds > 0 && !isCut ? say("network.delay", { seconds }) : say(STATES[link.state]));
         setText(row.button, isCut ? say("bar.heal") : say("links.cut"));
         setAttribute(row.button, "aria-label", isCut ? say("links.heal-one", ends) : say("links.cut-one", ends));
-        row.slow.hidden = isCut || !this.controls.can.has("slow");
+        row.slow.hidden = isCut || !this.controls.can("slow");
         setText(row.slow, seconds > 0 ? say("bar.heal") : say("links.slow"));
         setAttribute(row.slow, "aria-label", seconds > 0 ? say("links.heal-one", ends) : say("links.slow-one", { ...ends, seconds: DELAY }));
     }

@@ -12,7 +12,7 @@ const MEMORY = "missions";
 export class Missions {
     /**
      * @param {import("./state.js").Room} room
-     * @param {Set<string>} can The controls of this network.
+     * @param {(action: string) => boolean} can The controls of this network.
      */
     constructor(room, can) {
         this.room = room;
@@ -57,7 +57,7 @@ export class Missions {
     }
 
     isPossible(item) {
-        return !("simulated" in item.dataset) || this.can.has("selfish");
+        return !("simulated" in item.dataset) || this.can("selfish");
     }
 
     /** What happened in a mission that is done. */

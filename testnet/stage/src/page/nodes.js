@@ -56,7 +56,7 @@ export class Nodes {
         const button = (action, text, label) => {
             const made = html("button", { type: "button", "aria-label": label }, text);
             made.disabled = !this.controls.allowed;
-            made.classList.toggle("cannot", !this.controls.can.has(action));
+            made.classList.toggle("cannot", !this.controls.can(action));
             made.addEventListener("click", () => this.controls.send(action, { node: name }, row.answer, made));
             return made;
         };
@@ -67,7 +67,7 @@ export class Nodes {
         row.upgrade = button("upgrade", say("nodes.upgrade"), say("nodes.upgrade-one", { name }));
         row.limit = html("select", { "aria-label": say("nodes.rate-of", { name }) });
         row.limit.disabled = !this.controls.allowed;
-        row.limit.classList.toggle("cannot", !this.controls.can.has("limit"));
+        row.limit.classList.toggle("cannot", !this.controls.can("limit"));
         row.limit.addEventListener("change", () => this.controls.send("limit", { node: name, rate: value(row.limit.value) }, row.answer));
         return [row.mine, row.limit, row.kill, row.start, row.restart, row.upgrade];
     }
@@ -107,7 +107,7 @@ export class Nodes {
         if (row.shown === limit) return;
         row.shown = limit;
         row.first ??= limit;
-        const usual = this.controls.can.has("share") && row.first > 0 ? MULTIPLES.map((times) => String(times * row.first)) : RATES;
+        const usual = this.controls.can("share") && row.first > 0 ? MULTIPLES.map((times) => String(times * row.first)) : RATES;
         const rates = usual.some((text) => value(text) === limit) ? usual : [...usual, String(limit)];
         const sorted = [...rates].sort((a, b) => value(a) - value(b));
         row.limit.replaceChildren(...sorted.map((text) => html("option", { value: text }, value(text) === 0 ? say("nodes.idle") : rate(value(text)))));

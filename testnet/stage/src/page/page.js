@@ -35,8 +35,7 @@ import { language, parts, say, translate } from "./words.js";
  * slower than real time, stand still, and jump. After a jump, and for another network, the next event must be a `state`.
  * @property {(action: string, body?: object) => Promise<Answer>} control Carries out a control.
  * @property {(hash: string) => Promise<RawBlock | null>} block A block's header and coinbase; null if no node has the block.
- * @property {Set<string>} [controls] The controls that it can do. The page hides the others, and the scenes that need them. Without it: those of `action.rs`. A
- * simulated network can have more: `share` with `{ node, share }`, `selfish` with `{ share }`, `stop_selfish`, `eclipse` with `{ node }`, and `end_eclipse`.
+ * @property {boolean} [isSimulated] Then it has more controls, such as `selfish` and `eclipse`.
  * @property {number} [start_ms] If the network's time is not that of any clock on a wall: when it began. The page then shows times since that moment.
  * @property {(times: number) => void} [pace] Lets the network's time run this many times as fast as real time; 0 stops it. Scenes use it.
  * @property {(settings: object) => Promise<Answer>} [world] Starts another network. Scenes use it, if they show nothing in the present one. What the settings leave

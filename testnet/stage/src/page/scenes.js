@@ -212,7 +212,7 @@ const SCENES = [payment, fork, split, attack, patience, luck, ...LESSONS];
 /**
  * The scenes that a network can show.
  * @param {import("./page.js").Source} source
- * @param {Set<string>} can
+ * @param {(action: string) => boolean} can
  * @returns {Scene[]}
  */
-export const scenesFor = (source, can) => SCENES.filter(({ needs, world }) => needs.every((control) => can.has(control)) && (!world || source.world));
+export const scenesFor = (source, can) => SCENES.filter(({ needs, world }) => needs.every((control) => can(control)) && (!world || source.world));

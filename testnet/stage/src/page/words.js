@@ -99,13 +99,15 @@ export function parts(key, values = {}) {
  */
 export const told = (text, said) => (said && isKnown(said.key) ? say(said.key, said.values) : text);
 
+/** Programs write without a capital and a full stop. @param {string} text */
+export const asSentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? "" : "."}`;
+
 /**
  * Why a program refused something, and what one can do, as sentences.
  * @param {{ error?: string, error_said?: Said, hint?: string, hint_said?: Said }} answer
  */
 export function refusal({ error, error_said: reason, hint, hint_said: help }) {
-    const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? "" : "."}`;
-    return [told(error, reason), told(hint, help)].filter(Boolean).map(sentence).join(" ");
+    return [told(error, reason), told(hint, help)].filter(Boolean).map(asSentence).join(" ");
 }
 
 /** Whether a text exists, for a key that came from elsewhere. @returns {key is Key} */

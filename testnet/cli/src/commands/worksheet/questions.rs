@@ -411,10 +411,10 @@ fn attack_before_its_end(mut play: Play) -> Option<Story> {
         match play.attack()?.waits_for {
             Some(Phase::Publishing) => {
                 let mut story = play.story();
-                story.actions.push((1_000 * (second + 1), Action::GoOn));
+                story.actions.push((1_000 * (second + 1), Action::GoOn {}));
                 return Some(story);
             }
-            Some(_) => drop(play.act(Action::GoOn).ok()?),
+            Some(_) => drop(play.act(Action::GoOn {}).ok()?),
             None => {}
         }
     }

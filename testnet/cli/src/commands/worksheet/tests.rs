@@ -104,12 +104,12 @@ fn the_double_spender_pays_only_once_in_the_end() {
     for Sheet { questions, .. } in SHEETS.iter() {
         let question = &questions[SPENDER];
         let mut play = opened(question, 0);
-        play.act(Action::HealAll).expect("a network");
+        play.act(Action::Heal { a: None, b: None }).expect("a network");
         play.run_until(play.now_ms() + 300_000);
         for payer in ["alice", "carol"] {
             let payments = play.story().actions;
             let paid = payments.iter().filter_map(|(_, action)| match action {
-                Action::Pay { from, amount, .. } if play.people()[*from].name == payer => Some(*amount),
+                Action::Pay { from, amount, .. } if play.people()[*from].name == payer => amount.parse::<Amount>().ok(),
                 _ => None,
             });
             let all = Amount::checked_sum(paid).expect("it fits");

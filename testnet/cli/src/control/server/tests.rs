@@ -322,7 +322,8 @@ fn the_wallet_pays_and_its_refusal_is_passed_on() {
     let fixture = fixture(r#"echo "$arguments" > "$network/said"; echo '{"txid":"77","fee":5,"size":9}'"#);
     let pay = json!({ "action": "pay", "from": "alice", "to": "bob", "amount": "--help" });
     let (status, answer) = fixture.control(&pay);
-    assert_eq!((status, answer), (200, json!({ "ok": true, "txid": "77", "fee": 5, "size": 9 })));
+    let fields = json!(["ok", "txid", "fee", "size", "text"].map(|name| &answer[name]));
+    assert_eq!((status, fields), (200, json!([true, "77", 5, 9, "alice paid --help to bob"])));
     let said = fs::read_to_string(fixture.layout.dir().join("said")).expect("it was run");
     let bob = &fixture.controls.settings.bob;
     assert!(said.trim_end().ends_with(&format!("send --yes --json -- {bob} --help")), "{said}");

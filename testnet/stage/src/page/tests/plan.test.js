@@ -57,7 +57,7 @@ test("a step may have the whole address of a network", () => {
 });
 
 test("a plan knows all scenes", () => {
-    const all = scenesFor(/** @type {any} */ ({ world: () => {} }), /** @type {any} */ ({ has: () => true }));
+    const all = scenesFor(/** @type {any} */ ({ world: () => {} }), () => true);
     const [{ text }] = readPlan("# A\n## B (1)\nscene: none").mistakes;
     assert.equal(text, say("lecture.unknown_name", { kind: "scene", what: "none", names: all.map(({ id }) => id).join(", ") }));
 });

@@ -11,7 +11,7 @@ test("an attack may go on in another window", async () => {
     const card = /** @type {any} */ ({ tell() {}, answer() {}, offer() {} });
     const room = /** @type {any} */ ({ attack: { phase: "shipped", waits_for: "shipped" } });
     const play = new Play(card, room, source);
-    const end = scenesFor(source, /** @type {any} */ ({ has: () => true })).find(({ id }) => id === "attack").play(play, true);
+    const end = scenesFor(source, () => true).find(({ id }) => id === "attack").play(play, true);
     room.attack = { phase: "done", waits_for: null };
     play.look();
     await end;

@@ -1,0 +1,268 @@
+//! What somebody can do to a network, and the sentence that says what was done. The page, the playground, the subcommands and Python all send these controls,
+//! as the JSON of `POST /api/control`.
+//!
+//! # To add a control
+//!
+//! 1. Here: add a variant to [`Action`], and its sentence to [`Action::said`].
+//! 2. `page/en.js`: add the sentence's text, and one for each new [`Refusal`].
+//! 3. `page/de.js`: translate them.
+//! 4. `testnet/cli/src/control/controls.rs`: carry it out on real nodes. The compiler shows the place.
+//! 5. `testnet/sim/src/play/actions.rs`: add a row at the end of `FORMS`, and carry it out on simulated nodes. Links can contain it then. Without a row,
+//!    the playground refuses it.
+//! 6. Give people a way to it: a button, as for each node in `page/nodes.js`, or a subcommand in `testnet/cli/src/commands/mod.rs`. Python has it
+//!    already, as `net.control(…)`.
+//!
+//! Names and fields are promises. `testnet/browser/tests/released.rs` has those of released versions, and `docs/src/metrics.md` lists them for users.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tally_primitives::hash::BlockHash;
+use tally_primitives::units::Amount;
+
+use crate::languages::Said;
+use crate::refusal::Refusal;
+use crate::words::{short, short_amount};
+
+/// A control. `Who` stands for a node, a phone or a person: a name such as `node-1` or `alice`, or in a simulated network a number, counted from 0.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "action", rename_all = "snake_case", deny_unknown_fields)]
+pub enum Action<Who = String> {
+    /// Has a node mine blocks now, with real proof of work.
+    Mine {
+        node: Who,
+        /// One by default. If they take long, the node makes fewer, and the answer says how many.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        blocks: Option<u32>,
+    },
+    /// Pays from a wallet.
+    Pay {
+        from: Who,
+        /// The owner of a wallet, or an address.
+        to: Who,
+        /// In TALLY.
+        amount: String,
+        /// The node that gets the payment first. By default the payer's own.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        node: Option<Who>,
+    },
+    /// Sets the hash rate of a node's miner.
+    Limit {
+        node: Who,
+        /// In hashes a second. 0 pauses the miner.
+        rate: f64,
+    },
+    /// Cuts a link until it is healed.
+    Cut { a: Who, b: Who },
+    /// Makes messages between two nodes take longer until the link is healed.
+    Slow {
+        a: Who,
+        b: Who,
+        /// How long each message takes; 0 makes the link quick again.
+        seconds: f64,
+    },
+    /// Heals a link that is cut or slow, or all links if none is named.
+    Heal {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        a: Option<Who>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        b: Option<Who>,
+    },
+    /// Cuts all links between these nodes and the others.
+    Partition { side: Vec<Who> },
+    /// Kills a node with SIGKILL. It stays down.
+    Kill { node: Who },
+    /// Starts a node that is down.
+    Start { node: Who },
+    /// Stops a node and starts it again.
+    Restart { node: Who },
+    /// Replaces a node that lacks the newest rules by one that has them. It keeps its chain.
+    Upgrade { node: Who },
+    /// Has a node without the newest rules mine a block that breaks them.
+    MineWrong { node: Who },
+    /// Starts a 51 % attack, with which a payment is spent twice.
+    Attack {
+        /// The attacker's share of the whole hash rate, between 0 and 1.
+        share: f64,
+        /// Confirmations that the merchant waits for.
+        confirmations: u32,
+        /// Whether all miners pause before each phase until [`Action::GoOn`].
+        #[serde(default)]
+        steps: bool,
+    },
+    /// Lets the attack continue with its next phase.
+    GoOn {},
+    /// Stops the attack that was started in the control room.
+    StopAttack {},
+    /// Slows or pauses all miners, or lets them work at their full hash rates again.
+    Speed {
+        /// The share of their hash rates, from 0 to 1.
+        factor: f64,
+    },
+    /// Submits a changed block to all nodes, to show their answers.
+    Offer {
+        /// The original block.
+        block: BlockHash,
+        /// The changed header: 80 bytes, in hex.
+        header: String,
+        /// The changed first transaction, in hex.
+        coinbase: String,
+        /// Other changed transactions in hex, with their positions in the block.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        payments: Vec<(usize, String)>,
+    },
+    /// Has a wallet sign a payment. It is not sent.
+    Sign {
+        from: Who,
+        /// The owner of a wallet.
+        to: Who,
+        /// In TALLY.
+        amount: String,
+        /// Whose wallet is to sign. By default the payer's, which alone has the key.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        by: Option<Who>,
+    },
+    /// Asks the phones of the class a question, in place of the last one.
+    Ask { question: String, answers: Vec<String> },
+    /// Shows the phones which answer was right, counted from 0; none if the result is another one.
+    Answer {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        right: Option<usize>,
+    },
+    /// Pays everybody in the class from Alice's wallet.
+    Coins {
+        /// For each, in TALLY.
+        amount: String,
+    },
+    /// Hides what the phones of the class show, while somebody explains something, or shows it again.
+    Lock { locked: bool },
+    /// Lets the phones of the class find blocks only by tapping, or by themselves again.
+    Tap { taps: bool },
+    /// Lets these phones make four times as many hashes as the others; none ends this.
+    Arm { side: Vec<Who> },
+    /// Replaces the nickname of a phone by a number.
+    Mute { name: Who },
+    /// Lets the class find a fraud: Alice pays two people with the same coin.
+    Cheat {
+        /// Instead, a stranger offers a payment whose signature is wrong.
+        #[serde(default)]
+        forged: bool,
+    },
+    /// Asks a node whether it would accept a signed payment after somebody has changed it. It is not sent.
+    Check {
+        /// The signed transaction, in hex.
+        transaction: String,
+        /// Which of its outputs is the payment.
+        output: usize,
+        /// The new receiver: the owner of a wallet.
+        to: Who,
+        /// The new amount, in TALLY.
+        amount: String,
+    },
+    /// Sets the hash rate of a simulated node, as a number without a unit. 100 is usual.
+    Share { node: Who, share: u32 },
+    /// Starts a simulated pool that withholds blocks, with this share of the whole hash rate, between 0 and 1.
+    Selfish { share: f64 },
+    /// Ends the selfish pool.
+    StopSelfish {},
+    /// Surrounds a simulated node with peers of an attacker.
+    Eclipse { node: Who },
+    /// Lets the surrounded node find honest peers again.
+    EndEclipse {},
+}
+
+/// A sentence names this many nodes. It counts more.
+const NODES_NAMED: usize = 8;
+
+impl Action {
+    /// The fields of an answer, with the sentence as `text` and `text_said`.
+    pub fn with_sentence(&self, mut answer: Value) -> Value {
+        let said = self.said(&answer);
+        if let Value::Object(fields) = &mut answer {
+            fields.extend([("text".to_owned(), json!(said.to_string())), ("text_said".to_owned(), json!(said))]);
+        }
+        answer
+    }
+
+    /// What was done. The fields of the network's `answer` make it more exact. An action of a link has none.
+    pub fn said(&self, answer: &Value) -> Said {
+        let (key, values) = match self {
+            Action::Mine { node, .. } => ("done.mine", json!({ "node": node, "blocks": mined(answer) })),
+            Action::MineWrong { node } => ("done.mine-wrong", json!({ "node": node, "blocks": mined(answer) })),
+            Action::Pay { .. } if answer["answer"] == "unknown" => ("done.unknown", Value::Null),
+            Action::Pay { from, to, amount, .. } => {
+                ("done.pay", json!({ "from": from, "to": short(to.trim()), "amount": in_tally(amount) }))
+            }
+            Action::Limit { node, rate } if *rate > 0.0 => {
+                ("done.limit", json!({ "node": node, "rate": figure(*rate) }))
+            }
+            Action::Limit { node, .. } | Action::Share { node, share: 0 } => {
+                ("done.miner-paused", json!({ "node": node }))
+            }
+            Action::Share { node, share } => ("done.share", json!({ "node": node, "share": share })),
+            Action::Speed { factor } => return speed(*factor, answer),
+            Action::Cut { a, b } => ("done.cut", json!({ "a": a, "b": b })),
+            Action::Slow { a, b, seconds } if *seconds <= 0.0 => ("done.quick", json!({ "a": a, "b": b })),
+            Action::Slow { a, b, seconds } => ("done.slow", json!({ "a": a, "b": b, "seconds": figure(*seconds) })),
+            Action::Heal { a: Some(a), b: Some(b) } => ("done.heal", json!({ "a": a, "b": b })),
+            Action::Heal { .. } => ("done.heal-all", Value::Null),
+            Action::Partition { side } if side.len() > NODES_NAMED => {
+                ("done.partition-many", json!({ "n": side.len() }))
+            }
+            Action::Partition { side } => ("done.partition", json!({ "nodes": side.join(", "), "n": side.len() })),
+            Action::Kill { node } => ("done.kill", json!({ "node": node })),
+            Action::Start { node } => ("done.start", json!({ "node": node })),
+            Action::Restart { node } => ("done.restart", json!({ "node": node })),
+            Action::Upgrade { node } => ("done.upgrade", json!({ "node": node })),
+            Action::Attack { share, confirmations, .. } => {
+                ("done.attack", json!({ "percent": figure(100.0 * share), "confirmations": confirmations }))
+            }
+            Action::GoOn {} => ("done.go-on", Value::Null),
+            Action::StopAttack {} => ("done.stop-attack", Value::Null),
+            Action::Selfish { share } => ("done.selfish", json!({ "percent": figure(100.0 * share) })),
+            Action::StopSelfish {} => ("done.stop-selfish", Value::Null),
+            Action::Eclipse { node } => ("done.eclipse", json!({ "node": node })),
+            Action::EndEclipse {} => ("done.end-eclipse", Value::Null),
+            Action::Coins { amount } => ("done.coins", json!({ "n": answer["people"], "amount": in_tally(amount) })),
+            Action::Cheat { forged } => (if *forged { "done.forge" } else { "done.cheat" }, Value::Null),
+            _ => ("done.other", Value::Null),
+        };
+        Said::new(key, values)
+    }
+}
+
+fn mined(answer: &Value) -> Said {
+    match (answer["height"].as_u64(), answer["blocks"].as_u64()) {
+        (None, _) => Said::plain("done.a-block"),
+        (Some(height), None | Some(1)) => Said::new("done.block", json!({ "height": height })),
+        (Some(height), Some(n)) => Said::new("done.blocks", json!({ "n": n, "height": height })),
+    }
+}
+
+fn speed(factor: f64, answer: &Value) -> Said {
+    let work = Said::new("done.speed", json!({ "percent": figure(100.0 * factor) }));
+    match (factor > 0.0, answer["attack_waits"] == true, answer["nobody_mines"] == true) {
+        (false, ..) => Said::plain("done.pause"),
+        (true, true, _) => Said::new("done.after-attack", json!({ "what": work })),
+        (true, false, true) => Said::plain("done.nobody-mines"),
+        (true, false, false) => work,
+    }
+}
+
+/// A number with at most three digits after the point. JSON would write a whole one as `5.0`.
+fn figure(number: f64) -> Value {
+    let rounded = (number * 1e3).round() / 1e3;
+    if rounded.fract() == 0.0 { json!(rounded.to_string()) } else { json!(rounded) }
+}
+
+/// The amount as the user typed it, but shorter and with its unit. `max` stays.
+fn in_tally(typed: &str) -> String {
+    read_amount(typed).map_or_else(|_| typed.trim().to_owned(), |amount| format!("{} TALLY", short_amount(amount)))
+}
+
+/// Reads the `amount` of a control.
+pub fn read_amount(typed: &str) -> Result<Amount, Refusal> {
+    typed.parse().map_err(|_| Refusal::new("refusal.amount", json!({ "text": format!("{typed:?}") })))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,30 @@
+use serde_json::{Value, json};
+
+use super::{Action, in_tally};
+
+fn text(control: &str, answer: Value) -> Value {
+    serde_json::from_str::<Action>(control).expect("a control").with_sentence(answer)["text"].take()
+}
+
+#[test]
+fn the_answer_makes_a_sentence_more_exact() {
+    let mine = |answer| text(r#"{"action": "mine", "node": "node-1"}"#, answer);
+    assert_eq!(mine(json!({})), "node-1 mined a block");
+    assert_eq!(mine(json!({ "height": 9, "blocks": 1 })), "node-1 mined block 9");
+    assert_eq!(mine(json!({ "height": 9, "blocks": 3 })), "node-1 mined 3 blocks, the last is block 9");
+    let speed = |answer| text(r#"{"action": "speed", "factor": 0.57}"#, answer);
+    assert_eq!(speed(json!({})), "all miners work at 57 % of their hash rates");
+    let held = json!({ "attack_waits": true, "nobody_mines": true });
+    assert_eq!(speed(held), "after the attack, all miners work at 57 % of their hash rates");
+    let pay = |answer| text(r#"{"action": "pay", "from": "alice", "to": "bob", "amount": "2.50"}"#, answer);
+    assert_eq!(pay(json!({})), "alice paid 2.5 TALLY to bob");
+    assert!(pay(json!({ "answer": "unknown" })).to_string().contains("may have been sent"));
+}
+
+#[test]
+fn every_form_of_an_amount_has_one_unit() {
+    for typed in ["2.5", " 2.50000000 TALLY", "250000000notch"] {
+        assert_eq!(in_tally(typed), "2.5 TALLY", "{typed}");
+    }
+    assert_eq!(in_tally("max "), "max");
+}
