@@ -10,10 +10,10 @@
 //! |---|---|
 //! | [`words`] | what a phone and the class say to each other, as JSON |
 //! | [`frames`] | what travels through a cable, and how a relay packs the frames of many phones |
-//! | [`room`] | [`Class`]: seats, cables, votes, and what the lecturer decides |
+//! | [`class`] | [`Class`]: seats, cables, votes, and what the lecturer decides |
 
+pub mod class;
 pub mod frames;
-pub mod room;
 pub mod words;
 
-pub use room::{Class, Do, End, Limits};
+pub use class::{Class, Do, End, Limits};

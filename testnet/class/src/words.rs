@@ -59,7 +59,7 @@ pub struct SeatState {
 /// What the class says.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "say", rename_all = "snake_case")]
-pub enum Hall {
+pub enum ToPhone {
     /// The answer to `hello`.
     Welcome {
         name: String,

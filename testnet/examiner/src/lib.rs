@@ -11,21 +11,21 @@
 //! | [`chain`] | makes blocks and payments, right ones and wrong ones |
 //! | [`peer`] | a connection to the student's node, which answers like a node and notes what it is asked |
 //! | [`student`] | the student's program: starts it, finds it, ends it |
-//! | [`room`] | what a question may use: the network, the chain so far, the student's node, real nodes |
+//! | [`exam`] | what a question may use: the network, the chain so far, the student's node, real nodes |
 //! | [`stages`] | the questions, a file for each stage |
 //! | [`report`] | what came out, as text, JSON and JUnit's XML |
 
 pub mod chain;
+pub mod exam;
 pub mod peer;
 pub mod report;
-pub mod room;
 pub mod stages;
 pub mod student;
 
 use std::path::Path;
 
+use exam::{Exam, Setup};
 use report::{Answer, Result as Outcome};
-use room::{Room, Setup};
 use stages::{Question, STAGES, Stage};
 
 /// The examination cannot take place.
@@ -43,11 +43,11 @@ pub fn examine(
     is_wanted: impl Fn(usize, &Question) -> bool,
     mut report: impl FnMut(&Answer),
 ) -> Result<Vec<Answer>, ExamError> {
-    let mut room = Room::open(setup)?;
+    let mut exam = Exam::open(setup)?;
     let mut answers = Vec::new();
     for (stage, Stage { questions, .. }) in (1..).zip(&STAGES) {
         for question in questions.iter().filter(|question| is_wanted(stage, question)) {
-            let answer = Answer { stage, question, result: ask(&mut room, question) };
+            let answer = Answer { stage, question, result: ask(&mut exam, question) };
             report(&answer);
             answers.push(answer);
         }
@@ -62,13 +62,13 @@ pub fn write_network(path: &Path) -> Result<(), ExamError> {
     std::fs::write(path, text).map_err(|source| ExamError::Io { action, source })
 }
 
-fn ask(room: &mut Room, question: &Question) -> Outcome {
-    let before = room.begin(question.mines);
-    match before.and_then(|()| (question.ask)(room)) {
+fn ask(exam: &mut Exam, question: &Question) -> Outcome {
+    let before = exam.begin(question.mines);
+    match before.and_then(|()| (question.ask)(exam)) {
         Ok(()) => Outcome::Right,
-        Err(room::Problem::NotAsked(why)) => Outcome::NotAsked(why),
-        Err(room::Problem::Mistake(mut mistake)) => {
-            mistake.output = room.last_words();
+        Err(exam::Problem::NotAsked(why)) => Outcome::NotAsked(why),
+        Err(exam::Problem::Mistake(mut mistake)) => {
+            mistake.output = exam.last_words();
             Outcome::Wrong(mistake)
         }
     }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use serde_json::{Value, json};
 
-use crate::room::Mistake;
+use crate::exam::Mistake;
 use crate::stages::{Question, STAGES};
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -10,7 +10,7 @@ mod serving;
 
 pub use tally_consensus::RuleId;
 
-use crate::room::{Problem, Room};
+use crate::exam::{Exam, Problem};
 
 type Answered = Result<(), Problem>;
 
@@ -31,7 +31,7 @@ pub struct Question {
     pub rule: Option<RuleId>,
     /// Whether the student's node must mine.
     pub mines: bool,
-    pub ask: fn(&mut Room) -> Answered,
+    pub ask: fn(&mut Exam) -> Answered,
 }
 
 pub const STAGES: [Stage; 7] = [
@@ -44,10 +44,10 @@ pub const STAGES: [Stage; 7] = [
     Stage { name: "mining", place: "stage-7-mine", questions: mining::QUESTIONS },
 ];
 
-const fn question(name: &'static str, ask: fn(&mut Room) -> Answered) -> Question {
+const fn question(name: &'static str, ask: fn(&mut Exam) -> Answered) -> Question {
     Question { name, rule: None, mines: false, ask }
 }
 
-const fn about(rule: RuleId, name: &'static str, ask: fn(&mut Room) -> Answered) -> Question {
+const fn about(rule: RuleId, name: &'static str, ask: fn(&mut Exam) -> Answered) -> Question {
     Question { name, rule: Some(rule), mines: false, ask }
 }

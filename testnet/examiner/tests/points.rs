@@ -6,9 +6,9 @@ use std::sync::Mutex;
 use std::time::Duration;
 use std::{env, fs, process, thread};
 
+use tally_examiner::exam::Setup;
 use tally_examiner::examine;
 use tally_examiner::report::{Answer, Result as Outcome};
-use tally_examiner::room::Setup;
 use tally_examiner::stages::{Question, RuleId};
 use tally_examiner::student::Given;
 

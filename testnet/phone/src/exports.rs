@@ -9,8 +9,8 @@ use std::cell::RefCell;
 use std::panic;
 use std::time::Duration;
 
-use crate::desk;
 use crate::phone::Phone;
+use crate::questions;
 
 thread_local! {
     static PHONE: RefCell<Option<Phone>> = const { RefCell::new(None) };
@@ -36,7 +36,7 @@ extern "C" fn call(length: usize, now_ms: f64) -> usize {
     let question = QUESTION.take();
     let now = Duration::try_from_secs_f64(now_ms / 1_000.0).unwrap_or_default();
     let now_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
-    tell(PHONE.with_borrow_mut(|phone| desk::answer(phone, &question[..length.min(question.len())], now_ms)))
+    tell(PHONE.with_borrow_mut(|phone| questions::answer(phone, &question[..length.min(question.len())], now_ms)))
 }
 
 /// Makes the reason of the last trap the answer, and returns its length. It is empty if there was none.

@@ -7,17 +7,17 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | [`purse`] | twelve words, the coins that they open, and payments |
+//! | [`wallet`] | twelve words, the coins that they open, and payments |
 //! | [`miner`] | tries hashes, as many as the class allows |
 //! | [`phone`] | [`Phone`], which drives the node |
-//! | [`desk`] | what the page can ask, as bytes |
+//! | [`questions`] | what the page can ask, as bytes |
 //! | `exports` | the functions that JavaScript calls; only in the module |
 
-pub mod desk;
 #[cfg(target_arch = "wasm32")]
 mod exports;
 pub mod miner;
 pub mod phone;
-pub mod purse;
+pub mod questions;
+pub mod wallet;
 
 pub use phone::{Out, Phone, Start};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 use tally_class::frames::{MAX_PIECE_BYTES, join, split};
-use tally_class::words::{self, Hall, SeatState};
+use tally_class::words::{self, SeatState, ToPhone};
 use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::event::Event;
 use tally_node_core::node::discovery::outbound::FindingConfig;
@@ -28,7 +28,7 @@ use tally_wire::connection::{self, ConnectionError, Encoder, PeerConnection};
 use tally_wire::identity::NodeKey;
 
 use crate::miner::Miner;
-use crate::purse::{ENTROPY_BYTES, Purse};
+use crate::wallet::{ENTROPY_BYTES, Wallet};
 
 /// What the page has to do.
 #[derive(Clone, Debug, PartialEq)]
@@ -95,7 +95,7 @@ pub struct Phone {
     store: MemoryStore,
     params: Arc<Params>,
     key: NodeKey,
-    pub purse: Purse,
+    pub wallet: Wallet,
     miner: Miner,
     name: String,
     people: BTreeMap<String, LockHash>,
@@ -185,14 +185,14 @@ impl Phone {
             ..NodeConfig::default()
         };
         let (prefix, genesis) = (params.address_prefix.clone(), params.genesis_hash());
-        let purse = Purse::new(&start.entropy, prefix, genesis, &start.remembered);
+        let wallet = Wallet::new(&start.entropy, prefix, genesis, &start.remembered);
         let store = MemoryStore::new();
         let node = Node::new(config, Arc::clone(&params), Box::new(store.clone()), start.seed, now);
         let mut phone = Phone {
             node: node.map_err(|error| error.to_string())?,
             store,
             key: NodeKey::generate().map_err(|error| error.to_string())?,
-            purse: purse.map_err(|error| error.to_string())?,
+            wallet: wallet.map_err(|error| error.to_string())?,
             params,
             miner: Miner::default(),
             name: String::new(),
@@ -237,17 +237,17 @@ impl Phone {
     }
 
     /// The class said something.
-    pub fn hear(&mut self, said: Hall, now_ms: u64) {
+    pub fn hear(&mut self, said: ToPhone, now_ms: u64) {
         let now = Timestamp::from_millis(now_ms);
         match said {
-            Hall::Welcome { name, date_ms, .. } => {
+            ToPhone::Welcome { name, date_ms, .. } => {
                 self.lost(now_ms);
                 self.name = name;
                 self.set_date(now, date_ms);
                 self.told = None;
                 self.out.push(Out::Say(words::Phone::Ready {}));
             }
-            Hall::Open { cable, peer, calls } => {
+            ToPhone::Open { cable, peer, calls } => {
                 let (direction, connection) = match calls {
                     true => (Direction::Outbound, PeerConnection::call(&self.key, self.params.magic, None)),
                     false => (Direction::Inbound, PeerConnection::answer(&self.key, self.params.magic, false)),
@@ -257,14 +257,14 @@ impl Phone {
                     self.follow(cable, now);
                 }
             }
-            Hall::Close { cable } => {
+            ToPhone::Close { cable } => {
                 if self.cables.remove(&cable).is_some() {
                     self.node.handle_peer_gone(now, id_of(cable), "the cable is gone");
                 }
             }
-            Hall::People { people } => {
+            ToPhone::People { people } => {
                 for entry in people {
-                    if entry.lock == self.purse.lock() {
+                    if entry.lock == self.wallet.lock() {
                         self.name.clone_from(&entry.name);
                     }
                     // Somebody may have another name than before.
@@ -272,11 +272,11 @@ impl Phone {
                     self.people.insert(entry.name, entry.lock);
                 }
             }
-            Hall::Mine { rate, taps } => self.miner.set(rate, taps),
-            Hall::MineNow {} => self.miner.is_ordered = true,
-            Hall::Date { date_ms } => self.set_date(now, date_ms),
+            ToPhone::Mine { rate, taps } => self.miner.set(rate, taps),
+            ToPhone::MineNow {} => self.miner.is_ordered = true,
+            ToPhone::Date { date_ms } => self.set_date(now, date_ms),
             // The page shows these.
-            Hall::Here {} | Hall::Refused { .. } | Hall::Question(_) | Hall::Lock { .. } => {}
+            ToPhone::Here {} | ToPhone::Refused { .. } | ToPhone::Question(_) | ToPhone::Lock { .. } => {}
         }
         self.settle(now);
     }
@@ -342,7 +342,7 @@ impl Phone {
                 self.node.handle_send_queue(now, peer, 0);
             }
         }
-        if let Some(block) = self.miner.work(&self.node, now, self.purse.lock(), &self.name)
+        if let Some(block) = self.miner.work(&self.node, now, self.wallet.lock(), &self.name)
             && self.node.stage_block(now, Arc::new(block)).is_ok()
         {
             self.found += 1;
@@ -357,11 +357,11 @@ impl Phone {
 
     /// Sends payments that neither the chain nor the mempool has, such as after the page was loaded.
     fn send_again(&mut self, now: Timestamp) {
-        if self.purse.forget_settled(self.node.chain().tip().height) {
+        if self.wallet.forget_settled(self.node.chain().tip().height) {
             self.remember();
         }
         let missing: Vec<Transaction> = self
-            .purse
+            .wallet
             .missing(&self.node)
             .into_iter()
             .filter(|(_, is_lost)| !is_lost)
@@ -375,7 +375,7 @@ impl Phone {
     }
 
     fn remember(&mut self) {
-        self.out.push(Out::Remember(self.purse.to_keep()));
+        self.out.push(Out::Remember(self.wallet.to_keep()));
     }
 
     pub fn tap(&mut self, now_ms: u64) {
@@ -389,14 +389,14 @@ impl Phone {
             Some(lock) => *lock,
             None => Address::parse_for(to.trim(), &self.params).map_err(|error| error.to_string())?.lock,
         };
-        let payment = self.purse.sign(&self.node, &self.store, now, to, amount).map_err(|error| error.to_string())?;
+        let payment = self.wallet.sign(&self.node, &self.store, now, to, amount).map_err(|error| error.to_string())?;
         let date = self.node.chain().date(now).as_millis() / 1_000;
-        let written = self.purse.write_down(payment, UnixTime(u32::try_from(date).unwrap_or(u32::MAX)));
+        let written = self.wallet.write_down(payment, UnixTime(u32::try_from(date).unwrap_or(u32::MAX)));
         self.remember();
         let payment = written.transaction().clone();
         let txid = payment.txid();
         let sent = self.node.submit_transaction(now, Arc::new(payment));
-        if sent.is_err() && self.purse.note(&written, Answer::Refused) {
+        if sent.is_err() && self.wallet.note(&written, Answer::Refused) {
             self.remember();
         }
         self.settle(now);
@@ -434,7 +434,7 @@ impl Phone {
                 let Some(cable) = self.cables.get_mut(&number) else { return };
                 let bytes = cable.encoder.as_mut().map(|encoder| encoder.encode(&message)).unwrap_or_default();
                 if let Message::Transaction(payment) = &message
-                    && self.purse.handed_over(payment)
+                    && self.wallet.handed_over(payment)
                 {
                     self.remember();
                 }
@@ -470,7 +470,7 @@ impl Phone {
             Event::BlockConnected { hash, height, .. } => {
                 self.has_moved = true;
                 if let Ok(Some(block)) = self.node.chain().block(hash) {
-                    self.purse.connect(&block, *height);
+                    self.wallet.connect(&block, *height);
                     let new = block.transactions.iter().flat_map(|one| self.lines_of(one, Some(*height)));
                     let new: Vec<Line> = new.collect();
                     self.lines.extend(new);
@@ -480,10 +480,10 @@ impl Phone {
             }
             Event::BlockDisconnected { height, .. } => {
                 self.has_moved = true;
-                self.purse.disconnect(*height);
+                self.wallet.disconnect(*height);
                 self.lines.retain(|line| line.height != Some(*height));
             }
-            Event::TransactionAccepted { .. } | Event::TransactionRemoved { .. } => self.purse.forget_sight(false),
+            Event::TransactionAccepted { .. } | Event::TransactionRemoved { .. } => self.wallet.forget_holdings(false),
             Event::TipChanged { .. } => self.tip_from = self.reads,
             Event::BlockRejected { reason, .. } => self.catch(Catch { twice_by: None, text: reason.clone() }),
             _ => {}
@@ -519,8 +519,8 @@ impl Phone {
     /// What a transaction means for this phone.
     fn lines_of(&self, transaction: &Transaction, height: Option<Height>) -> Vec<Line> {
         let payer = transaction.inputs.first().map(|input| input.witness.policy.hash());
-        let is_income = payer.is_none_or(|payer| !self.purse.is_own(&payer));
-        let outputs = transaction.outputs.iter().filter(|output| self.purse.is_own(&output.lock) == is_income);
+        let is_income = payer.is_none_or(|payer| !self.wallet.is_own(&payer));
+        let outputs = transaction.outputs.iter().filter(|output| self.wallet.is_own(&output.lock) == is_income);
         let line = |(lock, amount)| {
             let other = if is_income { payer } else { Some(lock) };
             Line { other, is_income, amount, height, trouble: None }
@@ -542,7 +542,7 @@ impl Phone {
             from: self.tip_from,
             mempool: count(self.node.mempool().len()),
             peers: count(self.node.sync_progress().peers),
-            lock: Some(self.purse.lock()),
+            lock: Some(self.wallet.lock()),
             balance: self.balance(),
         };
         self.told_at = now;
@@ -553,7 +553,7 @@ impl Phone {
     }
 
     pub fn balance(&self) -> Amount {
-        self.purse.balance(&self.node, &self.store)
+        self.wallet.balance(&self.node, &self.store)
     }
 
     pub fn node(&self) -> &Node {
@@ -563,12 +563,12 @@ impl Phone {
     pub fn view(&self) -> View {
         let (chain, progress) = (self.node.chain(), self.node.sync_progress());
         let tip = chain.tip();
-        let missing = self.purse.missing(&self.node).into_iter().flat_map(|(payment, is_lost)| {
+        let missing = self.wallet.missing(&self.node).into_iter().flat_map(|(payment, is_lost)| {
             let trouble = if is_lost { Trouble::Lost } else { Trouble::Unsent };
             self.lines_of(payment, None).into_iter().map(move |line| Line { trouble: Some(trouble), ..line })
         });
-        let waiting = self.purse.waiting(&self.node, &self.store).iter().flat_map(|(txid, payment)| {
-            let trouble = self.purse.is_unsent(txid).then_some(Trouble::Unsent);
+        let waiting = self.wallet.waiting(&self.node, &self.store).iter().flat_map(|(txid, payment)| {
+            let trouble = self.wallet.is_unsent(txid).then_some(Trouble::Unsent);
             self.lines_of(payment, None).into_iter().map(move |line| Line { trouble, ..line })
         });
         let line = |line: Line| LineView {
@@ -587,7 +587,7 @@ impl Phone {
         let newest = tip.height.get();
         View {
             name: self.name.clone(),
-            address: self.purse.address.clone(),
+            address: self.wallet.address.clone(),
             height: tip.height,
             tip: tip.hash,
             peers: progress.peers,
@@ -601,7 +601,7 @@ impl Phone {
             people: self
                 .people
                 .iter()
-                .filter(|(_, lock)| **lock != self.purse.lock())
+                .filter(|(_, lock)| **lock != self.wallet.lock())
                 .map(|(name, _)| name.clone())
                 .collect(),
         }

@@ -38,7 +38,7 @@ export class Thread {
     }
 
     /**
-     * @param {object} question See machine.js and desk.js.
+     * @param {object} question See machine.js and dispatcher.js.
      * @returns {Promise<any>}
      */
     ask(question) {

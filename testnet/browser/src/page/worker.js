@@ -1,6 +1,6 @@
 // The worker. It owns the network, so the page never waits for it. The first message brings the packed module, and all others are questions.
 
-import { Desk } from "./desk.js";
+import { Dispatcher } from "./dispatcher.js";
 import { Engine } from "./engine.js";
 import { Machine } from "./machine.js";
 
@@ -37,7 +37,7 @@ function makeLater() {
     };
 }
 
-/** Returns the desk that answers questions; null if the network cannot start. */
+/** Returns the dispatcher that answers questions; null if the network cannot start. */
 async function start({ module: packed }) {
     try {
         const module = await WebAssembly.compile(await unpack(packed));
@@ -45,16 +45,16 @@ async function start({ module: packed }) {
         const memory = /** @type {any} */ (navigator).deviceMemory ?? USUAL_GIGABYTES;
         const limit = Math.min(MOST_SNAPSHOTS, memory * SNAPSHOTS_A_GIGABYTE);
         const engine = new Engine(machine, { clock: () => performance.now(), later: makeLater(), post: (message) => self.postMessage(message), limit });
-        return new Desk(engine);
+        return new Dispatcher(engine);
     } catch (error) {
         self.postMessage({ trouble: { text: String(error?.message ?? error), at_ms: 0, is_over: true } });
         return null;
     }
 }
 
-/** Questions that come before the module is ready wait for it. @type {Promise<Desk | null> | null} */
-let desk = null;
+/** Questions that come before the module is ready wait for it. @type {Promise<Dispatcher | null> | null} */
+let dispatcher = null;
 self.addEventListener("message", ({ data }) => {
-    if (desk) desk.then((ready) => ready?.receive(data));
-    else desk = start(data);
+    if (dispatcher) dispatcher.then((ready) => ready?.receive(data));
+    else dispatcher = start(data);
 });

@@ -186,25 +186,25 @@ const PAUSE: Duration = Duration::from_millis(10);
 
 /// The attacker's directory inside the network's. One attack at a time holds it.
 #[derive(Debug)]
-pub(super) struct Lair {
+pub(super) struct AttackersDir {
     layout: Layout,
     _lock: FileLock,
 }
 
-impl Lair {
-    pub(super) fn take(net: &Layout) -> Result<Lair, Error> {
+impl AttackersDir {
+    pub(super) fn take(net: &Layout) -> Result<AttackersDir, Error> {
         let layout = Layout::create(Some(&net.attackers_dir()))?;
         // All of it is removed at the end.
         network::refuse_strangers(&layout)?;
         match layout.lock(CLEARING_LIMIT) {
-            Ok(lock) => Ok(Lair { layout, _lock: lock }),
+            Ok(lock) => Ok(AttackersDir { layout, _lock: lock }),
             Err(Error::InUse { pid, .. }) => Err(Error::UnderAttack { dir: net.dir().to_owned(), pid }),
             Err(error) => Err(error),
         }
     }
 }
 
-impl Drop for Lair {
+impl Drop for AttackersDir {
     fn drop(&mut self) {
         // If this fails, the next attack removes the rest.
         let _ = fs::remove_dir_all(self.layout.dir());
@@ -218,18 +218,18 @@ pub(super) struct Attacker {
     pub(super) node: NamedNode,
     miner: Option<Child>,
     links: Vec<SocketAddr>,
-    lair: Lair,
+    dir: AttackersDir,
 }
 
 impl Attacker {
     /// Starts the node without any peers. First removes what a killed attack left behind.
     pub(super) fn start(
         net: &Layout,
-        lair: Lair,
+        dir: AttackersDir,
         programs: &Programs,
         interrupts: &Interrupts,
     ) -> Result<Attacker, Error> {
-        let layout = &lair.layout;
+        let layout = &dir.layout;
         end_attackers(layout, STOP_LIMIT);
         let name = topology::node_name(0);
         let old = layout.node_dir(&name);
@@ -244,7 +244,7 @@ impl Attacker {
         // Blocks on demand may be dated ahead of the machine's clock. Without the same date the node would refuse them.
         let ahead = Settings::load(net)?.map_or(0, |settings| settings.clock_ahead_seconds);
         node.ask(|client| client.set_clock_ahead(ahead))?;
-        Ok(Attacker { supervisor, node, miner: None, links: Vec::new(), lair })
+        Ok(Attacker { supervisor, node, miner: None, links: Vec::new(), dir })
     }
 
     /// Fails if the node or the miner has ended: there is no race without them.
@@ -253,7 +253,7 @@ impl Attacker {
         let Some(status) = self.miner.as_mut().and_then(|miner| miner.try_wait().ok().flatten()) else {
             return Ok(());
         };
-        let log = files::last_lines(&self.lair.layout.miner_log(), 0, 3).join(" / ");
+        let log = files::last_lines(&self.dir.layout.miner_log(), 0, 3).join(" / ");
         Err(Error::NodeFailed { name: "the attacker's miner".to_owned(), how: format!("ended: {status}"), log })
     }
 
@@ -277,7 +277,7 @@ impl Attacker {
             if Instant::now() >= end {
                 let missing =
                     format!("the attacker's node is at height {}, the others at {}", own.height, others.height);
-                return Err(self.lair.layout.not_in_step(START_LIMIT, missing));
+                return Err(self.dir.layout.not_in_step(START_LIMIT, missing));
             }
             interrupts.pause(PAUSE)?;
         }
@@ -334,11 +334,11 @@ impl Attacker {
 
     /// Starts the miner with this hash rate, in H/s. It pays `address`.
     pub(super) fn mine(&mut self, miner: &Program, address: &Address, hashrate: f64) -> Result<(), Error> {
-        let log = self.lair.layout.miner_log();
+        let log = self.dir.layout.miner_log();
         let errors = File::create(&log).map_err(Error::file("make", &log))?;
         let mut command = miner.command();
         command.args(["run", "--json", "--threads", "1", "--rpc", self.node.client.url(), "--cookie"]);
-        command.arg(self.lair.layout.cookie(&topology::node_name(0)));
+        command.arg(self.dir.layout.cookie(&topology::node_name(0)));
         command.args(["--address", &address.to_string(), "--limit", &hashrate.to_string()]);
         // If we are killed, the miner goes on until the control room, `testnet down` or the next attack ends it.
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(errors).process_group(0);

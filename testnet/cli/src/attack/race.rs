@@ -18,7 +18,7 @@ use tally_rpc::client::Client;
 use tally_stage::attack::{AttackersNode, PRICE_TALLY, Phase, Step, Terms};
 use tally_stage::languages::Said;
 
-use super::nodes::{Attacker, Honest, Lair, Tip, longest_disconnected};
+use super::nodes::{Attacker, AttackersDir, Honest, Tip, longest_disconnected};
 use super::screen::AttackScreen;
 use super::{Outcome, Record};
 use crate::files::{Error, Layout, PEOPLE};
@@ -53,9 +53,9 @@ pub struct Setting<'a> {
 
 /// Attacks. An attack that fails is a result, not an error.
 pub fn run(setting: Setting<'_>) -> Result<Outcome, Error> {
-    let lair = Lair::take(setting.layout)?;
+    let dir = AttackersDir::take(setting.layout)?;
     let mut record = Record::new(setting.layout, setting.terms);
-    let result = Race::prepare(setting, lair, &mut record).and_then(Race::run);
+    let result = Race::prepare(setting, dir, &mut record).and_then(Race::run);
     if let Err(error) = &result {
         record.now.end_early(json!(error.to_string()));
         // The first error matters more than one about the record.
@@ -85,7 +85,7 @@ struct Race<'a, 'r> {
 }
 
 impl<'a, 'r> Race<'a, 'r> {
-    fn prepare(setting: Setting<'a>, lair: Lair, record: &'r mut Record) -> Result<Race<'a, 'r>, Error> {
+    fn prepare(setting: Setting<'a>, dir: AttackersDir, record: &'r mut Record) -> Result<Race<'a, 'r>, Error> {
         record.save()?;
         let settings = Settings::load(setting.layout)?.ok_or_else(|| setting.layout.not_running())?;
         let honest = Honest::find(setting.layout, &State::of_running(setting.layout)?)?;
@@ -98,7 +98,7 @@ impl<'a, 'r> Race<'a, 'r> {
         let others_rate = others_rate / pace.speed;
         let rate = others_rate * setting.terms.share / (1.0 - setting.terms.share);
         wait_for_agreement(&honest, setting.layout, setting.interrupts)?;
-        let mut attacker = Attacker::start(setting.layout, lair, setting.programs, setting.interrupts)?;
+        let mut attacker = Attacker::start(setting.layout, dir, setting.programs, setting.interrupts)?;
         let rpc = attacker.node.client.url().to_owned();
         record.now.node = Some(AttackersNode { name: attacker.node.name.clone(), rpc });
         attacker.link(&honest)?;

@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args as ClapArgs};
+use tally_examiner::exam::Setup;
 use tally_examiner::examine;
 use tally_examiner::report::{Score, score, to_json, to_junit};
-use tally_examiner::room::Setup;
 use tally_examiner::stages::{Question, RuleId, STAGES};
 use tally_examiner::student::Given;
 use tally_process::server::ServerAddress;

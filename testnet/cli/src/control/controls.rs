@@ -26,7 +26,7 @@ use tally_stage::room::Parties;
 use tally_stage::topology::{self, Link};
 
 use super::Hub;
-use crate::control::class::Hall;
+use crate::control::class::ClassBridge;
 use crate::files::{self, Error, Layout};
 use crate::network::people::{self, Person};
 use crate::network::{Conditions, MAX_RATE, NodeState, Pace, Programs, Settings, Wallet, rules, saved};
@@ -56,7 +56,7 @@ pub struct Controls {
     pub settings: Settings,
     pub supervisor: Arc<Mutex<Supervisor>>,
     pub hub: Arc<Hub>,
-    pub hall: Option<Arc<Hall>>,
+    pub bridge: Option<Arc<ClassBridge>>,
     pub attack: AttackProcess,
     pub miner_speed: Mutex<MinerSpeed>,
 }
@@ -465,8 +465,8 @@ impl Controls {
             (supervisor.limits(), supervisor.state().nodes)
         };
         self.hub.with(|room, now_ms| room.speed(speed, now_ms));
-        if let Some(hall) = &self.hall {
-            hall.set_speed(speed);
+        if let Some(bridge) = &self.bridge {
+            bridge.set_speed(speed);
         }
         thread::scope(|scope| {
             for (node, limit) in nodes.iter().zip(limits) {

@@ -27,7 +27,7 @@ use tally_web::site::SiteUrl;
 use tokio::sync::broadcast;
 
 use crate::attack::waits_for_somebody;
-use crate::control::class::{ClassPlan, Hall};
+use crate::control::class::{ClassBridge, ClassPlan};
 use crate::files::{self, Error, Layout};
 use crate::network::{Conditions, NodeState, Person, Programs, Settings, State, people, rules};
 use crate::nodes::{Supervisor, clients, lock};
@@ -76,14 +76,14 @@ impl ControlRoom {
         let state = lock(supervisor).state();
         let dir = layout.clone();
         let hub = Hub::new(setup(layout, settings, &state)?, move |node| Auth::CookieFile(dir.cookie(node)));
-        let hall = class.map(|plan| Hall::open(plan, &hub, layout)).transpose()?;
+        let bridge = class.map(|plan| ClassBridge::open(plan, &hub, layout)).transpose()?;
         let controls = Arc::new(Controls {
             layout: layout.clone(),
             programs: programs.clone(),
             settings: settings.clone(),
             supervisor: Arc::clone(supervisor),
             hub: Arc::clone(&hub),
-            hall: hall.clone(),
+            bridge: bridge.clone(),
             attack: AttackProcess::default(),
             miner_speed: Mutex::default(),
         });
@@ -93,8 +93,8 @@ impl ControlRoom {
         let server = Server::start(address, &controls, &token, is_closed, certificate, public.clone())?;
         let public = public.map(|url| url.to_string());
         let file = ControlFile { web: server.url().to_owned(), token, certificate: fingerprint, public };
-        if let Some(hall) = hall {
-            hall.set_address(&file.for_others());
+        if let Some(bridge) = bridge {
+            bridge.set_address(&file.for_others());
         }
         file.save(layout)?;
         let room = ControlRoom { controls, file, attack: None, watch: None, server: Some(server) };
@@ -116,7 +116,7 @@ impl ControlRoom {
 
     /// Where phones join, and whether they can run a node.
     pub fn class(&self) -> Option<(String, bool)> {
-        self.controls.hall.as_ref().map(|hall| (hall.address(), hall.program.is_some()))
+        self.controls.bridge.as_ref().map(|bridge| (bridge.address(), bridge.program.is_some()))
     }
 
     /// Call this when nodes started, ended, or changed their addresses, or when people came.
@@ -124,8 +124,8 @@ impl ControlRoom {
         self.controls.hub.set_nodes(&state.nodes);
         let wallets = wallet_views(people, state.nodes.len());
         self.controls.hub.with(|room, _| room.set_wallets(wallets));
-        if let Some(hall) = &self.controls.hall {
-            hall.set_people(people);
+        if let Some(bridge) = &self.controls.bridge {
+            bridge.set_people(people);
         }
     }
 

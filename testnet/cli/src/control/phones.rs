@@ -16,7 +16,7 @@ use tally_stage::refusal::Refusal;
 use tally_stage::topology::{self, Link};
 
 use super::controls::{Controls, MINE_LIMIT};
-use crate::control::class::Hall;
+use crate::control::class::ClassBridge;
 use crate::files::{Error, PEOPLE};
 use crate::network::{Wallet, rules};
 use crate::nodes::{delay, set_date_of_all};
@@ -27,75 +27,76 @@ const PRICE: &str = "5";
 impl Controls {
     /// Carries out what concerns the class. `None` if the action is about the network's own nodes alone.
     pub(super) fn with_phones(&self, action: &Action) -> Option<Result<Value, Error>> {
-        let hall = self.hall.as_ref()?;
-        let phone = |name: &str| hall.end_called(name);
+        let bridge = self.bridge.as_ref()?;
+        let phone = |name: &str| bridge.end_called(name);
         let pair =
             |a: &str, b: &str| (phone(a).is_some() || phone(b).is_some()).then_some((a.to_owned(), b.to_owned()));
         match action {
-            Action::Mine { node, .. } => phone(node).map(|end| self.mine_on_phone(hall, node, end)),
-            Action::Cut { a, b } => {
-                pair(a, b).map(|(a, b)| self.between(hall, &a, &b, |hall, a, b| hall.with(|class, _| class.cut(a, b))))
-            }
+            Action::Mine { node, .. } => phone(node).map(|end| self.mine_on_phone(bridge, node, end)),
+            Action::Cut { a, b } => pair(a, b)
+                .map(|(a, b)| self.between(bridge, &a, &b, |bridge, a, b| bridge.with(|class, _| class.cut(a, b)))),
             Action::Slow { a, b, seconds } => pair(a, b).map(|(a, b)| {
                 let delay_ms = u64::try_from(delay(*seconds)?.as_millis()).unwrap_or(u64::MAX);
-                self.between(hall, &a, &b, |hall, a, b| hall.with(|class, _| class.slow(a, b, delay_ms)))
+                self.between(bridge, &a, &b, |bridge, a, b| bridge.with(|class, _| class.slow(a, b, delay_ms)))
             }),
-            Action::Heal { a: Some(a), b: Some(b) } => {
-                pair(a, b).map(|(a, b)| self.between(hall, &a, &b, |hall, a, b| hall.with(|class, _| class.heal(a, b))))
-            }
+            Action::Heal { a: Some(a), b: Some(b) } => pair(a, b)
+                .map(|(a, b)| self.between(bridge, &a, &b, |bridge, a, b| bridge.with(|class, _| class.heal(a, b)))),
             Action::Heal { a: None, b: None } => {
-                hall.with(|class, _| class.heal_all());
+                bridge.with(|class, _| class.heal_all());
                 // The network's own links are healed as usual.
                 None
             }
-            Action::Partition { side } => side.iter().any(|name| phone(name).is_some()).then(|| self.part(hall, side)),
-            Action::Ask { question, answers } => change(hall, |class| class.ask(question, answers)),
-            Action::Answer { right } => change(hall, |class| class.answer(*right)),
-            Action::Lock { locked } => change(hall, |class| class.lock(*locked)),
-            Action::Tap { taps } => change(hall, |class| class.set_taps(*taps)),
+            Action::Partition { side } => {
+                side.iter().any(|name| phone(name).is_some()).then(|| self.part(bridge, side))
+            }
+            Action::Ask { question, answers } => change(bridge, |class| class.ask(question, answers)),
+            Action::Answer { right } => change(bridge, |class| class.answer(*right)),
+            Action::Lock { locked } => change(bridge, |class| class.lock(*locked)),
+            Action::Tap { taps } => change(bridge, |class| class.set_taps(*taps)),
             Action::Arm { side } => {
                 let seats = side.iter().filter_map(|name| seat(phone(name)?)).collect();
-                change(hall, |class| class.set_attackers(seats))
+                change(bridge, |class| class.set_attackers(seats))
             }
-            Action::Mute { name } => Some(self.end(hall, name).map(|end| {
-                hall.with(|class, _| seat(end).into_iter().for_each(|seat| class.mute(seat)));
+            Action::Mute { name } => Some(self.end(bridge, name).map(|end| {
+                bridge.with(|class, _| seat(end).into_iter().for_each(|seat| class.mute(seat)));
                 json!({})
             })),
-            Action::Coins { amount } => Some(self.give_coins(hall, amount)),
-            Action::Cheat { forged: false } => Some(self.cheat(hall)),
-            Action::Cheat { forged: true } => Some(self.forge(hall)),
+            Action::Coins { amount } => Some(self.give_coins(bridge, amount)),
+            Action::Cheat { forged: false } => Some(self.cheat(bridge)),
+            Action::Cheat { forged: true } => Some(self.forge(bridge)),
             _ => None,
         }
     }
 
     /// Tells the phones the network's date. Blocks on demand move it forward.
     pub fn tell_date(&self) {
-        if let Some(hall) = &self.hall {
+        if let Some(bridge) = &self.bridge {
             let ahead = self.supervisor().advance_clock(0);
-            hall.with(|class, now_ms| class.set_date(u64::from(ahead) * 1_000, now_ms));
+            bridge.with(|class, now_ms| class.set_date(u64::from(ahead) * 1_000, now_ms));
         }
     }
 
     /// One of the network's nodes or a phone.
-    fn end(&self, hall: &Hall, name: &str) -> Result<End, Error> {
-        hall.end_called(name).map_or_else(|| self.node(name).map(|(index, _)| End::Node(index)), Ok)
+    fn end(&self, bridge: &ClassBridge, name: &str) -> Result<End, Error> {
+        bridge.end_called(name).map_or_else(|| self.node(name).map(|(index, _)| End::Node(index)), Ok)
     }
 
     fn between(
         &self,
-        hall: &Arc<Hall>,
+        bridge: &Arc<ClassBridge>,
         a: &str,
         b: &str,
-        act: impl FnOnce(&Arc<Hall>, End, End),
+        act: impl FnOnce(&Arc<ClassBridge>, End, End),
     ) -> Result<Value, Error> {
-        act(hall, self.end(hall, a)?, self.end(hall, b)?);
+        act(bridge, self.end(bridge, a)?, self.end(bridge, b)?);
         let link = json!([{ "a": a, "b": b }]);
         Ok(json!({ "cut": link, "healed": link, "a": a, "b": b }))
     }
 
     /// Has a phone find a block now. The date moves on by the spacing, as for other blocks on demand.
-    fn mine_on_phone(&self, hall: &Arc<Hall>, name: &str, end: End) -> Result<Value, Error> {
-        let height = |hall: &Arc<Hall>| hall.with(|class, _| seat(end).map(|seat| class.seats()[seat].state.height));
+    fn mine_on_phone(&self, bridge: &Arc<ClassBridge>, name: &str, end: End) -> Result<Value, Error> {
+        let height =
+            |bridge: &Arc<ClassBridge>| bridge.with(|class, _| seat(end).map(|seat| class.seats()[seat].state.height));
         let spacing = rules::load(&self.layout)?.spacing_seconds;
         let (ahead, nodes) = {
             let mut supervisor = self.supervisor();
@@ -103,32 +104,32 @@ impl Controls {
         };
         set_date_of_all(&self.layout, &nodes, ahead);
         self.tell_date();
-        let before = height(hall);
-        if !hall.with(|class, _| seat(end).is_some_and(|seat| class.mine_now(seat))) {
+        let before = height(bridge);
+        if !bridge.with(|class, _| seat(end).is_some_and(|seat| class.mine_now(seat))) {
             return Err(Error::node_down(name));
         }
-        let mined = self.wait(MINE_LIMIT, || height(hall).filter(|now| Some(*now) > before));
+        let mined = self.wait(MINE_LIMIT, || height(bridge).filter(|now| Some(*now) > before));
         let height = mined.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
-        let hash = hall.with(|class, _| seat(end).map(|seat| class.seats()[seat].state.tip));
+        let hash = bridge.with(|class, _| seat(end).map(|seat| class.seats()[seat].state.tip));
         Ok(json!({ "node": name, "hash": hash, "height": height, "blocks": 1 }))
     }
 
     /// Cuts all links and cables between these and the others.
-    fn part(&self, hall: &Arc<Hall>, side: &[String]) -> Result<Value, Error> {
-        let ends = side.iter().map(|name| self.end(hall, name)).collect::<Result<BTreeSet<End>, Error>>()?;
+    fn part(&self, bridge: &Arc<ClassBridge>, side: &[String]) -> Result<Value, Error> {
+        let ends = side.iter().map(|name| self.end(bridge, name)).collect::<Result<BTreeSet<End>, Error>>()?;
         let all = topology::links(self.supervisor().state().nodes.len());
         let is_between = |link: &Link| ends.contains(&End::Node(link.from)) != ends.contains(&End::Node(link.to));
         let between: Vec<Link> = all.into_iter().filter(is_between).collect();
         let answer = self.set_cut(&between, true);
-        hall.with(|class, _| class.part(ends));
+        bridge.with(|class, _| class.part(ends));
         Ok(answer)
     }
 
     /// Where the phones of the class receive money.
-    fn addresses(&self, hall: &Arc<Hall>) -> Result<Vec<Address>, Error> {
+    fn addresses(&self, bridge: &Arc<ClassBridge>) -> Result<Vec<Address>, Error> {
         let prefix = rules::load(&self.layout)?.address_prefix;
         let known: Vec<LockHash> =
-            hall.with(|class, _| class.seats().iter().filter_map(|seat| seat.state.lock).collect());
+            bridge.with(|class, _| class.seats().iter().filter_map(|seat| seat.state.lock).collect());
         if known.is_empty() {
             return Err(Refusal::plain("refusal.no-phones").into());
         }
@@ -141,8 +142,8 @@ impl Controls {
         Wallet::of(&self.programs.wallet, &self.layout, PEOPLE[0]).by_way_of(&nodes, 0)
     }
 
-    fn give_coins(&self, hall: &Arc<Hall>, amount: &str) -> Result<Value, Error> {
-        let addresses: Vec<String> = self.addresses(hall)?.iter().map(Address::to_string).collect();
+    fn give_coins(&self, bridge: &Arc<ClassBridge>, amount: &str) -> Result<Value, Error> {
+        let addresses: Vec<String> = self.addresses(bridge)?.iter().map(Address::to_string).collect();
         let mut arguments = vec!["send", "--yes", "--json", "--"];
         addresses.iter().for_each(|address| arguments.extend([address.as_str(), amount]));
         let mut sent: Value = self.alice().ask(&arguments)?;
@@ -151,8 +152,8 @@ impl Controls {
     }
 
     /// Alice pays two people with the same coin: the network hears of one payment, and the phones of the other. Each node keeps what it hears of first.
-    fn cheat(&self, hall: &Arc<Hall>) -> Result<Value, Error> {
-        let (all, wallet) = (self.addresses(hall)?, self.alice());
+    fn cheat(&self, bridge: &Arc<ClassBridge>) -> Result<Value, Error> {
+        let (all, wallet) = (self.addresses(bridge)?, self.alice());
         let other = if all.len() > 1 { &all[all.len() - 1] } else { &self.settings.miner };
         // The same wallet chooses the same coins for the same amount.
         let payments = [&all[0], other].map(|to| wallet.prepare(to, PRICE).and_then(|prepared| wallet.sign(&prepared)));
@@ -161,24 +162,24 @@ impl Controls {
         let clients = self.hub.clients();
         let (name, client) = clients.first().ok_or_else(|| self.layout.not_running())?;
         client.call::<Value>("sendrawtransaction", vec![json!(first?)]).map_err(|error| Error::node(name, error))?;
-        hall.offer(second);
+        bridge.offer(second);
         Ok(json!({}))
     }
 
     /// Somebody changes the receiver of a payment that Alice has signed, and offers it to all phones.
-    fn forge(&self, hall: &Arc<Hall>) -> Result<Value, Error> {
-        let (all, wallet) = (self.addresses(hall)?, self.alice());
+    fn forge(&self, bridge: &Arc<ClassBridge>) -> Result<Value, Error> {
+        let (all, wallet) = (self.addresses(bridge)?, self.alice());
         let signed = wallet.sign(&wallet.prepare(&all[0], PRICE)?)?;
         let amount = PRICE.parse::<Amount>().unwrap_or_default();
         let forged = change_payment(&signed, 0, self.settings.miner.lock, amount).map_err(Error::bad)?;
-        hall.offer(forged);
+        bridge.offer(forged);
         Ok(json!({}))
     }
 }
 
 /// Changes the class in a way that cannot fail.
-fn change(hall: &Arc<Hall>, act: impl FnOnce(&mut Class)) -> Option<Result<Value, Error>> {
-    hall.with(|class, _| act(class));
+fn change(bridge: &Arc<ClassBridge>, act: impl FnOnce(&mut Class)) -> Option<Result<Value, Error>> {
+    bridge.with(|class, _| act(class));
     Some(Ok(json!({})))
 }
 

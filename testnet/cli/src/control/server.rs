@@ -39,7 +39,7 @@ use super::access::{self, TOKEN_HEADER, same_token};
 use super::controls::{self, Controls};
 use super::visitors::Visitors;
 use crate::control::class;
-use crate::control::class::hall::MAX_PHONES;
+use crate::control::class::bridge::MAX_PHONES;
 use crate::files::Error;
 
 const BATCH: Duration = Duration::from_millis(80);
@@ -183,7 +183,7 @@ async fn serve(listener: TcpListener, app: App, encryption: Option<Encryption>) 
     };
     let (hub, token, hosts) = (app.hub.clone(), Arc::clone(&app.token), app.hosts.clone());
     let door = app.door.clone();
-    let hall = app.controls.as_ref().and_then(|controls| controls.hall.clone());
+    let bridge = app.controls.as_ref().and_then(|controls| controls.bridge.clone());
     let routes = Router::new()
         .merge(router_assets())
         .route("/api/state", get(state))
@@ -198,10 +198,10 @@ async fn serve(listener: TcpListener, app: App, encryption: Option<Encryption>) 
         None => routes,
     };
     // Phones have no token, and see nothing of the control room.
-    let routes = hall.iter().fold(routes, |routes, hall| routes.merge(class::routes(hall.clone())));
+    let routes = bridge.iter().fold(routes, |routes, bridge| routes.merge(class::routes(bridge.clone())));
     let routes = protect(routes, hosts);
     // While phones load the page, each has some more connections.
-    let connections = CONNECTIONS + if hall.is_some() { 2 * MAX_PHONES } else { 0 };
+    let connections = CONNECTIONS + if bridge.is_some() { 2 * MAX_PHONES } else { 0 };
     let server = WebServer::new(Limited::new(listener, connections).with_idle_limit(IDLE_LIMIT))
         .encrypted(encryption)
         .keep_room(KEPT_PLACES, move |headers| has_token(headers, &token));
@@ -216,8 +216,8 @@ async fn serve(listener: TcpListener, app: App, encryption: Option<Encryption>) 
         }
     };
     let looking_after_class = async {
-        match hall {
-            Some(hall) => hall.run().await,
+        match bridge {
+            Some(bridge) => bridge.run().await,
             None => pending().await,
         }
     };

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::room::Room;
+use super::room::RoomPage;
 use crate::network::support::until;
 
 /// An attack's record, as `testnet attack` writes it.
@@ -18,7 +18,7 @@ fn story(phase: &str, seen: u64, honest: u64, attacker: u64) -> Value {
 }
 
 /// Replaces the file in one step, as the attack does.
-fn write(room: &Room, attack: &Value) {
+fn write(room: &RoomPage, attack: &Value) {
     let next = room.dir().join("attack.json.new");
     std::fs::write(&next, attack.to_string()).expect("written");
     std::fs::rename(&next, room.dir().join("attack.json")).expect("renamed");
@@ -26,7 +26,7 @@ fn write(room: &Room, attack: &Value) {
 
 #[test]
 fn the_page_shows_each_phase() {
-    let Some(room) = Room::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
     room.show("details");
     assert_eq!(room.browser.eval("document.getElementById('race').hidden"), true);
     let phases = [
@@ -60,19 +60,19 @@ fn the_page_shows_each_phase() {
 const PHASES: [&str; 6] = ["preparing", "paying", "mining", "shipped", "publishing", "done"];
 
 /// The latest record of the running attack.
-fn written(room: &Room) -> Value {
+fn written(room: &RoomPage) -> Value {
     let text = std::fs::read(room.dir().join("attack.json")).expect("the attack writes it");
     serde_json::from_slice(&text).expect("JSON")
 }
 
 /// The place in [`PHASES`] of the phase that the page shows.
-fn phase(room: &Room) -> usize {
+fn phase(room: &RoomPage) -> usize {
     let shown = room.browser.eval("document.getElementById('race').dataset.phase ?? ''");
     PHASES.iter().position(|phase| shown == *phase).unwrap_or(0)
 }
 
 /// Starts the attack from the page. Also records all phases that the page shows, because some are short.
-fn start(room: &Room, share: &str, confirmations: &str) {
+fn start(room: &RoomPage, share: &str, confirmations: &str) {
     room.browser.eval(
         "(() => { \
             const race = document.getElementById('race'); \
@@ -91,7 +91,7 @@ fn start(room: &Room, share: &str, confirmations: &str) {
 /// So the attacker gets ahead and stays there.
 #[test]
 fn the_page_follows_a_real_attack() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "1k", "--spacing", "60"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "1k", "--spacing", "60"]) else { return };
     room.show("details");
     start(&room, "99", "1");
     room.sees("both sides mine", || phase(&room) >= 2);
@@ -121,7 +121,7 @@ fn the_page_follows_a_real_attack() {
 }
 
 /// The verdict of the page agrees with the attack's record and with the nodes.
-fn verdict_is_right(room: &Room, attack: &Value) {
+fn verdict_is_right(room: &RoomPage, attack: &Value) {
     let verdict = &attack["verdict"];
     assert_eq!(verdict["double_spent"], true, "{attack}");
     let shown = &room.browser.texts("#verdict")[0];

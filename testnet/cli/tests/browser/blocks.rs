@@ -1,10 +1,10 @@
 //! Blocks, forks and their end, miners and nodes.
 
-use super::room::Room;
+use super::room::RoomPage;
 
 #[test]
 fn a_mined_block_is_shown() {
-    let Some(room) = Room::open(&["--nodes", "3", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "3", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.show("details");
     // An empty chain has only the genesis block.
     assert_eq!(room.browser.texts("#height"), ["0"]);
@@ -35,7 +35,7 @@ fn a_mined_block_is_shown() {
 
 #[test]
 fn arrow_keys_select_blocks() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.show("details");
     let hash = room.mine(0);
     room.sees("the block", || room.kind(&hash) == "main");
@@ -51,7 +51,7 @@ fn arrow_keys_select_blocks() {
 
 #[test]
 fn a_fork_and_its_end() {
-    let Some(room) = Room::open(&["--nodes", "4", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "4", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.show("details");
     for node in ["node-1", "node-2"] {
         room.click(&format!("#sides input[value='{node}']"));
@@ -84,7 +84,7 @@ fn a_fork_and_its_end() {
 
 #[test]
 fn a_click_cuts_and_heals_a_link() {
-    let Some(room) = Room::open(&["--nodes", "3", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "3", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.click("[data-link='0-1'] .grip");
     room.answered("#network-answer");
     room.sees("the link is cut", || room.browser.count("[data-link='0-1'].link.cut") == 1);
@@ -98,7 +98,7 @@ fn a_click_cuts_and_heals_a_link() {
 
 #[test]
 fn nodes_and_miners_can_be_controlled() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "2k", "--spacing", "60"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "2k", "--spacing", "60"]) else { return };
     room.show("details");
     let row = |rest: &str| format!("#nodes tr[data-node='node-2'] {rest}");
     room.ask_node("node-2", "Kill");

@@ -1,12 +1,12 @@
 //! Phones vote on the questions of a scene, and the stage shows what they say.
 
-use super::room::Room;
+use super::room::RoomPage;
 use super::webdriver::{Browser, Installed};
 
 #[test]
 fn a_phone_votes_on_the_question_of_a_scene() {
     let arguments = ["--nodes", "2", "--class", "Networks", "--web", "127.0.0.1:0", "--hashrate", "20k"];
-    let Some(room) = Room::open(&arguments) else { return };
+    let Some(room) = RoomPage::open(&arguments) else { return };
     let stage = &room.browser;
     room.show("class");
     let address = stage.texts("#class-address").concat();

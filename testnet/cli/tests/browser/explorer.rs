@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::room::Room;
+use super::room::RoomPage;
 use crate::network::support::{nodes, until};
 
 /// A memo that would be a script if the page did not treat it as text.
@@ -10,7 +10,7 @@ const MEMO: &str = "<script>document.title = 'mine'</script>";
 
 #[test]
 fn links_lead_from_an_address_to_a_block() {
-    let Some(room) = Room::start(&["--nodes", "1", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::start(&["--nodes", "1", "--hashrate", "0", "--spacing", "1"]) else { return };
     let web = nodes(&room.net.status())[0]["web"].as_str().expect("the node has pages").to_owned();
     let bob = room.net.wallet("bob", &["address"])["address"].as_str().expect("an address").to_owned();
     let sent = room.net.wallet("alice", &["send", &bob, "12.5", "--memo", MEMO, "--yes"]);

@@ -3,18 +3,18 @@
 use serde_json::{Value, json};
 use tally_primitives::hash::sha256;
 
-use super::room::Room;
+use super::room::RoomPage;
 
 const VIEWS: [&str; 3] = ["hash", "signature", "break"];
 
 /// Changes a field as a user does.
-fn write(room: &Room, selector: &str, text: &str) {
+fn write(room: &RoomPage, selector: &str, text: &str) {
     let write = "((field, text) => { field.value = text; field.dispatchEvent(new Event('input')); })";
     room.browser.eval(&format!("{write}(document.querySelector({}), {})", json!(selector), json!(text)));
 }
 
 /// Does the next step of the present view, as a clicker does. Returns whether there was one.
-fn forward(room: &Room) -> bool {
+fn forward(room: &RoomPage) -> bool {
     let evaluated = room.browser.devtools(
         "Runtime.evaluate",
         &json!({ "expression": "import('./page.js').then((module) => module.Page.prototype)", "awaitPromise": true }),
@@ -32,18 +32,18 @@ fn forward(room: &Room) -> bool {
 
 /// Does the next step after this one, and waits for what it shows.
 #[track_caller]
-fn step(room: &Room, what: &str, look: impl FnMut() -> bool) {
+fn step(room: &RoomPage, what: &str, look: impl FnMut() -> bool) {
     assert!(forward(room), "there is no step for: {what}");
     room.sees(what, look);
 }
 
-fn text(room: &Room, selector: &str) -> String {
+fn text(room: &RoomPage, selector: &str) -> String {
     room.browser.texts(selector).into_iter().next().unwrap_or_else(|| panic!("there is no {selector}"))
 }
 
 #[test]
 fn a_hash_changes_with_each_letter() {
-    let Some(room) = Room::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
     room.show("hash");
     let shown = || text(&room, "#hash-value");
     let letters = || room.browser.texts("#hash-digits b").concat();
@@ -73,7 +73,7 @@ fn a_hash_changes_with_each_letter() {
 
 #[test]
 fn a_signature_is_for_one_payment() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.show("signature");
     let verdict = || text(&room, "#signature-verdict");
     room.click("#sign-payment");
@@ -104,7 +104,7 @@ fn a_signature_is_for_one_payment() {
 /// Opened with its address, the view is there before the page knows any block.
 #[test]
 fn a_chain_to_break_survives_a_reload() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.show("break");
     room.sees("there is no block", || text(&room, "#verdict-of-nodes").starts_with("There is no block yet."));
     room.mine(0);
@@ -118,7 +118,7 @@ fn a_chain_to_break_survives_a_reload() {
 
 #[test]
 fn a_changed_payment_breaks_the_chain() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.mine(0);
     room.control(&json!({ "action": "pay", "from": "alice", "to": "bob", "amount": "2.5", "node": "node-1" }));
     for _ in 0..3 {
@@ -168,7 +168,7 @@ fn a_changed_payment_breaks_the_chain() {
 
 #[test]
 fn a_clicker_leads_through_all_steps() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
     for _ in 0..3 {
         room.mine(0);
     }
@@ -209,7 +209,7 @@ fn a_clicker_leads_through_all_steps() {
 /// A hash must be readable from the last row, and fingers need large buttons.
 #[test]
 fn the_first_steps_fit_every_screen() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
     for _ in 0..4 {
         room.mine(0);
     }
@@ -242,7 +242,7 @@ fn the_first_steps_fit_every_screen() {
 
 #[test]
 fn a_watcher_sees_what_is_missing() {
-    let Some(room) = Room::start(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::start(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.visit(&room.web);
     room.show("signature");
     assert!(text(&room, "#signature-lacks").starts_with("This page only watches"));

@@ -2,13 +2,13 @@
 
 use serde_json::json;
 
-use super::room::Room;
+use super::room::RoomPage;
 
 /// Words that every English sentence of some length has, and no German one.
 const ENGLISH: [&str; 12] = ["the", "and", "of", "is", "are", "it", "not", "no", "waits", "node", "payment", "blocks"];
 
 /// The English words in what one sees of an element.
-fn english(room: &Room, selector: &str) -> Vec<String> {
+fn english(room: &RoomPage, selector: &str) -> Vec<String> {
     let text = room.browser.eval(&format!("document.querySelector('{selector}').innerText"));
     let text = text.as_str().expect("text").to_lowercase();
     assert!(text.len() > 100, "{selector} shows little: {text}");
@@ -19,7 +19,7 @@ fn english(room: &Room, selector: &str) -> Vec<String> {
 
 #[test]
 fn a_german_page_has_no_english_words() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
     let language = || room.browser.eval("document.documentElement.lang");
     assert_eq!(language(), "en");
     // The reader chooses a language by the name that it has for itself, and the browser remembers it.

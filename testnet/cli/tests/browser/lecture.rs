@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::room::Room;
+use super::room::RoomPage;
 
 /// Page Down and Page Up (W3C WebDriver, section 17.4.2).
 const FORWARD: &str = "\u{E00F}";
@@ -12,27 +12,27 @@ const MINERS: [&str; 6] = ["--nodes", "4", "--hashrate", "40k", "--spacing", "1"
 const NO_MINERS: [&str; 4] = ["--nodes", "2", "--hashrate", "0"];
 
 /// Goes to a plan or to one of its steps, as a link does.
-fn go_to(room: &Room, address: &str) {
+fn go_to(room: &RoomPage, address: &str) {
     room.browser.eval(&format!("void (location.hash = '{address}')"));
 }
 
-fn waits_for(room: &Room, place: &str) {
+fn waits_for(room: &RoomPage, place: &str) {
     room.sees(place, || room.browser.texts("#lecture-place") == [place]);
 }
 
 /// What a scene says as soon as it is at its end.
-fn result(room: &Room) -> Option<String> {
+fn result(room: &RoomPage) -> Option<String> {
     let is_over =
         room.browser.eval("document.body.dataset.view === 'stage' && !document.getElementById('again').hidden");
     (is_over == true).then(|| room.browser.texts("#said").remove(0))
 }
 
-fn is_visible(room: &Room, selector: &str) -> bool {
+fn is_visible(room: &RoomPage, selector: &str) -> bool {
     room.browser.eval(&format!("document.querySelector({}).getClientRects().length > 0", json!(selector))) == true
 }
 
 /// Loads the page again, as F5 does.
-fn reload(room: &Room) {
+fn reload(room: &RoomPage) {
     room.browser.eval("void (document.body.dataset.old = '')");
     room.browser.eval("void location.reload()");
     room.sees("the new page", || {
@@ -42,13 +42,13 @@ fn reload(room: &Room) {
 }
 
 /// Presses the key as soon as the scene waits for it with this text on its button.
-fn go(room: &Room, text: &str) {
+fn go(room: &RoomPage, text: &str) {
     room.sees(text, || room.browser.texts("#go:not([hidden])") == [text]);
     room.browser.press(FORWARD);
 }
 
 /// Presses the key whenever the scene waits for it, and once more after its result.
-fn press_until(room: &Room, place: &str) {
+fn press_until(room: &RoomPage, place: &str) {
     let mut said = None;
     room.sees(&format!("the result before {place}"), || {
         said = result(room);
@@ -64,7 +64,7 @@ fn press_until(room: &Room, place: &str) {
 
 #[test]
 fn a_clicker_is_enough_for_a_whole_plan() {
-    let Some(room) = Room::open(&MINERS) else { return };
+    let Some(room) = RoomPage::open(&MINERS) else { return };
     go_to(&room, "lecture=15");
     waits_for(&room, "0 / 5");
     room.browser.press(FORWARD);
@@ -93,7 +93,7 @@ fn a_clicker_is_enough_for_a_whole_plan() {
 
 #[test]
 fn the_same_step_comes_back_after_a_reload() {
-    let Some(room) = Room::open(&NO_MINERS) else { return };
+    let Some(room) = RoomPage::open(&NO_MINERS) else { return };
     go_to(&room, "lecture=15&step=1");
     waits_for(&room, "1 / 5");
     // The space bar does the same, and black screens hide the next step until the audience looks again.
@@ -116,7 +116,7 @@ fn the_same_step_comes_back_after_a_reload() {
 
 #[test]
 fn the_notes_follow_in_a_window_of_their_own() {
-    let Some(room) = Room::open(&NO_MINERS) else { return };
+    let Some(room) = RoomPage::open(&NO_MINERS) else { return };
     let stage = room.browser.windows().remove(0);
     go_to(&room, "lecture=45&step=1");
     waits_for(&room, "1 / 9");
@@ -146,7 +146,7 @@ fn the_notes_follow_in_a_window_of_their_own() {
 
 #[test]
 fn a_lecturer_edits_a_plan() {
-    let Some(room) = Room::open(&NO_MINERS) else { return };
+    let Some(room) = RoomPage::open(&NO_MINERS) else { return };
     go_to(&room, "lecture");
     let write = |plan: &str| {
         room.browser.eval(&format!(

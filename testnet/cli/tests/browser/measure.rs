@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use super::room::Room;
+use super::room::RoomPage;
 
 const SECONDS: u64 = 20;
 
@@ -18,7 +18,7 @@ fn metric(metrics: &Value, name: &str) -> f64 {
 #[test]
 #[ignore = "a measurement"]
 fn cost_of_a_busy_page() {
-    let Some(room) = Room::open(&["--nodes", "30", "--hashrate", "60k", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "30", "--hashrate", "60k", "--spacing", "1"]) else { return };
     // Five times the hash rate for which the difficulty was chosen. The difficulty follows slowly, so there are about five blocks a second.
     for node in 1..=30 {
         room.control(&json!({ "action": "limit", "node": format!("node-{node}"), "rate": 10_000.0 }));

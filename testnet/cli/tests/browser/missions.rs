@@ -1,6 +1,6 @@
 //! The missions on the page.
 
-use super::room::Room;
+use super::room::RoomPage;
 use crate::network::support::{outcome, testnet};
 
 /// Tab and Enter (W3C WebDriver, section 17.4.2).
@@ -9,7 +9,7 @@ const ENTER: &str = "\u{E007}";
 
 #[test]
 fn a_mission_stays_on_the_stage_until_it_is_done() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "0"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "0"]) else { return };
     let text = |selector: &str| room.browser.texts(selector).concat();
     let has_focus = || room.browser.eval("document.activeElement.id") == "mission";
     room.show("missions");

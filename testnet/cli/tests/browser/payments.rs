@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::room::Room;
+use super::room::RoomPage;
 use crate::network::support::until;
 
 #[test]
 fn a_payment_goes_through_the_network_into_a_block() {
-    let Some(room) = Room::open(&["--nodes", "4", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "4", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.click("#do-pay");
     room.click("#pay button");
     room.answered("#pay-answer");
@@ -38,7 +38,7 @@ fn a_payment_goes_through_the_network_into_a_block() {
 
 #[test]
 fn a_refused_payment_tells_why() {
-    let Some(room) = Room::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
     room.click("#do-pay");
     room.browser.eval("document.querySelector('#pay [name=amount]').value = 'much'");
     room.click("#pay button");

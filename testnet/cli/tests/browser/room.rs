@@ -9,7 +9,7 @@ use super::webdriver::{Browser, Installed};
 use crate::network::support::{Net, nodes, until};
 
 /// A network with its control room in a browser.
-pub struct Room {
+pub struct RoomPage {
     pub browser: Browser,
     pub net: Net,
     /// The page's address, without the token.
@@ -19,18 +19,18 @@ pub struct Room {
     _dir: TempDir,
 }
 
-impl Room {
+impl RoomPage {
     /// Starts a network and opens its page with the token. `None` without a browser.
     #[track_caller]
-    pub fn open(arguments: &[&str]) -> Option<Room> {
-        let room = Room::start(arguments)?;
+    pub fn open(arguments: &[&str]) -> Option<RoomPage> {
+        let room = RoomPage::start(arguments)?;
         room.visit(&format!("{}/#token={}", room.web, room.token));
         Some(room)
     }
 
     /// The same, but does not open the page.
     #[track_caller]
-    pub fn start(arguments: &[&str]) -> Option<Room> {
+    pub fn start(arguments: &[&str]) -> Option<RoomPage> {
         let installed = Installed::find()?;
         let dir = tempfile::tempdir().expect("a directory");
         let net = Net::up(dir.path(), arguments);
@@ -39,7 +39,7 @@ impl Room {
         let file = std::fs::read(net.layout.dir().join("control.json")).expect("the room says where it is");
         let file: Value = serde_json::from_slice(&file).expect("JSON");
         let text = |key: &str| file[key].as_str().expect("text").trim_end_matches('/').to_owned();
-        Some(Room { web: text("web"), token: text("token"), browser, net, _dir: dir })
+        Some(RoomPage { web: text("web"), token: text("token"), browser, net, _dir: dir })
     }
 
     /// Opens the page and waits until it has all nodes.

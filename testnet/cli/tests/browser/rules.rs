@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use super::room::Room;
+use super::room::RoomPage;
 use crate::network::support::{Net, until};
 
 /// The number of controls that can be used, without those that only change what the page shows.
-fn usable(room: &Room) -> usize {
+fn usable(room: &RoomPage) -> usize {
     let only_shows = ".looks *, #payments *, #transfers *, #do-scenes, #close-block, #fresh-chain, \
         #whole-hashes, .guess *, #view-hash *, #signed *, \
         #again, #close-scene, #go, #mission *, #view-missions *, #view-lecture *, #view-notes *";
@@ -15,7 +15,7 @@ fn usable(room: &Room) -> usize {
 
 #[test]
 fn without_the_token_nothing_can_be_controlled() {
-    let Some(room) = Room::start(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::start(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.visit(&room.web);
     assert_eq!(usable(&room), 0);
     assert_eq!(room.browser.eval("document.getElementById('watching').hidden"), false);
@@ -45,8 +45,8 @@ fn without_the_token_nothing_can_be_controlled() {
 
 #[test]
 fn a_page_shows_a_lost_connection() {
-    let Some(room) = Room::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
-    let Room { browser, net, web, .. } = room;
+    let Some(room) = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
+    let RoomPage { browser, net, web, .. } = room;
     let (code, said) = net.end();
     assert_eq!(code, 0, "{said}");
     until("the page says it", || (browser.eval("document.body.dataset.connection") == "lost").then_some(()));
@@ -57,12 +57,12 @@ fn a_page_shows_a_lost_connection() {
 /// If a lecturer restarts the network, the page on the projector must continue by itself.
 #[test]
 fn an_open_page_comes_back_after_a_restart() {
-    let Some(room) = Room::open(&["--nodes", "1", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "1", "--hashrate", "0", "--spacing", "1"]) else { return };
     let hash = room.mine(0);
     let shown = format!("document.querySelectorAll(\"[data-block='{hash}']\").length");
     room.sees("the block", || room.browser.eval(&shown) == 1);
     let dir = room.dir().to_owned();
-    let Room { browser, net, .. } = room;
+    let RoomPage { browser, net, .. } = room;
     assert_eq!(net.end().0, 0);
     until("the page says it", || (browser.eval("document.body.dataset.connection") == "lost").then_some(()));
     let waits = "The network does not answer. This page waits for it.";
@@ -78,7 +78,7 @@ fn an_open_page_comes_back_after_a_restart() {
 
 #[test]
 fn the_page_loads_nothing_from_elsewhere() {
-    let Some(room) = Room::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
     let loaded = room.browser.eval("performance.getEntriesByType('resource').map((one) => one.name)");
     let loaded: Vec<String> = serde_json::from_value::<Vec<Value>>(loaded)
         .expect("a list")

@@ -2,19 +2,19 @@
 
 use serde_json::{Value, json};
 
-use super::room::Room;
+use super::room::RoomPage;
 use super::sight::everything_is_in_sight;
 use crate::network::support::{outcome, testnet};
 
 const ON_DEMAND: [&str; 6] = ["--nodes", "4", "--hashrate", "0", "--spacing", "1"];
 
 /// Starts a scene.
-fn play(room: &Room, scene: &str) {
+fn play(room: &RoomPage, scene: &str) {
     room.click(&format!("[data-scene='{scene}']"));
 }
 
 /// Waits until the scene's button has this text, and clicks it.
-fn go(room: &Room, text: &str) {
+fn go(room: &RoomPage, text: &str) {
     room.sees(&format!("the button {text}"), || {
         room.browser.eval("!document.getElementById('go').hidden") == true && room.browser.texts("#go") == [text]
     });
@@ -23,14 +23,14 @@ fn go(room: &Room, text: &str) {
 }
 
 /// Waits for the result of a scene, and returns it.
-fn result(room: &Room) -> String {
+fn result(room: &RoomPage) -> String {
     room.sees("the result", || room.browser.eval("document.getElementById('again')?.hidden") == false);
     everything_is_in_sight(&room.browser, &[(1280, 720), (390, 844)], "the result");
     room.browser.texts("#said").remove(0)
 }
 
 /// Ends a scene. All links are healed, and the page shows the choice of scenes.
-fn end(room: &Room) {
+fn end(room: &RoomPage) {
     room.click("#close-scene");
     room.sees("the choice of scenes", || {
         room.browser.count("#scene [data-scene]") == 6 && room.browser.count("#again[hidden]") == 1
@@ -39,24 +39,24 @@ fn end(room: &Room) {
 }
 
 /// Pauses the miners. News stays for some seconds in which they work, and a slow machine may need longer to look at it.
-fn pause(room: &Room) {
+fn pause(room: &RoomPage) {
     room.click("#speeds button[value='0']");
     room.sees("the pause", || room.browser.count("#speeds button[value='0'][aria-pressed='true']") == 1);
 }
 
-fn sentence(room: &Room) -> String {
+fn sentence(room: &RoomPage) -> String {
     room.browser.texts("#sentence").remove(0)
 }
 
 /// The state of the latest payment.
-fn payment(room: &Room) -> String {
+fn payment(room: &RoomPage) -> String {
     let state = room.browser.eval("document.querySelector('#transfers li')?.dataset.state ?? ''");
     state.as_str().expect("text").to_owned()
 }
 
 #[test]
 fn a_payment_and_luck() {
-    let Some(room) = Room::open(&ON_DEMAND) else { return };
+    let Some(room) = RoomPage::open(&ON_DEMAND) else { return };
     room.mine(3);
     play(&room, "payment");
     room.click(".answers label:nth-child(2)");
@@ -115,7 +115,7 @@ fn a_payment_and_luck() {
 
 #[test]
 fn a_fork_is_decided_by_the_next_block() {
-    let Some(room) = Room::open(&ON_DEMAND) else { return };
+    let Some(room) = RoomPage::open(&ON_DEMAND) else { return };
     // Two blocks compete already. The scene decides between them first.
     room.control(&json!({ "action": "partition", "side": ["node-1", "node-2"] }));
     room.mine(0);
@@ -140,7 +140,7 @@ fn a_fork_is_decided_by_the_next_block() {
 /// Alice's half has less work: the block with her payment is dropped, and a later block contains the payment.
 #[test]
 fn a_payment_on_a_losing_branch() {
-    let Some(room) = Room::open(&ON_DEMAND) else { return };
+    let Some(room) = RoomPage::open(&ON_DEMAND) else { return };
     room.mine(0);
     play(&room, "split");
     go(&room, "Cut the links between them");
@@ -169,7 +169,7 @@ fn a_payment_on_a_losing_branch() {
 /// Each phase waits for the lecturer. Only the attacker's miner works, so the attack succeeds.
 #[test]
 fn the_attack_step_by_step() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "20k", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "20k", "--spacing", "1"]) else { return };
     play(&room, "attack");
     go(&room, "Start");
     room.sees("the attacker is in the picture, cut off", || room.browser.count("#network .enemy .wall") == 1);

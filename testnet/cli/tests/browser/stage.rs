@@ -12,13 +12,13 @@ use tally_examiner::peer::Peer;
 use tally_primitives::params::Params;
 use tally_rpc::node_file::NodeFile;
 
-use super::room::Room;
+use super::room::RoomPage;
 use super::sight::{SIZES, everything_is_in_sight};
 use crate::network::support::nodes;
 
 #[test]
 fn everything_is_on_one_screen() {
-    let Some(room) = Room::open(&["--nodes", "4", "--hashrate", "0", "--spacing", "1"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "4", "--hashrate", "0", "--spacing", "1"]) else { return };
     // More blocks than fit on the screen.
     let mut tip = String::new();
     for _ in 0..14 {
@@ -40,7 +40,7 @@ fn everything_is_on_one_screen() {
 #[test]
 fn miners_can_be_slowed_and_paused() {
     // Blocks are rare, because the sentence would tell of two that compete.
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "20k", "--spacing", "600"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "20k", "--spacing", "600"]) else { return };
     let limits = |wanted: f64| {
         (0..2).all(|node| {
             let miner = room.net.client(node).mining_info().expect("an answer").miner.expect("a miner");
@@ -63,7 +63,7 @@ fn miners_can_be_slowed_and_paused() {
 /// The process still runs, and its connections stay open.
 #[test]
 fn a_frozen_node_does_not_answer() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "0"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "0"]) else { return };
     let pid = nodes(&room.net.status())[1]["pid"].as_i64().and_then(|pid| i32::try_from(pid).ok());
     let pid = pid.and_then(Pid::from_raw).expect("a process");
     kill_process(pid, Signal::STOP).expect("it is stopped");
@@ -76,7 +76,7 @@ fn a_frozen_node_does_not_answer() {
 /// A node that somebody wrote has called the first node, and is beside it with its name.
 #[test]
 fn a_guest_is_beside_the_node_that_it_called() {
-    let Some(room) = Room::open(&["--nodes", "2", "--hashrate", "0"]) else { return };
+    let Some(room) = RoomPage::open(&["--nodes", "2", "--hashrate", "0"]) else { return };
     let listen = NodeFile::read(&room.dir().join("node-1")).expect("the node runs").listen;
     let params = Params::from_toml(&fs::read_to_string(room.dir().join("network.toml")).expect("it is there"));
     let chain = Chain::new(Arc::new(params.expect("a network file")), 1);

@@ -2,10 +2,10 @@
 
 use serde_json::json;
 
-use super::room::Room;
+use super::room::RoomPage;
 use super::webdriver::{Browser, Engine, Installed};
 
-impl Room {
+impl RoomPage {
     /// Uses a control, and waits until the network has done it.
     #[track_caller]
     fn pauses(&self) {
@@ -27,7 +27,7 @@ impl Room {
 /// Browsers allow six connections to a server, for all tabs together.
 #[test]
 fn a_button_works_in_the_eighth_tab() {
-    if let Some(room) = Room::start(&["--nodes", "1", "--hashrate", "0"]) {
+    if let Some(room) = RoomPage::start(&["--nodes", "1", "--hashrate", "0"]) {
         room.works_in_the_eighth_tab();
     }
 }
@@ -37,7 +37,7 @@ fn a_button_works_in_the_eighth_tab() {
 fn the_room_works_in_firefox_and_in_safaris_engine() {
     for engine in [Engine::Firefox, Engine::WebKit] {
         let Some(installed) = Installed::with(engine) else { continue };
-        let Some(mut room) = Room::start(&["--nodes", "1", "--hashrate", "0"]) else { return };
+        let Some(mut room) = RoomPage::start(&["--nodes", "1", "--hashrate", "0"]) else { return };
         room.browser = Browser::start(&installed);
         room.works_in_the_eighth_tab();
     }
@@ -45,7 +45,7 @@ fn the_room_works_in_firefox_and_in_safaris_engine() {
 
 #[test]
 fn the_page_needs_no_storage() {
-    let Some(mut room) = Room::start(&["--nodes", "1", "--hashrate", "0"]) else { return };
+    let Some(mut room) = RoomPage::start(&["--nodes", "1", "--hashrate", "0"]) else { return };
     let Some(installed) = Installed::find() else { return };
     // Chromium's setting "don't allow sites to save data on your device".
     let blocked = json!({ "profile.default_content_setting_values.cookies": 2 });
@@ -62,7 +62,7 @@ fn the_page_needs_no_storage() {
 /// Some proxies answer the request for a WebSocket as any other.
 #[test]
 fn events_arrive_without_websockets() {
-    let Some(room) = Room::start(&["--nodes", "1", "--hashrate", "0"]) else { return };
+    let Some(room) = RoomPage::start(&["--nodes", "1", "--hashrate", "0"]) else { return };
     let refused =
         "window.WebSocket = class extends WebSocket { constructor(url) { super(url.replace('events', 'state')); } }";
     room.browser.devtools("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": refused }));

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use tally_class::words::{self, Hall, Question, VERSION};
+use tally_class::words::{self, Question, ToPhone, VERSION};
 use tally_phone::phone::View;
 use tally_phone::{Out, Phone, Start};
 use tally_primitives::hash::BlockHash;
@@ -100,7 +100,7 @@ impl Tab {
     }
 
     pub fn words(&self) -> String {
-        lock(&self.state).phone.as_ref().expect("its node runs").purse.words()
+        lock(&self.state).phone.as_ref().expect("its node runs").wallet.words()
     }
 }
 
@@ -189,9 +189,9 @@ fn say(socket: &mut WebSocket<TcpStream>, what: &words::Phone) -> Result<(), Fai
     Ok(socket.write(Message::text(serde_json::to_string(what)?))?)
 }
 
-fn hear(state: &mut State, said: Hall, name: &str) -> Result<(), Failed> {
+fn hear(state: &mut State, said: ToPhone, name: &str) -> Result<(), Failed> {
     match &said {
-        Hall::Welcome { network, date_ms, .. } if state.phone.is_none() => {
+        ToPhone::Welcome { network, date_ms, .. } if state.phone.is_none() => {
             let mut entropy = [0; 16];
             name.bytes().zip(&mut entropy).for_each(|(letter, byte)| *byte = letter);
             let start = Start {
@@ -204,8 +204,8 @@ fn hear(state: &mut State, said: Hall, name: &str) -> Result<(), Failed> {
             };
             state.phone = Some(Phone::new(&start, now_ms())?);
         }
-        Hall::Question(question) => state.question = question.clone(),
-        Hall::Refused { reason } => return Err(format!("{reason:?}").into()),
+        ToPhone::Question(question) => state.question = question.clone(),
+        ToPhone::Refused { reason } => return Err(format!("{reason:?}").into()),
         _ => {}
     }
     state.phone.iter_mut().for_each(|phone| phone.hear(said.clone(), now_ms()));

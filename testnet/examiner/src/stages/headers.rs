@@ -11,63 +11,63 @@ use tally_wire::limits::MAX_HEADERS;
 
 use super::{Answered, Question, about, question};
 use crate::chain::{Chain, now};
-use crate::room::{After, Problem, Room, wrong};
+use crate::exam::{After, Exam, Problem, wrong};
 
 /// Eleven headers have a median, and one more makes it move.
 const HEIGHT: u32 = 12;
 
 pub const QUESTIONS: &[Question] = &[
-    question("it asks for the blocks of good headers", |room| {
-        let chain = room.chain.grown(HEIGHT);
-        room.believes(&chain, "headers of a good chain")
+    question("it asks for the blocks of good headers", |exam| {
+        let chain = exam.chain.grown(HEIGHT);
+        exam.believes(&chain, "headers of a good chain")
     }),
     question("it asks for what follows after 2,000 headers", long),
-    about(RuleId::Hdr03, "blocks that come too early get harder", |room| {
-        let chain = room.chain.grown_every(1, HEIGHT);
-        room.believes(&chain, "headers a second apart, each with the bits that the difficulty rule asks for")
+    about(RuleId::Hdr03, "blocks that come too early get harder", |exam| {
+        let chain = exam.chain.grown_every(1, HEIGHT);
+        exam.believes(&chain, "headers a second apart, each with the bits that the difficulty rule asks for")
     }),
-    about(RuleId::Hdr03, "blocks that come too late get easier again", |room| {
-        let chain = room.chain.grown_every(1, HEIGHT - 4).grown_every(17, 4);
-        room.believes(&chain, "eight headers a second apart, then four 17 seconds apart, with the right bits")
+    about(RuleId::Hdr03, "blocks that come too late get easier again", |exam| {
+        let chain = exam.chain.grown_every(1, HEIGHT - 4).grown_every(17, 4);
+        exam.believes(&chain, "eight headers a second apart, then four 17 seconds apart, with the right bits")
     }),
-    about(RuleId::Hdr01, "it refuses a header without work", |room| {
-        room.doubts("whose hash is above its target", |chain| {
+    about(RuleId::Hdr01, "it refuses a header without work", |exam| {
+        exam.doubts("whose hash is above its target", |chain| {
             let mut block = chain.header_with(|_| {});
             chain.search(&mut block.header, false);
             block
         })
     }),
-    about(RuleId::Hdr02, "it refuses bits that are easier than the network's limit", |room| {
-        room.doubts("with the bits 0x2100ffff", |chain| bits(chain, 0x2100_ffff))
+    about(RuleId::Hdr02, "it refuses bits that are easier than the network's limit", |exam| {
+        exam.doubts("with the bits 0x2100ffff", |chain| bits(chain, 0x2100_ffff))
     }),
-    about(RuleId::Hdr02, "it refuses bits that are another spelling of a target", |room| {
-        room.doubts("with the bits 0x21007fff", |chain| bits(chain, 0x2100_7fff))
+    about(RuleId::Hdr02, "it refuses bits that are another spelling of a target", |exam| {
+        exam.doubts("with the bits 0x21007fff", |chain| bits(chain, 0x2100_7fff))
     }),
-    about(RuleId::Hdr03, "it refuses bits that are easier than the difficulty rule asks for", |room| {
-        let early = room.chain.grown_every(1, HEIGHT);
-        room.doubts_after(early, "with the network's limit as bits, on a chain ahead of its schedule", |chain| {
+    about(RuleId::Hdr03, "it refuses bits that are easier than the difficulty rule asks for", |exam| {
+        let early = exam.chain.grown_every(1, HEIGHT);
+        exam.doubts_after(early, "with the network's limit as bits, on a chain ahead of its schedule", |chain| {
             bits(chain, chain.params.limit.to_bits())
         })
     }),
     about(RuleId::Hdr04, "it forgives a header whose parent is unknown", stranger),
-    about(RuleId::Hdr05, "it refuses the median of the last eleven times", |room| {
-        room.doubts("with the median of the last eleven headers' times", |chain| {
+    about(RuleId::Hdr05, "it refuses the median of the last eleven times", |exam| {
+        exam.doubts("with the median of the last eleven headers' times", |chain| {
             chain.header_with(|header| header.time = chain.median_time())
         })
     }),
-    about(RuleId::Hdr05, "it uses the later of the two middle times", |room| {
-        let chain = room.chain.grown(5);
-        room.doubts_after(chain, "with the later one of the two middle times of six headers", |chain| {
+    about(RuleId::Hdr05, "it uses the later of the two middle times", |exam| {
+        let chain = exam.chain.grown(5);
+        exam.doubts_after(chain, "with the later one of the two middle times of six headers", |chain| {
             chain.header_with(|header| header.time = chain.median_time())
         })
     }),
-    about(RuleId::Hdr06, "it refuses a time that is more than two hours ahead", |room| {
-        room.doubts("from two hours and ten minutes ahead", |chain| {
+    about(RuleId::Hdr06, "it refuses a time that is more than two hours ahead", |exam| {
+        exam.doubts("from two hours and ten minutes ahead", |chain| {
             chain.header_with(|header| header.time = now() + MAX_SECONDS_AHEAD + 600)
         })
     }),
-    about(RuleId::Hdr07, "it refuses other top bits than 001 in the version", |room| {
-        room.doubts("with version 1", |chain| chain.header_with(|header| header.version = 1))
+    about(RuleId::Hdr07, "it refuses other top bits than 001 in the version", |exam| {
+        exam.doubts("with version 1", |chain| chain.header_with(|header| header.version = 1))
     }),
 ];
 
@@ -75,7 +75,7 @@ fn bits(chain: &Chain, bits: u32) -> Block {
     chain.header_with(|header| header.bits = CompactTarget::from_bits(bits))
 }
 
-impl Room {
+impl Exam {
     /// Shows headers, of which the student's node must ask for the last block.
     fn believes(&mut self, chain: &Chain, sent: &str) -> Answered {
         let mut peer = self.call()?;
@@ -108,14 +108,14 @@ impl Room {
     }
 }
 
-fn long(room: &mut Room) -> Answered {
-    if !room.is_program() {
+fn long(exam: &mut Exam) -> Answered {
+    if !exam.is_program() {
         let why = "a node that runs already would wait for the blocks forever: start it by its program";
         return Err(Problem::NotAsked(why.to_owned()));
     }
-    let chain = room.chain.grown(u32::try_from(MAX_HEADERS).unwrap_or(u32::MAX) + 10);
+    let chain = exam.chain.grown(u32::try_from(MAX_HEADERS).unwrap_or(u32::MAX) + 10);
     let last = chain.blocks()[MAX_HEADERS].hash();
-    let mut peer = room.call()?;
+    let mut peer = exam.call()?;
     peer.show(&chain);
     let continued = |message: &Message| match message {
         Message::GetHeaders { locator, .. } if locator.first() == Some(&last) => Some(()),
@@ -125,9 +125,9 @@ fn long(room: &mut Room) -> Answered {
         .after("2,000 headers, the most that fit", "GetHeaders whose locator begins with the last of them")
 }
 
-fn stranger(room: &mut Room) -> Answered {
-    let mut peer = room.call()?;
-    let orphan = room.chain.header_with(|header| header.prev_block = BlockHash::from_bytes([9; 32])).header;
+fn stranger(exam: &mut Exam) -> Answered {
+    let mut peer = exam.call()?;
+    let orphan = exam.chain.header_with(|header| header.prev_block = BlockHash::from_bytes([9; 32])).header;
     peer.send(&Message::Headers(vec![orphan].into()));
     let (sent, expected) = ("a header with an unknown parent, then a ping", "a pong: it may have overtaken its parent");
     peer.settle().after(sent, expected)?;

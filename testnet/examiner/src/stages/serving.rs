@@ -6,7 +6,7 @@ use tally_wire::{InventoryItem, Message};
 
 use super::{Answered, Question, question};
 use crate::chain::{COIN, Chain, less, output, signed};
-use crate::room::{After, Honest, Problem, Room, wrong};
+use crate::exam::{After, Exam, Honest, Problem, wrong};
 
 pub const QUESTIONS: &[Question] = &[
     question("it sends the headers after the first hash of a locator that it knows", locators),
@@ -16,11 +16,11 @@ pub const QUESTIONS: &[Question] = &[
     question("a payment finds its way through your node, in both directions", passes_payments),
 ];
 
-fn locators(room: &mut Room) -> Answered {
-    let chain = room.base(12)?;
+fn locators(exam: &mut Exam) -> Answered {
+    let chain = exam.base(12)?;
     let hash = |height: usize| chain.blocks()[height].hash();
     let unknown = BlockHash::from_bytes([8; 32]);
-    let mut peer = room.call()?;
+    let mut peer = exam.call()?;
     let tip = chain.blocks().len() - 1;
     let cases = [
         ("the hashes of blocks 7 and 3", vec![hash(7), hash(3)], BlockHash::ZERO, 8, tip),
@@ -48,9 +48,9 @@ fn locators(room: &mut Room) -> Answered {
     Ok(())
 }
 
-fn blocks(room: &mut Room) -> Answered {
-    let chain = room.base(5)?;
-    let mut peer = room.call()?;
+fn blocks(exam: &mut Exam) -> Answered {
+    let chain = exam.base(5)?;
+    let mut peer = exam.call()?;
     let unknown = InventoryItem::Block(BlockHash::from_bytes([8; 32]));
     peer.send(&Message::GetData(vec![InventoryItem::Block(chain.blocks()[3].hash()), unknown]));
     let sent = "GetData for block 3 and for one that does not exist";
@@ -63,48 +63,48 @@ fn blocks(room: &mut Room) -> Answered {
     peer.expect(both).after(sent, "Block with the one, and NotFound with the other")
 }
 
-fn fresh(room: &mut Room) -> Answered {
-    let chain = room.base(60)?;
+fn fresh(exam: &mut Exam) -> Answered {
+    let chain = exam.base(60)?;
     let empty = chain.up_to(0);
-    let node = room.node(&[room.address()], &empty)?;
+    let node = exam.node(&[exam.address()], &empty)?;
     let is_there = || node.client.best_block_hash().is_ok_and(|tip| tip == chain.tip());
-    room.until("a real node without blocks, which calls yours", "it gets all 60 blocks from your node", is_there)
+    exam.until("a real node without blocks, which calls yours", "it gets all 60 blocks from your node", is_there)
 }
 
 /// Two real nodes that know each other only through the student's.
-fn strangers(room: &mut Room, chain: &Chain) -> Result<(Honest, Honest), Problem> {
-    let yours = room.address();
-    let (one, other) = (room.node(&[yours], chain)?, room.node(&[yours], chain)?);
+fn strangers(exam: &mut Exam, chain: &Chain) -> Result<(Honest, Honest), Problem> {
+    let yours = exam.address();
+    let (one, other) = (exam.node(&[yours], chain)?, exam.node(&[yours], chain)?);
     for node in [&one, &other] {
         let connected = || node.client.connection_count().is_ok_and(|count| count > 0);
-        room.until("two real nodes, which call yours", "your node answers both", connected)?;
+        exam.until("two real nodes, which call yours", "your node answers both", connected)?;
     }
     Ok((one, other))
 }
 
-fn passes_blocks(room: &mut Room) -> Answered {
-    let chain = room.base(5)?;
-    let (one, other) = strangers(room, &chain)?;
-    let (address, sent) = (room.address_of(&signed()), "a block that a real node mines, connected only to yours");
+fn passes_blocks(exam: &mut Exam) -> Answered {
+    let chain = exam.base(5)?;
+    let (one, other) = strangers(exam, &chain)?;
+    let (address, sent) = (exam.address_of(&signed()), "a block that a real node mines, connected only to yours");
     for (from, to) in [(&one, &other), (&other, &one)] {
         let mined = from.client.generate(1, &address).map_err(|error| wrong(sent, &error.to_string(), "a block"))?;
         let arrived = || to.client.best_block_hash().is_ok_and(|tip| mined.last() == Some(&tip));
-        room.until(sent, "another real node gets it from yours", arrived)?;
+        exam.until(sent, "another real node gets it from yours", arrived)?;
     }
     Ok(())
 }
 
-fn passes_payments(room: &mut Room) -> Answered {
-    let chain = room.base(5)?;
-    let (one, other) = strangers(room, &chain)?;
+fn passes_payments(exam: &mut Exam) -> Answered {
+    let chain = exam.base(5)?;
+    let (one, other) = strangers(exam, &chain)?;
     let sent = "a payment to a real node, connected only to yours";
     for (from, to) in [(&one, &other), (&other, &one)] {
-        let payment = chain.pay(&[room.coin()], vec![output(less(COIN, 100_000), &signed())]);
+        let payment = chain.pay(&[exam.coin()], vec![output(less(COIN, 100_000), &signed())]);
         let bytes = hex::encode(tally_primitives::encode::encode(&payment));
         let txid = from.client.send_raw_transaction(&bytes);
         let txid = txid.map_err(|error| wrong(sent, &error.to_string(), "a payment"))?;
         let arrived = || to.client.mempool_ids().is_ok_and(|ids| ids.contains(&txid));
-        room.until(sent, "another real node gets it from yours", arrived)?;
+        exam.until(sent, "another real node gets it from yours", arrived)?;
     }
     Ok(())
 }

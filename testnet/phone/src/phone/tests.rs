@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use tally_class::words::Hall;
+use tally_class::words::ToPhone;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
@@ -43,7 +43,7 @@ impl Alone {
         let height = self.phone.view().height.get() + blocks;
         while self.phone.view().height.get() < height {
             self.now_ms += 1_000;
-            self.phone.hear(Hall::MineNow {}, self.now_ms);
+            self.phone.hear(ToPhone::MineNow {}, self.now_ms);
             self.phone.tick(self.now_ms, 0);
         }
     }
@@ -97,7 +97,7 @@ fn a_phone_finds_what_a_wallet_left() {
     );
     let account = account.expect("an account");
     let addresses = Addresses::new(&account, params.address_prefix.clone());
-    let own = alone.phone.store.coins_under(|lock| *lock == alone.phone.purse.lock());
+    let own = alone.phone.store.coins_under(|lock| *lock == alone.phone.wallet.lock());
     let (outpoint, coin) = own.into_iter().min_by_key(|(_, coin)| coin.height).expect("a reward");
     let path = KeyPath { keychain: Keychain::Receive, index: 0 };
     let (value, lock, height) = (coin.output.value, coin.output.lock, Some(coin.height));

@@ -70,13 +70,13 @@ pub enum What {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct NewsDesk {
+pub(crate) struct NewsQueue {
     waiting: VecDeque<News>,
     missed: u64,
     pub is_closed: bool,
 }
 
-impl NewsDesk {
+impl NewsQueue {
     pub fn add(&mut self, now: VirtualTime, what: What) {
         if self.is_closed {
             return;
@@ -140,7 +140,7 @@ pub(crate) enum Call {
 
 #[derive(Debug)]
 pub(crate) struct Ears {
-    pub news: NewsDesk,
+    pub news: NewsQueue,
     /// The last ones of each node, the oldest first.
     pub letters: Vec<VecDeque<Letter>>,
     /// Hosts whose new tips call the player.
@@ -159,7 +159,7 @@ struct Reading {
 impl Ears {
     pub fn new(hosts: usize) -> Ears {
         let letters = vec![VecDeque::new(); hosts];
-        Ears { news: NewsDesk::default(), letters, followed: Vec::new(), calls: Vec::new(), reading: None }
+        Ears { news: NewsQueue::default(), letters, followed: Vec::new(), calls: Vec::new(), reading: None }
     }
 
     pub fn hear(&mut self, now: VirtualTime, node: usize, event: &NodeEvent) {

@@ -17,15 +17,15 @@ pub struct Mission {
     pub name: &'static str,
     /// Whether it needs an attacker that only a simulated network has.
     pub is_simulated: bool,
-    check: fn(&Sight, &Memory) -> Outcome,
+    check: fn(&Facts, &Memory) -> Outcome,
 }
 
 impl Mission {
-    const fn new(name: &'static str, check: fn(&Sight, &Memory) -> Outcome) -> Mission {
+    const fn new(name: &'static str, check: fn(&Facts, &Memory) -> Outcome) -> Mission {
         Mission { name, is_simulated: false, check }
     }
 
-    const fn simulated(name: &'static str, check: fn(&Sight, &Memory) -> Outcome) -> Mission {
+    const fn simulated(name: &'static str, check: fn(&Facts, &Memory) -> Outcome) -> Mission {
         Mission { name, is_simulated: true, check }
     }
 
@@ -71,7 +71,7 @@ pub const MISSIONS: [Mission; 20] = [
 const MOST_CHAINS: usize = 8;
 
 /// What a check sees.
-struct Sight<'a> {
+struct Facts<'a> {
     room: &'a Room,
     /// What happened until then does not count.
     since_ms: u64,
@@ -85,8 +85,8 @@ struct Sight<'a> {
     is_agreed: bool,
 }
 
-impl<'a> Sight<'a> {
-    fn new(room: &'a Room, since_ms: u64) -> Sight<'a> {
+impl<'a> Facts<'a> {
+    fn new(room: &'a Room, since_ms: u64) -> Facts<'a> {
         let running = room.nodes.iter().filter(|node| node.running).map(|node| node.index).collect();
         let mut tips: Vec<&TreeBlock> = room.tips.keys().filter_map(|tip| room.tree.get(tip)).collect();
         tips.sort_by_key(|block| std::cmp::Reverse(block.view.height));
@@ -98,9 +98,9 @@ impl<'a> Sight<'a> {
         }
         // A tip that was not read yet may be on another chain.
         let is_agreed = chains.len() == 1 && tips.len() == room.tips.len();
-        let mut sight = Sight { room, since_ms, running, groups: Vec::new(), chains, is_agreed };
-        sight.groups = sight.find_groups();
-        sight
+        let mut facts = Facts { room, since_ms, running, groups: Vec::new(), chains, is_agreed };
+        facts.groups = facts.find_groups();
+        facts
     }
 
     fn find_groups(&self) -> Vec<Vec<usize>> {
@@ -206,27 +206,27 @@ struct Memory {
 const ORDERS_KEPT: usize = 10;
 
 impl Memory {
-    fn follow(&mut self, sight: &Sight, now_ms: u64) {
-        let cut = sight.room.connections.all.iter().filter(|connection| connection.cut).count();
+    fn follow(&mut self, facts: &Facts, now_ms: u64) {
+        let cut = facts.room.connections.all.iter().filter(|connection| connection.cut).count();
         if cut != self.cut.0 {
             self.cut = (cut, now_ms);
         }
-        self.follow_nodes(sight);
-        self.follow_halves(sight);
-        self.follow_payments(sight);
-        let rates = rates(sight);
+        self.follow_nodes(facts);
+        self.follow_halves(facts);
+        self.follow_payments(facts);
+        let rates = rates(facts);
         // The height stays as long as it is the same miner.
         if self.leader.map(|(node, _)| node) != leader(&rates) {
-            self.leader = leader(&rates).map(|node| (node, sight.height()));
+            self.leader = leader(&rates).map(|node| (node, facts.height()));
         }
         if self.slowest.map(|(node, _)| node) != slowest(&rates) {
-            self.slowest = slowest(&rates).map(|node| (node, sight.height()));
+            self.slowest = slowest(&rates).map(|node| (node, facts.height()));
         }
     }
 
-    fn follow_nodes(&mut self, sight: &Sight) {
-        let best = sight.room.tree.best().map(|block| block.view.hash);
-        for node in &sight.room.nodes {
+    fn follow_nodes(&mut self, facts: &Facts) {
+        let best = facts.room.tree.best().map(|block| block.view.hash);
+        for node in &facts.room.nodes {
             let height = node.height.map_or(0, |height| height.get());
             if !node.running {
                 self.down.entry(node.index).or_insert(height);
@@ -239,26 +239,26 @@ impl Memory {
         }
     }
 
-    fn follow_halves(&mut self, sight: &Sight) {
-        if sight.groups.len() > 1 {
-            if sight.fork().is_some() {
-                self.split = sight.chains.iter().filter_map(|chain| Some(chain.first()?.view.hash)).collect();
+    fn follow_halves(&mut self, facts: &Facts) {
+        if facts.groups.len() > 1 {
+            if facts.fork().is_some() {
+                self.split = facts.chains.iter().filter_map(|chain| Some(chain.first()?.view.hash)).collect();
             }
-        } else if sight.is_agreed {
-            let tree = &sight.room.tree;
+        } else if facts.is_agreed {
+            let tree = &facts.room.tree;
             for tip in std::mem::take(&mut self.split) {
                 let half: Vec<&TreeBlock> = tree.chain(&tip).collect();
-                self.dropped = self.dropped.max(own_part(&half, &sight.chains[0]).count());
+                self.dropped = self.dropped.max(own_part(&half, &facts.chains[0]).count());
             }
         }
     }
 
-    fn follow_payments(&mut self, sight: &Sight) {
-        for payment in sight.payments().filter(|payment| !payment.blocks.is_empty()) {
+    fn follow_payments(&mut self, facts: &Facts) {
+        for payment in facts.payments().filter(|payment| !payment.blocks.is_empty()) {
             match payment.height {
                 Some(height) if self.lost.remove(&payment.txid).is_some() => self.found = Some(height.get()),
-                None if sight.is_agreed => {
-                    self.lost.entry(payment.txid).or_insert(sight.height());
+                None if facts.is_agreed => {
+                    self.lost.entry(payment.txid).or_insert(facts.height());
                 }
                 _ => {}
             }
@@ -272,8 +272,8 @@ impl Memory {
 }
 
 /// The hash rates of the running miners.
-fn rates(sight: &Sight) -> Vec<(usize, f64)> {
-    let nodes = sight.room.nodes.iter().filter(|node| node.running);
+fn rates(facts: &Facts) -> Vec<(usize, f64)> {
+    let nodes = facts.room.nodes.iter().filter(|node| node.running);
     nodes.filter_map(|node| Some((node.index, node.limit.filter(|limit| *limit > 0.0)?))).collect()
 }
 
@@ -300,15 +300,15 @@ pub(super) struct Missions {
 
 impl Missions {
     /// Returns the missions about which there is news.
-    fn look(&mut self, sight: &Sight, now_ms: u64) -> Vec<MissionView> {
-        self.memory.follow(sight, now_ms);
+    fn look(&mut self, facts: &Facts, now_ms: u64) -> Vec<MissionView> {
+        self.memory.follow(facts, now_ms);
         let mut news = Vec::new();
         for (place, mission) in MISSIONS.iter().enumerate() {
             let known = self.views.get(place);
             if known.is_some_and(|view| view.done_ms.is_some()) {
                 continue;
             }
-            let (done_ms, text_said) = match (mission.check)(sight, &self.memory) {
+            let (done_ms, text_said) = match (mission.check)(facts, &self.memory) {
                 Ok(values) => (Some(now_ms), Said::new(mission.text("done"), values)),
                 Err(values) => (None, Said::new(mission.text("missing"), values)),
             };
@@ -337,8 +337,8 @@ impl Room {
             self.payments.follow(&self.tree);
         }
         let mut missions = std::mem::take(&mut self.missions);
-        let sight = Sight::new(self, missions.since_ms.max(self.opened_ms));
-        let news = missions.look(&sight, now_ms);
+        let facts = Facts::new(self, missions.since_ms.max(self.opened_ms));
+        let news = missions.look(&facts, now_ms);
         self.missions = missions;
         news.into_iter().for_each(|mission| self.tell(Event::Mission { mission }));
     }
@@ -380,9 +380,9 @@ fn tally(amount: Amount) -> Value {
     short_amount(amount).parse::<f64>().map_or(Value::Null, |amount| json!(amount))
 }
 
-fn pay(sight: &Sight, _: &Memory) -> Outcome {
-    let nodes = sight.running.len();
-    for payment in sight.payments() {
+fn pay(facts: &Facts, _: &Memory) -> Outcome {
+    let nodes = facts.running.len();
+    for payment in facts.payments() {
         let is_known = payment.nodes.len() >= nodes || !payment.blocks.is_empty();
         if let (Some(from), Some(to), Some(amount)) = (&payment.from, &payment.to, payment.amount)
             && is_known
@@ -396,32 +396,32 @@ fn pay(sight: &Sight, _: &Memory) -> Outcome {
 
 const DEEP: u32 = 3;
 
-fn three_blocks(sight: &Sight, _: &Memory) -> Outcome {
-    let blocks = sight.payments().filter_map(|payment| Some(sight.height() + 1 - payment.height?.get())).max();
+fn three_blocks(facts: &Facts, _: &Memory) -> Outcome {
+    let blocks = facts.payments().filter_map(|payment| Some(facts.height() + 1 - payment.height?.get())).max();
     let blocks = blocks.unwrap_or(0);
     result(blocks >= DEEP, json!({ "blocks": blocks }))
 }
 
-fn standstill(sight: &Sight, _: &Memory) -> Outcome {
-    let nodes = sight.running.len();
+fn standstill(facts: &Facts, _: &Memory) -> Outcome {
+    let nodes = facts.running.len();
     // While an attack waits for the lecturer, the miners pause by themselves.
-    let is_held = sight.room.attack.as_ref().is_some_and(|attack| !attack["waits_for"].is_null());
-    let is_still = (sight.room.speed <= 0.0 && !is_held) || rates(sight).is_empty();
+    let is_held = facts.room.attack.as_ref().is_some_and(|attack| !attack["waits_for"].is_null());
+    let is_still = (facts.room.speed <= 0.0 && !is_held) || rates(facts).is_empty();
     let waits = |payment: &PaymentView| payment.blocks.is_empty() && payment.nodes.len() == nodes;
-    result(is_still && nodes > 0 && sight.payments().any(waits), json!({ "nodes": nodes }))
+    result(is_still && nodes > 0 && facts.payments().any(waits), json!({ "nodes": nodes }))
 }
 
 const TOGETHER: usize = 3;
 
-fn one_block(sight: &Sight, _: &Memory) -> Outcome {
-    let inside = |block: &BlockHash| sight.payments().filter(|payment| payment.blocks.contains(block)).count();
-    let payments = sight.payments().flat_map(|payment| &payment.blocks).map(inside).max().unwrap_or(0);
+fn one_block(facts: &Facts, _: &Memory) -> Outcome {
+    let inside = |block: &BlockHash| facts.payments().filter(|payment| payment.blocks.contains(block)).count();
+    let payments = facts.payments().flat_map(|payment| &payment.blocks).map(inside).max().unwrap_or(0);
     result(payments >= TOGETHER, json!({ "payments": payments }))
 }
 
-fn empty_block(sight: &Sight, memory: &Memory) -> Outcome {
+fn empty_block(facts: &Facts, memory: &Memory) -> Outcome {
     for (last, _) in &memory.ordered {
-        if let Some(block) = sight.room.tree.get(last)
+        if let Some(block) = facts.room.tree.get(last)
             && block.is_complete()
             && block.view.transactions == 1
         {
@@ -431,11 +431,11 @@ fn empty_block(sight: &Sight, memory: &Memory) -> Outcome {
     Err(json!({}))
 }
 
-fn detour(sight: &Sight, memory: &Memory) -> Outcome {
+fn detour(facts: &Facts, memory: &Memory) -> Outcome {
     let (links, since_ms) = memory.cut;
-    let is_whole = sight.groups.len() == 1 && sight.is_agreed && sight.room.tips.len() == 1;
-    match sight.room.tree.best() {
-        Some(tip) if links > 0 && is_whole && sight.is_fresh(tip) && tip.view.seen_ms > since_ms => {
+    let is_whole = facts.groups.len() == 1 && facts.is_agreed && facts.room.tips.len() == 1;
+    match facts.room.tree.best() {
+        Some(tip) if links > 0 && is_whole && facts.is_fresh(tip) && tip.view.seen_ms > since_ms => {
             Ok(json!({ "height": tip.view.height, "links": links }))
         }
         _ => Err(json!({ "links": links })),
@@ -444,48 +444,48 @@ fn detour(sight: &Sight, memory: &Memory) -> Outcome {
 
 const MISSED: u32 = 3;
 
-fn late_node(_: &Sight, memory: &Memory) -> Outcome {
+fn late_node(_: &Facts, memory: &Memory) -> Outcome {
     let (node, blocks) = memory.late;
     counted(blocks >= MISSED, blocks, json!({ "node": node + 1, "blocks": blocks }))
 }
 
-fn lone_node(sight: &Sight, _: &Memory) -> Outcome {
-    let is_new = sight.room.tree.best().is_some_and(|block| sight.is_fresh(block));
+fn lone_node(facts: &Facts, _: &Memory) -> Outcome {
+    let is_new = facts.room.tree.best().is_some_and(|block| facts.is_fresh(block));
     let mut loneliest = (0, 0);
-    for group in &sight.groups {
+    for group in &facts.groups {
         if let [node] = group[..]
-            && sight.groups.len() > 1
+            && facts.groups.len() > 1
             && is_new
         {
-            let height = sight.room.nodes[node].height.map_or(0, |height| height.get());
-            loneliest = loneliest.max((sight.height().saturating_sub(height), node));
+            let height = facts.room.nodes[node].height.map_or(0, |height| height.get());
+            loneliest = loneliest.max((facts.height().saturating_sub(height), node));
         }
     }
     let (blocks, node) = loneliest;
     counted(blocks >= MISSED, blocks, json!({ "node": node + 1, "blocks": blocks }))
 }
 
-fn fork(sight: &Sight, _: &Memory) -> Outcome {
-    let (short, long) = sight.fork().ok_or(json!({}))?;
+fn fork(facts: &Facts, _: &Memory) -> Outcome {
+    let (short, long) = facts.fork().ok_or(json!({}))?;
     Ok(json!({ "blocks": short, "more": long }))
 }
 
 const LASTS: usize = 3;
 
-fn lasting_fork(sight: &Sight, _: &Memory) -> Outcome {
-    let (short, long) = sight.fork().filter(|_| sight.groups.len() > 1).unwrap_or_default();
+fn lasting_fork(facts: &Facts, _: &Memory) -> Outcome {
+    let (short, long) = facts.fork().filter(|_| facts.groups.len() > 1).unwrap_or_default();
     counted(short >= LASTS, short, json!({ "blocks": short, "more": long }))
 }
 
-fn one_history(sight: &Sight, _: &Memory) -> Outcome {
-    for one in &sight.chains {
-        for other in &sight.chains {
+fn one_history(facts: &Facts, _: &Memory) -> Outcome {
+    for one in &facts.chains {
+        for other in &facts.chains {
             // A chain without a block of its own is only late.
             if own_part(one, other).next().is_none() {
                 continue;
             }
-            for payment in sight.payments() {
-                let blocks: Vec<_> = payment.blocks.iter().filter_map(|hash| sight.room.tree.get(hash)).collect();
+            for payment in facts.payments() {
+                let blocks: Vec<_> = payment.blocks.iter().filter_map(|hash| facts.room.tree.get(hash)).collect();
                 let is_in = |chain| blocks.iter().any(|block| contains(chain, block));
                 if is_in(one) && !is_in(other) {
                     return Ok(json!({ "height": blocks[0].view.height }));
@@ -496,11 +496,11 @@ fn one_history(sight: &Sight, _: &Memory) -> Outcome {
     Err(json!({}))
 }
 
-fn heal(_: &Sight, memory: &Memory) -> Outcome {
+fn heal(_: &Facts, memory: &Memory) -> Outcome {
     result(memory.dropped > 0, json!({ "blocks": memory.dropped }))
 }
 
-fn lost_and_found(_: &Sight, memory: &Memory) -> Outcome {
+fn lost_and_found(_: &Facts, memory: &Memory) -> Outcome {
     memory.found.map(|height| json!({ "height": height })).ok_or(json!({}))
 }
 
@@ -508,29 +508,29 @@ fn lost_and_found(_: &Sight, memory: &Memory) -> Outcome {
 const COUNTED: usize = 10;
 
 /// The blocks of the best chain above a height, the newest first.
-fn blocks_since<'a>(sight: &Sight<'a>, height: u32) -> impl Iterator<Item = &'a TreeBlock> {
-    let blocks = sight.room.tree.best_chain().take_while(move |block| block.view.height.get() > height);
-    let since_ms = sight.since_ms;
+fn blocks_since<'a>(facts: &Facts<'a>, height: u32) -> impl Iterator<Item = &'a TreeBlock> {
+    let blocks = facts.room.tree.best_chain().take_while(move |block| block.view.height.get() > height);
+    let since_ms = facts.since_ms;
     blocks.filter(move |block| block.view.seen_ms > since_ms)
 }
 
-fn majority(sight: &Sight, memory: &Memory) -> Outcome {
+fn majority(facts: &Facts, memory: &Memory) -> Outcome {
     let (node, since) = memory.leader.ok_or(json!({ "blocks": 0 }))?;
-    let name = &sight.room.nodes[node].name;
-    let last: Vec<&TreeBlock> = blocks_since(sight, since).take(COUNTED).collect();
+    let name = &facts.room.nodes[node].name;
+    let last: Vec<&TreeBlock> = blocks_since(facts, since).take(COUNTED).collect();
     let blocks = last.iter().filter(|block| block.view.miner.as_ref() == Some(name)).count();
     let is_done = last.len() == COUNTED && blocks > COUNTED / 2;
     counted(is_done, blocks, json!({ "node": node + 1, "blocks": blocks }))
 }
 
-fn lucky_miner(sight: &Sight, memory: &Memory) -> Outcome {
+fn lucky_miner(facts: &Facts, memory: &Memory) -> Outcome {
     let (node, since) = memory.slowest.ok_or(json!({}))?;
-    let name = &sight.room.nodes[node].name;
+    let name = &facts.room.nodes[node].name;
     let is_hers =
-        |block: &&TreeBlock| block.view.miner.as_ref() == Some(name) && !memory.is_ordered(&sight.room.tree, block);
-    let blocks: Vec<&TreeBlock> = blocks_since(sight, since).collect();
+        |block: &&TreeBlock| block.view.miner.as_ref() == Some(name) && !memory.is_ordered(&facts.room.tree, block);
+    let blocks: Vec<&TreeBlock> = blocks_since(facts, since).collect();
     let pair = blocks.windows(2).find(|pair| pair.iter().all(is_hers)).ok_or(json!({}))?;
-    let rates = rates(sight);
+    let rates = rates(facts);
     let all: f64 = rates.iter().map(|(_, rate)| rate).sum();
     let own = rates.iter().find(|(miner, _)| *miner == node).map_or(0.0, |(_, rate)| *rate);
     Ok(json!({ "node": node + 1, "height": pair[0].view.height, "percent": percent(own / all) }))
@@ -543,24 +543,24 @@ fn percent(share: f64) -> f64 {
 
 const BOB: &str = "bob";
 
-fn bob_loses(sight: &Sight, memory: &Memory) -> Outcome {
-    let is_attacked = sight.verdict().is_some_and(|verdict| verdict["double_spent"] == true);
-    let lost = sight.payments().any(|payment| {
+fn bob_loses(facts: &Facts, memory: &Memory) -> Outcome {
+    let is_attacked = facts.verdict().is_some_and(|verdict| verdict["double_spent"] == true);
+    let lost = facts.payments().any(|payment| {
         let is_bobs = payment.to.as_deref() == Some(BOB) && payment.from.as_deref() != Some(BOB);
         // The nodes take a payment back whose block was dropped, unless its coin was spent elsewhere. After another block they have had the time for that.
-        let is_over = memory.lost.get(&payment.txid).is_some_and(|height| sight.height() > *height);
+        let is_over = memory.lost.get(&payment.txid).is_some_and(|height| facts.height() > *height);
         is_bobs && is_over && payment.nodes.is_empty()
     });
     result(is_attacked || lost, json!({}))
 }
 
-fn failed_attack(sight: &Sight, _: &Memory) -> Outcome {
-    let failed = sight.verdict().filter(|verdict| verdict["double_spent"] == false).ok_or(json!({}))?;
+fn failed_attack(facts: &Facts, _: &Memory) -> Outcome {
+    let failed = facts.verdict().filter(|verdict| verdict["double_spent"] == false).ok_or(json!({}))?;
     Ok(json!({ "own": failed["attacker_blocks"], "honest": failed["honest_blocks"] }))
 }
 
-fn double_spend(sight: &Sight, _: &Memory) -> Outcome {
-    let verdict = sight.verdict().filter(|verdict| verdict["double_spent"] == true).ok_or(json!({ "blocks": 0 }))?;
+fn double_spend(facts: &Facts, _: &Memory) -> Outcome {
+    let verdict = facts.verdict().filter(|verdict| verdict["double_spent"] == true).ok_or(json!({ "blocks": 0 }))?;
     let blocks = verdict["confirmations_seen"].as_u64().unwrap_or(0);
     let values = json!({ "blocks": blocks, "own": verdict["attacker_blocks"], "honest": verdict["honest_blocks"] });
     counted(blocks >= DEEP.into(), blocks, values)
@@ -568,8 +568,8 @@ fn double_spend(sight: &Sight, _: &Memory) -> Outcome {
 
 const BELIEVED: u32 = 2;
 
-fn eclipse(sight: &Sight, _: &Memory) -> Outcome {
-    let siege = sight.room.eclipse.as_ref().filter(|siege| siege.started_ms >= sight.since_ms);
+fn eclipse(facts: &Facts, _: &Memory) -> Outcome {
+    let siege = facts.room.eclipse.as_ref().filter(|siege| siege.started_ms >= facts.since_ms);
     let (blocks, honest) = siege.map_or((0, 0), |siege| (siege.confirmations, siege.honest_blocks));
     counted(blocks >= BELIEVED, blocks, json!({ "blocks": blocks, "honest": honest }))
 }
@@ -577,8 +577,8 @@ fn eclipse(sight: &Sight, _: &Memory) -> Outcome {
 /// With fewer blocks, her share would say little.
 const MEASURED: u32 = 100;
 
-fn selfish(sight: &Sight, _: &Memory) -> Outcome {
-    let pool = sight.room.selfish.as_ref().filter(|pool| pool.started_ms >= sight.since_ms);
+fn selfish(facts: &Facts, _: &Memory) -> Outcome {
+    let pool = facts.room.selfish.as_ref().filter(|pool| pool.started_ms >= facts.since_ms);
     let Some(pool) = pool else {
         return Err(json!({ "blocks": 0, "percent": 0, "share": 0 }));
     };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { Desk } from "../desk.js";
+import { Dispatcher } from "../dispatcher.js";
 import { Engine } from "../engine.js";
 import { BLOCK_MS, Network } from "./network.js";
 
@@ -18,7 +18,7 @@ class Bench {
         this.slices = [];
         const later = (work, ms) => this.timers.push({ work, at: this.time.ms + ms });
         this.engine = new Engine(this.network.machine(), { clock: () => this.time.ms, later, post: (message) => this.posted.push(message), limit: options.limit ?? 16 * MEGABYTE });
-        this.desk = new Desk(this.engine);
+        this.dispatcher = new Dispatcher(this.engine);
         this.id = 0;
     }
 
@@ -39,7 +39,7 @@ class Bench {
 
     send(question) {
         this.id += 1;
-        this.desk.receive({ id: this.id, question });
+        this.dispatcher.receive({ id: this.id, question });
         return this.id;
     }
 

@@ -18,7 +18,7 @@ use tally_stage::page::SCRIPTS as STAGE_SCRIPTS;
 use tally_web::page::{self, STYLESHEET};
 use tally_web::site::SiteUrl;
 
-use super::hall::{Hall, qr_path};
+use super::bridge::{ClassBridge, qr_path};
 use super::line::{Line, attend};
 
 pub const SCRIPT: &str = "/join.js";
@@ -161,7 +161,7 @@ pub fn code(site: &SiteUrl, place: &str, name: &str) -> Response {
 }
 
 /// What the control room serves for phones.
-pub fn routes(hall: Arc<Hall>) -> Router {
+pub fn routes(bridge: Arc<ClassBridge>) -> Router {
     Router::new()
         .route("/join", get(open))
         .route("/join/socket", get(connect))
@@ -169,26 +169,26 @@ pub fn routes(hall: Arc<Hall>) -> Router {
             "/join/code/{name}",
             get(|Extension(site): Extension<SiteUrl>, Path(name): Path<String>| async move { code(&site, "/join", &name) }),
         )
-        .route(PROGRAM, get(|State(hall): State<Arc<Hall>>| async move { program(hall.program.as_ref()) }))
+        .route(PROGRAM, get(|State(bridge): State<Arc<ClassBridge>>| async move { program(bridge.program.as_ref()) }))
         .merge(assets())
-        .with_state(hall)
+        .with_state(bridge)
 }
 
-async fn open(State(hall): State<Arc<Hall>>) -> Response {
-    hall.reached(Reached::Page);
-    Html(page("/join", hall.program.as_deref()).into_string()).into_response()
+async fn open(State(bridge): State<Arc<ClassBridge>>) -> Response {
+    bridge.reached(Reached::Page);
+    Html(page("/join", bridge.program.as_deref()).into_string()).into_response()
 }
 
-async fn connect(State(hall): State<Arc<Hall>>, upgrade: WebSocketUpgrade) -> Response {
+async fn connect(State(bridge): State<Arc<ClassBridge>>, upgrade: WebSocketUpgrade) -> Response {
     limited(upgrade).on_upgrade(|socket| async move {
         let (line, queue) = Line::new();
-        let caller = hall.came(line);
+        let caller = bridge.came(line);
         let hear = |what| {
-            hall.hear(caller, &what);
+            bridge.hear(caller, &what);
             Duration::ZERO
         };
         attend(socket, queue, hear).await;
-        hall.gone(caller);
+        bridge.gone(caller);
     })
 }
 

@@ -20,7 +20,7 @@ use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{self, Message};
 
-use super::hall::Hall;
+use super::bridge::ClassBridge;
 use super::line::{Line, Queue};
 use super::relay::SECRET_HEADER;
 
@@ -33,13 +33,13 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 const KEEP_ALIVE: Duration = Duration::from_secs(20);
 
 /// Connects to the relay again and again, as long as the class is open.
-pub async fn keep(hall: Arc<Hall>, relay: String) {
+pub async fn keep(bridge: Arc<ClassBridge>, relay: String) {
     loop {
-        let why = match call(&hall, &relay).await {
+        let why = match call(&bridge, &relay).await {
             Ok(()) => "the relay has closed the connection".to_owned(),
             Err(error) => error,
         };
-        hall.relay_is(Some(why));
+        bridge.relay_is(Some(why));
         sleep(PAUSE).await;
     }
 }
@@ -61,15 +61,15 @@ async fn connect(relay: &SiteUrl) -> io::Result<Box<dyn Stream>> {
     Ok(Box::new(TlsConnector::from(Arc::new(config)).connect(name, stream).await?))
 }
 
-async fn call(hall: &Arc<Hall>, relay: &str) -> Result<(), String> {
+async fn call(bridge: &Arc<ClassBridge>, relay: &str) -> Result<(), String> {
     let relay: SiteUrl = relay.parse().map_err(|error: SiteUrlError| error.to_string())?;
     let stream = match timeout(CONNECT_LIMIT, connect(&relay)).await {
         Ok(stream) => stream.map_err(|error| explain(&error))?,
         Err(_) => return Err("it does not answer".to_owned()),
     };
-    let url = format!("{relay}/{}/class", hall.code()).replacen("http", "ws", 1);
+    let url = format!("{relay}/{}/class", bridge.code()).replacen("http", "ws", 1);
     let mut request = url.into_client_request().map_err(|error| error.to_string())?;
-    let secret = hall.secret().parse().map_err(|_| "the class has no secret")?;
+    let secret = bridge.secret().parse().map_err(|_| "the class has no secret")?;
     request.headers_mut().insert(SECRET_HEADER, secret);
     let (socket, _) = client_async(request, stream).await.map_err(|error| match error {
         tungstenite::Error::Http(answer) => {
@@ -78,7 +78,7 @@ async fn call(hall: &Arc<Hall>, relay: &str) -> Result<(), String> {
         }
         error => error.to_string(),
     })?;
-    hall.relay_is(None);
+    bridge.relay_is(None);
     let (line, queue) = Line::new();
     let (mut to_relay, mut from_relay) = socket.split();
     let sending = async {
@@ -100,11 +100,11 @@ async fn call(hall: &Arc<Hall>, relay: &str) -> Result<(), String> {
             let Message::Binary(message) = message else { continue };
             let Some((phone, what)) = Relayed::unpack(&message) else { continue };
             match what {
-                Relayed::Came => drop(callers.insert(phone, hall.came(line.to(phone)))),
-                Relayed::Gone => callers.remove(&phone).iter().for_each(|caller| hall.gone(*caller)),
+                Relayed::Came => drop(callers.insert(phone, bridge.came(line.to(phone)))),
+                Relayed::Gone => callers.remove(&phone).iter().for_each(|caller| bridge.gone(*caller)),
                 what => {
                     if let Some(caller) = callers.get(&phone) {
-                        hall.hear(*caller, &what);
+                        bridge.hear(*caller, &what);
                     }
                 }
             }
@@ -114,6 +114,6 @@ async fn call(hall: &Arc<Hall>, relay: &str) -> Result<(), String> {
         () = sending => {}
         () = reading => {}
     }
-    callers.into_values().for_each(|caller| hall.gone(caller));
+    callers.into_values().for_each(|caller| bridge.gone(caller));
     Ok(())
 }

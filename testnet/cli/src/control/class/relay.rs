@@ -22,7 +22,7 @@ use tally_web::security::{AllowedHosts, protect};
 use tally_web::server::{Encryption, Server};
 use tally_web::site::SiteUrl;
 
-use super::hall::{code_of, find_program};
+use super::bridge::{code_of, find_program};
 use super::join::{PROGRAM, assets, code, limited, page, program, shared_assets};
 use super::line::{Line, attend};
 use crate::control::THIS_MACHINE;

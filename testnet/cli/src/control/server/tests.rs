@@ -114,7 +114,7 @@ fn fixture_at(script: &str, is_closed: bool, public: Option<&str>) -> Fixture {
         },
         supervisor: Arc::new(Mutex::new(Supervisor::start(&layout, vec![]).expect("nothing to start"))),
         hub: Hub::new(setup, |_| Auth::None),
-        hall: None,
+        bridge: None,
         attack: AttackProcess::default(),
         miner_speed: Mutex::default(),
     });

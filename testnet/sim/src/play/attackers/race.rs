@@ -132,20 +132,20 @@ impl Play {
     fn pay_merchant(&mut self) -> Result<(), Refusal> {
         let merchants = self.merchants();
         let both = self.sign_twice(MERCHANT, merchants)?;
-        let lair = self.spare(0);
-        self.world.start_copy(lair, merchants, &[]);
-        self.world.hand_in(lair, both.conflict.clone());
+        let attacker = self.spare(0);
+        self.world.start_copy(attacker, merchants, &[]);
+        self.world.hand_in(attacker, both.conflict.clone());
         for node in self.honest() {
             self.world.hand_in(node, both.payment.clone());
         }
-        self.tell_payments(&both, MERCHANT, merchants, lair);
+        self.tell_payments(&both, MERCHANT, merchants, attacker);
         let fork = self.running(merchants)?.chain().tip();
         let now = self.world.now();
         if let Some(race) = self.attacker.attack.as_mut() {
             race.paid_at = now;
             race.shown.start_at(fork.height, fork.hash);
             race.shown.paid(both.payment.txid(), both.conflict.txid());
-            self.mining.attacker = Some((lair, race.share_percent));
+            self.mining.attacker = Some((attacker, race.share_percent));
         }
         self.mining.change(&mut self.world);
         // A merchant who waits for no confirmation ships at once.
@@ -157,32 +157,32 @@ impl Play {
         let Some(&Standing { fork_height: Some(fork), payment: Some(payment), ref blocks, .. }) = self.attack() else {
             return;
         };
-        let (merchants, lair) = (self.merchants(), self.spare(0));
-        let (Some(honest), Some(own)) = (self.world.node(merchants), self.world.node(lair)) else {
+        let (merchants, attacker) = (self.merchants(), self.spare(0));
+        let (Some(honest), Some(own)) = (self.world.node(merchants), self.world.node(attacker)) else {
             return;
         };
         let (honest, own) = (honest.chain(), own.chain());
         let chains = Chains {
             honest: (honest.tip().height, honest.tip().work),
             confirmations: self.confirmations(merchants, &payment, fork),
-            blocks: self.private_blocks(lair, self.blocks_above(lair, fork)),
+            blocks: self.private_blocks(attacker, self.blocks_above(attacker, fork)),
             work: own.tip().work,
             published: Some(blocks.first().is_some_and(|first| honest.is_active(&first.hash))),
         };
-        self.follow([merchants, lair]);
+        self.follow([merchants, attacker]);
         let Some(race) = self.attacker.attack.as_mut() else {
             return;
         };
         race.shown.see(chains);
         if !race.shown.has_begun() {
-            self.move_start(merchants, lair);
+            self.move_start(merchants, attacker);
         }
     }
 
     /// An honest block came without the payment, from a node that was down when it was made. The attacker builds on it.
-    fn move_start(&mut self, merchants: usize, lair: usize) {
-        self.pass_on_blocks(merchants, lair);
-        let tip = self.world.node(lair).map(|node| node.chain().tip());
+    fn move_start(&mut self, merchants: usize, attacker: usize) {
+        self.pass_on_blocks(merchants, attacker);
+        let tip = self.world.node(attacker).map(|node| node.chain().tip());
         if let (Some(tip), Some(race)) = (tip, self.attacker.attack.as_mut()) {
             race.shown.start_at(tip.height, tip.hash);
         }
@@ -190,9 +190,9 @@ impl Play {
 
     /// The attacker's node calls honest ones, which then switch to the chain with more work.
     fn publish(&mut self) {
-        let lair = self.spare(0);
+        let attacker = self.spare(0);
         for node in self.some_honest() {
-            self.world.call_again((lair, node));
+            self.world.call_again((attacker, node));
         }
         let now = self.world.now();
         if let Some(race) = self.attacker.attack.as_mut() {

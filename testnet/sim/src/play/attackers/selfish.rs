@@ -61,7 +61,7 @@ fn share_by_theory(share: f64, gamma: f64) -> f64 {
 
 impl Play {
     /// The host on which the pool mines.
-    fn lair(&self) -> usize {
+    fn pool_host(&self) -> usize {
         self.spare(0)
     }
 
@@ -75,8 +75,8 @@ impl Play {
         let peers = self.some_honest();
         let first = *peers.first().ok_or_else(nobody_mines)?;
         self.begin_attacking(Kind::Selfish);
-        let (lair, spy) = (self.lair(), self.spy());
-        self.world.start_copy(lair, first, &[]);
+        let (pool_host, spy) = (self.pool_host(), self.spy());
+        self.world.start_copy(pool_host, first, &[]);
         self.world.start_copy(spy, first, &peers);
         let share = f64::from(share_percent) / 100.0;
         let shown = SelfishPool {
@@ -88,9 +88,9 @@ impl Play {
         };
         let start = self.running(first)?.chain().tip().height;
         self.attacker.selfish = Some(Pool { shown, start, ..Pool::default() });
-        self.mining.attacker = Some((lair, share_percent));
+        self.mining.attacker = Some((pool_host, share_percent));
         self.mining.change(&mut self.world);
-        self.follow([lair, spy]);
+        self.follow([pool_host, spy]);
         Ok(Done::Changed)
     }
 
@@ -105,17 +105,17 @@ impl Play {
 
     /// One of the pool's nodes has a new tip: somebody has found a block.
     pub(super) fn pool_sees_tip(&mut self, host: usize) {
-        let (lair, spy) = (self.lair(), self.spy());
+        let (pool_host, spy) = (self.pool_host(), self.spy());
         let is_others = host == spy;
         if is_others {
             // If the others' chain is better, the pool's node adopts it.
-            self.pass_on_blocks(spy, lair);
+            self.pass_on_blocks(spy, pool_host);
         }
-        let (Some(private), Some(public)) = (self.world.node(lair), self.world.node(spy)) else {
+        let (Some(private), Some(public)) = (self.world.node(pool_host), self.world.node(spy)) else {
             return;
         };
         let (private, public) = (private.chain().tip(), public.chain().tip());
-        let withheld = self.missing_blocks(lair, spy);
+        let withheld = self.missing_blocks(pool_host, spy);
         let was_tied = self.is_tied();
         let lead = private.height.get().saturating_sub(public.height.get());
         let published: Vec<Arc<Block>> = match (is_others, lead) {
@@ -133,10 +133,10 @@ impl Play {
         for block in &published {
             self.publish_block(block);
         }
-        let is_tied = is_others && lead == 0 && self.world.tip(spy) != self.world.tip(lair);
+        let is_tied = is_others && lead == 0 && self.world.tip(spy) != self.world.tip(pool_host);
         self.count_blocks();
         let private = withheld[published.len()..].iter().map(|block| block.hash()).collect();
-        let private = self.private_blocks(lair, private);
+        let private = self.private_blocks(pool_host, private);
         if let Some(pool) = &mut self.attacker.selfish {
             (pool.shown.blocks, pool.is_tied) = (private, is_tied);
         }
@@ -158,12 +158,12 @@ impl Play {
     /// The highest block that the pool has published, with a host that has it. The others know it too, but follow it only if it is better than theirs.
     pub fn published_by_pool(&self) -> Option<(usize, BlockHash, Height)> {
         let pool = self.selfish().filter(|pool| !pool.is_over)?;
-        let tip = self.world.node(self.lair())?.chain().tip();
+        let tip = self.world.node(self.pool_host())?.chain().tip();
         let (hash, height) = match pool.shown.blocks.first() {
             Some(first) => (first.prev, Height::new(first.height.get().checked_sub(1)?)),
             None => (tip.hash, tip.height),
         };
-        Some((self.lair(), hash, height))
+        Some((self.pool_host(), hash, height))
     }
 
     fn is_tied(&self) -> bool {
@@ -172,7 +172,7 @@ impl Play {
 
     /// Which share of the others works on the pool's block?
     pub(super) fn measure_tie(&mut self) {
-        let Some(own) = self.world.tip(self.lair()).filter(|_| self.is_tied()) else {
+        let Some(own) = self.world.tip(self.pool_host()).filter(|_| self.is_tied()) else {
             return;
         };
         let (mut all, mut chosen) = (0, 0);

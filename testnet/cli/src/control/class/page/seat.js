@@ -10,7 +10,7 @@ const SILENT_MS = 12_000;
 const SPREAD_MS = 2000;
 
 /**
- * What a phone keeps. `key` opens its seat, `entropy` is the secret of its wallet, and `purse` what the wallet has written down.
+ * What a phone keeps. `key` opens its seat, `entropy` is the secret of its wallet, and `purse`, a name that phones have stored, what the wallet has written down.
  * @typedef {{ name: string, key: string, entropy: string, purse?: string }} Seat
  */
 

@@ -90,7 +90,7 @@ pub struct Honest {
     _process: NodeProcess,
 }
 
-pub struct Room {
+pub struct Exam {
     setup: Setup,
     dir: TempDir,
     /// The network file, and the chain with only its first block. Questions about mining have a network of their own.
@@ -103,9 +103,9 @@ pub struct Room {
     nodes: u32,
 }
 
-impl Room {
+impl Exam {
     /// Prepares the network.
-    pub fn open(setup: Setup) -> Result<Room, ExamError> {
+    pub fn open(setup: Setup) -> Result<Exam, ExamError> {
         let io = |action: &str| {
             let action = action.to_owned();
             move |source| ExamError::Io { action, source }
@@ -132,7 +132,7 @@ impl Room {
             let program = words.first().map(|word| word.to_string_lossy()).unwrap_or_default();
             Student::start(&setup.given, &orders, (setup.guard)()).map_err(io(&format!("start {program}")))?;
         }
-        Ok(Room { setup, dir, networks, mines: false, chain, coins: 0, student: None, nodes: 0 })
+        Ok(Exam { setup, dir, networks, mines: false, chain, coins: 0, student: None, nodes: 0 })
     }
 
     /// Starts the student's program again, if there is one, so that every question begins with an empty chain.

@@ -1,4 +1,4 @@
-//! The hall: connects the phones' cables with the network's nodes, and shows the phones on the stage.
+//! Connects the phones' cables with the network's nodes, and shows the phones on the stage.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use qrcode::{Color, EcLevel, QrCode};
 use serde::{Deserialize, Serialize};
+use tally_class::class::{Caller, SavedSeat};
 use tally_class::frames::Relayed;
-use tally_class::room::{Caller, SavedSeat};
 use tally_class::words::Entry;
 use tally_class::{Class, Do, End, Limits};
 use tally_primitives::address::{Address, AddressPrefix};
@@ -72,7 +72,7 @@ struct SavedClass {
     seats: Vec<SavedSeat>,
 }
 
-pub struct Hall {
+pub struct ClassBridge {
     pub plan: ClassPlan,
     hub: Arc<Hub>,
     state: Mutex<State>,
@@ -88,7 +88,7 @@ struct State {
     class: Class,
     lines: BTreeMap<Caller, Line>,
     /// The ends of cables at the network's nodes.
-    plugs: BTreeMap<u32, UnboundedSender<Vec<u8>>>,
+    to_nodes: BTreeMap<u32, UnboundedSender<Vec<u8>>>,
     /// The same for cables of a stranger who offers this payment.
     strangers: BTreeMap<u32, Stranger>,
     offered: Option<Transaction>,
@@ -102,8 +102,8 @@ struct State {
     saved_ms: u64,
 }
 
-impl Hall {
-    pub fn open(plan: ClassPlan, hub: &Arc<Hub>, layout: &Layout) -> Result<Arc<Hall>, Error> {
+impl ClassBridge {
+    pub fn open(plan: ClassPlan, hub: &Arc<Hub>, layout: &Layout) -> Result<Arc<ClassBridge>, Error> {
         raise_open_files(OPEN_FILES);
         let limits = Limits { seats: MAX_PHONES, hashes_per_second: plan.hashes_per_second };
         let mut class = Class::new(limits, plan.params.to_toml(), plan.nodes);
@@ -119,7 +119,7 @@ impl Hall {
         let state = State {
             class,
             lines: BTreeMap::new(),
-            plugs: BTreeMap::new(),
+            to_nodes: BTreeMap::new(),
             strangers: BTreeMap::new(),
             offered: None,
             next_caller: 0,
@@ -130,7 +130,15 @@ impl Hall {
             saved_ms: 0,
         };
         let (hub, file) = (Arc::clone(hub), layout.class());
-        Ok(Arc::new(Hall { plan, hub, state: Mutex::new(state), program, secret, file, runtime: OnceLock::new() }))
+        Ok(Arc::new(ClassBridge {
+            plan,
+            hub,
+            state: Mutex::new(state),
+            program,
+            secret,
+            file,
+            runtime: OnceLock::new(),
+        }))
     }
 
     /// The letters by which phones find the class at a relay. They follow from the secret, so that nobody else can have them.
@@ -158,7 +166,7 @@ impl Hall {
     }
 
     /// Call this when somebody without a phone came, such as with `testnet person`.
-    pub fn set_people(self: &Arc<Hall>, people: &[Person]) {
+    pub fn set_people(self: &Arc<ClassBridge>, people: &[Person]) {
         self.with(|class, _| class.set_others(entries(people)));
     }
 
@@ -177,7 +185,7 @@ impl Hall {
     }
 
     /// Changes the class, and carries out what follows.
-    pub fn with<R>(self: &Arc<Hall>, act: impl FnOnce(&mut Class, u64) -> R) -> R {
+    pub fn with<R>(self: &Arc<ClassBridge>, act: impl FnOnce(&mut Class, u64) -> R) -> R {
         let now_ms = self.hub.with(|_, now_ms| now_ms);
         let mut state = lock(&self.state);
         let result = act(&mut state.class, now_ms);
@@ -190,7 +198,7 @@ impl Hall {
         }
     }
 
-    fn carry_out(self: &Arc<Hall>, state: &mut State, what: Do, now_ms: u64) {
+    fn carry_out(self: &Arc<ClassBridge>, state: &mut State, what: Do, now_ms: u64) {
         match what {
             Do::Say { to, text } => state.send(to, Relayed::Text(text)),
             Do::Send { to, frame } => state.send(to, Relayed::Frame(frame)),
@@ -208,10 +216,10 @@ impl Hall {
             }
             Do::Dial { cable, node } => {
                 let address = self.hub.nodes().get(node).and_then(|node| Some(node.reachable()?.listen));
-                let (plug, bytes) = unbounded_channel();
-                state.plugs.insert(cable, plug);
+                let (to_node, bytes) = unbounded_channel();
+                state.to_nodes.insert(cable, to_node);
                 if let Some(runtime) = self.runtime.get() {
-                    runtime.spawn(Arc::clone(self).plug_in(cable, address, bytes));
+                    runtime.spawn(Arc::clone(self).connect_cable(cable, address, bytes));
                 }
             }
             Do::ToNode { cable, bytes } => {
@@ -220,9 +228,9 @@ impl Hall {
                     return state.class.carry_from_node(cable, &answer, now_ms);
                 }
                 // If the node has hung up, the cable is removed soon.
-                let _ = state.plugs.get(&cable).map(|plug| plug.send(bytes));
+                let _ = state.to_nodes.get(&cable).map(|to_node| to_node.send(bytes));
             }
-            Do::HangUp { cable } => drop((state.plugs.remove(&cable), state.strangers.remove(&cable))),
+            Do::HangUp { cable } => drop((state.to_nodes.remove(&cable), state.strangers.remove(&cable))),
         }
     }
 
@@ -238,7 +246,7 @@ impl Hall {
     }
 
     /// Something came from a phone.
-    pub fn hear(self: &Arc<Hall>, caller: Caller, what: &Relayed) {
+    pub fn hear(self: &Arc<ClassBridge>, caller: Caller, what: &Relayed) {
         self.with(|class, now_ms| match what {
             Relayed::Text(text) => class.hear(caller, text, now_ms),
             Relayed::Frame(frame) => class.carry(caller, frame, now_ms),
@@ -246,13 +254,18 @@ impl Hall {
         });
     }
 
-    pub fn gone(self: &Arc<Hall>, caller: Caller) {
+    pub fn gone(self: &Arc<ClassBridge>, caller: Caller) {
         self.with(|class, _| class.gone(caller));
         lock(&self.state).lines.remove(&caller);
     }
 
     /// The end of a cable at one of the network's nodes.
-    async fn plug_in(self: Arc<Hall>, cable: u32, address: Option<SocketAddr>, mut bytes: UnboundedReceiver<Vec<u8>>) {
+    async fn connect_cable(
+        self: Arc<ClassBridge>,
+        cable: u32,
+        address: Option<SocketAddr>,
+        mut bytes: UnboundedReceiver<Vec<u8>>,
+    ) {
         let connecting = async { TcpStream::connect(address?).await.ok() };
         if let Ok(Some(stream)) = timeout(CONNECT_LIMIT, connecting).await {
             // If this fails, answers are only slower.
@@ -277,7 +290,7 @@ impl Hall {
             }
         }
         self.with(|class, _| class.node_hung_up(cable));
-        lock(&self.state).plugs.remove(&cable);
+        lock(&self.state).to_nodes.remove(&cable);
     }
 
     fn is_busy(&self, cable: u32) -> bool {
@@ -287,7 +300,7 @@ impl Hall {
     }
 
     /// Looks after the class as long as the server runs.
-    pub async fn run(self: Arc<Hall>) {
+    pub async fn run(self: Arc<ClassBridge>) {
         let _ = self.runtime.set(Handle::current());
         if let Some(relay) = self.plan.relay.clone() {
             tokio::spawn(super::link::keep(Arc::clone(&self), relay));
@@ -350,13 +363,13 @@ impl Hall {
     }
 
     /// Lets a stranger offer a payment to all phones.
-    pub fn offer(self: &Arc<Hall>, payment: Transaction) {
+    pub fn offer(self: &Arc<ClassBridge>, payment: Transaction) {
         lock(&self.state).offered = Some(payment);
         self.with(|class, _| class.let_stranger_call());
     }
 
     /// Slows the miners of all phones, from 1 for full speed to 0 for a pause.
-    pub fn set_speed(self: &Arc<Hall>, speed: f64) {
+    pub fn set_speed(self: &Arc<ClassBridge>, speed: f64) {
         let share = Duration::try_from_secs_f64(speed).unwrap_or_default();
         self.with(|class, _| class.set_speed(u64::try_from(share.as_millis()).unwrap_or(u64::MAX)));
     }

@@ -32,7 +32,7 @@ const DEEP: u32 = 100;
 /// Payments by the genesis of their network: another class may meet at the same address.
 type Kept = BTreeMap<BlockHash, BTreeMap<Txid, SentTransaction>>;
 
-pub struct Purse {
+pub struct Wallet {
     words: Words,
     account: Account,
     addresses: Addresses,
@@ -45,7 +45,7 @@ pub struct Purse {
     settled: BTreeMap<Txid, Settled>,
     /// What the chain has for this phone, and what it has with the mempool. Both are found again after a change.
     confirmed: OnceCell<Vec<OwnedCoin>>,
-    sight: OnceCell<Sight>,
+    holdings: OnceCell<Holdings>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -56,21 +56,21 @@ struct Settled {
 }
 
 #[derive(Default)]
-struct Sight {
+struct Holdings {
     /// The coins that no payment spends. Of unconfirmed ones, only change: who pays may still change their mind.
     coins: Vec<OwnedCoin>,
     /// Payments from and to this phone that wait for a block, the newest first.
     waiting: Vec<(Txid, Arc<Transaction>)>,
 }
 
-impl Purse {
-    /// `kept` is what [`Purse::to_keep`] returned last; empty for a new phone.
+impl Wallet {
+    /// `kept` is what [`Wallet::to_keep`] returned last; empty for a new phone.
     pub fn new(
         entropy: &[u8; ENTROPY_BYTES],
         prefix: AddressPrefix,
         genesis: BlockHash,
         kept: &str,
-    ) -> Result<Purse, KeysError> {
+    ) -> Result<Wallet, KeysError> {
         let words = Words::from_entropy(entropy).map_err(|_| KeysError::NoSuchKey)?;
         let account = Account::derive(&words.seed(""), CoinType::from(&prefix))?;
         let mut addresses = Addresses::new(&account, prefix);
@@ -78,7 +78,7 @@ impl Purse {
         // If it is damaged, the chain still has the money.
         let mut elsewhere: Kept = serde_json::from_str(kept).unwrap_or_default();
         let state = State { sent: elsewhere.remove(&genesis).unwrap_or_default(), ..State::default() };
-        let mut purse = Purse {
+        let mut wallet = Wallet {
             words,
             account,
             addresses,
@@ -88,10 +88,10 @@ impl Purse {
             elsewhere,
             settled: BTreeMap::new(),
             confirmed: OnceCell::new(),
-            sight: OnceCell::new(),
+            holdings: OnceCell::new(),
         };
-        purse.look_further()?;
-        Ok(purse)
+        wallet.look_further()?;
+        Ok(wallet)
     }
 
     pub fn words(&self) -> String {
@@ -125,7 +125,7 @@ impl Purse {
 
     /// The chain has a block more.
     pub fn connect(&mut self, block: &Block, height: Height) {
-        self.forget_sight(true);
+        self.forget_holdings(true);
         let paid = block.transactions.iter().flat_map(|one| &one.outputs);
         for path in paid.filter_map(|output| self.addresses.path_of(&output.lock)).collect::<Vec<_>>() {
             let used = &mut self.state.rows[path.keychain].used;
@@ -147,13 +147,13 @@ impl Purse {
 
     /// The block at this height has left the chain.
     pub fn disconnect(&mut self, height: Height) {
-        self.forget_sight(true);
+        self.forget_holdings(true);
         self.settled.retain(|_, settled| settled.height != height);
     }
 
     /// Call this when the mempool has changed. With `is_chain`, the chain has changed too.
-    pub fn forget_sight(&mut self, is_chain: bool) {
-        self.sight.take();
+    pub fn forget_holdings(&mut self, is_chain: bool) {
+        self.holdings.take();
         if is_chain {
             self.confirmed.take();
         }
@@ -164,8 +164,8 @@ impl Purse {
         Some(OwnedCoin { outpoint, value, lock, path, height: None, coinbase: false, spent_by: None })
     }
 
-    fn sight(&self, node: &Node, store: &MemoryStore) -> &Sight {
-        self.sight.get_or_init(|| {
+    fn holdings(&self, node: &Node, store: &MemoryStore) -> &Holdings {
+        self.holdings.get_or_init(|| {
             let confirmed = self.confirmed.get_or_init(|| {
                 let found = store.coins_under(|lock| self.is_own(lock)).into_iter();
                 let own = found.filter_map(|(outpoint, coin)| {
@@ -174,7 +174,7 @@ impl Purse {
                 });
                 own.collect()
             });
-            let mut sight = Sight { coins: confirmed.clone(), waiting: Vec::new() };
+            let mut holdings = Holdings { coins: confirmed.clone(), waiting: Vec::new() };
             for entry in node.mempool().entries().rev() {
                 let payment = &entry.transaction;
                 let own = (0..).zip(&payment.outputs).filter_map(|(index, output)| {
@@ -183,28 +183,28 @@ impl Purse {
                 let own: Vec<OwnedCoin> = own.collect();
                 let pays = |input: &Input| self.is_own(&input.witness.policy.hash());
                 if payment.inputs.iter().all(pays) {
-                    sight.coins.extend(own);
+                    holdings.coins.extend(own);
                 } else if own.is_empty() {
                     continue;
                 }
-                sight.waiting.push((entry.txid, Arc::clone(payment)));
+                holdings.waiting.push((entry.txid, Arc::clone(payment)));
             }
             // Coins of a payment that no node accepts now are promised: it is sent again.
             let open = self.state.sent.iter().filter(|(txid, _)| !self.settled.contains_key(txid));
             let promised: Vec<OutPoint> = open.flat_map(|(_, sent)| inputs(&sent.transaction)).collect();
             let is_spent = |coin: &OutPoint| node.mempool().spender(coin).is_some() || promised.contains(coin);
-            sight.coins.retain(|coin| !is_spent(&coin.outpoint));
-            sight
+            holdings.coins.retain(|coin| !is_spent(&coin.outpoint));
+            holdings
         })
     }
 
     pub fn balance(&self, node: &Node, store: &MemoryStore) -> Amount {
-        Amount::checked_sum(self.sight(node, store).coins.iter().map(|coin| coin.value)).unwrap_or_default()
+        Amount::checked_sum(self.holdings(node, store).coins.iter().map(|coin| coin.value)).unwrap_or_default()
     }
 
     /// Payments from and to this phone that wait for a block, the newest first.
     pub fn waiting(&self, node: &Node, store: &MemoryStore) -> &[(Txid, Arc<Transaction>)] {
-        &self.sight(node, store).waiting
+        &self.holdings(node, store).waiting
     }
 
     /// Whether this phone made the payment, and no other node has it yet.
@@ -224,7 +224,7 @@ impl Purse {
         let (tip, maturity) = (node.chain().tip().height, node.chain().params().coinbase_maturity);
         // Unconfirmed coins are change here, which nobody else can take back.
         let is_ready = |coin: &&OwnedCoin| coin.height.is_none() || coin.is_spendable(tip, maturity);
-        let coins: Vec<OwnedCoin> = self.sight(node, store).coins.iter().filter(is_ready).cloned().collect();
+        let coins: Vec<OwnedCoin> = self.holdings(node, store).coins.iter().filter(is_ready).cloned().collect();
         let order = Order {
             recipients: vec![Recipient { to, amount: SendAmount::Exactly(amount) }],
             rate: node.mempool().min_fee_rate(now).max(FeeRate::from_notches_per_byte(2)),
@@ -238,7 +238,7 @@ impl Purse {
         plan(&order, &coins)?.sign(&self.account, &node.chain().genesis_hash())
     }
 
-    /// The first step of a payment's way out. The next one is to keep [`Purse::to_keep`].
+    /// The first step of a payment's way out. The next one is to keep [`Wallet::to_keep`].
     pub fn write_down(&mut self, payment: Transaction, date: UnixTime) -> Written {
         let (changes, written) = Outgoing::new(SentTransaction::new(date, payment)).write_down(&self.state);
         self.change(changes);
@@ -258,7 +258,7 @@ impl Purse {
 
     /// `State::apply` would do the same, and make the program a tenth larger.
     fn change(&mut self, changes: ChangeSet) -> bool {
-        self.forget_sight(false);
+        self.forget_holdings(false);
         let is_new = !changes.sent.is_empty();
         for (txid, sent) in changes.sent {
             match sent {

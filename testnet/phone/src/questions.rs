@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tally_class::words::Hall;
+use tally_class::words::ToPhone;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Amount;
 
@@ -39,7 +39,7 @@ pub enum Question {
     },
     /// Passes on what the class said.
     Hear {
-        said: Hall,
+        said: ToPhone,
     },
     /// The connection to the class has ended.
     Lost {},
@@ -113,7 +113,7 @@ fn ask(phone: &mut Option<Phone>, json: &[u8], now_ms: u64) -> Result<Value, Str
             let txid = phone.pay(&to, amount, now_ms)?;
             return Ok(json!({ "txid": txid, "is_alone": phone.node().sync_progress().peers == 0 }));
         }
-        Question::Words {} => return Ok(json!({ "words": phone.purse.words() })),
+        Question::Words {} => return Ok(json!({ "words": phone.wallet.words() })),
         Question::Start { .. } => {}
     }
     Ok(json!({}))

@@ -12,7 +12,7 @@ use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::units::Height;
 
 use crate::frames;
-use crate::words::{Entry, Hall, Phone, Question, Refusal, SeatState, VERSION, look, nickname};
+use crate::words::{Entry, Phone, Question, Refusal, SeatState, ToPhone, VERSION, look, nickname};
 
 /// One connection, by the number that its owner gave it.
 pub type Caller = u64;
@@ -224,7 +224,7 @@ impl Class {
             return;
         }
         self.others = others;
-        self.say_to_all(&Hall::People { people: self.others.clone() });
+        self.say_to_all(&ToPhone::People { people: self.others.clone() });
         let mut taken: BTreeSet<String> = self.others.iter().map(|person| look(&person.name)).collect();
         for seat in 0..self.seats.len() {
             if !taken.insert(look(&self.seats[seat].name)) {
@@ -269,11 +269,11 @@ impl Class {
         laid.chain(self.severed.iter().map(|(a, b)| (*a, *b, true)))
     }
 
-    fn say(&mut self, to: Caller, what: &Hall) {
+    fn say(&mut self, to: Caller, what: &ToPhone) {
         self.todo.push(Do::Say { to, text: written(what) });
     }
 
-    fn say_to_all(&mut self, what: &Hall) {
+    fn say_to_all(&mut self, what: &ToPhone) {
         let text = written(what);
         self.todo.extend(self.callers.keys().map(|to| Do::Say { to: *to, text: Arc::clone(&text) }));
     }
@@ -296,7 +296,7 @@ impl Class {
         }
         match (serde_json::from_str::<Phone>(text), seat) {
             (Ok(Phone::Hello { version, key, name }), None) => self.admit(caller, version, key, &name, now_ms),
-            (Ok(Phone::Here {}), Some(_)) => self.say(caller, &Hall::Here {}),
+            (Ok(Phone::Here {}), Some(_)) => self.say(caller, &ToPhone::Here {}),
             (Ok(Phone::Ready {}), Some(seat)) => {
                 self.seats[seat].has_node = true;
                 self.version += 1;
@@ -341,7 +341,7 @@ impl Class {
 
     fn refuse(&mut self, caller: Caller, reason: Refusal) {
         self.strangers.remove(&caller);
-        self.say(caller, &Hall::Refused { reason });
+        self.say(caller, &ToPhone::Refused { reason });
         self.todo.push(Do::Leave { to: caller });
     }
 
@@ -378,16 +378,16 @@ impl Class {
         self.version += 1;
         let name = self.seats[seat].name.clone();
         let (network, date_ms) = (self.network.clone(), now_ms + self.date_ahead_ms);
-        self.say(caller, &Hall::Welcome { name, network, date_ms });
-        self.say(caller, &Hall::People { people: self.others.clone() });
+        self.say(caller, &ToPhone::Welcome { name, network, date_ms });
+        self.say(caller, &ToPhone::People { people: self.others.clone() });
         let everybody = (0..self.seats.len()).collect();
         self.say(caller, &self.people(&everybody));
         self.say(caller, &self.mining(seat));
         if !self.question.answers.is_empty() {
-            self.say(caller, &Hall::Question(self.question.clone()));
+            self.say(caller, &ToPhone::Question(self.question.clone()));
         }
         if self.is_locked {
-            self.say(caller, &Hall::Lock { locked: true });
+            self.say(caller, &ToPhone::Lock { locked: true });
         }
     }
 
@@ -407,12 +407,12 @@ impl Class {
         names.find(is_free).unwrap_or_else(|| name_of_seat(seat))
     }
 
-    fn people(&self, seats: &BTreeSet<usize>) -> Hall {
+    fn people(&self, seats: &BTreeSet<usize>) -> ToPhone {
         let entry = |seat: &usize| {
             let seat = &self.seats[*seat];
             Some(Entry { name: seat.name.clone(), lock: seat.state.lock? })
         };
-        Hall::People { people: seats.iter().filter_map(entry).collect() }
+        ToPhone::People { people: seats.iter().filter_map(entry).collect() }
     }
 
     fn miners(&self) -> usize {
@@ -420,11 +420,11 @@ impl Class {
     }
 
     /// All phones make as many hashes, so that each finds as many blocks.
-    fn mining(&self, seat: usize) -> Hall {
+    fn mining(&self, seat: usize) -> ToPhone {
         let factor = if self.attackers.contains(&seat) { ATTACKERS_FACTOR } else { 1 };
         let miners = u64::try_from(self.miners().max(1)).unwrap_or(1);
         let all = self.limits.hashes_per_second * factor * self.speed / 1_000;
-        Hall::Mine { rate: all.div_ceil(miners), taps: self.taps }
+        ToPhone::Mine { rate: all.div_ceil(miners), taps: self.taps }
     }
 
     fn tell_miners(&mut self) {
@@ -488,7 +488,7 @@ fn name_of_seat(seat: usize) -> String {
     format!("seat {}", seat + 1)
 }
 
-fn written(what: &Hall) -> Arc<str> {
+fn written(what: &ToPhone) -> Arc<str> {
     // Our own types can always be written as JSON.
     serde_json::to_string(what).unwrap_or_default().into()
 }
@@ -565,7 +565,7 @@ impl Class {
                 End::Seat(seat) => {
                     self.seats[seat].cables += 1;
                     if let Some(caller) = self.seats[seat].caller {
-                        self.say(caller, &Hall::Open { cable, peer: address_of(other), calls });
+                        self.say(caller, &ToPhone::Open { cable, peer: address_of(other), calls });
                     }
                 }
             }
@@ -583,7 +583,7 @@ impl Class {
                 End::Seat(seat) => {
                     self.seats[seat].cables = self.seats[seat].cables.saturating_sub(1);
                     if let Some(caller) = self.seats[seat].caller.filter(|_| knows != Some(end)) {
-                        self.say(caller, &Hall::Close { cable });
+                        self.say(caller, &ToPhone::Close { cable });
                     }
                 }
             }
@@ -658,14 +658,14 @@ impl Class {
         self.question = Question { number, text, answers, right: None, is_over: false };
         self.votes.clear();
         self.version += 1;
-        self.say_to_all(&Hall::Question(self.question.clone()));
+        self.say_to_all(&ToPhone::Question(self.question.clone()));
     }
 
     /// The result is there. It may be none of the answers.
     pub fn answer(&mut self, right: Option<usize>) {
         (self.question.right, self.question.is_over) = (right, true);
         self.version += 1;
-        self.say_to_all(&Hall::Question(self.question.clone()));
+        self.say_to_all(&ToPhone::Question(self.question.clone()));
     }
 
     /// How many have chosen each answer of the present question.
@@ -678,7 +678,7 @@ impl Class {
     pub fn lock(&mut self, locked: bool) {
         self.is_locked = locked;
         self.version += 1;
-        self.say_to_all(&Hall::Lock { locked });
+        self.say_to_all(&ToPhone::Lock { locked });
     }
 
     pub fn is_locked(&self) -> bool {
@@ -726,7 +726,7 @@ impl Class {
     pub fn mine_now(&mut self, seat: usize) -> bool {
         let caller = self.seats.get(seat).filter(|seat| seat.has_node).and_then(|seat| seat.caller);
         if let Some(caller) = caller {
-            self.say(caller, &Hall::MineNow {});
+            self.say(caller, &ToPhone::MineNow {});
         }
         caller.is_some()
     }
@@ -734,7 +734,7 @@ impl Class {
     /// Says how far the network's date is ahead of the time that the owner brings.
     pub fn set_date(&mut self, ahead_ms: u64, now_ms: u64) {
         if std::mem::replace(&mut self.date_ahead_ms, ahead_ms) != ahead_ms {
-            self.say_to_all(&Hall::Date { date_ms: now_ms + ahead_ms });
+            self.say_to_all(&ToPhone::Date { date_ms: now_ms + ahead_ms });
         }
     }
 

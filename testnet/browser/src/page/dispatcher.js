@@ -18,7 +18,7 @@ const HARMLESS = new Set(["offer", "sign", "check"]);
  *
  * While the network travels, all questions wait until it has arrived, except a new destination.
  */
-export class Desk {
+export class Dispatcher {
     /** @param {import("./engine.js").Engine} engine */
     constructor(engine) {
         this.engine = engine;
