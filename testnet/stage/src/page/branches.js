@@ -1,5 +1,7 @@
-// Finds the branches of the block tree. The main chain is the one with the most work that a node follows. Every other branch gets a lane of its own.
+// Arranges the whole tree of blocks for the details. The main chain is the history with the most work. Unlike on the stage, every other branch gets a lane.
 // This file only computes; tree.js and nodes.js draw.
+
+import { chainOf, followers, sideBranches } from "./histories.js";
 
 /** The names of the branches that nodes follow. The main chain is A. */
 const LETTERS = "ABCDEFGH";
@@ -10,51 +12,18 @@ const LETTERS = "ABCDEFGH";
  * Returns { main, lanes: hash → { lane, kind, letter }, followers: hash → [node index], letters: node index → letter, depth }.
  */
 export function sort(room, main) {
-    const tips = tipsOf(room);
-    const chains = leaves(room, tips).map((leaf) => ({ leaf, chain: chain(room, leaf) }));
-    const best = choose(room, chains, main);
-    const trunk = new Set(best ? chain(room, best) : []);
-    const alive = new Set(chains.flatMap((one) => one.chain));
+    const followed = room.picture.branches.filter((branch) => branch.nodes.length > 0);
+    const best = choose(room, followed, main);
+    const trunk = new Set(chainOf(room, best).map((block) => block.hash));
+    const alive = new Set(followed.flatMap((branch) => [...branch.blocks]));
     const lanes = new Map();
     for (const hash of trunk) lanes.set(hash, { lane: 0, kind: "main", letter: "A" });
-    const segments = sideBranches(room, trunk);
+    const segments = segmentsBeside(room, trunk);
     const depth = assignLanes(segments, lanes);
     nameBranches(room, segments, lanes, alive);
     const letters = new Map();
     for (const node of room.nodes.values()) letters.set(node.index, lanes.get(node.tip)?.letter ?? null);
-    return { main: best, lanes, followers: tips, letters, depth };
-}
-
-function tipsOf(room) {
-    const tips = new Map();
-    for (const node of room.nodes.values()) {
-        if (!node.running || !node.tip) continue;
-        if (!tips.has(node.tip)) tips.set(node.tip, []);
-        tips.get(node.tip).push(node.index);
-    }
-    return tips;
-}
-
-/** A block and its ancestors, as far as they are known. */
-function chain(room, tip) {
-    const hashes = [];
-    for (let block = room.blocks.get(tip); block; block = room.blocks.get(block.prev)) hashes.push(block.hash);
-    return hashes;
-}
-
-/** The tips that are not part of another tip's chain. */
-function leaves(room, tips) {
-    const known = [...tips.keys()].filter((tip) => room.blocks.has(tip));
-    known.sort((a, b) => room.blocks.get(b).height - room.blocks.get(a).height);
-    const seen = new Set();
-    const found = [];
-    for (const tip of known) {
-        if (!seen.has(tip)) found.push(tip);
-        for (let block = room.blocks.get(tip); block && !seen.has(block.hash); block = room.blocks.get(block.prev)) {
-            seen.add(block.hash);
-        }
-    }
-    return found;
+    return { main: best, lanes, followers: followers(room), letters, depth };
 }
 
 /** Work always has 64 hex digits, so it can be compared as text. Where it is not known, the height is nearly as good. */
@@ -63,13 +32,13 @@ function compareWork(a, b) {
     return a.work === b.work ? 0 : a.work > b.work ? 1 : -1;
 }
 
-function choose(room, chains, main) {
+function choose(room, followed, main) {
     let best = null;
-    for (const one of chains) {
-        const order = best ? compareWork(room.blocks.get(one.leaf), room.blocks.get(best.leaf)) : 1;
-        if (order > 0 || (order === 0 && one.chain.includes(main))) best = one;
+    for (const one of followed) {
+        const order = best ? compareWork(room.blocks.get(one.tip), room.blocks.get(best.tip)) : 1;
+        if (order > 0 || (order === 0 && one.blocks.has(main))) best = one;
     }
-    if (best) return best.leaf;
+    if (best) return best.tip;
     // No node runs, so the main chain stays as it was.
     if (room.blocks.has(main)) return main;
     let highest = null;
@@ -80,21 +49,13 @@ function choose(room, chains, main) {
 }
 
 /** The blocks beside the main chain, as branches from a fork to a tip. Blocks that two branches share belong to the higher one. */
-function sideBranches(room, trunk) {
-    const parents = new Set([...room.blocks.values()].map((block) => block.prev));
-    const tips = [...room.blocks.values()].filter((block) => !parents.has(block.hash) && !trunk.has(block.hash));
-    tips.sort((a, b) => b.height - a.height || (a.hash < b.hash ? -1 : 1));
+function segmentsBeside(room, trunk) {
     const taken = new Set(trunk);
     const segments = [];
-    for (const tip of tips) {
-        const hashes = [];
-        let block = tip;
-        for (; block && !taken.has(block.hash); block = room.blocks.get(block.prev)) {
-            taken.add(block.hash);
-            hashes.push(block.hash);
-        }
-        const first = room.blocks.get(hashes.at(-1));
-        segments.push({ hashes, tip: tip.hash, from: first.height, to: tip.height, root: first.hash, parent: first.prev });
+    for (const run of sideBranches(room, taken)) {
+        const [hashes, first] = [run.map((block) => block.hash), run.at(-1)];
+        for (const hash of hashes) taken.add(hash);
+        segments.push({ hashes, from: first.height, to: run[0].height, root: first.hash, parent: first.prev });
     }
     return segments.sort((a, b) => a.from - b.from || (a.root < b.root ? -1 : 1));
 }

@@ -101,12 +101,30 @@ function rootOf(room, leaf, common) {
     return room.blocks.get(own.at(-1) ?? leaf.tip);
 }
 
+/** The running nodes at each tip. @returns {Map<string, number[]>} */
+export function followers(room) {
+    const tips = new Map();
+    for (const node of room.running) if (room.blocks.has(node.tip)) push(tips, node.tip, node.index);
+    return tips;
+}
+
+/** A block and its ancestors, as far as they are known and not `placed`. @param {{ has: (hash: string) => boolean }} placed */
+export function chainOf(room, tip, placed = new Set()) {
+    const chain = [];
+    for (let block = room.blocks.get(tip); block && !placed.has(block.hash); block = room.blocks.get(block.prev)) chain.push(block);
+    return chain;
+}
+
+/** The branches beside the `placed` blocks, the highest first, each from its tip downwards. What the caller places is not a part of later branches. */
+export function* sideBranches(room, placed) {
+    const parents = new Set([...room.blocks.values()].map((block) => block.prev));
+    const tips = [...room.blocks.values()].filter((block) => !placed.has(block.hash) && !parents.has(block.hash));
+    for (const tip of tips.sort((a, b) => b.height - a.height)) yield chainOf(room, tip.hash, placed);
+}
+
 /** The tips that are not part of another tip's chain, with their chains and the nodes that follow them. */
 function leavesOf(room) {
-    const tips = new Map();
-    for (const node of room.nodes.values()) {
-        if (node.running && room.blocks.has(node.tip)) push(tips, node.tip, node.index);
-    }
+    const tips = followers(room);
     const secret = secretTip(room);
     if (secret && !tips.has(secret.hash)) tips.set(secret.hash, []);
     // No node runs, so the page shows the highest chain that it knows.
@@ -121,8 +139,7 @@ function leavesOf(room) {
             late.push({ on, nodes });
             continue;
         }
-        const chain = [];
-        for (let block = room.blocks.get(tip); block; block = room.blocks.get(block.prev)) chain.push(block.hash);
+        const chain = chainOf(room, tip).map((block) => block.hash);
         leaves.push({ tip, chain, nodes: [...nodes], height: room.blocks.get(tip).height, secret: tip === secret?.hash, known: null });
     }
     // A node whose tip is below the fork belongs to no branch yet. A node that is only late belongs to the branch of its tip, but never to a secret one.
@@ -173,12 +190,8 @@ const number = (hex) => BigInt(`0x${hex}`);
 function placeLost(room, places) {
     const taken = Array.from({ length: LANES }, () => []);
     for (const [hash, { lane }] of places) taken[lane].push(room.blocks.get(hash).height);
-    const parents = new Set([...room.blocks.values()].map((block) => block.prev));
-    const tips = [...room.blocks.values()].filter((block) => !places.has(block.hash) && !parents.has(block.hash));
-    for (const tip of tips.sort((a, b) => b.height - a.height)) {
-        const run = [];
-        for (let block = tip; block && !places.has(block.hash); block = room.blocks.get(block.prev)) run.push(block);
-        const [from, to] = [run.at(-1).height - 1, tip.height + 1];
+    for (const run of sideBranches(room, places)) {
+        const [from, to] = [run.at(-1).height - 1, run[0].height + 1];
         const lane = taken.findIndex((heights, index) => index > 0 && heights.every((height) => height < from || height > to));
         if (lane < 0) continue;
         for (const block of run) {

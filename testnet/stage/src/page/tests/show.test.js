@@ -155,3 +155,18 @@ test("with many blocks a second, the sentence stays", async () => {
     }
     assert.deepEqual([...said], ["4 nodes write one history, faster than one can read."]);
 });
+
+test("the details give every branch a lane, and the most work the first one", async () => {
+    const { sort } = await import("../branches.js");
+    const one = (hash, prev, height, work, more = {}) => ({ hash, prev, height, work: String(work).padStart(64, "0"), seen_ms: START, ...more });
+    const blocks = [one("g", "", 0, 1), one("a1", "g", 1, 2), one("a2", "a1", 2, 3), one("b1", "g", 1, 5), one("c1", "g", 1, 2), one("p3", "a2", 3, 0, { private: true })];
+    const first = state({ height: 0 });
+    const nodes = first.nodes.map((node, index) => ({ ...node, tip: ["a2", "a1", "b1", "g"][index] }));
+    const { room: known } = await room({ ...first, blocks, nodes });
+    known.look();
+    const { main, lanes, letters } = sort(known, null);
+    assert.equal(main, "b1");
+    const places = Object.fromEntries([...lanes].map(([hash, { lane, kind }]) => [hash, `${lane} ${kind}`]));
+    assert.deepEqual(places, { g: "0 main", b1: "0 main", a1: "1 fork", a2: "1 fork", p3: "1 private", c1: "2 stale" });
+    assert.deepEqual([...letters.values()], ["B", "B", "A", "A"]);
+});
