@@ -76,14 +76,10 @@ fn a_clicker_is_enough_for_a_whole_plan() {
     press_until(&room, "4 / 5");
     go(&room, "Start");
     room.sees("the attacker's node", || room.browser.texts("#go:not([hidden])") == ["Alice pays Bob"]);
-    // Only her miner works, so the attack succeeds soon.
-    for node in 1..=4 {
-        room.control(&json!({ "action": "limit", "node": format!("node-{node}"), "rate": 0.0 }));
-    }
+    room.leave_mining_to_the_attacker();
     room.browser.press(FORWARD);
     room.sees("the payment", || room.browser.texts("#transfers li[data-state='waits']").len() == 1);
-    room.mine(0);
-    room.mine(0);
+    room.confirm_twice();
     press_until(&room, "5 / 5");
     room.browser.press(FORWARD);
     room.browser.press(BACK);

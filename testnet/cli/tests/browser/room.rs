@@ -112,6 +112,37 @@ impl RoomPage {
         until("the node has another tip", || Some(self.tip(node)).filter(|tip| *tip != before))
     }
 
+    /// While an attack holds the miners: switches the honest ones off, so that the attack succeeds. If they have left a fork, nobody else would decide it.
+    #[track_caller]
+    pub fn leave_mining_to_the_attacker(&self) {
+        let count = nodes(&self.net.report).len();
+        for node in 1..=count {
+            self.control(&json!({ "action": "limit", "node": format!("node-{node}"), "rate": 0.0 }));
+        }
+        let chain = |node: usize| {
+            let chain: Value = self.net.client(node).call("getblockchaininfo", vec![]).expect("it answers");
+            ["bestblockhash", "chainwork"].map(|name| chain[name].as_str().expect("hex").to_owned())
+        };
+        until("all nodes have one tip", || {
+            let [tip, work] = chain(0);
+            let others: Vec<_> = (1..count).map(chain).filter(|[other, _]| *other != tip).collect();
+            // With more or less work, the nodes agree by themselves.
+            if others.iter().any(|[_, other]| *other == work) {
+                self.mine(0);
+            }
+            others.is_empty().then_some(())
+        });
+    }
+
+    /// Gives the payment that waits two confirmations. The page shows it as soon as any node has it, so the node that mines may not have it yet.
+    #[track_caller]
+    pub fn confirm_twice(&self) {
+        let waiting = || self.net.client(0).call::<Vec<String>>("getrawmempool", vec![]).expect("it answers");
+        until("the first node has the payment", || waiting().pop());
+        self.mine(0);
+        self.mine(0);
+    }
+
     /// The tip of a node, from the node.
     #[track_caller]
     pub fn tip(&self, node: usize) -> String {

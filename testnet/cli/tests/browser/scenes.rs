@@ -38,10 +38,15 @@ fn end(room: &RoomPage) {
     room.sees("all links", || room.browser.count("#network .link.up") == 5);
 }
 
-/// Pauses the miners. News stays for some seconds in which they work, and a slow machine may need longer to look at it.
-fn pause(room: &RoomPage) {
-    room.click("#speeds button[value='0']");
-    room.sees("the pause", || room.browser.count("#speeds button[value='0'][aria-pressed='true']") == 1);
+/// Notes every sentence from now on. News stays only for some seconds in which miners work, and a slow machine may look later.
+fn note_sentences(room: &RoomPage) {
+    room.browser.eval(
+        "(() => { \
+            const sentence = document.getElementById('sentence'); \
+            window.sentences = []; \
+            new MutationObserver(() => window.sentences.push(sentence.textContent)).observe(sentence, { childList: true }); \
+        })()",
+    );
 }
 
 fn sentence(room: &RoomPage) -> String {
@@ -154,12 +159,13 @@ fn a_payment_on_a_losing_branch() {
     let parted = "Nodes 1 and 2 cannot hear nodes 3 and 4: 2 histories, side by side.";
     room.sees("the miners wait for the audience", || sentence(&room) == parted);
     room.sees("who has what", || room.browser.texts(".people .sum") == ["997.50", "1,000.00"]);
-    pause(&room);
+    note_sentences(&room);
     go(&room, "Heal the links");
     assert!(result(&room).starts_with("The history with the payment has less work"));
     assert_eq!(room.browser.texts(".poll .right"), ["Alice's, as before"]);
     let dropped = "Connected again: the history with less work is dropped, and Alice's payment with it.";
-    room.sees("the payment waits again", || sentence(&room) == dropped && payment(&room) == "back");
+    room.sees(dropped, || room.browser.eval(&format!("window.sentences.includes({})", json!(dropped))) == true);
+    room.sees("the payment waits again", || payment(&room) == "back");
     room.mine(0);
     room.sees("a later block has it", || payment(&room) == "in");
     end(&room);
@@ -179,17 +185,14 @@ fn the_attack_step_by_step() {
             miner.limit == Some(0.0)
         })
     });
-    for node in ["node-1", "node-2"] {
-        room.control(&json!({ "action": "limit", "node": node, "rate": 0.0 }));
-    }
+    room.leave_mining_to_the_attacker();
     go(&room, "Alice pays Bob");
     room.sees("the payment", || payment(&room) == "waits");
-    // At the same node, so that one block follows the other.
-    room.mine(0);
-    room.mine(0);
+    room.confirm_twice();
     go(&room, "Bob hands over the goods");
     room.sees("she is ahead", || room.browser.texts("#go:not([hidden])") == ["Alice shows her history"]);
-    pause(&room);
+    // The news of the attack stays as long as the miners are paused. The page cannot tell this pause from that of the attack, but the answer can.
+    room.control(&json!({ "action": "speed", "factor": 0 }));
     go(&room, "Alice shows her history");
     let said = result(&room);
     assert!(said.starts_with("This time she did: "), "{said}");
@@ -198,16 +201,15 @@ fn the_attack_step_by_step() {
     room.sees("the payment is lost", || payment(&room) == "lost");
     let why = "another payment by Alice spent the same coin";
     room.sees("and why", || room.browser.texts("#transfers .note")[0].ends_with(why));
-    // Two may be enough for her: blocks that were found sooner are harder, so they are more work.
+    // Their number is luck. Two may be enough: blocks that were found sooner are harder, so they are more work.
     let attack = std::fs::read(room.dir().join("attack.json")).expect("the attack's record");
     let attack: Value = serde_json::from_slice(&attack).expect("JSON");
     let hers: Vec<_> = attack["blocks"].as_array().expect("blocks").iter().map(|block| &block["hash"]).collect();
-    assert!(hers.len() >= 2, "{attack}");
-    // The page shows only the newest blocks. On a slow machine she has found more than those.
-    let shown = room.browser.eval("[...document.querySelectorAll('[data-block]')].map((one) => one.dataset.block)");
-    let expected = shown.as_array().expect("blocks").iter().filter(|hash| hers.contains(hash)).count();
+    // The page shows only the newest blocks, and more of hers may still arrive. So each look reads blocks and colours together.
     room.sees("her blocks are red, and no others", || {
-        expected > 0 && room.browser.count("[data-tone='red']") == expected
+        let shown = "[...document.querySelectorAll('[data-block]')].map(({ dataset }) => [dataset.block, dataset.tone === 'red'])";
+        let shown: Vec<(Value, bool)> = serde_json::from_value(room.browser.eval(shown)).expect("blocks");
+        shown.iter().any(|(_, is_red)| *is_red) && shown.iter().all(|(hash, is_red)| hers.contains(&hash) == *is_red)
     });
     room.browser.no_complaints();
 }
