@@ -68,13 +68,15 @@ class Verdict:
 def check(answer: object, right: object, why: str, mistakes: Mapping[Any, str], hint: str, tolerance: float = 0) -> Verdict:
     """Compares an answer with the right one. `mistakes` has the reason for each typical wrong answer, and `hint` is for all others.
 
-    Numbers may differ by `tolerance`, as a part of the right one.
+    Numbers may differ by `tolerance`, as a part of the right one. In a text, capital letters make no difference.
     """
     answer = plain(answer)
     if answer is None or ... in (answer if isinstance(answer, tuple) else [answer]):
         return Verdict("open", "Write your answer in place of the dots, and run the cell again.")
 
     def is_same(value: Any) -> bool:
+        if isinstance(answer, str) and isinstance(value, str):
+            return answer.lower() == value.lower()
         return isclose(answer, value, rel_tol=tolerance) if is_number(answer) and is_number(value) else answer == plain(value)
 
     if is_same(right):

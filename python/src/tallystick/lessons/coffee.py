@@ -194,9 +194,13 @@ def gives_coffee(channel: Channel, answer: object) -> Verdict:
         cheat(
             "a cheque that pays Bob more, and Alice no less",
             channel.cheque(good.to_bob, best.to_alice),
-            "It divides more than the coin has, so no node would accept it. Add its two parts.",
+            "It divides more than the coin has, so no node would accept it. Compare the sum of its two parts with `CAPACITY`.",
         ),
-        cheat("a cheque without a fee", channel.cheque(good.to_bob, good.to_alice + FEE), "No miner wants it, and Alice only has to wait for her refund."),
+        cheat(
+            "a cheque without a fee",
+            channel.cheque(good.to_bob, good.to_alice + FEE),
+            "No miner wants it, so Alice can wait for her refund. The two parts must leave `FEE` of the coin.",
+        ),
         cheat("a cheque for another coin", channel.cheque(*division(3), coin=own), "Alice can spend that coin without Bob. Only `channel.coin` is safe."),
         Example("a cheque with a tip", (channel.cheque(good.to_bob + 500, good.to_alice - 500), best), True, "Bob has nothing against more than the price."),
     ]

@@ -45,11 +45,15 @@ def free_coffee(net: Network, answer: Any) -> Verdict:
     if result is ...:
         return Verdict("open", "Write the function. Alice has paid and got her coffee, and the clock is ticking.")
     if isinstance(result, Verdict):
+        if "has no coin" in result.text:
+            return Verdict("wrong", "Alice's wallet has spent this coin already. Each coffee is a new `payment`. Which method of her wallet takes it back?")
         return result
     net.mine()
+    if callable(result):
+        return Verdict("wrong", "Your function returns a method, and does not call it. Put `(payment)` behind its name.")
     if bob.earned > 0:
         start = "The next block contains the payment" if payment.confirmations else "The payment is replaced, but the new one goes to Bob too"
-        return Verdict("wrong", f"{start}. So he has {bob.earned} TALLY, and Alice has paid for her coffee. Which method of her wallet takes a payment back?")
+        return Verdict("wrong", f"{start}. So Bob has {bob.earned} TALLY, and Alice has paid for her coffee. Which method of her wallet takes a payment back?")
     if bob.earned < 0:
         return Verdict("wrong", "This takes money from Bob's own wallet, for which Alice has no key. She can only use `net.alice`.")
     if alice.earned < -1:
@@ -125,17 +129,34 @@ def risk(share: float, confirmations: int, lead: int = 1) -> float:
     return 1 - sum(chance * (1 - odds ** (confirmations - blocks + lead)) for blocks, chance in cases)
 
 
-def race(answer: Any, share: float = 0.3, confirmations: int = 2, races: int = 5000) -> Verdict:
-    """How often does the student's cheat win?"""
-    if verdict := no_function(answer):
-        return verdict
-    results = []
+def run_races(answer: Any, share: float, confirmations: int, races: int) -> float | Verdict:
+    """The part of the races that the student's cheat wins, or what to say about a function that fails."""
+    won = 0
     for _ in range(races):
         result = attempt(answer, share, confirmations)
         if verdict := result if isinstance(result, Verdict) else check_result(result):
             return verdict
-        results.append(result)
-    won = sum(map(bool, results)) / len(results)
+        won += bool(result)
+    return won / races
+
+
+def race(answer: Any, share: float = 0.3, confirmations: int = 2, races: int = 5000) -> Verdict:
+    """How often does the student's cheat win?"""
+    if verdict := no_function(answer):
+        return verdict
+    won = run_races(answer, share, confirmations, races)
+    if isinstance(won, Verdict):
+        return won
+    # Different mistakes win equally often against few confirmations. Against many, only some of them still win often.
+    patient = run_races(answer, share, 5 * confirmations, races // 5)
+    if isinstance(patient, Verdict):
+        return patient
+    if patient > 2 / 3 * share:
+        too_easy = "Alice wins too often. Even if she is ahead early, the race goes on until the honest miners have found `confirmations` blocks."
+        too_soon = "This is the chance of a single block. But a race takes several, and Bob waits for some of them."
+    else:
+        too_easy = "Alice wins too often. With as many blocks as the others, she has not won yet: nodes keep what they saw first."
+        too_soon = "Alice wins too often. Bob waits until the honest miners have found all `confirmations` blocks. Alice's blocks are secret, and do not count."
     no_chase = sum(comb(blocks + 1, blocks) * share**blocks * (1 - share) ** 2 for blocks in range(3))
     # Five times the standard deviation, so that luck plays no part.
     return check(
@@ -144,9 +165,9 @@ def race(answer: Any, share: float = 0.3, confirmations: int = 2, races: int = 5
         f"Alice wins {won:.1%} of {races:,} races with {share:.0%} of the power against {confirmations} confirmations. The exact chance is "
         f"{risk(share, confirmations):.1%}.",
         {
-            risk(share, confirmations, lead=0): "Alice wins too often. With as many blocks as the others, she has not won yet: nodes keep what they saw first.",
+            risk(share, confirmations, lead=0): too_easy,
             1 - no_chase: "Alice wins too rarely. She may go on after Bob has handed over the goods.",
-            share: "This is the chance of a single block. But a race takes several, and Bob waits for some of them.",
+            share: too_soon,
             1.0: "Alice always wins. Is `random() < share` her block, or theirs? And can she give up?",
             0.0: "Alice never wins. Does she get her blocks, and can she go on after Bob has handed over the goods?",
         },
@@ -162,10 +183,11 @@ def enough(answer: object, share: float = 0.3, accepted: float = 0.001) -> Verdi
     return check(
         answer,
         right,
-        f"{right} confirmations are {right} blocks. That is a long time for a coffee, but not for a car.",
+        f"With a block every ten minutes, Bob waits about {right / 6:.0f} hours. That is a long time for a coffee, but not for a car.",
         {
             accepted: "This is the risk that Bob accepts. Which number of confirmations makes it that small?",
-            6: f"{hint}Many shops wait for 6 confirmations, which is right for a cheat with 10 %.",
+            **dict.fromkeys([4, 5], f"{hint}The first column is for a cheat with 10 %. For {share * 100:.0f} %, you need more rows."),
+            6: f"{hint}Many shops wait for 6 confirmations, which is enough against a cheat with 10 %. Let the loop go on beyond 6.",
         },
         f"{hint}Look for the smallest number with a risk of at most {accepted:.1%}.",
     )

@@ -189,6 +189,7 @@ def megabytes(answer: object) -> Verdict:
             size / 1000: "This is in kilobytes. A megabyte has 1,000 of them.",
             BLOCKS_A_YEAR: "This is the number of blocks, or the megabytes of full ones. A header has only 80 bytes.",
             size / 10**5: "This would be a block every minute. An hour has only 6.",
+            size * 10 / 6 / 10**6: "This would be 10 blocks an hour. With one every ten minutes, an hour has 6.",
             size / 365 / 10**6: "This is one day.",
             size / 6 / 10**6: "This would be a block every hour. An hour has 6.",
         },
@@ -259,21 +260,21 @@ def code(answer: object) -> Verdict:
     )
 
 
-def read_differences(bits: str, count: int, size: int, gap: int = 1, worth: int | None = None) -> list[int]:
+def read_differences(bits: str, count: int, width: int, gap: int = 1, worth: int | None = None) -> list[int]:
     """Reads a Golomb-Rice code. The last two arguments are for mistakes: the bits between the ones and the remainder, and what a one is worth."""
     found, at = [], 0
     for _ in range(count):
         ones = (bits + "0").index("0", min(at, len(bits))) - at
-        at += ones + gap + size
-        found.append(ones * (worth or 2**size) + int(bits[at - size : at] or "0", 2))
+        at += ones + gap + width
+        found.append(ones * (worth or 2**width) + int(bits[at - width : at] or "0", 2))
     return found
 
 
 def read_numbers(filters: list[Filter], answer: object) -> Verdict:
     """Which numbers does a filter have?"""
 
-    def read(bits: str, count: int, size: int, **mistake: int) -> list[int]:
-        return list(accumulate(read_differences(bits, count, size, **mistake)))
+    def read(bits: str, count: int, width: int, **mistake: int) -> list[int]:
+        return list(accumulate(read_differences(bits, count, width, **mistake)))
 
     largest = max(filters, key=lambda found: found.count)
     return check_function(
@@ -283,11 +284,11 @@ def read_numbers(filters: list[Filter], answer: object) -> Verdict:
         f"Your function has read the node's filter of block {largest.height}: {largest.count} locks in {largest.size} bytes.",
         {
             read_differences: "These are the differences. Add each to the number before it.",
-            lambda bits, count, size: read(bits, count, size, gap=0): "The zero behind the ones is not a part of the remainder. Skip it.",
-            lambda bits, count, size: read(bits, count, size, worth=4): "A one is worth `2 ** size`. That was 4 only in the example.",
-            lambda bits, count, size: read(bits, count, 2): "The remainder has `size` bits. That was 2 only in the example.",
-            lambda bits, count, size: read(bits, 1, size): "This is only the first number. There are `count` of them, so `return` comes after the loop.",
-            lambda bits, count, size: read(bits, 1, size) * count: "You read the same bits each time. Go on behind them.",
+            lambda bits, count, width: read(bits, count, width, gap=0): "The zero behind the ones is not a part of the remainder. Skip it.",
+            lambda bits, count, width: read(bits, count, width, worth=4): "A one is worth `2 ** width`. That was 4 only in the example.",
+            lambda bits, count, width: read(bits, count, 2): "The remainder has `width` bits. That was 2 only in the example.",
+            lambda bits, count, width: read(bits, 1, width): "This is only the first number. There are `count` of them, so `return` comes after the loop.",
+            lambda bits, count, width: read(bits, 1, width) * count: "You read the same bits each time. Go on behind them.",
         },
     )
 
@@ -334,7 +335,9 @@ def balance(transactions: list[Transfer], locks: list[bytes], answer: object) ->
         right,
         "Add the values of the coins that have one of your locks, and whose name is in no `inputs`.",
         {
-            sum(unspent(transactions, locks, with_spent=True)): "This is all that you ever got. But you have spent one coin: its name is in some `inputs`.",
+            sum(unspent(transactions, locks, with_spent=True)): (
+                "This is all that you ever got, but you have spent one coin. Look for `coin.name`, not the coin itself, in the `inputs` of all transactions."
+            ),
             sum(unspent(transactions, None)): strangers,
             sum(unspent(transactions, None, with_spent=True)): strangers,
             sum(unspent(transactions, locks[:1])): "This is what your first lock has. You have three.",
