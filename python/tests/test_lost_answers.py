@@ -88,7 +88,8 @@ def test_payment_without_an_answer_says_so(network: Network, proxy: Proxy, monke
     assert isinstance(raised.value, MaybeSent)
     proxy.answers = lambda _: True
     monkeypatch.undo()
-    assert pay().txid == raised.value.txid
+    with pytest.warns(TallyWarning, match=f"{raised.value.txid} of 5.* had no answer, but a node has it"):
+        assert pay().txid == raised.value.txid
     network.mine()
     assert network.bob.balance == 1005
     assert len(alice.history) == 2

@@ -37,7 +37,8 @@ def execute(words: list[str], text: str) -> subprocess.CompletedProcess[str]:
     with watched():
         done = subprocess.run(words, input=text, capture_output=True, text=True, encoding="utf-8", env=environment(), **SHIELDED)
     if BACKGROUND not in words:
-        for warning in re.findall(r"^warning: (.+)", done.stderr, re.MULTILINE):
+        # The wallet says only once what became of a payment, also if that is good news.
+        for warning in re.findall(r"^(?:warning|note(?=.*(?:payment [0-9a-f]{64}|sent again))): (.+)", done.stderr, re.MULTILINE):
             warnings.warn(warning, TallyWarning, callers_level())
     return done
 
