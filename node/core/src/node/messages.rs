@@ -8,7 +8,8 @@ use tally_wire::{InventoryItem, Message};
 
 use crate::node::Node;
 use crate::node::peers::connection::Violation;
-use crate::node::peers::peer::{Peer, PeerId};
+use crate::node::peers::peer::PeerId;
+use crate::node::peers::state::Peer;
 use crate::node::relay::announce::PeerCompact;
 use crate::node::relay::requests::Asks;
 use crate::node::serve::FilterRequest;
@@ -48,9 +49,14 @@ impl Node {
             }
 
             // Where are other nodes? (discovery)
-            Message::GetAddresses => self.on_get_addresses(id),
-            Message::Addresses(records) => self.on_addresses(id, records),
-            Message::OnionAddresses(records) => self.on_onion_addresses(id, records),
+            Message::GetAddresses => {
+                let outputs = self.net.discovery.on_get_addresses(id, self.now);
+                self.carry_out(outputs);
+            }
+            Message::Addresses(records) => self.net.discovery.on_addresses(id, records, self.now, &mut self.net.random),
+            Message::OnionAddresses(records) => {
+                self.net.discovery.on_onion_addresses(id, records, self.now, &mut self.net.random)
+            }
 
             // Something new (relay, sync)
             Message::Inventory(items) => self.on_inventory(id, &items),

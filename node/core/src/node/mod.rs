@@ -12,8 +12,8 @@
 //! call. What the call is about is in the file of its subject, as methods of `Node`. Begin with `messages`, which shows
 //! the method for each message of a peer, or with `tip_change`, which tells what happens when the tip moves.
 //!
-//! Everything that needs only its own state (pings, bans, announced transactions …) is a type without access to the
-//! node. It returns what is to be done, and the node does it.
+//! Everything that needs only its own state (discovery, pings, bans, announced transactions …) is a type without access
+//! to the node. It returns what is to be done, and the node does it.
 
 pub mod discovery;
 pub mod limits;
@@ -23,6 +23,7 @@ pub mod peers;
 pub(crate) mod relay;
 pub(crate) mod serve;
 pub(crate) mod sync;
+mod tick;
 mod tip_change;
 pub mod witness_checks;
 
@@ -46,18 +47,19 @@ use crate::input::{Random, Recent, WallClock};
 use crate::mempool::estimate::SavedEstimates;
 use crate::mempool::{Mempool, RelayPolicy};
 use crate::mining::BlockTemplate;
-use crate::node::discovery::address_book::{AddressBook, SavedBook};
+use crate::node::discovery::Discovery;
+use crate::node::discovery::address_book::AddressBook;
 use crate::node::discovery::buckets::Secret;
-use crate::node::discovery::outbound::{Calls, FindingConfig, TipAge};
-use crate::node::discovery::{AddressAnswers, Seeds};
+use crate::node::discovery::outbound::FindingConfig;
 use crate::node::limits::{
     DEFAULT_TRICKLE_MEAN_MS, HOUSEKEEPING_MS, MAX_BLOCK_SOURCES, MAX_INBOUND_PEERS, MAX_USER_AGENT_KEPT,
     PING_INTERVAL_MS, REFUSALS_REMEMBERED,
 };
-use crate::node::output::{BlockWait, Outbox};
+use crate::node::output::Outbox;
 use crate::node::peers::bans::{Ban, BanList};
 use crate::node::peers::operator::Redial;
-use crate::node::peers::peer::{PeerId, Peers};
+use crate::node::peers::peer::PeerId;
+use crate::node::peers::state::Peers;
 use crate::node::peers::{Callers, ClockSkew};
 use crate::node::relay::RelayMemory;
 use crate::node::relay::announce::{HighBandwidth, TipHeaders, Trickle};
@@ -83,6 +85,12 @@ pub struct Node {
     pub(crate) halted: bool,
 }
 
+#[derive(Clone, Copy, Debug)]
+struct BlockWait {
+    has_peers: bool,
+    since: Timestamp,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SyncProgress {
     pub headers: Height,
@@ -105,7 +113,7 @@ impl Node {
         now: Timestamp,
     ) -> Result<Node, ChainError> {
         config.user_agent.truncate(MAX_USER_AGENT_KEPT);
-        let mut chain = Chain::open(Arc::clone(&params), store)?;
+        let mut chain = Chain::open(params, store)?;
         if let Some(hash) = config.assume_valid {
             chain.assume_valid(hash);
         }
@@ -116,10 +124,13 @@ impl Node {
         if let Some(saved) = config.estimates.take() {
             mempool.restore_estimates(&saved);
         }
+        let saved = config.finding.saved.take();
+        let finding = FindingConfig { saved, ..config.finding.clone() };
+        let discovery = Discovery::new(finding, config.services(), chain.params(), chain.genesis_hash(), seed, now);
         let mut node = Node {
             mempool,
             chain,
-            net: Net::new(&config, &params, seed, now),
+            net: Net::new(&config, discovery, seed, now),
             now,
             outbox: Outbox::default(),
             housekeeping_at: now.saturating_add_millis(HOUSEKEEPING_MS),
@@ -141,7 +152,7 @@ impl Node {
         self.turn(now, |node| {
             node.chain.set_clock(new);
             node.net.bans.set_clock(new);
-            node.net.book.set_clock(new);
+            node.net.discovery.book.set_clock(new);
             node.net.clock_skew.set_forward(old.millis_to(new));
             for peer in node.net.peers.values_mut() {
                 // What was too early may be acceptable now.
@@ -193,7 +204,8 @@ impl Node {
     pub fn flush(&mut self, now: Timestamp) {
         self.turn(now, |node| {
             node.chain.flush();
-            node.save_book();
+            let outputs = node.net.discovery.save_book();
+            node.carry_out(outputs);
         });
     }
 
@@ -210,6 +222,33 @@ impl Node {
 
     pub fn mempool(&self) -> &Mempool {
         &self.mempool
+    }
+
+    pub fn address_book(&self) -> &AddressBook {
+        &self.net.discovery.book
+    }
+
+    /// The hidden service that leads to this node, with its port.
+    pub fn onion(&self) -> Option<(OnionAddress, u16)> {
+        self.net.discovery.onion()
+    }
+
+    /// The driver has a hidden service, which leads to this node.
+    pub fn set_onion(&mut self, now: Timestamp, address: OnionAddress, port: u16) {
+        self.turn(now, |node| {
+            let outputs = node.net.discovery.set_onion(address, port, now);
+            node.carry_out(outputs);
+        });
+    }
+
+    /// The driver has looked up a seed's name, or tried to. The ports are those of the name, or the network's.
+    pub fn handle_seed(&mut self, now: Timestamp, name: &str, addresses: &[SocketAddr]) {
+        self.turn(now, |node| node.net.discovery.on_seed(name, addresses, now, &mut node.net.random));
+    }
+
+    /// A node of this network was met on the LAN: it is worth a call.
+    pub fn handle_neighbour(&mut self, now: Timestamp, address: SocketAddr) {
+        self.turn(now, |node| node.net.discovery.on_neighbour(address, now));
     }
 
     pub fn template(&self, now: Timestamp) -> BlockTemplate {
@@ -240,6 +279,16 @@ impl Node {
             self.net.peers.note_sent(&id, size);
         }
         self.output(Output::Send { peer: id, message });
+    }
+
+    /// Does what a part of the node has returned.
+    pub(crate) fn carry_out(&mut self, outputs: impl IntoIterator<Item = Output>) {
+        for output in outputs {
+            match output {
+                Output::Send { peer, message } => self.send(peer, message),
+                other => self.output(other),
+            }
+        }
     }
 
     pub(crate) fn output(&mut self, output: Output) {
@@ -372,28 +421,11 @@ pub(crate) struct Net {
     pub upload: Upload,
     pub turns: Turns,
 
-    pub book: AddressBook,
-    pub answers: AddressAnswers,
-    /// The hidden service that leads to this node, with its port.
-    pub own_onion: Option<(OnionAddress, u16)>,
-    pub seeds: Seeds,
-    pub calls: Calls,
-    pub tip_age: TipAge,
-    /// The block-only peers of the last run that have not been called yet.
-    pub anchors: Vec<SocketAddr>,
-    pub save_book_at: Option<Timestamp>,
+    pub discovery: Discovery,
 }
 
 impl Net {
-    pub fn new(config: &NodeConfig, params: &Params, seed: u64, now: Timestamp) -> Net {
-        let finding = &config.finding;
-        let secret = finding.secret.unwrap_or_else(|| Secret::from_seed(seed));
-        let (groups, defences) = (finding.groups, finding.defences);
-        let book = match &finding.saved {
-            Some(saved) => AddressBook::restore(saved, seed, groups, defences),
-            None => AddressBook::new(secret, seed, groups, defences),
-        };
-        let anchors = finding.saved.as_ref().filter(|_| defences.anchors).map(SavedBook::anchors);
+    pub fn new(config: &NodeConfig, discovery: Discovery, seed: u64, now: Timestamp) -> Net {
         let mut redial = Redial::default();
         for address in &config.connect {
             // An address that is named twice is called once.
@@ -402,7 +434,7 @@ impl Net {
         Net {
             peers: Peers::default(),
             random: Random::new(seed),
-            secret: *book.secret(),
+            secret: *discovery.book.secret(),
             peer_left: false,
             bans: BanList::restore(config.bans.clone()),
             callers: Callers::default(),
@@ -424,18 +456,7 @@ impl Net {
             tip_headers: TipHeaders::default(),
             upload: Upload::new(config.max_upload_per_day, now),
             turns: Turns::new(now),
-            answers: AddressAnswers::default(),
-            own_onion: None,
-            seeds: Seeds::new(&finding.seeds, &params.seeds, book.len(), now),
-            calls: Calls::new(now),
-            tip_age: TipAge::new(now),
-            anchors: anchors.unwrap_or_default(),
-            save_book_at: None,
-            book,
+            discovery,
         }
-    }
-
-    pub fn save_book_by(&mut self, at: Timestamp) {
-        self.save_book_at = Some(self.save_book_at.map_or(at, |earlier| earlier.min(at)));
     }
 }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use tally_node_core::node::NodeConfig;
 use tally_node_core::node::discovery::address_book::SavedBook;
-use tally_node_core::node::discovery::buckets::AddressGroups;
-use tally_node_core::node::discovery::outbound::{EclipseDefences, FindingConfig};
+use tally_node_core::node::discovery::buckets::{AddressGroups, EclipseDefences};
+use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::peers::connection::DisconnectReason;
 use tally_node_core::node::peers::peer::{Direction, PeerId, Role};
 use tally_node_core::testing;

@@ -21,7 +21,8 @@ use std::net::SocketAddr;
 
 use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::input::Random;
-use tally_node_core::node::discovery::outbound::{EclipseDefences, FindingConfig};
+use tally_node_core::node::discovery::buckets::EclipseDefences;
+use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::limits::{CALL_PACE_MS, OUTBOUND_PEERS};
 use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_node_core::node::{Node, NodeConfig, Output};

@@ -28,10 +28,9 @@ use tally_wire::{AddressRecord, Services};
 
 use crate::input::{Random, SavedError, WallClock, decode_saved, encode_saved, first_u64};
 use crate::node::discovery::buckets::{
-    AddressGroups, BUCKET_PLACES, BucketPlace, Group, Purpose, Scope, Secret, Table, address_bytes, canonical,
-    is_dialable, scope,
+    AddressGroups, BUCKET_PLACES, BucketPlace, EclipseDefences, Group, Purpose, Scope, Secret, Table, address_bytes,
+    canonical, is_dialable, scope,
 };
-use crate::node::discovery::outbound::EclipseDefences;
 use crate::node::limits::{
     ADDRESS_DOUBTFUL_SECONDS, ADDRESS_HORIZON_SECONDS, CONTEST_PATIENCE_SECONDS, CONTEST_SUCCESS_SECONDS,
     MAX_ADDRESS_BOOK, MAX_ANCHORS, MAX_CONTESTS, MAX_NEW_PLACES, MAX_OWN_ADDRESSES, MAX_SEED_ADDRESSES, NEW_BUCKETS,
@@ -100,7 +99,7 @@ impl AddressBook {
         self.clock = clock;
     }
 
-    fn today(&self, now: Timestamp) -> u32 {
+    pub(super) fn today(&self, now: Timestamp) -> u32 {
         self.clock.date(now).as_seconds()
     }
 

@@ -12,6 +12,32 @@ use crate::node::peers::peer::PeerId;
 
 pub use tally_wire::groups::{AddressGroups, Group, Scope, canonical, is_dialable, scope};
 
+/// What makes an *eclipse* expensive, in which an attacker becomes all of a node's peers. Each defence can be turned
+/// off, **in the laboratory only**, to see what it is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct EclipseDefences {
+    /// The bucket of an address depends on its group and on the teller. Without this, any address can take any place.
+    pub buckets: bool,
+    pub distinct_groups: bool,
+    /// An address loses its tried place only if it does not answer.
+    pub test_before_evict: bool,
+    /// Now and then the node calls an address only to find out whether it answers.
+    pub feelers: bool,
+    /// The block-only peers of the last run are called first.
+    pub anchors: bool,
+}
+
+impl EclipseDefences {
+    pub const ALL: EclipseDefences = EclipseDefences::each(true);
+
+    /// For the laboratory only.
+    pub const NONE: EclipseDefences = EclipseDefences::each(false);
+
+    const fn each(on: bool) -> EclipseDefences {
+        EclipseDefences { buckets: on, distinct_groups: on, test_before_evict: on, feelers: on, anchors: on }
+    }
+}
+
 /// One machine has one IPv4 address, and any address of an IPv6 /64.
 pub(crate) fn machine(ip: IpAddr) -> IpAddr {
     match ip.to_canonical() {

@@ -9,16 +9,19 @@
 //! addresses we call. An address that is new and recent goes on to two peers. For one address on one day they are
 //! always the same two, so that repeating it does not make it spread further.
 //!
-//! Then read [`address_book`], and [`outbound`], which lists the defences. The lab `eclipse` shows what happens without
-//! each.
+//! `Discovery` sees nothing of the node. It receives what happens to peers, and returns what is to be done. Then read
+//! [`address_book`] and [`outbound`]. [`buckets::EclipseDefences`] lists the defences; the lab `eclipse` turns each off.
 
 pub mod address_book;
 pub mod buckets;
 pub mod outbound;
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
-use tally_primitives::hash::sha256;
+use tally_primitives::hash::{BlockHash, sha256};
+use tally_primitives::params::Params;
 use tally_primitives::units::Timestamp;
 use tally_wire::limits::MAX_ADDRESSES;
 use tally_wire::onion::{OnionAddress, OnionRecord};
@@ -26,235 +29,320 @@ use tally_wire::stand_in::{is_stand_in, stand_in};
 use tally_wire::{AddressRecord, Message, Services};
 
 use crate::input::{Random, RateLimit, Recent, first_u64};
-use crate::node::Node;
 use crate::node::discovery::address_book::{AddressBook, AddressSource};
-use crate::node::discovery::buckets::{Purpose, Scope, address_bytes, canonical, is_dialable, scope};
-use crate::node::discovery::outbound::FindingConfig;
+use crate::node::discovery::buckets::{Purpose, Scope, Secret, address_bytes, canonical, is_dialable, scope};
+use crate::node::discovery::outbound::{Calls, FindingConfig, TipAge};
 use crate::node::limits::{
     ADDRESS_ANSWER_MS, ADDRESS_ANSWER_PERCENT, ADDRESS_BUCKET, ADDRESS_PENALTY_SECONDS, ADDRESS_REFILL_MS,
     ADDRESS_RELAY_PEERS, ADDRESS_RELAY_SECONDS, ADDRESS_TRICKLE_MS, KNOWN_ADDRESSES, MAX_RELAYED_ADDRESSES,
     MAX_SEED_PAUSE_MS, MAX_SEEDS, MIN_ADDRESS_ANSWER, OWN_ADDRESS_MS, SEED_PATIENCE_MS,
 };
 use crate::node::output::Output;
-use crate::node::peers::peer::{Peer, PeerId, Role};
+use crate::node::peers::peer::{PeerId, Role};
 
 const DAY_SECONDS: u32 = 24 * 60 * 60;
 
-impl FindingConfig {
-    /// How far away a peer is. Behind a proxy nobody is near: callers that come through Tor seem to be on this machine.
-    fn distance(&self, peer: &Peer) -> Scope {
-        if self.behind_proxy { Scope::Public } else { scope(peer.address.ip()) }
-    }
+#[derive(Debug)]
+pub(crate) struct Discovery {
+    config: FindingConfig,
+    params: Arc<Params>,
+    genesis: BlockHash,
+    /// What this node offers.
+    services: Services,
+    /// The hidden service that leads to this node, with its port.
+    onion: Option<(OnionAddress, u16)>,
+    pub book: AddressBook,
+    save_book_at: Option<Timestamp>,
+    /// Boxed: a tree keeps room for entries that it does not have.
+    peers: BTreeMap<PeerId, Box<GossipPeer>>,
+    /// When addresses are due for a peer: computed once, since it is asked for after every message.
+    gossip_at: Option<Timestamp>,
+    answers: AddressAnswers,
+    seeds: Seeds,
+    calls: Calls,
+    tip_age: TipAge,
+    /// The block-only peers of the last run that have not been called yet.
+    anchors: Vec<SocketAddr>,
 }
 
-impl Node {
-    pub(crate) fn ask_for_addresses(&mut self, id: PeerId) {
-        if let Some(peer) = self.net.peers.get_mut(&id) {
-            peer.addresses.asked();
+/// All that discovery learns about a peer.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Contact {
+    pub address: SocketAddr,
+    pub listen_address: Option<SocketAddr>,
+    pub role: Role,
+    pub services: Services,
+    pub connected_at: Timestamp,
+    pub is_ready: bool,
+    pub relays: bool,
+}
+
+#[derive(Debug)]
+struct GossipPeer {
+    contact: Contact,
+    /// Behind a proxy nobody is near: callers that come through Tor seem to be on this machine.
+    distance: Scope,
+    addresses: PeerAddresses,
+}
+
+impl Discovery {
+    pub fn new(
+        mut config: FindingConfig,
+        services: Services,
+        params: &Arc<Params>,
+        genesis: BlockHash,
+        seed: u64,
+        now: Timestamp,
+    ) -> Discovery {
+        let (groups, defences) = (config.groups, config.defences);
+        let saved = config.saved.take();
+        let book = match &saved {
+            Some(saved) => AddressBook::restore(saved, seed, groups, defences),
+            None => AddressBook::new(config.secret.unwrap_or_else(|| Secret::from_seed(seed)), seed, groups, defences),
+        };
+        Discovery {
+            params: Arc::clone(params),
+            genesis,
+            services,
+            onion: None,
+            save_book_at: None,
+            peers: BTreeMap::new(),
+            gossip_at: None,
+            answers: AddressAnswers::default(),
+            seeds: Seeds::new(&config.seeds, &params.seeds, book.len(), now),
+            calls: Calls::new(now),
+            tip_age: TipAge::new(now),
+            anchors: saved.filter(|_| defences.anchors).map(|saved| saved.anchors()).unwrap_or_default(),
+            book,
+            config,
         }
-        self.send(id, Message::GetAddresses);
-        self.tell_own_address(id);
+    }
+
+    pub fn next_timeout(&self) -> Option<Timestamp> {
+        if !self.config.is_on() {
+            return self.gossip_at;
+        }
+        [self.gossip_at, self.calls.next_timeout(), self.seeds.next_timeout(), self.save_book_at]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    /// A peer has connected, or its handshake has made a step.
+    pub fn note_peer(&mut self, id: PeerId, contact: Contact) {
+        let distance = if self.config.behind_proxy { Scope::Public } else { scope(contact.address.ip()) };
+        let new = || Box::new(GossipPeer { contact, distance, addresses: PeerAddresses::new(contact.connected_at) });
+        self.peers.entry(id).or_insert_with(new).contact = contact;
+    }
+
+    fn contact(&self, id: PeerId) -> Option<Contact> {
+        self.peers.get(&id).map(|peer| peer.contact)
+    }
+
+    fn contacts(&self) -> impl Iterator<Item = &Contact> {
+        self.peers.values().map(|peer| &peer.contact)
+    }
+
+    /// Whether a peer that we called is connected.
+    fn is_online(&self) -> bool {
+        self.contacts().any(|peer| peer.is_ready && peer.role != Role::Inbound)
+    }
+
+    /// What we say first to a peer that we called.
+    pub fn ask_for_addresses(&mut self, id: PeerId, now: Timestamp) -> Vec<Output> {
+        let is_asked = |peer: &&mut Box<GossipPeer>| self.config.gossip && peer.contact.role != Role::BlockOnly;
+        let Some(peer) = self.peers.get_mut(&id).filter(is_asked) else {
+            return Vec::new();
+        };
+        peer.addresses.asked();
+        let mut outputs = vec![Output::Send { peer: id, message: Message::GetAddresses }];
+        outputs.extend(self.tell_own_address(id, now));
+        outputs
     }
 
     /// Answered once a connection, and only to peers that called us.
-    pub(crate) fn on_get_addresses(&mut self, id: PeerId) {
-        let net = &mut self.net;
-        let Some(peer) = net.peers.get_mut(&id) else {
-            return;
+    pub fn on_get_addresses(&mut self, id: PeerId, now: Timestamp) -> Vec<Output> {
+        let Some(peer) = self.peers.get_mut(&id) else {
+            return Vec::new();
         };
-        let is_caller = peer.role == Role::Inbound && peer.relays();
+        let is_caller = peer.contact.role == Role::Inbound && peer.contact.relays;
         let is_first = !std::mem::replace(&mut peer.addresses.answered, true);
-        if is_first && is_caller && self.config.finding.gossip {
-            let distance = self.config.finding.distance(peer);
-            let records = net.answers.answer(distance, &mut net.book, self.now);
-            self.tell_addresses(id, records);
+        if !(is_first && is_caller && self.config.gossip) {
+            return Vec::new();
         }
+        let records = self.answers.answer(peer.distance, &mut self.book, now);
+        self.tell_addresses(id, records)
     }
 
     /// A stand-in means nothing to others: they hear the name of the hidden service, or nothing if it is another name.
-    fn tell_addresses(&mut self, id: PeerId, records: Vec<AddressRecord>) {
+    fn tell_addresses(&self, peer: PeerId, records: Vec<AddressRecord>) -> Vec<Output> {
         let (names, records): (Vec<_>, Vec<_>) =
             records.into_iter().partition(|record| is_stand_in(record.address.ip()));
-        let onions: Vec<OnionRecord> = names.iter().filter_map(|record| self.net.book.onion_record(record)).collect();
-        if !records.is_empty() || names.is_empty() {
-            self.send(id, Message::Addresses(records));
-        }
-        if !onions.is_empty() {
-            self.send(id, Message::OnionAddresses(onions));
-        }
+        let onions: Vec<OnionRecord> = names.iter().filter_map(|record| self.book.onion_record(record)).collect();
+        let plain = (!records.is_empty() || names.is_empty()).then_some(Message::Addresses(records));
+        let hidden = (!onions.is_empty()).then_some(Message::OnionAddresses(onions));
+        plain.into_iter().chain(hidden).map(|message| Output::Send { peer, message }).collect()
     }
 
-    pub(crate) fn on_addresses(&mut self, id: PeerId, mut records: Vec<AddressRecord>) {
+    pub fn on_addresses(&mut self, id: PeerId, mut records: Vec<AddressRecord>, now: Timestamp, random: &mut Random) {
         // Long messages are answers to our question.
         let is_news = records.len() <= MAX_RELAYED_ADDRESSES;
-        records.truncate(self.accept_addresses(id, records.len()));
-        records.retain(|record| !is_stand_in(record.address.ip()));
-        for record in records {
-            self.hear_address(id, record, ADDRESS_PENALTY_SECONDS, is_news);
+        records.truncate(self.accept_addresses(id, records.len(), now));
+        for record in records.into_iter().filter(|record| !is_stand_in(record.address.ip())) {
+            self.hear_address(id, record, ADDRESS_PENALTY_SECONDS, now);
+            if is_news {
+                self.pass_on(id, record, now, random);
+            }
         }
     }
 
     /// A node without a proxy cannot call these addresses. It passes them on to others that can.
-    pub(crate) fn on_onion_addresses(&mut self, id: PeerId, mut records: Vec<OnionRecord>) {
+    pub fn on_onion_addresses(
+        &mut self,
+        id: PeerId,
+        mut records: Vec<OnionRecord>,
+        now: Timestamp,
+        random: &mut Random,
+    ) {
         let is_news = records.len() <= MAX_RELAYED_ADDRESSES;
-        records.truncate(self.accept_addresses(id, records.len()));
+        records.truncate(self.accept_addresses(id, records.len(), now));
         for onion in records {
-            let record = self.net.book.name_onion(&onion);
-            self.hear_address(id, record, ADDRESS_PENALTY_SECONDS, is_news);
-            self.net.book.forget_name_without_place(record.address);
+            let record = self.book.name_onion(&onion);
+            self.hear_address(id, record, ADDRESS_PENALTY_SECONDS, now);
+            if is_news {
+                self.pass_on(id, record, now, random);
+            }
+            self.book.forget_name_without_place(record.address);
         }
     }
 
     /// How many addresses of a message count. Of a peer that tells too many, the node ignores the rest.
-    fn accept_addresses(&mut self, id: PeerId, offered: usize) -> usize {
-        let (now, gossip) = (self.now, self.config.finding.gossip);
-        let peer = self.net.peers.get_mut(&id).filter(|peer| gossip && peer.relays());
+    fn accept_addresses(&mut self, id: PeerId, offered: usize, now: Timestamp) -> usize {
+        let peer = self.peers.get_mut(&id).filter(|peer| self.config.gossip && peer.contact.relays);
         peer.map_or(0, |peer| peer.addresses.accept(offered, now))
     }
 
     /// A peer that called us says where it listens: that is as good as telling its address.
-    pub(crate) fn hear_listen_address(&mut self, id: PeerId) {
-        if !self.config.finding.gossip {
-            return;
-        }
-        let Some(peer) = self.net.peers.get(&id).filter(|peer| peer.role == Role::Inbound) else {
-            return;
-        };
-        if let Some(address) = peer.listen_address() {
-            let record = AddressRecord { last_seen: self.today(), services: peer.services().of_node(), address };
-            self.hear_address(id, record, 0, true);
+    pub fn hear_listen_address(&mut self, id: PeerId, now: Timestamp, random: &mut Random) {
+        if let Some(Contact { role: Role::Inbound, listen_address: Some(address), services, .. }) = self.contact(id)
+            && self.config.gossip
+        {
+            let record = AddressRecord { last_seen: self.book.today(now), services, address };
+            self.hear_address(id, record, 0, now);
+            self.pass_on(id, record, now, random);
         }
     }
 
-    fn hear_address(&mut self, id: PeerId, record: AddressRecord, penalty: u32, is_news: bool) {
-        let today = self.today();
-        let Some(peer) = self.net.peers.get_mut(&id) else {
+    fn hear_address(&mut self, id: PeerId, record: AddressRecord, penalty: u32, now: Timestamp) {
+        let Some(peer) = self.peers.get_mut(&id) else {
             return;
         };
+        peer.addresses.note_known(canonical(record.address));
+        let teller = peer.contact.listen_address.unwrap_or(SocketAddr::new(peer.contact.address.ip(), 0));
+        let source = AddressSource { group: self.book.group(teller), scope: peer.distance, penalty };
+        if self.book.heard(record, source, now) {
+            self.calls.wake(now);
+        }
+    }
+
+    /// Passes a recent address on to two peers, chosen by address and day.
+    fn pass_on(&mut self, from: PeerId, record: AddressRecord, now: Timestamp, random: &mut Random) {
         let record = AddressRecord { address: canonical(record.address), ..record };
-        peer.addresses.note_known(record.address);
-        let teller = peer.listen_address().unwrap_or(SocketAddr::new(peer.address.ip(), 0));
-        let distance = self.config.finding.distance(peer);
-        let source = AddressSource { group: self.net.book.group(teller), scope: distance, penalty };
-        if self.net.book.heard(record, source, self.now) {
-            self.net.calls.wake(self.now);
+        let is_recent = self.book.today(now).abs_diff(record.last_seen) <= ADDRESS_RELAY_SECONDS;
+        if !is_recent || !is_dialable(record.address) || self.book.is_own(record.address) {
+            return;
         }
-        let is_recent = today.abs_diff(record.last_seen) <= ADDRESS_RELAY_SECONDS;
-        if is_news && is_recent && is_dialable(record.address) && !self.net.book.is_own(record.address) {
-            self.pass_on(id, record);
-        }
-    }
-
-    /// Passes an address on to two peers, chosen by address and day.
-    fn pass_on(&mut self, from: PeerId, record: AddressRecord) {
-        let address = address_bytes(record.address);
-        let day = (self.now.as_seconds() / DAY_SECONDS).to_le_bytes();
-        let secret = self.net.secret;
-        let finding = &self.config.finding;
-        let means_something =
-            |peer: &&Peer| peer.id != from && peer.relays() && finding.distance(peer) <= scope(record.address.ip());
-        let rank = |peer: &Peer| (secret.hash(Purpose::Relay, &[&address, &day, &peer.id.0.to_le_bytes()]), peer.id);
-        let mut peers: Vec<(u64, PeerId)> = self.net.peers.ready().filter(means_something).map(rank).collect();
-        peers.sort_unstable();
-        for (_, id) in peers.into_iter().take(ADDRESS_RELAY_PEERS) {
-            if let Some(peer) = self.net.peers.get_mut(&id) {
-                peer.addresses.queue(record, self.now, &mut self.net.random);
+        let (address, day) = (address_bytes(record.address), (now.as_seconds() / DAY_SECONDS).to_le_bytes());
+        let mut ranked = Vec::new();
+        for (id, peer) in &mut self.peers {
+            let means_something = peer.distance <= scope(record.address.ip());
+            if *id != from && peer.contact.is_ready && peer.contact.relays && means_something {
+                ranked.push((self.book.secret().hash(Purpose::Relay, &[&address, &day, &id.0.to_le_bytes()]), peer));
             }
         }
+        ranked.sort_by_key(|(rank, _)| *rank);
+        for (_, peer) in ranked.into_iter().take(ADDRESS_RELAY_PEERS) {
+            peer.addresses.queue(record, now, random);
+        }
+        self.plan_gossip();
     }
 
     /// Tells a peer that we called where we listen, if we know.
-    fn tell_own_address(&mut self, id: PeerId) {
-        let (last_seen, services, onion) = (self.today(), self.config.services(), self.net.own_onion);
-        let finding = &self.config.finding;
-        let Some(peer) = self.net.peers.get_mut(&id).filter(|peer| peer.role != Role::Inbound && peer.relays()) else {
-            return;
+    fn tell_own_address(&mut self, id: PeerId, now: Timestamp) -> Vec<Output> {
+        let (last_seen, services) = (self.book.today(now), self.services);
+        let is_told = |peer: &Contact| peer.is_ready && peer.role != Role::Inbound && peer.relays;
+        let Some(peer) = self.peers.get_mut(&id).filter(|peer| is_told(&peer.contact)) else {
+            return Vec::new();
         };
-        let distance = finding.distance(peer);
-        let address = finding.own_address.filter(|address| distance <= scope(address.ip()));
-        if address.is_some() || onion.is_some() {
-            peer.addresses.note_own_told(self.now);
+        let plain = self.config.own_address.filter(|address| peer.distance <= scope(address.ip()));
+        let plain = plain.map(|address| Message::Addresses(vec![AddressRecord { last_seen, services, address }]));
+        let hidden = self.onion.map(|(address, port)| OnionRecord { last_seen, services, address, port });
+        let hidden = hidden.map(|record| Message::OnionAddresses(vec![record]));
+        if plain.is_some() || hidden.is_some() {
+            peer.addresses.note_own_told(now);
+            self.plan_gossip();
         }
-        if let Some(address) = address {
-            self.send(id, Message::Addresses(vec![AddressRecord { last_seen, services, address }]));
-        }
-        if let Some((address, port)) = onion {
-            self.send(id, Message::OnionAddresses(vec![OnionRecord { last_seen, services, address, port }]));
-        }
+        plain.into_iter().chain(hidden).map(|message| Output::Send { peer: id, message }).collect()
     }
 
-    /// The hidden service that leads to this node, with its port.
     pub fn onion(&self) -> Option<(OnionAddress, u16)> {
-        self.net.own_onion
+        self.onion
     }
 
-    /// The driver has a hidden service, which leads to this node.
-    pub fn set_onion(&mut self, now: Timestamp, address: OnionAddress, port: u16) {
-        self.turn(now, |node| {
-            node.net.book.forget_own(stand_in(&address.to_string(), port));
-            node.net.own_onion = Some((address, port));
-            let peers: Vec<PeerId> = node.net.peers.ready().map(|peer| peer.id).collect();
-            for id in peers {
-                node.tell_own_address(id);
-            }
-        });
+    pub fn set_onion(&mut self, address: OnionAddress, port: u16, now: Timestamp) -> Vec<Output> {
+        self.book.forget_own(stand_in(&address.to_string(), port));
+        self.onion = Some((address, port));
+        let ids: Vec<PeerId> = self.peers.keys().copied().collect();
+        ids.into_iter().flat_map(|id| self.tell_own_address(id, now)).collect()
     }
 
     /// Sends the queues whose delay is over, and our own address once a day.
-    pub(crate) fn tick_gossip(&mut self, due: &[PeerId]) {
-        for id in due {
-            let Some(peer) = self.net.peers.ready_mut(id) else {
-                continue;
-            };
-            let is_own_due = peer.addresses.is_own_due(self.now);
-            if let Some(records) = peer.addresses.take_due(self.now) {
-                self.tell_addresses(*id, records);
+    pub fn send_due_addresses(&mut self, now: Timestamp) -> Vec<Output> {
+        let mut outputs = Vec::new();
+        if self.gossip_at.is_none_or(|at| at > now) {
+            return outputs;
+        }
+        let mut due = Vec::new();
+        for (id, peer) in &mut self.peers {
+            due.push((*id, peer.addresses.take_due(now), peer.addresses.is_own_due(now)));
+        }
+        for (id, records, is_own_due) in due {
+            if let Some(records) = records {
+                outputs.extend(self.tell_addresses(id, records));
             }
             if is_own_due {
-                self.tell_own_address(*id);
+                outputs.extend(self.tell_own_address(id, now));
             }
         }
+        self.plan_gossip();
+        outputs
     }
 
-    fn today(&self) -> u32 {
-        self.chain.date(self.now).as_seconds()
+    fn plan_gossip(&mut self) {
+        self.gossip_at = self.peers.values().filter_map(|peer| peer.addresses.due()).min();
     }
 
-    pub(super) fn ask_seeds(&mut self) {
-        let port = self.chain.params().peer_port;
-        let peers = &self.net.peers;
-        let has_peers = || peers.ready().any(|peer| peer.role != Role::Inbound);
-        let mut names = self.net.seeds.tick(self.now, has_peers);
-        names.retain(|name| match parse_address(name, port) {
-            Some(address) => {
-                self.on_seed(name, &[address]);
-                false
+    fn ask_seeds(&mut self, now: Timestamp, random: &mut Random) -> Option<Output> {
+        let mut names = Vec::new();
+        for name in self.seeds.tick(now, self.is_online()) {
+            match parse_address(&name, self.params.peer_port) {
+                Some(address) => self.on_seed(&name, &[address], now, random),
+                None => names.push(name),
             }
-            None => true,
-        });
-        if !names.is_empty() {
-            self.output(Output::ResolveSeeds { names });
         }
+        (!names.is_empty()).then_some(Output::ResolveSeeds { names })
     }
 
-    /// The driver has looked up a seed's name, or tried to. The ports are those of the name, or the network's.
-    pub fn handle_seed(&mut self, now: Timestamp, name: &str, addresses: &[SocketAddr]) {
-        self.turn(now, |node| node.on_seed(name, addresses));
+    pub fn on_seed(&mut self, name: &str, addresses: &[SocketAddr], now: Timestamp, random: &mut Random) {
+        self.book.heard_from_seed(name, addresses, now, random);
+        self.calls.wake(now);
     }
 
-    fn on_seed(&mut self, name: &str, addresses: &[SocketAddr]) {
-        self.net.book.heard_from_seed(name, addresses, self.now, &mut self.net.random);
-        self.net.calls.wake(self.now);
-    }
-
-    /// A node of this network was met on the LAN: it is worth a call.
-    pub fn handle_neighbour(&mut self, now: Timestamp, address: SocketAddr) {
-        self.turn(now, |node| {
-            let source = AddressSource { group: node.net.book.group(address), scope: Scope::Loopback, penalty: 0 };
-            let record = AddressRecord { last_seen: node.today(), services: Services::FULL_CHAIN, address };
-            node.net.book.heard(record, source, now);
-            node.net.calls.wake(now);
-        });
+    pub fn on_neighbour(&mut self, address: SocketAddr, now: Timestamp) {
+        let source = AddressSource { group: self.book.group(address), scope: Scope::Loopback, penalty: 0 };
+        let record = AddressRecord { last_seen: self.book.today(now), services: Services::FULL_CHAIN, address };
+        self.book.heard(record, source, now);
+        self.calls.wake(now);
     }
 }
 
@@ -263,7 +351,7 @@ impl Node {
 ///
 /// There is one answer for each distance: addresses of a LAN mean nothing outside.
 #[derive(Debug, Default)]
-pub(crate) struct AddressAnswers {
+struct AddressAnswers {
     by_scope: Vec<Answer>,
 }
 
@@ -295,7 +383,7 @@ impl AddressAnswers {
 }
 
 #[derive(Debug)]
-pub(crate) struct PeerAddresses {
+struct PeerAddresses {
     /// How many addresses it may tell us.
     welcome: RateLimit,
     answered: bool,
@@ -370,7 +458,7 @@ fn short(address: SocketAddr) -> u64 {
 /// Seeds are asked only when the book is empty, or when nobody in it answers: the owner of a seed learns who asks, and
 /// could answer with machines of its own.
 #[derive(Debug)]
-pub(crate) struct Seeds {
+struct Seeds {
     names: Vec<String>,
     ask_at: Timestamp,
     pause_ms: u64,
@@ -389,13 +477,13 @@ impl Seeds {
     }
 
     /// The seeds to ask, if it is time and `has_peers` is false.
-    pub fn tick(&mut self, now: Timestamp, has_peers: impl FnOnce() -> bool) -> Vec<String> {
+    pub fn tick(&mut self, now: Timestamp, has_peers: bool) -> Vec<String> {
         if self.names.is_empty() || now < self.ask_at {
             return Vec::new();
         }
         self.ask_at = now.saturating_add_millis(self.pause_ms);
         self.pause_ms = self.pause_ms.saturating_mul(2).min(MAX_SEED_PAUSE_MS);
-        if has_peers() { Vec::new() } else { self.names.clone() }
+        if has_peers { Vec::new() } else { self.names.clone() }
     }
 }
 

@@ -14,17 +14,17 @@ use tally_wire::Services;
 use tally_wire::stand_in::is_stand_in;
 
 use crate::input::Random;
-use crate::node::Node;
-use crate::node::discovery::address_book::{AddressBook, SavedBook};
-use crate::node::discovery::buckets::{AddressGroups, Group, Secret, canonical};
+use crate::node::discovery::Discovery;
+use crate::node::discovery::address_book::SavedBook;
+use crate::node::discovery::buckets::{AddressGroups, EclipseDefences, Group, Secret, canonical};
 use crate::node::limits::{
-    BLOCK_ONLY_PEERS, CALL_PACE_MS, DIAL_TIMEOUT_MS, EXTRA_PEER_TRIAL_MS, FEELER_MEAN_MS, MAX_ANCHORS,
-    MAX_INBOUND_PER_GROUP, MAX_SEARCH_PAUSE_MS, MIN_SEARCH_PAUSE_MS, MIN_STALE_TIP_MS, NAMED_DIAL_TIMEOUT_MS,
-    OUTBOUND_PEERS, SAVE_ANCHORS_MS, SAVE_BOOK_MS, STALE_TIP_SPACINGS,
+    BLOCK_ONLY_PEERS, CALL_PACE_MS, DIAL_TIMEOUT_MS, FEELER_MEAN_MS, MAX_ANCHORS, MAX_INBOUND_PER_GROUP,
+    MAX_SEARCH_PAUSE_MS, MIN_SEARCH_PAUSE_MS, MIN_STALE_TIP_MS, NAMED_DIAL_TIMEOUT_MS, OUTBOUND_PEERS, SAVE_ANCHORS_MS,
+    SAVE_BOOK_MS, STALE_TIP_SPACINGS,
 };
 use crate::node::output::Output;
-use crate::node::peers::connection::DisconnectReason;
-use crate::node::peers::peer::{Peer, PeerId, Role};
+use crate::node::peers::bans::BanList;
+use crate::node::peers::peer::{PeerId, Role};
 
 /// By default a node calls only the peers that it was told to call. [`FindingConfig::standard`] is for real nodes.
 #[derive(Clone, Debug)]
@@ -79,203 +79,176 @@ impl Default for FindingConfig {
     }
 }
 
-/// What makes an *eclipse* expensive, in which an attacker becomes all of a node's peers. Each defence can be turned off, **in the laboratory only**, to see what it is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct EclipseDefences {
-    /// The bucket of an address depends on its group and on the teller. Without this, any address can take any place.
-    pub buckets: bool,
-    pub distinct_groups: bool,
-    /// An address loses its tried place only if it does not answer.
-    pub test_before_evict: bool,
-    /// Now and then the node calls an address only to find out whether it answers.
-    pub feelers: bool,
-    /// The block-only peers of the last run are called first.
-    pub anchors: bool,
+/// What the rest of the node demands of the next peer.
+pub(crate) struct Wanted<'a> {
+    pub bans: &'a BanList,
+    /// Addresses that the operator added, which are called anyway.
+    pub added: Vec<SocketAddr>,
+    /// The node is so far behind that a peer with recent blocks is not enough.
+    pub old_blocks: bool,
 }
 
-impl EclipseDefences {
-    pub const ALL: EclipseDefences = EclipseDefences::each(true);
-
-    /// For the laboratory only.
-    pub const NONE: EclipseDefences = EclipseDefences::each(false);
-
-    const fn each(on: bool) -> EclipseDefences {
-        EclipseDefences { buckets: on, distinct_groups: on, test_before_evict: on, feelers: on, anchors: on }
-    }
-}
-
-impl Node {
-    pub(crate) fn tick_outbound(&mut self) {
-        if !self.config.finding.is_on() {
-            return;
-        }
-        let is_time_to_call = self.net.calls.tick(self.now);
-        if self.net.tip_age.tick(self.chain.tip().hash, self.chain.params().spacing_seconds, self.now) {
-            self.net.calls.wake(self.now);
-        }
-        self.drop_extra_peer();
-        self.ask_seeds();
+impl Discovery {
+    /// Asks seeds, makes the next call and saves the book, each if it is due.
+    pub fn find_peers(&mut self, wanted: &Wanted<'_>, now: Timestamp, random: &mut Random) -> Vec<Output> {
+        let is_time_to_call = self.calls.tick(now);
+        let mut outputs = Vec::from_iter(self.ask_seeds(now, random));
         if is_time_to_call {
-            self.net.book.decide_contests(self.now);
-            self.call_somebody();
+            self.book.decide_contests(now);
+            outputs.extend(self.call_somebody(wanted, now, random));
         }
-        self.save_book_if_due();
+        if self.book.take_changed() {
+            self.save_book_by(now.saturating_add_millis(SAVE_BOOK_MS));
+        }
+        if self.save_book_at.is_some_and(|at| at <= now) {
+            outputs.extend(self.save_book());
+        }
+        outputs
     }
 
-    fn call_somebody(&mut self) {
-        let now = self.now;
-        let Some(role) = self.missing_role() else {
-            return self.net.calls.rest(self.config.finding.defences.feelers, now);
+    pub fn watch_tip(&mut self, tip: BlockHash, now: Timestamp) {
+        if self.tip_age.tick(tip, self.params.spacing_seconds, now) {
+            self.calls.wake(now);
+        }
+    }
+
+    pub fn extra_peer_dropped(&mut self) {
+        self.tip_age.wants_extra_peer = false;
+    }
+
+    fn call_somebody(&mut self, wanted: &Wanted<'_>, now: Timestamp, random: &mut Random) -> Option<Output> {
+        let Some(role) = self.missing_role(now) else {
+            self.calls.rest(self.config.defences.feelers, now);
+            return None;
         };
-        let found = self.find_candidate(role);
+        let found = self.find_candidate(role, wanted, now);
         if role == Role::Feeler {
-            self.net.calls.plan_feeler(now, &mut self.net.random);
+            self.calls.plan_feeler(now, random);
         }
         let Some(address) = found else {
-            return self.net.calls.found_nobody(now);
+            self.calls.found_nobody(now);
+            return None;
         };
-        self.net.calls.begin(address, role, now);
+        self.calls.begin(address, role, now);
         // Offline every call fails, which says nothing about the addresses.
-        let is_online = self.net.peers.ready().any(|peer| peer.role != Role::Inbound);
-        self.net.book.attempt(address, now, is_online);
-        self.output(Output::Dial { address });
+        self.book.attempt(address, now, self.is_online());
+        Some(Output::Dial { address })
     }
 
-    fn missing_role(&self) -> Option<Role> {
-        let finding = &self.config.finding;
-        let calling = |role| self.net.calls.open().filter(|(_, other)| *other == role).count();
-        let count = |role| self.net.peers.with_role(role) + calling(role);
-        let lacks_block_only = count(Role::BlockOnly) < finding.block_only_peers;
-        let lacks_full = count(Role::Full) < finding.full_peers + usize::from(self.net.tip_age.wants_extra_peer);
-        let wants_feeler =
-            || finding.defences.feelers && self.net.calls.feeler_at <= self.now && count(Role::Feeler) == 0;
+    /// The connections, and the calls that are under way.
+    fn slots(&self) -> impl Iterator<Item = (SocketAddr, Role)> {
+        self.contacts().map(|peer| (peer.address, peer.role)).chain(self.calls.open())
+    }
+
+    fn missing_role(&self, now: Timestamp) -> Option<Role> {
+        let count = |role| self.slots().filter(|(_, other)| *other == role).count();
+        let lacks_block_only = count(Role::BlockOnly) < self.config.block_only_peers;
+        let lacks_full = count(Role::Full) < self.config.full_peers + usize::from(self.tip_age.wants_extra_peer);
+        let wants_feeler = self.config.defences.feelers && self.calls.feeler_at <= now && count(Role::Feeler) == 0;
         // Anchors are called before all others.
-        if lacks_block_only && (!self.net.anchors.is_empty() || !lacks_full) {
+        if lacks_block_only && (!self.anchors.is_empty() || !lacks_full) {
             Some(Role::BlockOnly)
         } else if lacks_full {
             Some(Role::Full)
         } else {
-            wants_feeler().then_some(Role::Feeler)
+            wants_feeler.then_some(Role::Feeler)
         }
     }
 
-    fn find_candidate(&mut self, role: Role) -> Option<SocketAddr> {
-        let now = self.now;
-        let taken = self.taken_addresses();
-        let behind_proxy = self.config.finding.behind_proxy;
-        let is_in_reach = |address: SocketAddr| behind_proxy || !is_stand_in(address.ip());
+    fn find_candidate(&mut self, role: Role, wanted: &Wanted<'_>, now: Timestamp) -> Option<SocketAddr> {
+        let taken = self.taken_addresses(&wanted.added);
+        let FindingConfig { behind_proxy, groups, defences, .. } = self.config;
+        let is_free = |address: SocketAddr| (behind_proxy || !is_stand_in(address.ip())) && !taken.contains(&address);
         if role == Role::BlockOnly {
-            while let Some(anchor) = self.net.anchors.pop() {
-                if is_in_reach(anchor) && !taken.contains(&anchor) && self.net.bans.may_call(now, anchor) {
+            while let Some(anchor) = self.anchors.pop() {
+                if is_free(anchor) && wanted.bans.may_call(now, anchor) {
                     return Some(anchor);
                 }
             }
         }
         if role == Role::Feeler
-            && let Some(contested) =
-                self.net.book.contested(now).filter(|address| is_in_reach(*address) && !taken.contains(address))
+            && let Some(contested) = self.book.contested(now).filter(|address| is_free(*address))
         {
             return Some(contested);
         }
-        let distinct = self.config.finding.defences.distinct_groups && role != Role::Feeler;
+        let distinct = defences.distinct_groups && role != Role::Feeler;
         let taken_groups = if distinct { self.taken_groups() } else { BTreeSet::new() };
-        let (bans, groups) = (&self.net.bans, self.config.finding.groups);
-        let recent_is_enough = !self.chain.is_far_behind();
-        self.net.book.choose(now, role == Role::Feeler, |address, entry| {
+        self.book.choose(now, role == Role::Feeler, |address, entry| {
             let has_blocks = entry.services.contains(Services::FULL_CHAIN)
-                || (recent_is_enough && entry.services.contains(Services::RECENT_BLOCKS));
+                || (!wanted.old_blocks && entry.services.contains(Services::RECENT_BLOCKS));
             has_blocks
-                && is_in_reach(address)
-                && !taken.contains(&address)
+                && is_free(address)
                 && !taken_groups.contains(&groups.group(address))
-                && bans.may_call(now, address)
+                && wanted.bans.may_call(now, address)
         })
     }
 
-    /// Addresses that are connected or being called, or that the operator added.
-    fn taken_addresses(&self) -> BTreeSet<SocketAddr> {
-        let peers = self.net.peers.values().filter_map(Peer::listen_address);
-        let calls = self.net.calls.open().map(|(address, _)| address);
-        let manual = self.net.redial.addresses();
-        peers.chain(calls).chain(manual).map(canonical).collect()
+    fn taken_addresses(&self, added: &[SocketAddr]) -> BTreeSet<SocketAddr> {
+        let peers = self.contacts().filter_map(|peer| peer.listen_address);
+        let calls = self.calls.open().map(|(address, _)| address);
+        peers.chain(calls).chain(added.iter().copied()).map(canonical).collect()
     }
 
     fn taken_groups(&self) -> BTreeSet<Group> {
-        let peers = self.net.peers.values().map(|peer| (peer.address, peer.role));
-        let outbound = peers.chain(self.net.calls.open()).filter(|(_, role)| *role != Role::Inbound);
-        let lasting = outbound.filter(|(_, role)| *role != Role::Feeler);
-        lasting.map(|(address, _)| self.net.book.group(address)).collect()
+        let lasting = self.slots().filter(|(_, role)| !matches!(role, Role::Inbound | Role::Feeler));
+        lasting.map(|(address, _)| self.book.group(address)).collect()
     }
 
-    /// While the tip was stale there is one peer more than slots. After a while the least useful one goes.
-    fn drop_extra_peer(&mut self) {
-        if self.net.peers.with_role(Role::Full) <= self.config.finding.full_peers {
-            return;
-        }
-        let had_its_trial = |peer: &&Peer| self.now.millis_since(peer.connected_at) >= EXTRA_PEER_TRIAL_MS;
-        let full = || self.net.peers.ready().filter(|peer| peer.role == Role::Full);
-        if full().next().is_none() || !full().all(|peer| had_its_trial(&peer)) {
-            return;
-        }
-        let least_useful = full()
-            .filter(|peer| peer.download.in_flight.is_empty())
-            .min_by_key(|peer| (peer.last_block_at, std::cmp::Reverse(peer.connected_at)))
-            .map(|peer| peer.id);
-        if let Some(id) = least_useful {
-            self.net.tip_age.wants_extra_peer = false;
-            self.disconnect(id, DisconnectReason::ExtraPeer);
+    /// The driver has opened a connection. Returns what it is for, if discovery asked for it.
+    pub fn call_answered(&mut self, address: SocketAddr) -> Option<Role> {
+        self.calls.answered(address)
+    }
+
+    pub fn call_failed(&mut self, address: SocketAddr, now: Timestamp) {
+        if self.calls.answered(address).is_some() {
+            self.calls.wake(now);
         }
     }
 
-    pub(crate) fn outbound_ready(&mut self, id: PeerId) {
-        let Some(peer) = self.net.peers.get(&id).filter(|peer| peer.role != Role::Inbound) else {
+    /// A peer that we called has shown that it is a node of this network.
+    pub fn call_succeeded(&mut self, id: PeerId, now: Timestamp) {
+        let Some(peer) = self.contact(id) else {
             return;
         };
-        if self.config.finding.gossip {
-            self.net.book.good(peer.address, peer.services().of_node(), self.now);
+        if self.config.gossip {
+            self.book.good(peer.address, peer.services, now);
         }
         if peer.role == Role::BlockOnly {
-            self.net.save_book_by(self.now.saturating_add_millis(SAVE_ANCHORS_MS));
+            self.save_book_by(now.saturating_add_millis(SAVE_ANCHORS_MS));
         }
     }
 
-    pub(crate) fn outbound_gone(&mut self, peer: &Peer) {
-        if peer.is_ready() && self.now.millis_since(peer.connected_at) >= SAVE_BOOK_MS {
-            self.net.book.was_there(peer.address, self.now);
+    pub fn peer_gone(&mut self, id: PeerId, now: Timestamp) {
+        let Some(peer) = self.peers.remove(&id).map(|peer| peer.contact) else {
+            return;
+        };
+        self.plan_gossip();
+        if peer.role != Role::Inbound && peer.is_ready && now.millis_since(peer.connected_at) >= SAVE_BOOK_MS {
+            self.book.was_there(peer.address, now);
         }
         if peer.role.is_automatic() {
-            self.net.calls.wake(self.now);
+            self.calls.wake(now);
         }
     }
 
-    fn save_book_if_due(&mut self) {
-        if self.net.book.take_changed() {
-            self.net.save_book_by(self.now.saturating_add_millis(SAVE_BOOK_MS));
-        }
-        if self.net.save_book_at.is_some_and(|at| at <= self.now) {
-            self.save_book();
-        }
+    fn save_book_by(&mut self, at: Timestamp) {
+        self.save_book_at = Some(self.save_book_at.map_or(at, |earlier| earlier.min(at)));
     }
 
-    pub(crate) fn save_book(&mut self) {
-        if !self.config.finding.is_on() {
-            return;
+    pub fn save_book(&mut self) -> Option<Output> {
+        if !self.config.is_on() {
+            return None;
         }
-        self.net.save_book_at = None;
+        self.save_book_at = None;
         let mut anchors: Vec<SocketAddr> = Vec::new();
-        if self.config.finding.defences.anchors {
-            let block_only = self.net.peers.ready().filter(|peer| peer.role == Role::BlockOnly);
+        if self.config.defences.anchors {
+            let block_only = self.contacts().filter(|peer| peer.is_ready && peer.role == Role::BlockOnly);
             anchors.extend(block_only.map(|peer| peer.address));
         }
         // Those of the last run that were not called yet are still the best that we know.
-        anchors.extend(self.net.anchors.iter().copied());
+        anchors.extend(self.anchors.iter().copied());
         anchors.truncate(MAX_ANCHORS);
-        let saved = self.net.book.save(self.chain.genesis_hash(), anchors);
-        self.output(Output::KeepAddresses { book: saved.encode() });
-    }
-
-    pub fn address_book(&self) -> &AddressBook {
-        &self.net.book
+        Some(Output::KeepAddresses { book: self.book.save(self.genesis, anchors).encode() })
     }
 }
 

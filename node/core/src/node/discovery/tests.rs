@@ -5,8 +5,7 @@ use tally_wire::{AddressRecord, Services};
 
 use crate::input::Random;
 use crate::node::discovery::address_book::{AddressBook, AddressSource};
-use crate::node::discovery::buckets::{AddressGroups, Scope, Secret};
-use crate::node::discovery::outbound::EclipseDefences;
+use crate::node::discovery::buckets::{AddressGroups, EclipseDefences, Scope, Secret};
 use crate::node::discovery::{AddressAnswers, PeerAddresses, Seeds, parse_address};
 use crate::node::limits::{ADDRESS_ANSWER_MS, OWN_ADDRESS_MS, SEED_PATIENCE_MS};
 
@@ -73,7 +72,7 @@ fn seeds(known_addresses: usize) -> Seeds {
 
 #[test]
 fn names_are_looked_up_and_addresses_are_not() {
-    let asked = seeds(0).tick(START, || false);
+    let asked = seeds(0).tick(START, false);
     let addresses = asked.iter().map(|seed| parse_address(seed, 9_740).map(|address| address.to_string()));
     let expected = [None, Some("192.0.2.1:9740".to_owned()), Some("192.0.2.2:7000".to_owned())];
     assert_eq!(addresses.collect::<Vec<_>>(), expected);
@@ -82,8 +81,8 @@ fn names_are_looked_up_and_addresses_are_not() {
 #[test]
 fn a_node_with_peers_asks_no_seed() {
     let mut seeds = seeds(1);
-    assert_eq!(seeds.tick(START, || false), Vec::<String>::new(), "known addresses come first");
+    assert_eq!(seeds.tick(START, false), Vec::<String>::new(), "known addresses come first");
     let later = START.saturating_add_millis(SEED_PATIENCE_MS);
-    assert_eq!(seeds.tick(later, || true), Vec::<String>::new());
+    assert_eq!(seeds.tick(later, true), Vec::<String>::new());
     assert!(seeds.next_timeout() > Some(later), "it looks again later");
 }

@@ -1,7 +1,7 @@
 //! Who is connected, and who may stay.
 //!
 //! A node cannot trust a single peer, and peers come and go. A connection begins with `handle_peer_connected`, which
-//! finds a slot for it (`admit`). Both sides exchange `Version` and `VersionAck` (`connection`). Then `Ping` and `Pong`
+//! finds a slot for it (`admit`). Both sides exchange `Version` and `VersionAck` (`handshake`). Then `Ping` and `Pong`
 //! show that the peer is still there. After `disconnect` or `handle_peer_gone`, whatever the peer was asked for is asked
 //! of others.
 //!
@@ -12,8 +12,10 @@
 
 pub mod bans;
 pub mod connection;
+mod handshake;
 pub mod operator;
 pub mod peer;
+pub(crate) mod state;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
@@ -26,11 +28,13 @@ use crate::input::RateLimit;
 use crate::node::Node;
 use crate::node::discovery::buckets::{Group, Purpose, address_bytes, machine};
 use crate::node::limits::{
-    CALL_REFILL_MS, CALLS_AT_ONCE, MAX_CALLERS, MAX_CLOCK_OFFSET_MS, MAX_CLOCK_SAMPLES, MIN_CLOCK_SAMPLES,
-    PONG_TIMEOUT_MS, PROTECTED_BY_BLOCK, PROTECTED_BY_GROUP, PROTECTED_BY_PING, PROTECTED_BY_TRANSACTION,
+    CALL_REFILL_MS, CALLS_AT_ONCE, EXTRA_PEER_TRIAL_MS, MAX_CALLERS, MAX_CLOCK_OFFSET_MS, MAX_CLOCK_SAMPLES,
+    MIN_CLOCK_SAMPLES, PONG_TIMEOUT_MS, PROTECTED_BY_BLOCK, PROTECTED_BY_GROUP, PROTECTED_BY_PING,
+    PROTECTED_BY_TRANSACTION,
 };
 use crate::node::peers::connection::DisconnectReason;
-use crate::node::peers::peer::{Peer, PeerId, Role};
+use crate::node::peers::peer::{PeerId, Role};
+use crate::node::peers::state::Peer;
 
 impl Node {
     /// Why a peer is refused even if slots are free: the operator has banned it.
@@ -191,6 +195,22 @@ impl Node {
             if self.now.millis_since(peer.connected_at) >= millis {
                 self.disconnect(*id, DisconnectReason::HandshakeTimeout { millis });
             }
+        }
+    }
+
+    /// While the tip was stale there is one peer more than slots. After a while the least useful one goes.
+    pub(crate) fn drop_extra_peer(&mut self) {
+        let full = || self.net.peers.ready().filter(|peer| peer.role == Role::Full);
+        let is_on_trial = |peer: &Peer| self.now.millis_since(peer.connected_at) < EXTRA_PEER_TRIAL_MS;
+        if self.net.peers.with_role(Role::Full) <= self.config.finding.full_peers || full().any(is_on_trial) {
+            return;
+        }
+        let least_useful = full()
+            .filter(|peer| peer.download.in_flight.is_empty())
+            .min_by_key(|peer| (peer.last_block_at, Reverse(peer.connected_at)));
+        if let Some(id) = least_useful.map(|peer| peer.id) {
+            self.net.discovery.extra_peer_dropped();
+            self.disconnect(id, DisconnectReason::ExtraPeer);
         }
     }
 

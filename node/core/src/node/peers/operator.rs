@@ -12,13 +12,14 @@ use crate::node::limits::{MAX_MANUAL_PEERS, MAX_REDIAL_MS, MIN_REDIAL_MS, STABLE
 use crate::node::output::Output;
 use crate::node::peers::bans::{Ban, BanError, BanTarget};
 use crate::node::peers::connection::DisconnectReason;
-use crate::node::peers::peer::{Peer, PeerId};
+use crate::node::peers::peer::PeerId;
+use crate::node::peers::state::Peer;
 
 impl Node {
     /// Calls a peer, and calls it again whenever the connection is lost.
     pub fn add_node(&mut self, now: Timestamp, address: SocketAddr) -> Result<(), ManualPeerError> {
         self.turn(now, |node| {
-            if node.net.book.is_own(address) {
+            if node.net.discovery.book.is_own(address) {
                 return Err(ManualPeerError::Own { address });
             }
             let connected = node.outbound_to(address).is_some_and(Peer::is_ready);

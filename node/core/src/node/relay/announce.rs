@@ -19,7 +19,8 @@ use crate::node::limits::{
     FEE_FILTER_HURRY_MS, FEE_FILTER_MEAN_MS, KNOWN_TRANSACTIONS, MAX_ANNOUNCED_HEADERS, MAX_ANNOUNCEMENT_QUEUE,
     MAX_HIGH_BANDWIDTH_PEERS, MAX_INVENTORY_SENT, MAX_TRICKLE_MEANS,
 };
-use crate::node::peers::peer::{Direction, Peer, PeerId, Role};
+use crate::node::peers::peer::{Direction, PeerId, Role};
+use crate::node::peers::state::Peer;
 
 impl Node {
     /// Tells all peers of the new tip. In initial sync nobody needs to hear of it.

@@ -26,7 +26,8 @@ use crate::node::limits::{
     RECENT_BLOCKS_SERVED,
 };
 use crate::node::peers::connection::DisconnectReason;
-use crate::node::peers::peer::{Peer, PeerId};
+use crate::node::peers::peer::PeerId;
+use crate::node::peers::state::Peer;
 
 impl Node {
     /// Asks for missing blocks wherever a peer has a free slot.

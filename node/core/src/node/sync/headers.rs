@@ -20,7 +20,8 @@ use crate::chain::index::{BlockIndex, EntryId};
 use crate::node::Node;
 use crate::node::limits::{HEADERS_TIMEOUT_MS, MAX_HEADER_SYNC_PEERS};
 use crate::node::peers::connection::{DisconnectReason, Violation};
-use crate::node::peers::peer::{Peer, PeerId};
+use crate::node::peers::peer::PeerId;
+use crate::node::peers::state::Peer;
 use crate::node::sync::low_work::LowWorkChain;
 
 impl Node {

@@ -12,8 +12,7 @@ use crate::input::{Random, SavedError, WallClock, encode_saved};
 use crate::node::discovery::address_book::{
     AddressBook, AddressEntry, AddressSource, PLAIN_FORMAT, PlainBook, SavedBook,
 };
-use crate::node::discovery::buckets::{AddressGroups, Group, Scope, Secret, is_dialable, scope};
-use crate::node::discovery::outbound::EclipseDefences;
+use crate::node::discovery::buckets::{AddressGroups, EclipseDefences, Group, Scope, Secret, is_dialable, scope};
 
 const NOW: Timestamp = Timestamp::from_seconds(1_700_000_000);
 const GENESIS: BlockHash = BlockHash::from_bytes([7; 32]);
