@@ -131,13 +131,13 @@ pub enum BlockTransactions {
 
 /// `getdeploymentinfo`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DeploymentsInfo {
+pub struct DeploymentsInfo<T = DeploymentInfo> {
     /// The block above which the states hold.
     pub hash: BlockHash,
     /// Its height.
     pub height: Height,
     /// The changes of the rules that the network can adopt, by name.
-    pub deployments: BTreeMap<String, DeploymentInfo>,
+    pub deployments: BTreeMap<String, T>,
 }
 
 /// How far a change of the rules is.
@@ -167,9 +167,16 @@ pub struct DeploymentInfo {
     pub statistics: SignalStatistics,
     /// Its blocks so far, `#` for one that signals and `-` for another.
     pub signalling: String,
-    /// What Bitcoin Core says about a deployment. Earlier versions of the node do not have it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub bip9: Option<Bip9Info>,
+}
+
+/// All that `getdeploymentinfo` says about a change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FullDeploymentInfo {
+    /// What every version of the node says.
+    #[serde(flatten)]
+    pub info: DeploymentInfo,
+    /// What Bitcoin Core says.
+    pub bip9: Bip9Info,
 }
 
 /// How far a change is, with Bitcoin Core's names and meanings: for the named block itself, not for the one above it.

@@ -68,9 +68,6 @@ pub enum TokenError {
     /// The text is no token at all, perhaps because a part of it is missing.
     #[error("this is not a whole token: copy all of what `node token` printed")]
     Malformed,
-    /// Nobody can know which one is meant.
-    #[error("there are several tokens: delete all but one")]
-    Several,
     /// Another key made it, or somebody changed it.
     #[error("the token is not valid here: it is another node's, or all tokens were revoked; ask for a new one")]
     Foreign,
@@ -127,7 +124,7 @@ impl TokenKey {
     /// Exchanges a token for one that only opens pages, for the cookie of a browser. The end stays the same. People paste
     /// the token, so there may be other text around it.
     pub fn for_pages(&self, token: &str, now: u32) -> Result<String, TokenError> {
-        let claims = self.check(&find(token)?, now)?;
+        let claims = self.check(&find(token).map_err(|_| TokenError::Malformed)?, now)?;
         if !claims.rights.allow_pages() {
             return Err(TokenError::NoPages(claims.rights));
         }
@@ -149,9 +146,21 @@ impl TokenKey {
 /// Length of a token's last part.
 const MAC_LETTERS: usize = 43;
 
+/// Why [`find`] finds no token.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum FindError {
+    /// The text has no whole token.
+    #[error("{}", TokenError::Malformed)]
+    Missing,
+    /// Nobody can know which one is meant.
+    #[error("there are several tokens: delete all but one")]
+    Several,
+}
+
 /// The one token in a text that somebody has saved or pasted. Mail programs wrap and quote it, and people write words
 /// around it.
-pub fn find(text: &str) -> Result<String, TokenError> {
+pub fn find(text: &str) -> Result<String, FindError> {
     let is_part = |letter: &char| letter.is_ascii_alphanumeric() || ".-_".contains(*letter);
     let text: String = text.chars().filter(is_part).collect();
     let whole = |start: usize| {
@@ -160,8 +169,8 @@ pub fn find(text: &str) -> Result<String, TokenError> {
         text.get(..=point + MAC_LETTERS).filter(|token| explain(token).is_ok())
     };
     let mut found = text.match_indices(HEADER).filter_map(|(start, _)| whole(start));
-    let token = found.next().ok_or(TokenError::Malformed)?;
-    if found.any(|other| other != token) { Err(TokenError::Several) } else { Ok(token.to_owned()) }
+    let token = found.next().ok_or(FindError::Missing)?;
+    if found.any(|other| other != token) { Err(FindError::Several) } else { Ok(token.to_owned()) }
 }
 
 /// Reads what a token says, without checking it.

@@ -46,12 +46,6 @@ pub enum CertificateError {
     NoCertificate { path: PathBuf },
     #[error("there is no key in {}: it must have a line `-----BEGIN PRIVATE KEY-----`, without a passphrase", path.display())]
     NoKey { path: PathBuf },
-    #[error("the key in {} has a passphrase: write it without one, with `openssl pkey -in FILE -out NEW-FILE`", path.display())]
-    LockedKey { path: PathBuf },
-    #[error("the certificate in {} is damaged: copy the whole file again", path.display())]
-    Damaged { path: PathBuf },
-    #[error("TLS cannot use the certificate in {}: {flaw}. Make a new one", path.display())]
-    Unsupported { path: PathBuf, flaw: &'static str },
     #[error("the certificate in {} cannot be used with its key: {reason}", path.display())]
     Unusable { path: PathBuf, reason: String },
     #[error("cannot write {}: {source}", path.display())]
@@ -140,11 +134,13 @@ impl CertificateFiles {
         let keys = sections(&content.key, |label| label.ends_with("PRIVATE KEY"));
         // A key with a passphrase may stand beside one without.
         let key = PrivateKeyDer::pem_slice_iter(keys.as_bytes()).find_map(Result::ok).ok_or_else(|| {
-            let path = self.key.clone();
             if keys.contains("ENCRYPTED") {
-                CertificateError::LockedKey { path }
+                bad_content(
+                    &self.key,
+                    "the key has a passphrase: write it without one, with `openssl pkey -in FILE -out NEW-FILE`",
+                )
             } else {
-                CertificateError::NoKey { path }
+                CertificateError::NoKey { path: self.key.clone() }
             }
         })?;
         Ok((self.chain(&content.certificate)?, key))
@@ -154,10 +150,16 @@ impl CertificateFiles {
     fn chain(&self, pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
         let chain = certificates(&self.certificate, pem)?;
         match find_flaw(&chain[0]) {
-            Some(flaw) => Err(CertificateError::Unsupported { path: self.certificate.clone(), flaw }),
+            Some(flaw) => {
+                Err(bad_content(&self.certificate, &format!("TLS cannot use the certificate: {flaw}. Make a new one")))
+            }
             None => Ok(chain),
         }
     }
+}
+
+fn bad_content(path: &Path, problem: &str) -> CertificateError {
+    CertificateError::Unreadable { path: path.to_owned(), source: io::Error::new(io::ErrorKind::InvalidData, problem) }
 }
 
 /// The certificates of authorities in a file; never none.
@@ -174,7 +176,7 @@ fn certificates(path: &Path, content: &[u8]) -> Result<Vec<CertificateDer<'stati
     }
     let pem = sections(content, |label| label == "CERTIFICATE");
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
-    let found = found.map_err(|_| CertificateError::Damaged { path: path.to_owned() })?;
+    let found = found.map_err(|_| bad_content(path, "the certificate is damaged: copy the whole file again"))?;
     if found.is_empty() { Err(CertificateError::NoCertificate { path: path.to_owned() }) } else { Ok(found) }
 }
 

@@ -55,14 +55,17 @@ pub enum Distrust {
     )]
     Unreadable { shown: Fingerprint, file: String, reason: String },
     #[error(
-        "its certificate is unknown, and so are the authorities that {variable} names: {reason}. Correct or unset it"
-    )]
-    NoAuthorities { variable: &'static str, reason: String },
-    #[error(
         "its certificate is unknown, and without a home directory it cannot be remembered: \
          set HOME, or SSL_CERT_FILE to a file with the certificate"
     )]
     NoHome,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("its certificate is unknown, and so are the authorities that {variable} names: {reason}. Correct or unset it")]
+struct NoAuthorities {
+    variable: &'static str,
+    reason: String,
 }
 
 /// The settings of a client, which may show a certificate of its own.
@@ -104,7 +107,7 @@ impl Trust {
         chain: &[CertificateDer<'_>],
         name: &ServerName<'_>,
         now: UnixTime,
-    ) -> Result<(), Distrust> {
+    ) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
         let shown = identity(certificate, chain);
         if (self.own)() == Some(shown) {
             return Ok(());
@@ -119,9 +122,9 @@ impl Trust {
                 self.remember(shown);
                 Ok(())
             }
-            Ok(Some(_)) => Err(Distrust::Changed { server: self.server.clone(), shown, file }),
-            Ok(None) => Err(Distrust::NoHome),
-            Err(error) => Err(Distrust::Unreadable { shown, file, reason: error.to_string() }),
+            Ok(Some(_)) => Err(Distrust::Changed { server: self.server.clone(), shown, file }.into()),
+            Ok(None) => Err(Distrust::NoHome.into()),
+            Err(error) => Err(Distrust::Unreadable { shown, file, reason: error.to_string() }.into()),
         }
     }
 
@@ -152,7 +155,7 @@ fn is_signed(
     chain: &[CertificateDer<'_>],
     name: &ServerName<'_>,
     now: UnixTime,
-) -> Result<bool, Distrust> {
+) -> Result<bool, NoAuthorities> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(authorities()?);
     let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&PROVIDER)).build();
@@ -161,7 +164,7 @@ fn is_signed(
 
 /// The certificates of the authorities that this machine trusts, or of those that the user has named instead. A machine
 /// may have none, but a name must lead to some.
-fn authorities() -> Result<Vec<CertificateDer<'static>>, Distrust> {
+fn authorities() -> Result<Vec<CertificateDer<'static>>, NoAuthorities> {
     const FILE: &str = "SSL_CERT_FILE";
     const DIRECTORY: &str = "SSL_CERT_DIR";
     let loaded = rustls_native_certs::load_native_certs();
@@ -169,11 +172,11 @@ fn authorities() -> Result<Vec<CertificateDer<'static>>, Distrust> {
     if let Some(path) = env::var_os(FILE) {
         // The library passes over certificates that are indented or follow a byte order mark.
         let named = certificate::read_authorities(Path::new(&path));
-        found.extend(named.map_err(|error| Distrust::NoAuthorities { variable: FILE, reason: error.to_string() })?);
+        found.extend(named.map_err(|error| NoAuthorities { variable: FILE, reason: error.to_string() })?);
     }
     if found.is_empty() && env::var_os(DIRECTORY).is_some() {
         let reason = loaded.errors.first().map_or_else(|| "it has no certificates".to_owned(), ToString::to_string);
-        return Err(Distrust::NoAuthorities { variable: DIRECTORY, reason });
+        return Err(NoAuthorities { variable: DIRECTORY, reason });
     }
     Ok(found)
 }
@@ -189,7 +192,7 @@ impl ServerCertVerifier for Trust {
     ) -> Result<ServerCertVerified, Error> {
         match self.check(certificate, chain, name, now) {
             Ok(()) => Ok(ServerCertVerified::assertion()),
-            Err(reason) => Err(Error::InvalidCertificate(Refusal::Other(OtherError(Arc::new(reason))))),
+            Err(reason) => Err(Error::InvalidCertificate(Refusal::Other(OtherError(reason.into())))),
         }
     }
 

@@ -77,12 +77,17 @@ impl AllowedHosts {
     }
 }
 
-/// Refuses foreign requests before they reach a route, and adds the headers to every answer. If the owner has named an
-/// address with a path, the pages are also below that path, and links lead there.
-pub fn protect(router: Router, hosts: AllowedHosts) -> Router {
-    let hosts = Arc::new(hosts);
+/// As [`protect`], for all routes of a server. If the owner has named an address with a path, the pages are also below
+/// that path, and links lead there.
+pub fn protect_site(router: Router, hosts: AllowedHosts) -> Router {
     // Around the whole router, because the path decides about the route.
-    Router::new().fallback_service(router).layer(middleware::from_fn(move |mut request: Request, next: Next| {
+    protect(Router::new().fallback_service(router), hosts)
+}
+
+/// Refuses foreign requests before they reach a route, and adds the headers to every answer.
+pub fn protect<S: Clone + Send + Sync + 'static>(router: Router<S>, hosts: AllowedHosts) -> Router<S> {
+    let hosts = Arc::new(hosts);
+    router.layer(middleware::from_fn(move |mut request: Request, next: Next| {
         let hosts = Arc::clone(&hosts);
         async move {
             let judged = judge_all(request.method(), request.headers(), request.extensions(), &hosts);

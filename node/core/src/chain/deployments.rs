@@ -16,7 +16,7 @@ use tally_primitives::filter::BlockFilter;
 use tally_primitives::filter_commitment::FilterCommitment;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
-use tally_rpc::chain::{Bip9Info, Bip9Statistics, DeploymentInfo, SignalStatistics};
+use tally_rpc::chain::{Bip9Info, Bip9Statistics, DeploymentInfo, FullDeploymentInfo, SignalStatistics};
 
 use crate::chain::index::EntryId;
 use crate::chain::store::StoreError;
@@ -239,11 +239,11 @@ impl Chain {
 impl Chain {
     /// The changes of the rules, as they are for the block above the tip.
     pub fn describe_deployments(&self) -> BTreeMap<String, DeploymentInfo> {
-        self.describe_deployments_above(self.tip_id())
+        self.describe_deployments_above(self.tip_id()).into_iter().map(|(name, full)| (name, full.info)).collect()
     }
 
     /// The same for the block above `parent`.
-    pub fn describe_deployments_above(&self, parent: EntryId) -> BTreeMap<String, DeploymentInfo> {
+    pub fn describe_deployments_above(&self, parent: EntryId) -> BTreeMap<String, FullDeploymentInfo> {
         let next = self.index.get(parent).height.next();
         let describe = |(deployment, status): (&Deployment, DeploymentStatus)| {
             // At the end of a window, the next one has no blocks yet.
@@ -267,9 +267,9 @@ impl Chain {
                 since: status.since,
                 statistics: statistics(deployment, &signals),
                 signalling: marks(&signals),
-                bip9: Some(self.describe_like_core(deployment, parent, status.state)),
             };
-            (deployment.name.to_string(), info)
+            let bip9 = self.describe_like_core(deployment, parent, status.state);
+            (deployment.name.to_string(), FullDeploymentInfo { info, bip9 })
         };
         self.deployments_above(parent).into_iter().map(describe).collect()
     }

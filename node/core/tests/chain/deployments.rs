@@ -256,7 +256,7 @@ fn bitcoin_cores_fields_describe_the_named_block() {
     let index = chain.chain.index();
     let info_of = |hash| {
         let all = chain.chain.describe_deployments_above(index.find(&hash).unwrap());
-        all["filter-commitments"].bip9.clone().unwrap()
+        all["filter-commitments"].bip9.clone()
     };
     let states = signalling.iter().map(|block| info_of(block.hash())).map(|info| (info.status, info.status_next));
     let states: Vec<_> = states.collect();

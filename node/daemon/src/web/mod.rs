@@ -25,7 +25,7 @@ use tally_rpc::token::TokenError;
 use tally_web::door::{Door, Porter};
 use tally_web::listener::Limited;
 use tally_web::page::{css, stylesheet};
-use tally_web::security::{AllowedHosts, protect};
+use tally_web::security::{AllowedHosts, protect_site};
 use tally_web::server::{Encryption, Server};
 use tokio::net::TcpListener;
 
@@ -81,7 +81,7 @@ pub async fn serve(
     // Load balancers have no token.
     let router = router.merge(Router::new().route("/health", get(health)).with_state(Arc::clone(&context)));
     let server = Server::new(Limited::new(listener, share_descriptors(HTTP_CONNECTIONS))).encrypted(encryption);
-    run_apart("explorer", server.serve(protect(router, hosts), async move { context.stopping().await })).await
+    run_apart("explorer", server.serve(protect_site(router, hosts), async move { context.stopping().await })).await
 }
 
 async fn metrics(State(context): State<Arc<Context>>, headers: HeaderMap) -> Response {

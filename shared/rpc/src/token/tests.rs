@@ -1,7 +1,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
-use super::{Claims, TokenError, TokenKey, explain, find, parse_time};
+use super::{Claims, FindError, TokenError, TokenKey, explain, find, parse_time};
 
 fn claims(rights: &str) -> Claims {
     Claims { user: "class".to_owned(), rights: rights.parse().expect("rights"), end: 1_000 }
@@ -62,9 +62,9 @@ fn a_token_is_found_in_copied_text() {
         assert!(key.for_pages(&text, 0).is_ok(), "{text}");
     }
     let other = key.sign(&claims("all")).expect("a token");
-    assert_eq!(find(&format!("{token}\n{other}\n")), Err(TokenError::Several));
+    assert_eq!(find(&format!("{token}\n{other}\n")), Err(FindError::Several));
     for text in ["", "correct horse", &token[..token.len() - 1], &token[1..]] {
-        assert_eq!(find(text), Err(TokenError::Malformed), "{text}");
+        assert_eq!(find(text), Err(FindError::Missing), "{text}");
     }
 }
 

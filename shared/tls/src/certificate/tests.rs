@@ -114,7 +114,7 @@ fn files_may_be_saved_and_sent_by_other_programs() {
     fs::write(&path, &chain[0]).expect("written");
     assert_eq!(files.fingerprint().expect("the binary form"), expected);
     fs::write(&path, &text[..300]).expect("written");
-    assert!(matches!(files.fingerprint(), Err(CertificateError::Damaged { .. })));
+    assert!(files.fingerprint().unwrap_err().to_string().contains("the certificate is damaged"));
 }
 
 #[test]
@@ -129,7 +129,10 @@ fn a_key_with_a_passphrase_is_named() {
         fs::write(&path, format!("{locked}{certificate}")).expect("written");
         files.fingerprint().expect("it needs no key");
         let parsed = files.parse(&files.read().expect("it is there"));
-        assert!(matches!(parsed, Err(CertificateError::LockedKey { .. })), "{parsed:?}");
+        assert!(
+            parsed.as_ref().is_err_and(|error| error.to_string().contains("the key has a passphrase")),
+            "{parsed:?}"
+        );
     }
 }
 

@@ -6,7 +6,7 @@ use axum::routing::get;
 use hyper::service::Service;
 use hyper_util::service::TowerToHyperService;
 
-use super::{AllowedHosts, judge, protect};
+use super::{AllowedHosts, judge, protect_site};
 
 fn headers(lines: &[(&'static str, &'static str)]) -> HeaderMap {
     lines.iter().map(|(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value))).collect()
@@ -122,7 +122,7 @@ async fn open(path: &str, lines: &[(&str, &str)], public: Option<&str>) -> (Stat
         .route("/", get(async || Html(r#"<a href="/page?x=1">/page &quot;</a><script src="/x.js"></script>"#)))
         .route("/page", get(async || "page"))
         .route("/old", get(async || Redirect::to("/page")));
-    let router = protect(routes, AllowedHosts::default().with_public(public.map(|url| url.parse().unwrap())));
+    let router = protect_site(routes, AllowedHosts::default().with_public(public.map(|url| url.parse().unwrap())));
     let request = Request::builder().uri(path).header("host", "localhost");
     let request = lines.iter().fold(request, |request, (name, value)| request.header(*name, *value));
     let answer = TowerToHyperService::new(router).call(request.body(Body::empty()).unwrap()).await.unwrap();

@@ -27,7 +27,7 @@ use tally_tls::server::ServerCertificate;
 use tally_web::door::{Door, Pass};
 use tally_web::listener::Limited;
 use tally_web::page::{self, Frame, Link};
-use tally_web::security::{AllowedHosts, protect};
+use tally_web::security::{AllowedHosts, protect_site};
 use tally_web::server::{Encryption, Server as WebServer};
 use tally_web::site::SiteUrl;
 use tokio::sync::broadcast::error::RecvError;
@@ -199,7 +199,7 @@ async fn serve(listener: TcpListener, app: App, encryption: Option<Encryption>) 
     };
     // Phones have no token, and see nothing of the control room.
     let routes = bridge.iter().fold(routes, |routes, bridge| routes.merge(class::routes(bridge.clone())));
-    let routes = protect(routes, hosts);
+    let routes = protect_site(routes, hosts);
     // While phones load the page, each has some more connections.
     let connections = CONNECTIONS + if bridge.is_some() { 2 * MAX_PHONES } else { 0 };
     let server = WebServer::new(Limited::new(listener, connections).with_idle_limit(IDLE_LIMIT))

@@ -18,7 +18,7 @@ use tally_process::listen::ListenAddress;
 use tally_process::system::raise_open_files;
 use tally_tls::server::ServerCertificate;
 use tally_web::listener::Limited;
-use tally_web::security::{AllowedHosts, protect};
+use tally_web::security::{AllowedHosts, protect_site};
 use tally_web::server::{Encryption, Server};
 use tally_web::site::SiteUrl;
 
@@ -112,7 +112,7 @@ pub fn run(args: &RelayArgs) -> Result<(), Error> {
     runtime.spawn(async move {
         let Ok(listener) = tokio::net::TcpListener::from_std(listener) else { return };
         let server = Server::new(Limited::new(listener, connections)).encrypted(encryption);
-        server.serve(protect(routes(relay), hosts), std::future::pending()).await;
+        server.serve(protect_site(routes(relay), hosts), std::future::pending()).await;
     });
     tell_line(&format!("{scheme}://{address}"))?;
     while !interrupts.wait(A_WHILE) {}
