@@ -148,6 +148,11 @@ impl Params {
         }
     }
 
+    /// A network with devnet's rules and its own genesis block. Set the other fields with `..Params::new(…)`.
+    pub fn new(name: &str, genesis_time: u32) -> Params {
+        Params { name: name.to_owned(), genesis_time, ..Params::devnet() }
+    }
+
     /// Mainnet's values, with those that differ for each network.
     fn built_in(name: &str, prefix: &str, magic: u32, port: u16, limit: CompactTarget) -> Params {
         Params {

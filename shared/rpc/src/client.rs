@@ -65,6 +65,11 @@ pub enum Auth {
 }
 
 impl Auth {
+    /// With a user name and a password.
+    pub fn user(user: impl Into<String>, password: impl Into<String>) -> Auth {
+        Auth::UserPass { user: user.into(), password: password.into() }
+    }
+
     /// What is in [`auth::TOKEN_VARIABLE`] or [`auth::CERTIFICATE_VARIABLE`] of the environment, if there is anything.
     pub fn from_environment() -> Option<Auth> {
         let variable = |name| std::env::var(name).ok().map(|value| value.trim().to_owned()).filter(|v| !v.is_empty());

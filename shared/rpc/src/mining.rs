@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tally_primitives::block::Header;
+use tally_primitives::block::{Header, MAX_BLOCK_SIZE};
 use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot, Txid, Wtxid};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::{CompactTarget, Target};
@@ -139,6 +139,26 @@ pub struct BlockTemplate<T = TemplateTransaction> {
 }
 
 impl<T> BlockTemplate<T> {
+    /// A template without transactions and reward. Set the other fields with `..BlockTemplate::new(…)`.
+    pub fn new(version: u32, previousblockhash: BlockHash, height: Height, target: Target, time: u32) -> Self {
+        BlockTemplate {
+            version,
+            previousblockhash,
+            transactions: Vec::new(),
+            coinbasevalue: Amount::ZERO,
+            longpollid: String::new(),
+            target,
+            bits: target.to_compact(),
+            height,
+            mintime: time,
+            curtime: time,
+            sizelimit: MAX_BLOCK_SIZE as u64,
+            mutable: Vec::new(),
+            noncerange: "00000000ffffffff".to_owned(),
+            default_filter_commitment: None,
+        }
+    }
+
     /// A header without proof of work.
     pub fn header(&self, merkle_root: MerkleRoot) -> Header {
         let (version, prev_block, bits) = (self.version, self.previousblockhash, self.bits);

@@ -76,7 +76,7 @@ fn result(seen: &Seen, result: Value) -> (u16, String) {
 }
 
 fn user(password: &str) -> Auth {
-    Auth::UserPass { user: "Aladdin".to_owned(), password: password.to_owned() }
+    Auth::user("Aladdin", password)
 }
 
 #[test]

@@ -17,12 +17,7 @@ use crate::plan::{self, Coin, Payment, Plan};
 
 /// Devnet with the maturity of Bitcoin's regtest network. Target, subsidy and halvings are equal already.
 pub fn params() -> Params {
-    Params {
-        name: "twins".to_owned(),
-        genesis_time: GENESIS_TIME,
-        coinbase_maturity: plan::MATURITY,
-        ..Params::devnet()
-    }
+    Params { coinbase_maturity: plan::MATURITY, ..Params::new("twins", GENESIS_TIME) }
 }
 
 #[derive(Clone)]

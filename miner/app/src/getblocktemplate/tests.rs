@@ -106,20 +106,17 @@ fn template(transactions: u32) -> BlockTemplate {
         size: transaction.encoded_size() as u64,
     };
     BlockTemplate {
-        version: 0x2000_0000,
-        previousblockhash: BlockHash::from_bytes([9; 32]),
         transactions: (0..transactions).map(payment).map(entry).collect(),
         coinbasevalue: Amount::from_notches(777),
         longpollid: "1".to_owned(),
-        target: bits.to_target().unwrap(),
-        bits,
-        height: Height::new(300),
         mintime: 1000,
-        curtime: 2000,
-        sizelimit: 1_000_000,
-        mutable: Vec::new(),
-        noncerange: "00000000ffffffff".to_owned(),
-        default_filter_commitment: None,
+        ..BlockTemplate::new(
+            0x2000_0000,
+            BlockHash::from_bytes([9; 32]),
+            Height::new(300),
+            bits.to_target().unwrap(),
+            2000,
+        )
     }
 }
 

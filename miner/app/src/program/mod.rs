@@ -172,7 +172,7 @@ fn engine_config(args: &RunArgs) -> Result<EngineConfig, MinerError> {
 /// How the miner proves that it may use the nodes: in one way for all, or for each in its own.
 fn auth(args: &RunArgs) -> Vec<Auth> {
     match (&args.rpc_user, &args.rpc_password) {
-        (Some(user), Some(password)) => vec![Auth::UserPass { user: user.clone(), password: password.clone() }],
+        (Some(user), Some(password)) => vec![Auth::user(user, password)],
         _ if !args.cookie.is_empty() => args.cookie.iter().cloned().map(Auth::CookieFile).collect(),
         _ => Auth::given(args.token_file.clone(), args.certificate.clone()).into_iter().collect(),
     }

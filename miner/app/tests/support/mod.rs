@@ -260,21 +260,12 @@ fn template(shared: &Shared, longpollid: Option<&str>) -> Option<Value> {
         fee: Amount::ZERO,
         size: transaction.encoded_size() as u64,
     });
+    let target = bits.to_target().expect("a target");
     Some(json!(BlockTemplate {
-        version: 0x2000_0000,
-        previousblockhash: state.tip,
         transactions: transactions.collect(),
         coinbasevalue: state.value,
         longpollid: state.version.to_string(),
-        target: bits.to_target().expect("a target"),
-        bits,
-        height: Height::new(state.height + 1),
-        mintime: state.time,
-        curtime: state.time,
-        sizelimit: MAX_BLOCK_SIZE as u64,
-        mutable: Vec::new(),
-        noncerange: "00000000ffffffff".to_owned(),
-        default_filter_commitment: None,
+        ..BlockTemplate::new(0x2000_0000, state.tip, Height::new(state.height + 1), target, state.time)
     }))
 }
 

@@ -25,7 +25,7 @@ const ALLOCATION_TALLY: u64 = 10_000_000;
 
 /// The rules of devnet, with one large coin.
 pub fn params(name: &str) -> Arc<Params> {
-    let mut params = Params { name: name.to_owned(), genesis_time: GENESIS_TIME, ..Params::devnet() };
+    let mut params = Params::new(name, GENESIS_TIME);
     let address = Address::new(params.address_prefix.clone(), testing::lock_of(&testing::rich_key()));
     let value = Amount::from_notches(ALLOCATION_TALLY * Amount::ONE_TALLY.to_notches());
     params.allocations = vec![Allocation { address, value }];

@@ -220,20 +220,20 @@ fn template_answer(
 ) -> BlockTemplate<FullTemplateTransaction> {
     let mutable = ["time", "transactions", "prevblock"].into_iter().chain(may_change_coinbase.then_some("coinbase"));
     BlockTemplate {
-        version: template.version,
-        previousblockhash: template.prev_block,
         transactions: transactions(template),
         coinbasevalue: template.coinbase_value,
         longpollid: format!("{}{}", stamp.tip, stamp.sequence),
-        target: template.target,
         bits: template.bits,
-        height: template.height,
         mintime: template.min_time,
-        curtime: template.current_time,
-        sizelimit: MAX_BLOCK_SIZE as u64,
         mutable: mutable.map(str::to_owned).collect(),
-        noncerange: "00000000ffffffff".to_owned(),
         default_filter_commitment: template.filter_commitment.map(|commitment| commitment.output().lock),
+        ..BlockTemplate::new(
+            template.version,
+            template.prev_block,
+            template.height,
+            template.target,
+            template.current_time,
+        )
     }
 }
 
