@@ -184,9 +184,27 @@ fn a_block_that_pays_nothing_is_mined() {
     assert_eq!((&block["accepted"], &block["reward"]), (&true.into(), &0.into()));
 }
 
+/// Programs that rotate logs send a hang-up to every service.
+#[test]
+fn without_a_terminal_it_survives_a_hangup() {
+    let (node, (_, address)) = (FakeNode::start(HARD), payout());
+    // The tests may run under `nohup`, and programs inherit what it ignores.
+    let mut command = std::process::Command::new("env");
+    command.args(["--default-signal=HUP", "setsid", env!("CARGO_BIN_EXE_miner")]);
+    let miner = Miner::run_by(command, &["--rpc", &node.url(), "--address", &address]);
+    miner.wait_for("work");
+    miner.signal("HUP");
+    for _ in 0..3 {
+        let tip = node.advance().to_string();
+        miner.wait_until("work", |work| work["prev_block"] == tip);
+    }
+    miner.signal("TERM");
+    assert_eq!(miner.end().0.code(), Some(0));
+}
+
 #[test]
 fn signals_stop_it_cleanly() {
-    for signal in ["INT", "TERM", "HUP"] {
+    for signal in ["INT", "TERM"] {
         let (node, (_, address)) = (FakeNode::start(HARD), payout());
         let miner = Miner::run(&["--rpc", &node.url(), "--address", &address]);
         miner.wait_for("work");

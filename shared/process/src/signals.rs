@@ -7,18 +7,14 @@ use tokio::runtime::Builder;
 
 use crate::system::{Stop, StopSignals, has_terminal};
 
+#[doc(hidden)]
+pub use on_stop as on_stop_of_service;
+
 /// Calls `react` on a thread of its own, each time that the program is asked to stop. Both system and shell send a
 /// signal when a terminal closes, and only the first one counts: a second request means "stop at once".
-pub fn on_stop(react: impl FnMut() + Send + 'static) -> io::Result<()> {
-    watch(true, react)
-}
-
-/// The same for a service: programs that rotate logs send a hang-up to every service, and it continues.
-pub fn on_stop_of_service(react: impl FnMut() + Send + 'static) -> io::Result<()> {
-    watch(has_terminal(), react)
-}
-
-fn watch(stops_by_hangup: bool, mut react: impl FnMut() + Send + 'static) -> io::Result<()> {
+/// Without a terminal a hang-up does not count: programs that rotate logs send one to every service.
+pub fn on_stop(mut react: impl FnMut() + Send + 'static) -> io::Result<()> {
+    let stops_by_hangup = has_terminal();
     let runtime = Builder::new_current_thread().enable_io().build()?;
     let mut signals = {
         let _inside = runtime.enter();

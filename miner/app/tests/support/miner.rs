@@ -16,14 +16,9 @@ pub struct Miner {
     events: Receiver<Value>,
 }
 
-/// A command of the miner. Under `nohup` the tests ignore SIGHUP, which programs inherit, so this restores it.
 pub fn command(args: &[&str]) -> Command {
-    let mut command = Command::new("env");
-    command
-        .args(["--default-signal=HUP", env!("CARGO_BIN_EXE_miner")])
-        .args(args)
-        .env_remove("MINER_RPC_PASSWORD")
-        .env_remove("MINER_STRATUM_PASSWORD");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_miner"));
+    command.args(args).env_remove("MINER_RPC_PASSWORD").env_remove("MINER_STRATUM_PASSWORD");
     command
 }
 
@@ -44,7 +39,11 @@ pub fn output(command: &mut Command) -> Output {
 
 impl Miner {
     pub fn run(args: &[&str]) -> Miner {
-        let mut command = command(&["run", "--json", "--threads", "2"]);
+        Miner::run_by(command(&[]), args)
+    }
+
+    pub fn run_by(mut command: Command, args: &[&str]) -> Miner {
+        command.args(["run", "--json", "--threads", "2"]);
         let mut child =
             command.args(args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the miner starts");
         let stdout = child.stdout.take().expect("piped");

@@ -187,7 +187,7 @@ fn watch_signals(stop: watch::Sender<bool>) -> Result<()> {
             std::process::exit(1);
         }
     };
-    signals::on_stop_of_service(react).map_err(|error| CommandError::failure(format!("cannot watch signals: {error}")))
+    signals::on_stop(react).map_err(|error| CommandError::failure(format!("cannot watch signals: {error}")))
 }
 
 /// Opens the store, and repairs it if needed. If there is a second store that verifies the history behind a snapshot, that
