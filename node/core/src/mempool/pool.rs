@@ -87,6 +87,8 @@ pub struct Pool {
     bytes: usize,
     fees: u64,
     sequence: u64,
+    /// Counts entries that came or left.
+    pub(crate) changes: u64,
 }
 
 /// A chunk's place: the best rate first, of equal ones the oldest cluster, and in it the better chunk.
@@ -250,6 +252,7 @@ impl Pool {
         self.by_wtxid.insert(entry.wtxid, number);
         self.spenders.extend(entry.transaction.inputs.iter().map(|input| (input.outpoint, number)));
         self.by_time.insert((entry.time, number));
+        self.changes += 1;
         self.memory += entry.memory();
         self.bytes += entry.size;
         self.fees = self.fees.saturating_add(entry.fee.to_notches());
@@ -295,6 +298,7 @@ impl Pool {
     }
 
     fn forget(&mut self, entry: &Entry) {
+        self.changes += 1;
         self.by_txid.remove(&entry.txid);
         self.by_wtxid.remove(&entry.wtxid);
         for input in &entry.transaction.inputs {

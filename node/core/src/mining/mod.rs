@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
+use std::sync::Arc;
 
 use tally_consensus::subsidy::subsidy;
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
@@ -103,6 +104,37 @@ impl BlockTemplate {
     pub fn header(&self, merkle_root: MerkleRoot) -> Header {
         let (version, prev_block, time, bits) = (self.version, self.prev_block, self.current_time, self.bits);
         Header { version, prev_block, merkle_root, time, bits, nonce: 0 }
+    }
+}
+
+/// The last template of a node. All its miners ask at the same moment, when the tip has changed, and one template serves them.
+#[derive(Debug, Default)]
+pub struct TemplateCache(Option<(Origin, Arc<BlockTemplate>)>);
+
+/// Everything that a template depends on.
+#[derive(Debug, PartialEq)]
+struct Origin {
+    tip: BlockHash,
+    /// The changes of the mempool, if it is in step with the chain.
+    changes: Option<u64>,
+    clock: WallClock,
+    second: u32,
+}
+
+impl TemplateCache {
+    /// Calls `build` only if it would return another template than last time.
+    pub fn get(
+        &mut self,
+        chain: &Chain,
+        mempool: &Mempool,
+        now: Timestamp,
+        build: impl FnOnce() -> BlockTemplate,
+    ) -> Arc<BlockTemplate> {
+        let changes = mempool.is_in_step(chain).then_some(mempool.changes);
+        let origin =
+            Origin { tip: chain.tip().hash, changes, clock: chain.clock(), second: chain.date(now).as_seconds() };
+        self.0.take_if(|(last, _)| *last != origin);
+        Arc::clone(&self.0.get_or_insert_with(|| (origin, Arc::new(build()))).1)
     }
 }
 

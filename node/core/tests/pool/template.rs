@@ -1,7 +1,10 @@
 //! Block templates: always valid, never too large, and full of the transactions that pay most.
 
+use std::sync::Arc;
+
 use tally_consensus::subsidy::subsidy;
 use tally_node_core::mempool::RelayPolicy;
+use tally_node_core::mining::TemplateCache;
 use tally_node_core::testing::{allocations, lock_of, mine_template, now, outputs_of, pay_on, rich_key, split};
 use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_primitives::units::{Amount, Height, Timestamp};
@@ -24,6 +27,24 @@ fn an_empty_pool_still_makes_a_block() {
     let block = mine_template(&template, lock_of(&rich_key()), b"hello");
     bench.block(&block).unwrap();
     assert_eq!(bench.chain.chain.tip().hash, block.hash());
+}
+
+#[test]
+fn miners_share_a_template_until_something_changes() {
+    let (mut bench, mut cache) = (bench(), TemplateCache::default());
+    let mut get = |bench: &Bench| cache.get(&bench.chain.chain, &bench.pool, bench.now, || bench.template());
+    assert!(Arc::ptr_eq(&get(&bench), &get(&bench)));
+    let params = bench.chain.chain.params().clone();
+    for fee in [1_000, 9_000] {
+        bench.send(&pay_on(&params, &allocations(&params)[0], fee)).unwrap();
+        assert_eq!(get(&bench).fees(), Amount::from_notches(fee), "the second replaces the first");
+    }
+    bench.now = bench.now.saturating_add_millis(1_000);
+    assert_eq!(get(&bench).current_time, bench.now.as_seconds());
+    bench.chain.mine(1, 0);
+    assert_eq!((get(&bench).height, get(&bench).fees()), (Height::new(2), Amount::ZERO), "the mempool is behind");
+    bench.follow().unwrap();
+    assert_eq!(get(&bench).fees(), Amount::from_notches(9_000));
 }
 
 #[test]

@@ -42,6 +42,7 @@ use tally_node_core::chain::{BlockFate, Chain, ChainError, Tip};
 use tally_node_core::event::Event;
 use tally_node_core::input::WallClock;
 use tally_node_core::mempool::KeptTransaction;
+use tally_node_core::mining::{BlockTemplate, TemplateCache};
 use tally_node_core::node::Node;
 use tally_node_core::node::output::Warning;
 use tally_node_core::node::peers::peer::PeerId;
@@ -76,9 +77,14 @@ pub struct Core {
     pub node: Node,
     peers: BTreeMap<PeerId, Link>,
     counts: Counters,
+    templates: TemplateCache,
 }
 
 impl Core {
+    pub fn shared_template(&mut self, now: Timestamp) -> Arc<BlockTemplate> {
+        self.templates.get(self.node.chain(), self.node.mempool(), now, || self.node.template(now))
+    }
+
     /// The counters since the start, including the traffic of open connections.
     pub fn counts(&self) -> Counters {
         let open = self.peers.values().map(Link::traffic);
@@ -194,7 +200,12 @@ impl Driver {
         };
         let (writer, failure) = StoreWriter::start(store.clone(), DELAY, NICENESS)?;
         let driving = Loop {
-            core: Core { node, peers: BTreeMap::new(), counts: Counters::default() },
+            core: Core {
+                node,
+                peers: BTreeMap::new(),
+                counts: Counters::default(),
+                templates: TemplateCache::default(),
+            },
             store,
             writer,
             failure,

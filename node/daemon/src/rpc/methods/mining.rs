@@ -181,7 +181,8 @@ pub(super) async fn getblocktemplate(context: &Context, arguments: &Arguments) -
     let template = context.node.call(|core, now| {
         let chain = core.node.chain();
         let deployments = chain.deployments().into_iter().map(|(known, status)| (known.clone(), status.state));
-        (!chain.is_syncing()).then(|| (core.node.template(now), deployments.collect::<Vec<_>>()))
+        let deployments: Vec<_> = deployments.collect();
+        (!chain.is_syncing()).then(|| (core.shared_template(now), deployments))
     });
     let (template, deployments) = template.await?.ok_or_else(|| {
         RpcError::new(CLIENT_IN_INITIAL_DOWNLOAD, "the chain is still being downloaded, so mining would be in vain")
