@@ -6,6 +6,7 @@
 //! - [`payment`], [`full_block`]: a typical transaction, and a block with as many of them as possible
 //! - [`Spend`]: policies with witnesses that satisfy them
 //! - [`chance`]: numbers that are the same in every run, and the coins that they choose
+//! - [`payments`]: who pays whom in the chains that real nodes are measured on
 //! - [`tools`]: medians, the resources of a process, files, and how a benchmark starts and ends
 //! - `benches/hashing.rs`: kernels, header hashes, Merkle roots
 //! - `benches/checking.rs`: signatures, policies, encoding, ids
@@ -19,6 +20,7 @@ use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Tr
 use tally_primitives::units::{Amount, Height};
 
 pub mod chance;
+pub mod payments;
 pub mod tools;
 
 /// The encoded length of a list, in bytes.

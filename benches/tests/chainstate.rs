@@ -56,7 +56,7 @@ fn everything_is_measured_and_nothing_is_lost() {
     assert_eq!(run(&node, &cache, &["--only", "launch"])["chains"][0], report["chains"][0]);
     run(&node, &again, &["--only", "submit"]);
     let payments = |cache: &TempDir| {
-        let chain = cache.path().join("signed-60-20-110-v1");
+        let chain = cache.path().join("signed-60-20-110-v2");
         std::fs::read(chain.join("payments")).unwrap()
     };
     assert_eq!(payments(&cache), payments(&again));

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use tally_benches::payments::{Coin, MINER, Payment};
 use tally_benches::tools::Failure;
 use tally_node_core::testing;
 use tally_primitives::block::Header;
@@ -13,7 +14,7 @@ use tally_primitives::pow::CompactTarget;
 use tally_primitives::transaction::OutPoint;
 
 use crate::ledger::{GENESIS_TIME, Ledger};
-use crate::plan::{self, Coin, Payment, Plan};
+use crate::plan::{self, Plan};
 
 /// The hash of the genesis block.
 pub const GENESIS: &str = "0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206";
@@ -175,7 +176,7 @@ fn coinbase(height: u32, claim: u64, rest: &[Transaction]) -> Transaction {
     let nothing = OutPoint { txid: Txid::ZERO, index: u32::MAX };
     Transaction {
         inputs: vec![Input { outpoint: nothing, script: height_script(height), witness: RESERVED.to_vec() }],
-        outputs: vec![output(&Coin { key: plan::MINER, value: claim }), Output { value: 0, script }],
+        outputs: vec![output(&Coin { key: MINER, value: claim }), Output { value: 0, script }],
     }
 }
 

@@ -4,9 +4,10 @@ use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
+use tally_benches::payments::Payment;
 use tally_benches::tools::Failure;
 
-use crate::plan::{Payment, Plan};
+use crate::plan::Plan;
 
 /// Both chains have these times: a second from block to block, and long past, because no block may be in the future.
 pub const GENESIS_TIME: u32 = 1_700_000_000;
@@ -36,7 +37,7 @@ pub fn write<L: Ledger>(mut ledger: L, plan: &Plan, directory: &Path) -> Result<
     let payments = plan.payments.iter().map(|payment| branch.sign(plan, payment)).collect::<Result<Vec<_>, _>>()?;
     write_lines(&directory.join("payments"), payments.iter().map(|payment| Ok(L::encode(payment))))?;
     let mut relay: Vec<_> = (0..EMPTY_BLOCKS).map(|_| Ok(branch.extend(Vec::new()))).collect();
-    relay.push(Ok(branch.extend(payments[..plan.size.block_payments].to_vec())));
+    relay.push(Ok(branch.extend(payments[..plan.block_payments].to_vec())));
     write_lines(&directory.join("relay"), relay.into_iter())?;
 
     write_blocks(&mut ledger, plan, &plan.chain, &directory.join("chain"))

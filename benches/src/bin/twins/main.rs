@@ -20,9 +20,10 @@ use std::process::ExitCode;
 use std::thread;
 
 use clap::Parser;
+use tally_benches::payments::Size;
 use tally_benches::tools::{Failure, exit_code};
 
-use plan::{Plan, Size};
+use plan::Plan;
 
 /// Make the same chain for Tallystick and for Bitcoin Core's regtest network
 ///
@@ -52,12 +53,8 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let plan = Plan::new(Size {
-        inputs: arguments.inputs,
-        per_block: arguments.inputs_per_block,
-        payments: arguments.payments,
-        block_payments: arguments.block_payments,
-    })?;
+    let size = Size { inputs: arguments.inputs, per_block: arguments.inputs_per_block, payments: arguments.payments };
+    let plan = Plan::new(size, arguments.block_payments)?;
     std::fs::create_dir_all(&arguments.directory)?;
     let params = tallystick::params();
     std::fs::write(arguments.directory.join("network.toml"), params.to_toml())?;

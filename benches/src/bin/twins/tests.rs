@@ -1,12 +1,13 @@
 use std::fs;
 
+use tally_benches::payments::Size;
 use tally_primitives::block::Header;
 use tally_primitives::hash::BlockHash;
 use tempfile::TempDir;
 
 use super::bitcoin::{Bitcoin, GENESIS, TARGET, height_script};
 use super::ledger;
-use super::plan::{Plan, Size};
+use super::plan::Plan;
 
 #[test]
 fn the_regtest_genesis_block_has_its_known_hash() {
@@ -43,7 +44,7 @@ fn heights_are_numbers_of_a_script() {
 /// A hash commits to everything before it, so any other byte would give another one. After an intended change, verify the chains again.
 #[test]
 fn another_library_accepts_this_bitcoin_chain() {
-    let plan = Plan::new(Size { inputs: 60, per_block: 20, payments: 12, block_payments: 7 }).unwrap();
+    let plan = Plan::new(Size { inputs: 60, per_block: 20, payments: 12 }, 7).unwrap();
     let directory = TempDir::new().unwrap();
     ledger::write(Bitcoin::new().unwrap(), &plan, directory.path()).unwrap();
     for (file, tip) in [

@@ -24,7 +24,7 @@ use crate::Failure;
 use crate::process::Program;
 
 /// Raise this when a change makes other chains.
-pub const VERSION: u32 = 1;
+pub const VERSION: u32 = 2;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Figures {

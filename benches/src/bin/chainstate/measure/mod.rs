@@ -43,7 +43,7 @@ struct Bench<'a> {
 
 pub fn all(arguments: &Arguments, node: &Path, cache: &Path) -> Result<Report, Failure> {
     let wants = |part: Part| arguments.only.is_empty() || arguments.only.contains(&part);
-    let size = chains::signed::Size {
+    let size = tally_benches::payments::Size {
         inputs: arguments.inputs,
         per_block: arguments.inputs_per_block,
         payments: arguments.payments,
