@@ -109,13 +109,13 @@ fn main() {
     let numbers = (0..).zip(paths).map(|(number, path)| (account.policy(path).unwrap().hash(), number)).collect();
     let chain = Chain { numbers };
     let node = http::serve(move |method, params| chain.call(method, params));
-    let desk = tempfile::tempdir().unwrap();
-    std::fs::write(desk.path().join("cookie"), http::COOKIE).unwrap();
-    std::fs::write(desk.path().join("words"), WORDS).unwrap();
+    let home = tempfile::tempdir().unwrap();
+    std::fs::write(home.path().join("cookie"), http::COOKIE).unwrap();
+    std::fs::write(home.path().join("words"), WORDS).unwrap();
     let url = format!("http://{node}");
     let wallet = |arguments: &[&str]| -> (Duration, usize) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_wallet"));
-        command.args(arguments).current_dir(desk.path()).env("TALLY_PASSPHRASE", "correct horse");
+        command.args(arguments).current_dir(home.path()).env("TALLY_PASSPHRASE", "correct horse");
         let start = Instant::now();
         let output = command.output().unwrap();
         let time = start.elapsed();

@@ -24,7 +24,7 @@ use crate::files::replace::FileLock;
 use crate::ledger::{CoinStatus, Snapshot};
 use crate::payments::partial::PartialInput;
 use crate::payments::plan::{self, DEFAULT_MAX_FEE, FeeLimit, Order, Recipient, SendAmount, size_without_inputs};
-use crate::payments::{Desk, Result, Setback, WalletError};
+use crate::payments::{OnlineWallet, Result, Setback, WalletError};
 use crate::policies::{KeyNames, NamedPolicy, UnixTime, blocks_until, describe, is_long, largest_input};
 use crate::sources::Scope;
 
@@ -45,7 +45,7 @@ pub fn usual_lock(params: &Params, seconds: u32, on_demand: u32) -> u32 {
     seconds.checked_div(params.spacing_seconds).map_or(on_demand, |blocks| blocks.max(4 * margin_blocks(params)))
 }
 
-impl Desk {
+impl OnlineWallet {
     /// Refuses a wallet without secret keys, which could never take coins out of a contract. Call this before it gives out a key.
     pub fn check_can_sign(&self) -> Result<(), ContractError> {
         match self.wallet.account.can_sign() {

@@ -16,7 +16,7 @@ use crate::ledger::{ChangeSet, SentTransaction};
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice};
 use crate::payments::partial::{PartialInput, PartialTransaction};
 use crate::payments::plan::{ABSURD_RATE, PaymentError, ToBeat};
-use crate::payments::{Desk, Result};
+use crate::payments::{OnlineWallet, Result};
 use crate::policies::UnixTime;
 use crate::sources::known;
 
@@ -54,7 +54,7 @@ impl Taking {
     }
 }
 
-impl Desk {
+impl OnlineWallet {
     /// Takes coins out of a contract to this wallet. Returns `None` if the unconfirmed transaction pays enough. `place` is where the state remembers
     /// the last one: nodes may have forgotten it, but a new one never pays less.
     pub fn take_out<T: ContractState>(
@@ -243,7 +243,7 @@ struct Share {
     child: Option<(Transaction, MempoolEntry)>,
 }
 
-impl Desk {
+impl OnlineWallet {
     /// Speeds up the transaction that closes a channel. Both sides have signed its fee, but the receiver can spend its output with a fee that is
     /// enough for both (child pays for parent). So this spends the output of `parent` for the address `payout`, or raises the fee of the last
     /// attempt, if both together pay less than necessary by now. Returns the new transaction, if one was necessary.

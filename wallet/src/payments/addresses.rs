@@ -44,7 +44,7 @@ impl Wallet {
         asked.min().map(|(_, lock)| self.address_to(lock))
     }
 
-    /// The lock for a payment from this wallet to itself. It was never shown before; [`Desk::send_out`](super::Desk::send_out) or [`Wallet::mark_given_out`]
+    /// The lock for a payment from this wallet to itself. It was never shown before; [`OnlineWallet::send_out`](super::OnlineWallet::send_out) or [`Wallet::mark_given_out`]
     /// marks it as given out. If a wallet restored from the words would not look that far, it is an older address that was never paid.
     pub fn own_lock(&mut self) -> Result<LockHash> {
         Ok(self.addresses.lock(self.own_path(Keychain::Receive))?)

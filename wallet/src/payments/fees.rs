@@ -8,7 +8,7 @@ use tally_primitives::units::{Amount, FeeRate};
 
 use super::lost::descendants;
 use super::plan::{PaymentError, ToBeat};
-use super::{Desk, Result, Wallet};
+use super::{OnlineWallet, Result, Wallet};
 use crate::files::notice;
 use crate::ledger::{OwnedCoin, Snapshot};
 use crate::sources::{Nodes, NodesError, Parents, Relatives, known};
@@ -177,8 +177,8 @@ pub struct WaitingPayment {
 
 impl WaitingPayment {
     /// Looks for the payment at the node or among the findings of light mode, then in the wallet's own memory.
-    pub fn find(txid: Txid, desk: &mut Desk) -> Result<WaitingPayment> {
-        let Desk { wallet, nodes } = desk;
+    pub fn find(txid: Txid, online: &mut OnlineWallet) -> Result<WaitingPayment> {
+        let OnlineWallet { wallet, nodes } = online;
         let relatives = nodes.relatives(&txid)?;
         match (known(nodes.raw_transaction(&txid))?, relatives) {
             (Some(_), None) => Err(WaitingError::Confirmed { txid }.into()),

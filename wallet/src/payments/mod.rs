@@ -1,4 +1,4 @@
-//! An open wallet: its file, its keys and its network together. A [`Desk`] is a wallet with the nodes that it asks. Commands that need the chain work
+//! An open wallet: its file, its keys and its network together. An [`OnlineWallet`] is a wallet with the nodes that it asks. Commands that need the chain work
 //! on one, and so do swaps and channels.
 
 pub mod addresses;
@@ -35,8 +35,10 @@ use crate::sources::{Nodes, NodesError, Scope, look_at_chain};
 pub use lost::Setback;
 pub use notes::few;
 pub use outbox::{PurposeError, just_signed, order_of};
-pub use policies::{Funds, OwnKey, POLICY_GAP, Purse, change_policy};
+pub use policies::{Funds, OwnKey, POLICY_GAP, SpendableCoins, change_policy};
 pub use tally_wallet_core::{plan, selection};
+#[doc(hidden)]
+pub use {OnlineWallet as Desk, SpendableCoins as Purse};
 
 /// A node may be this many blocks behind another one without being worth a warning: the newest are still on their way.
 const USUAL_LAG: u32 = 3;
@@ -242,12 +244,12 @@ impl Wallet {
 }
 
 #[derive(Debug)]
-pub struct Desk {
+pub struct OnlineWallet {
     pub wallet: Wallet,
     pub nodes: Nodes,
 }
 
-impl Desk {
+impl OnlineWallet {
     pub fn sync(&mut self, scope: Scope) -> Result<Snapshot> {
         self.wallet.sync(&mut self.nodes, scope)
     }

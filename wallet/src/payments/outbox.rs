@@ -1,4 +1,4 @@
-//! The one way out of the wallet: every payment of its own leaves through [`Desk::send_out`], which takes the steps of [`tally_wallet_core::outbox`] with a
+//! The one way out of the wallet: every payment of its own leaves through [`OnlineWallet::send_out`], which takes the steps of [`tally_wallet_core::outbox`] with a
 //! file and a node. Also what the owner must hear of it, and payments for a purpose, which are made at most once.
 
 use std::collections::BTreeSet;
@@ -8,7 +8,7 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 use tally_wallet_core::outbox::{Answer, Outgoing, Written};
 
-use super::{Desk, Result, Wallet, WalletError};
+use super::{OnlineWallet, Result, Wallet, WalletError};
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::files::{failpoint, notice};
@@ -16,7 +16,7 @@ use crate::ledger::{ChangeSet, Label, PaidPurpose, SentTransaction, Snapshot};
 use crate::policies::UnixTime;
 use crate::sources::NodesError;
 
-impl Desk {
+impl OnlineWallet {
     /// Writes a payment down, sends it, and notes the answer. Its owners have agreed to its fee, so the node need not suspect a mistake.
     ///
     /// After [`NodesError::Unanswered`] the payment may be on its way. It stays in the wallet, which sends it again

@@ -282,7 +282,7 @@ impl Wallet {
     /// unspent. Others may have to sign a replacement too, as they did with the payment.
     ///
     /// Fails if others must sign a new payment, or if all coins are still locked.
-    pub fn purse(&mut self, nodes: &mut Nodes, name: &str, replaced: Option<Txid>) -> Result<Purse> {
+    pub fn spendable_under(&mut self, nodes: &mut Nodes, name: &str, replaced: Option<Txid>) -> Result<SpendableCoins> {
         let unknown = || PolicyUseError::Unknown { name: name.to_owned() };
         let known = self.policy_named(name).ok_or_else(unknown)?.clone();
         let own = self.own_keys(&keys_of(&known.policy).into_iter().collect())?;
@@ -316,7 +316,7 @@ impl Wallet {
         };
         let key = |(key, place): (PublicKey, OwnKey)| Ok((key, self.secret_key(place)?));
         let keys = own.into_iter().map(key).collect::<Result<_>>()?;
-        Ok(Purse {
+        Ok(SpendableCoins {
             title: Some(format!("{name}: {}", short_text(&policy, &known.names))),
             coins: open,
             withheld,
@@ -332,9 +332,19 @@ impl Wallet {
         })
     }
 
+    #[doc(hidden)]
+    pub fn purse(&mut self, nodes: &mut Nodes, name: &str, replaced: Option<Txid>) -> Result<SpendableCoins> {
+        self.spendable_under(nodes, name, replaced)
+    }
+
+    #[doc(hidden)]
+    pub fn own_purse(&mut self, snapshot: &Snapshot) -> Result<SpendableCoins> {
+        self.own_spendable(snapshot)
+    }
+
     /// The wallet's own coins that may be spent now.
-    pub fn own_purse(&mut self, snapshot: &Snapshot) -> Result<Purse> {
-        Ok(Purse {
+    pub fn own_spendable(&mut self, snapshot: &Snapshot) -> Result<SpendableCoins> {
+        Ok(SpendableCoins {
             title: None,
             coins: self.spendable(snapshot),
             withheld: self.withheld(snapshot),
@@ -383,7 +393,7 @@ impl Wallet {
 
 /// Coins that this wallet can spend alone: its own, or those of a policy.
 #[derive(Debug)]
-pub struct Purse {
+pub struct SpendableCoins {
     /// The policy's name and text.
     pub title: Option<String>,
     /// The coins that can be spent in the next block.
@@ -400,7 +410,7 @@ pub struct Purse {
     pub signer: Option<OtherKeys>,
 }
 
-impl Purse {
+impl SpendableCoins {
     /// The coins that the owner named. Fails if one of them cannot be spent, and `why_not` explains it.
     pub fn named_coins(&self, names: &[OutPoint], why_not: impl Fn(OutPoint) -> WalletError) -> Result<Vec<OwnedCoin>> {
         let find = |name: &OutPoint| self.coins.iter().find(|coin| coin.outpoint == *name).cloned();

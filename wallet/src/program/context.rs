@@ -27,7 +27,7 @@ use super::prompt::PassphraseSource;
 use crate::files::network;
 use crate::files::replace::{folder_of, is_same_file, read_text, write_atomically};
 use crate::files::wallet_file::{Closed, FileError, Mark};
-use crate::payments::{Desk, Wallet};
+use crate::payments::{OnlineWallet, Wallet};
 use crate::sources::light::LightClient;
 use crate::sources::{Endpoint, Nodes, RpcNodes};
 
@@ -147,13 +147,23 @@ impl Context {
     }
 
     /// Opens the wallet together with its nodes. Connects to none of them yet.
-    pub fn desk(&self) -> Result<Desk, ProgramError> {
-        self.desk_of(self.open()?)
+    pub fn online(&self) -> Result<OnlineWallet, ProgramError> {
+        self.with_nodes(self.open()?)
     }
 
-    pub fn desk_of(&self, mut wallet: Wallet) -> Result<Desk, ProgramError> {
+    #[doc(hidden)]
+    pub fn desk(&self) -> Result<OnlineWallet, ProgramError> {
+        self.online()
+    }
+
+    #[doc(hidden)]
+    pub fn desk_of(&self, wallet: Wallet) -> Result<OnlineWallet, ProgramError> {
+        self.with_nodes(wallet)
+    }
+
+    pub fn with_nodes(&self, mut wallet: Wallet) -> Result<OnlineWallet, ProgramError> {
         wallet.is_background = self.is_background;
-        Ok(Desk { nodes: self.nodes(&wallet.params)?, wallet })
+        Ok(OnlineWallet { nodes: self.nodes(&wallet.params)?, wallet })
     }
 
     /// Opens the wallet, and asks for its passphrase if it has one.

@@ -5,16 +5,16 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, FeeRate};
 
 use super::node::MockNode;
-use super::run::{Desk, two_wallets};
+use super::run::{Home, two_wallets};
 
 const TALLY: u64 = 100_000_000;
 
-fn desk() -> (Desk, MockNode, String, String) {
+fn home() -> (Home, MockNode, String, String) {
     two_wallets("changes")
 }
 
-fn run(desk: &Desk, wallet: &str, arguments: &[&str]) -> Value {
-    desk.run(&[&["--wallet", wallet, "--json"], arguments].concat()).json()
+fn run(home: &Home, wallet: &str, arguments: &[&str]) -> Value {
+    home.run(&[&["--wallet", wallet, "--json"], arguments].concat()).json()
 }
 
 fn txid(sent: &Value) -> &str {
@@ -27,162 +27,162 @@ fn waiting(node: &MockNode) -> Vec<String> {
 
 #[test]
 fn a_bump_changes_only_the_fee() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let sent = run(&desk, "alice", &["send", &bob, "1", "--yes", "--memo", "rent"]);
+    let sent = run(&home, "alice", &["send", &bob, "1", "--yes", "--memo", "rent"]);
     // Without an estimate: the minimum that nodes accept, one notch a byte more.
-    let planned = run(&desk, "alice", &["bump", txid(&sent), "--dry-run"]);
+    let planned = run(&home, "alice", &["bump", txid(&sent), "--dry-run"]);
     assert_eq!((&planned["fee"], &planned["replaces"]), (&json!(2 * 264), &sent["txid"]));
     assert_eq!(waiting(&node), [txid(&sent)]);
-    let bumped = run(&desk, "alice", &["bump", txid(&sent), "--fee-rate", "7", "--yes"]);
+    let bumped = run(&home, "alice", &["bump", txid(&sent), "--fee-rate", "7", "--yes"]);
     assert_eq!(bumped, json!({"txid": bumped["txid"], "fee": 7 * 264, "size": 264, "replaces": sent["txid"]}));
     assert_eq!(waiting(&node), [txid(&bumped)]);
     assert_eq!(node.ledger().mempool.values().next().unwrap().memo, b"rent");
-    assert_eq!(run(&desk, "bob", &["balance"])["pending"], TALLY);
-    assert_eq!(run(&desk, "alice", &["balance"])["pending"], 9 * TALLY - 7 * 264);
-    let again = desk.run(&["--wallet", "alice", "bump", txid(&bumped), "--fee-rate", "7.5", "--yes"]);
+    assert_eq!(run(&home, "bob", &["balance"])["pending"], TALLY);
+    assert_eq!(run(&home, "alice", &["balance"])["pending"], 9 * TALLY - 7 * 264);
+    let again = home.run(&["--wallet", "alice", "bump", txid(&bumped), "--fee-rate", "7.5", "--yes"]);
     again.fails_with(1, "no node accepts a replacement at 7.500 notch/byte; it must pay 8.000 notch/byte");
-    desk.run(&["--wallet", "alice", "bump", txid(&sent), "--yes"])
+    home.run(&["--wallet", "alice", "bump", txid(&sent), "--yes"])
         .fails_with(1, &format!("{} replaced it", txid(&bumped)));
     node.mine();
-    let late = desk.run(&["--wallet", "alice", "bump", txid(&bumped), "--yes"]);
+    let late = home.run(&["--wallet", "alice", "bump", txid(&bumped), "--yes"]);
     late.fails_with(1, "is confirmed");
 }
 
 #[test]
 fn a_bump_may_add_coins_or_reduce_payments() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, TALLY, Some(40), false);
-    let sent = run(&desk, "alice", &["send", &bob, "max", "--yes"]);
+    let sent = run(&home, "alice", &["send", &bob, "max", "--yes"]);
     let bump = |options: &[&str]| {
-        desk.run(&[&["--wallet", "alice", "--json", "bump", txid(&sent), "--yes"], options].concat())
+        home.run(&[&["--wallet", "alice", "--json", "bump", txid(&sent), "--yes"], options].concat())
     };
     let short = bump(&[]);
     short.fails_with(3, "not enough funds");
     assert!(short.stderr.contains("--from-payment"), "{short:?}");
     let reduced = bump(&["--from-payment"]).json();
-    assert_eq!(run(&desk, "bob", &["balance"])["pending"], TALLY - reduced["fee"].as_u64().unwrap());
+    assert_eq!(run(&home, "bob", &["balance"])["pending"], TALLY - reduced["fee"].as_u64().unwrap());
     node.pay(&alice, TALLY, Some(50), false);
     let bump = ["--wallet", "alice", "--json", "bump", txid(&reduced), "--yes"];
-    let with_another = desk.run(&bump).json();
+    let with_another = home.run(&bump).json();
     // Two inputs, the payment and change.
     assert_eq!(with_another["size"], 28 + 2 * 152 + 2 * 40);
-    assert_eq!(run(&desk, "bob", &["balance"])["pending"], TALLY - reduced["fee"].as_u64().unwrap());
+    assert_eq!(run(&home, "bob", &["balance"])["pending"], TALLY - reduced["fee"].as_u64().unwrap());
 }
 
 #[test]
 fn a_bump_of_a_cancellation_adds_no_coin() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 2 * TALLY, Some(40), false);
     node.pay(&alice, 3 * TALLY, Some(41), false);
-    let sent = run(&desk, "alice", &["send", &bob, "1", "--yes"]);
-    let cancelled = run(&desk, "alice", &["cancel", txid(&sent), "--yes"]);
+    let sent = run(&home, "alice", &["send", &bob, "1", "--yes"]);
+    let cancelled = run(&home, "alice", &["cancel", txid(&sent), "--yes"]);
     assert_eq!((&cancelled["size"], &cancelled["fee"]), (&json!(220), &json!(480)));
-    let bumped = run(&desk, "alice", &["bump", txid(&cancelled), "--yes"]);
+    let bumped = run(&home, "alice", &["bump", txid(&cancelled), "--yes"]);
     assert_eq!((&bumped["size"], &bumped["fee"]), (&json!(220), &json!(480 + 220)));
 }
 
 #[test]
 fn merged_coins_pay_for_their_bump() {
-    let (desk, node, alice, _) = desk();
+    let (home, node, alice, _) = home();
     node.pay(&alice, 2 * TALLY, Some(40), false);
     node.pay(&alice, 3 * TALLY, Some(41), false);
-    let merged = run(&desk, "alice", &["coins", "merge", "--yes"])["transactions"][0].clone();
+    let merged = run(&home, "alice", &["coins", "merge", "--yes"])["transactions"][0].clone();
     node.pay(&alice, TALLY, Some(50), false);
-    let bumped = run(&desk, "alice", &["bump", txid(&merged), "--yes"]);
+    let bumped = run(&home, "alice", &["bump", txid(&merged), "--yes"]);
     assert_eq!((&bumped["size"], &bumped["fee"]), (&json!(372), &json!(2 * 372)));
 }
 
 #[test]
 fn a_payment_to_oneself_pays_for_its_bump() {
-    let (desk, node, alice, _) = desk();
+    let (home, node, alice, _) = home();
     node.pay(&alice, TALLY, Some(40), false);
-    let sent = run(&desk, "alice", &["send", &alice, "0.99997", "--yes"]);
+    let sent = run(&home, "alice", &["send", &alice, "0.99997", "--yes"]);
     assert_eq!(sent["size"], 260, "there is a little change");
     node.pay(&alice, TALLY, Some(50), false);
-    let bumped = run(&desk, "alice", &["bump", txid(&sent), "--fee-rate", "30", "--yes"]);
+    let bumped = run(&home, "alice", &["bump", txid(&sent), "--fee-rate", "30", "--yes"]);
     assert_eq!((&bumped["size"], &bumped["fee"]), (&json!(220), &json!(30 * 220)));
 }
 
 #[test]
 fn a_bump_beyond_the_change_costs_the_recipient() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, TALLY, Some(40), false);
-    let sent = run(&desk, "alice", &["send", &bob, "0.99997", "--yes"]);
+    let sent = run(&home, "alice", &["send", &bob, "0.99997", "--yes"]);
     assert_eq!(sent["size"], 260, "there is a little change");
     let bump = ["--wallet", "alice", "--json", "bump", txid(&sent), "--yes", "--fee-rate", "30"];
-    desk.run(&bump).fails_with(3, "not enough funds");
-    assert_eq!(desk.run(&[&bump[..], &["--from-payment"]].concat()).json()["fee"], 30 * 220);
-    assert_eq!(run(&desk, "bob", &["balance"])["pending"], TALLY - 30 * 220);
+    home.run(&bump).fails_with(3, "not enough funds");
+    assert_eq!(home.run(&[&bump[..], &["--from-payment"]].concat()).json()["fee"], 30 * 220);
+    assert_eq!(run(&home, "bob", &["balance"])["pending"], TALLY - 30 * 220);
 }
 
 #[test]
 fn an_incoming_payment_can_be_sped_up() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let sent = run(&desk, "alice", &["send", &bob, "1", "--yes"]);
+    let sent = run(&home, "alice", &["send", &bob, "1", "--yes"]);
     let speed_up = |wallet: &str, options: &[&str]| {
-        desk.run(&[&["--wallet", wallet, "--json", "speed-up", txid(&sent), "--yes"], options].concat())
+        home.run(&[&["--wallet", wallet, "--json", "speed-up", txid(&sent), "--yes"], options].concat())
     };
     speed_up("bob", &["--fee-rate", "1"]).fails_with(1, "already pays 1.000 notch/byte");
     // Without an estimate: one notch a byte more for both, as for a bump.
     assert_eq!(speed_up("bob", &["--dry-run"]).json()["fee"], 2 * 480 - 260);
-    desk.run(&["--wallet", "bob", "bump", txid(&sent), "--yes"]).fails_with(1, "not this wallet's");
+    home.run(&["--wallet", "bob", "bump", txid(&sent), "--yes"]).fails_with(1, "not this wallet's");
     node.ledger().estimate = Some(FeeRate::from_notches_per_byte(20));
     let child = speed_up("bob", &[]).json();
     // 260 bytes of the payment and 220 of its child pay 20 notches a byte together.
     assert_eq!((&child["size"], &child["fee"]), (&json!(220), &json!(20 * 480 - 260)));
-    assert_eq!(run(&desk, "bob", &["balance"])["pending"], TALLY - 20 * 480 + 260);
+    assert_eq!(run(&home, "bob", &["balance"])["pending"], TALLY - 20 * 480 + 260);
     speed_up("bob", &[]).fails_with(1, &format!("is already spent by {}", txid(&child)));
     // The payment can still be replaced, and then its child is lost too. So the child's output is not spent before it is confirmed.
-    desk.run(&["--wallet", "bob", "send", &alice, "0.1", "--yes"]).fails_with(3, "0.00000000 TALLY spendable");
+    home.run(&["--wallet", "bob", "send", &alice, "0.1", "--yes"]).fails_with(3, "0.00000000 TALLY spendable");
     // The payer can bump too, but a replacement must also pay for the child.
-    let planned = run(&desk, "alice", &["bump", txid(&sent), "--dry-run", "--fee-rate", "100"]);
+    let planned = run(&home, "alice", &["bump", txid(&sent), "--dry-run", "--fee-rate", "100"]);
     assert_eq!(planned["fee"], 26_000);
-    let cheap = desk.run(&["--wallet", "alice", "bump", txid(&sent), "--yes", "--fee-rate", "30"]);
+    let cheap = home.run(&["--wallet", "alice", "bump", txid(&sent), "--yes", "--fee-rate", "30"]);
     cheap.fails_with(1, "no node accepts a replacement at 30.000 notch/byte");
 }
 
 #[test]
 fn a_small_output_gets_help_to_speed_up() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let sent = run(&desk, "alice", &["send", &bob, "1000notch", "--yes"]);
+    let sent = run(&home, "alice", &["send", &bob, "1000notch", "--yes"]);
     let speed_up = ["--wallet", "bob", "--json", "speed-up", txid(&sent), "--yes", "--fee-rate", "10"];
-    desk.run(&speed_up).fails_with(3, "not enough funds");
+    home.run(&speed_up).fails_with(3, "not enough funds");
     node.pay(&bob, TALLY, Some(40), false);
-    assert_eq!(desk.run(&speed_up).json()["size"], 28 + 2 * 152 + 40);
+    assert_eq!(home.run(&speed_up).json()["size"], 28 + 2 * 152 + 40);
 }
 
 #[test]
 fn payments_lost_with_a_replaced_one_are_named() {
     for command in ["bump", "cancel"] {
-        let (desk, node, alice, bob) = desk();
+        let (home, node, alice, bob) = home();
         node.pay(&alice, 10 * TALLY, Some(40), false);
-        let first = run(&desk, "alice", &["send", &bob, "1", "--yes"]);
-        let second = run(&desk, "alice", &["send", &bob, "2", "--yes"]);
+        let first = run(&home, "alice", &["send", &bob, "1", "--yes"]);
+        let second = run(&home, "alice", &["send", &bob, "2", "--yes"]);
         // Change is not lost for the recipient of the rest.
-        let third = run(&desk, "alice", &["speed-up", txid(&second), "--fee-rate", "3", "--yes"]);
+        let third = run(&home, "alice", &["speed-up", txid(&second), "--fee-rate", "3", "--yes"]);
         let replace = ["--wallet", "alice", "--json", command, txid(&first), "--fee-rate", "20", "--yes"];
-        let outcome = desk.run(&replace);
+        let outcome = home.run(&replace);
         let warning = format!("warning: your payment {} spends from {}", txid(&second), txid(&first));
         assert!(outcome.stderr.starts_with(&warning) && !outcome.stderr.contains(txid(&third)), "{outcome:?}");
         assert_eq!(outcome.json()["drops"], serde_json::json!([txid(&second)]));
         assert_eq!(waiting(&node), [txid(&outcome.json())]);
         // If the first payment is confirmed after all, the second one must not be sent again.
         node.ledger().calls.clear();
-        assert_eq!(desk.run(&["--wallet", "alice", "balance"]).stderr, "");
+        assert_eq!(home.run(&["--wallet", "alice", "balance"]).stderr, "");
         assert!(!node.ledger().calls.iter().any(|method| method == "sendrawtransaction"));
     }
 }
 
 #[test]
 fn a_cancelled_payment_never_arrives() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 2 * TALLY, Some(40), false);
     node.pay(&alice, 3 * TALLY, Some(41), false);
-    let sent = run(&desk, "alice", &["send", &bob, "4", "--yes"]);
-    let cancelled = run(&desk, "alice", &["cancel", txid(&sent), "--yes"]);
+    let sent = run(&home, "alice", &["send", &bob, "4", "--yes"]);
+    let cancelled = run(&home, "alice", &["cancel", txid(&sent), "--yes"]);
     // Both coins return, and pay for the transactions that are replaced.
     let size = 28 + 2 * 152 + 40;
     assert_eq!(cancelled["size"], size);
@@ -190,42 +190,42 @@ fn a_cancelled_payment_never_arrives() {
     assert_eq!(waiting(&node), [txid(&cancelled)]);
     node.mine();
     assert_eq!(
-        run(&desk, "bob", &["balance"]),
+        run(&home, "bob", &["balance"]),
         json!({"confirmed": 0, "pending": 0, "immature": 0, "spendable": 0, "frozen": 0})
     );
     let all = 5 * TALLY - cancelled["fee"].as_u64().unwrap();
-    assert_eq!(run(&desk, "alice", &["balance"])["confirmed"], all);
-    desk.run(&["--wallet", "alice", "cancel", txid(&cancelled), "--yes"]).fails_with(1, "is confirmed");
+    assert_eq!(run(&home, "alice", &["balance"])["confirmed"], all);
+    home.run(&["--wallet", "alice", "cancel", txid(&cancelled), "--yes"]).fails_with(1, "is confirmed");
 }
 
 #[test]
 fn cancelling_a_bump_cancels_the_first_payment() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     let small = node.pay(&alice, TALLY, Some(40), false);
     node.pay(&alice, 5 * TALLY, Some(41), false);
-    let first = run(&desk, "alice", &["send", &bob, "max", "--coins", &small.to_string(), "--yes"]);
-    let second = run(&desk, "alice", &["bump", txid(&first), "--yes"]);
+    let first = run(&home, "alice", &["send", &bob, "max", "--coins", &small.to_string(), "--yes"]);
+    let second = run(&home, "alice", &["bump", txid(&first), "--yes"]);
     let inputs = || node.ledger().mempool.values().next().unwrap().inputs.clone();
     assert_eq!(inputs().len(), 2, "the fee comes from the other coin");
     assert_eq!(second["fee"], 2 * 412, "the rate rises, although the transaction has grown");
-    run(&desk, "alice", &["cancel", txid(&second), "--yes"]);
+    run(&home, "alice", &["cancel", txid(&second), "--yes"]);
     // Some node may still have the first payment: it must become invalid, too.
     assert!(inputs().iter().any(|input| input.outpoint == small));
 }
 
 #[test]
 fn bump_and_cancel_ask_before_they_send() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let sent = run(&desk, "alice", &["send", &bob, "1", "--yes"]);
+    let sent = run(&home, "alice", &["send", &bob, "1", "--yes"]);
     for command in ["bump", "speed-up", "cancel"] {
         let command = ["--wallet", "alice", command, txid(&sent), "--fee-rate", "9"];
-        let outcome = desk.run(&command);
+        let outcome = home.run(&command);
         assert_eq!(outcome.code, 2, "{outcome:?}");
         assert!(outcome.stderr.contains("no terminal"), "{outcome:?}");
-        let planned = desk.run(&[&command[..], &["--dry-run"]].concat());
+        let planned = home.run(&[&command[..], &["--dry-run"]].concat());
         assert!(planned.stdout.contains("Nothing was sent") && planned.stdout.contains(txid(&sent)), "{planned:?}");
-        let dear = desk.run(&[&command[..], &["--yes", "--max-fee", "100notch"]].concat());
+        let dear = home.run(&[&command[..], &["--yes", "--max-fee", "100notch"]].concat());
         dear.fails_with(1, "above the limit of 0.00000100 TALLY");
     }
     assert_eq!(waiting(&node), [txid(&sent)]);
@@ -233,34 +233,34 @@ fn bump_and_cancel_ask_before_they_send() {
 
 #[test]
 fn several_are_paid_in_one_transaction() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let carol = desk.create("carol", &node);
-    let sent = run(&desk, "alice", &["send", &bob, "1", &carol, "2.5", "--yes"]);
+    let carol = home.create("carol", &node);
+    let sent = run(&home, "alice", &["send", &bob, "1", &carol, "2.5", "--yes"]);
     assert_eq!(sent["size"], 28 + 152 + 3 * 40);
-    assert_eq!(run(&desk, "carol", &["balance"])["pending"], 250_000_000);
+    assert_eq!(run(&home, "carol", &["balance"])["pending"], 250_000_000);
     node.mine();
-    let rest = run(&desk, "alice", &["send", &bob, "1", &carol, "max", "--yes"]);
-    assert_eq!(run(&desk, "bob", &["balance"])["pending"], TALLY);
+    let rest = run(&home, "alice", &["send", &bob, "1", &carol, "max", "--yes"]);
+    assert_eq!(run(&home, "bob", &["balance"])["pending"], TALLY);
     assert_eq!(
-        run(&desk, "alice", &["balance"]),
+        run(&home, "alice", &["balance"]),
         json!({"confirmed": 0, "pending": 0, "immature": 0, "spendable": 0, "frozen": 0})
     );
     let all = 1_000_000_000 - 350_000_000 - sent["fee"].as_u64().unwrap();
-    assert_eq!(run(&desk, "carol", &["balance"])["pending"], all - TALLY - rest["fee"].as_u64().unwrap());
-    let odd = desk.run(&["--wallet", "alice", "send", &bob, "1", &carol, "--yes"]);
+    assert_eq!(run(&home, "carol", &["balance"])["pending"], all - TALLY - rest["fee"].as_u64().unwrap());
+    let odd = home.run(&["--wallet", "alice", "send", &bob, "1", &carol, "--yes"]);
     odd.fails_with(2, &format!("no amount: write one after {carol}"));
-    desk.run(&["--wallet", "alice", "send", &bob, "max", &carol, "max", "--yes"]).fails_with(2, "only one");
+    home.run(&["--wallet", "alice", "send", &bob, "max", &carol, "max", "--yes"]).fails_with(2, "only one");
 }
 
 #[test]
 fn named_coins_are_spent_and_no_others() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     let small = node.pay(&alice, 2 * TALLY, Some(40), false).to_string();
     let large = node.pay(&alice, 3 * TALLY, Some(41), false).to_string();
     let mined = node.pay(&alice, 3 * TALLY, Some(99), true).to_string();
     let send = |coins: &str, amount: &str| {
-        desk.run(&["--wallet", "alice", "--json", "send", &bob, amount, "--coins", coins, "--yes"])
+        home.run(&["--wallet", "alice", "--json", "send", &bob, amount, "--coins", coins, "--yes"])
     };
     send(&small, "2.5").fails_with(3, "not enough funds");
     send(&mined, "1").fails_with(1, "it was mined and matures in block 109");

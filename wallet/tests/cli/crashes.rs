@@ -5,20 +5,20 @@ use std::fs;
 use tally_wallet::files::failpoint::NAMES;
 
 use super::node::MockNode;
-use super::run::Desk;
+use super::run::Home;
 
 const TALLY: u64 = 100_000_000;
 
 /// Kills `command` at every failure point, one after the other, until it completes. `check` looks at the files after each. Returns the number of
 /// kills.
-fn kill_everywhere(desk: &Desk, mut command: impl FnMut() -> Vec<String>, mut check: impl FnMut(&str)) -> usize {
+fn kill_everywhere(home: &Home, mut command: impl FnMut() -> Vec<String>, mut check: impl FnMut(&str)) -> usize {
     let mut kills = 0;
     for name in NAMES {
         for visit in 1.. {
             let point = format!("{name}@{visit}");
             let arguments = command();
             let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-            let was_killed = desk.run_killed_at(&point, &arguments);
+            let was_killed = home.run_killed_at(&point, &arguments);
             check(&point);
             if !was_killed {
                 break;
@@ -30,8 +30,8 @@ fn kill_everywhere(desk: &Desk, mut command: impl FnMut() -> Vec<String>, mut ch
 }
 
 /// The next process that writes removes the half-written files of a killed one.
-fn assert_no_litter(desk: &Desk) {
-    let names = fs::read_dir(desk.directory.path()).unwrap().map(|entry| entry.unwrap().file_name());
+fn assert_no_litter(home: &Home) {
+    let names = fs::read_dir(home.directory.path()).unwrap().map(|entry| entry.unwrap().file_name());
     let litter: Vec<_> = names.filter(|name| name.to_string_lossy().ends_with(".tmp")).collect();
     assert!(litter.is_empty(), "{litter:?}");
 }
@@ -42,38 +42,38 @@ fn words(line: &str) -> Vec<String> {
 
 #[test]
 fn a_crash_leaves_a_whole_wallet_or_none() {
-    let (desk, node) = (Desk::new(), MockNode::start("create"));
-    fs::write(desk.path("network.toml"), node.params().to_toml()).unwrap();
+    let (home, node) = (Home::new(), MockNode::start("create"));
+    fs::write(home.path("network.toml"), node.params().to_toml()).unwrap();
     let kills = kill_everywhere(
-        &desk,
+        &home,
         || words("--wallet w create --network network.toml --no-passphrase"),
         |point| {
-            if desk.path("w").exists() {
+            if home.path("w").exists() {
                 // The settings exist as well, or the network would not be found.
-                let address = desk.run(&["--wallet", "w", "--rpc", &node.url(), "--cookie", "none", "address"]);
+                let address = home.run(&["--wallet", "w", "--rpc", &node.url(), "--cookie", "none", "address"]);
                 assert!(address.stdout.starts_with("dtally1"), "{point}: {address:?}");
-                assert_eq!(desk.run(&["--wallet", "w", "words", "--yes"]).stdout.split(' ').count(), 12, "{point}");
-                fs::remove_file(desk.path("w")).unwrap();
+                assert_eq!(home.run(&["--wallet", "w", "words", "--yes"]).stdout.split(' ').count(), 12, "{point}");
+                fs::remove_file(home.path("w")).unwrap();
             }
-            let _ = fs::remove_file(desk.path("w.toml"));
+            let _ = fs::remove_file(home.path("w.toml"));
         },
     );
     assert!(kills >= 12, "{kills} kills: settings and wallet have six points each");
-    assert_no_litter(&desk);
+    assert_no_litter(&home);
 }
 
 #[test]
 fn saved_labels_survive_crashes() {
-    let (desk, node) = (Desk::new(), MockNode::start("label"));
-    let address = desk.create("w", &node);
-    let backup = desk.run(&["--wallet", "w", "words", "--yes"]).stdout;
+    let (home, node) = (Home::new(), MockNode::start("label"));
+    let address = home.create("w", &node);
+    let backup = home.run(&["--wallet", "w", "words", "--yes"]).stdout;
     let label = || {
-        let addresses = desk.run(&["--wallet", "w", "addresses", "--json"]).json();
+        let addresses = home.run(&["--wallet", "w", "addresses", "--json"]).json();
         addresses[0]["label"].as_str().unwrap_or_default().to_owned()
     };
     let (mut number, mut before) = (0, String::new());
     let kills = kill_everywhere(
-        &desk,
+        &home,
         || {
             number += 1;
             before = label();
@@ -83,30 +83,30 @@ fn saved_labels_survive_crashes() {
             let now = label();
             let is_number = now.strip_prefix("note-").is_some_and(|number| number.parse::<u32>().is_ok());
             assert!(is_number || now.is_empty(), "{point}: {now}");
-            assert_eq!(desk.run(&["--wallet", "w", "words", "--yes"]).stdout, backup, "{point}");
+            assert_eq!(home.run(&["--wallet", "w", "words", "--yes"]).stdout, backup, "{point}");
         },
     );
     assert_eq!(kills, 6);
-    assert_no_litter(&desk);
+    assert_no_litter(&home);
     assert_eq!(label(), format!("note-{number}"));
 }
 
 #[test]
 fn a_payment_is_known_however_the_program_ended() {
-    let (desk, node) = (Desk::new(), MockNode::start("send"));
-    let alice = desk.create("alice", &node);
-    let bob = desk.create("bob", &node);
+    let (home, node) = (Home::new(), MockNode::start("send"));
+    let alice = home.create("alice", &node);
+    let bob = home.create("bob", &node);
     for _ in 0..40 {
         node.pay(&alice, 2 * TALLY, Some(40), false);
     }
     let kills = kill_everywhere(
-        &desk,
+        &home,
         || words(&format!("--wallet alice send {bob} 1 --yes")),
         |point| {
             // A payment that was written down is sent by the next command. Every payment is in the history, and is sent again if the node forgets it.
-            assert_eq!(desk.run(&["--wallet", "alice", "balance"]).code, 0);
+            assert_eq!(home.run(&["--wallet", "alice", "balance"]).code, 0);
             let taken = node.ledger().mempool.len();
-            let history = || desk.run(&["--wallet", "alice", "history", "--json"]).json();
+            let history = || home.run(&["--wallet", "alice", "history", "--json"]).json();
             let outgoing = |history: &serde_json::Value| {
                 history.as_array().unwrap().iter().filter(|entry| entry["net"].as_i64().unwrap() < 0).count()
             };

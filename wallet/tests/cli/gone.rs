@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::run::{Desk, Outcome, two_wallets};
+use super::run::{Home, Outcome, two_wallets};
 
 const TALLY: u64 = 100_000_000;
 
-fn run(desk: &Desk, wallet: &str, arguments: &[&str]) -> Outcome {
-    desk.run(&[&["--wallet", wallet, "--json"], arguments].concat())
+fn run(home: &Home, wallet: &str, arguments: &[&str]) -> Outcome {
+    home.run(&[&["--wallet", wallet, "--json"], arguments].concat())
 }
 
 fn txid(sent: &Outcome) -> String {
@@ -16,183 +16,183 @@ fn txid(sent: &Outcome) -> String {
 
 /// The entry of a payment in the history.
 #[track_caller]
-fn entry(desk: &Desk, wallet: &str, txid: &str) -> Value {
-    let history = run(desk, wallet, &["history"]).json();
+fn entry(home: &Home, wallet: &str, txid: &str) -> Value {
+    let history = run(home, wallet, &["history"]).json();
     let found = history.as_array().unwrap().iter().find(|entry| entry["txid"] == txid).cloned();
     found.unwrap_or_else(|| panic!("{txid} is not in {history}"))
 }
 
 #[test]
 fn another_copy_that_cancels_a_payment_is_reported() {
-    let (desk, node, alice, bob) = two_wallets("copies");
+    let (home, node, alice, bob) = two_wallets("copies");
     node.pay(&alice, 10 * TALLY, Some(40), false);
     for file in ["alice", "alice.toml"] {
-        std::fs::copy(desk.path(file), desk.path(&file.replace("alice", "copy"))).unwrap();
+        std::fs::copy(home.path(file), home.path(&file.replace("alice", "copy"))).unwrap();
     }
-    let sent = txid(&run(&desk, "alice", &["send", &bob, "6", "--yes"]));
-    let cancelled = txid(&run(&desk, "copy", &["cancel", &sent, "--yes"]));
+    let sent = txid(&run(&home, "alice", &["send", &bob, "6", "--yes"]));
+    let cancelled = txid(&run(&home, "copy", &["cancel", &sent, "--yes"]));
     // Also after several blocks.
     (0..5).for_each(|_| node.mine());
-    let told = run(&desk, "alice", &["balance"]).stderr;
+    let told = run(&home, "alice", &["balance"]).stderr;
     let warning = format!(
         "warning: your payment {sent} has lost its coins to another transaction, {cancelled}: 6.00000000 TALLY"
     );
     assert!(told.starts_with(&warning), "{told}");
-    assert_eq!(run(&desk, "alice", &["balance"]).stderr, "", "once is enough");
+    assert_eq!(run(&home, "alice", &["balance"]).stderr, "", "once is enough");
     for wallet in ["alice", "copy"] {
-        let entry = entry(&desk, wallet, &sent);
+        let entry = entry(&home, wallet, &sent);
         assert_eq!(entry["ended"], json!({"reason": "replaced", "by": cancelled, "net": -600_000_000}));
         assert_eq!((&entry["net"], &entry["height"]), (&json!(0), &Value::Null));
     }
-    let gone = desk.run(&["--wallet", "alice", "transaction", &sent]);
+    let gone = home.run(&["--wallet", "alice", "transaction", &sent]);
     gone.fails_with(1, &format!("{sent} is gone: {cancelled} replaced it"));
 }
 
 #[test]
 fn a_payment_whose_parent_is_lost_is_reported() {
-    let (desk, node, alice, bob) = two_wallets("parent");
+    let (home, node, alice, bob) = two_wallets("parent");
     let parent = node.pay(&alice, 10 * TALLY, Some(95), false);
-    let sent = txid(&run(&desk, "alice", &["send", &bob, "6", "--yes"]));
+    let sent = txid(&run(&home, "alice", &["send", &bob, "6", "--yes"]));
     node.mine();
-    assert_eq!(run(&desk, "alice", &["balance"]).stderr, "");
+    assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
     // Another branch, without the payment to Alice.
     node.reorganise(90);
     node.forget();
     node.ledger().coins.retain(|coin| coin.outpoint != parent);
-    let told = run(&desk, "alice", &["balance"]).stderr;
+    let told = run(&home, "alice", &["balance"]).stderr;
     for whose in [format!("your payment {sent}"), format!("the payment {} of 10.00000000 TALLY", parent.txid)] {
         assert!(told.contains(&format!("warning: {whose} is lost: a reorganisation")), "{told}");
     }
-    assert_eq!(entry(&desk, "alice", &sent)["ended"], json!({"reason": "lost", "net": -600_000_000}));
-    let received = entry(&desk, "alice", &parent.txid.to_string());
+    assert_eq!(entry(&home, "alice", &sent)["ended"], json!({"reason": "lost", "net": -600_000_000}));
+    let received = entry(&home, "alice", &parent.txid.to_string());
     assert_eq!(received["ended"], json!({"reason": "lost", "net": 10 * TALLY}));
-    assert_eq!(run(&desk, "alice", &["balance"]).stderr, "");
-    desk.run(&["--wallet", "alice", "transaction", &sent]).fails_with(1, "a reorganisation took its coins");
+    assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
+    home.run(&["--wallet", "alice", "transaction", &sent]).fails_with(1, "a reorganisation took its coins");
 }
 
 #[test]
 fn a_payment_from_a_policy_is_sent_again() {
-    let (desk, node, _, bob) = two_wallets("policy");
-    run(&desk, "alice", &["policy", "add", "box", "me and older(1)"]).json();
-    let address = run(&desk, "alice", &["policy", "show", "box"]).json()["address"].as_str().unwrap().to_owned();
+    let (home, node, _, bob) = two_wallets("policy");
+    run(&home, "alice", &["policy", "add", "box", "me and older(1)"]).json();
+    let address = run(&home, "alice", &["policy", "show", "box"]).json()["address"].as_str().unwrap().to_owned();
     node.pay(&address, 10 * TALLY, Some(40), false);
-    run(&desk, "alice", &["policy", "add", "both", "me or (me and after(200))"]).json();
-    let address = run(&desk, "alice", &["policy", "show", "both"]).json()["address"].as_str().unwrap().to_owned();
+    run(&home, "alice", &["policy", "add", "both", "me or (me and after(200))"]).json();
+    let address = run(&home, "alice", &["policy", "show", "both"]).json()["address"].as_str().unwrap().to_owned();
     node.pay(&address, 10 * TALLY, Some(40), false);
     for policy in ["box", "both"] {
-        let sent = run(&desk, "alice", &["send", &bob, "1", "--from", policy, "--yes"]);
+        let sent = run(&home, "alice", &["send", &bob, "1", "--from", policy, "--yes"]);
         assert_eq!(node.ledger().mempool.len(), 1, "{policy}");
         node.forget();
-        assert_eq!(run(&desk, "alice", &["balance"]).stderr, "");
+        assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
         let waiting: Vec<String> = node.ledger().mempool.keys().map(ToString::to_string).collect();
         assert_eq!(waiting, [txid(&sent)], "{policy}");
         node.mine();
         node.ledger().calls.clear();
-        assert_eq!(run(&desk, "alice", &["balance"]).stderr, "");
+        assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
         assert!(!node.ledger().calls.iter().any(|method| method == "sendrawtransaction"), "{policy}");
     }
 }
 
 #[test]
 fn a_bump_by_another_copy_loses_nothing() {
-    let (desk, node, alice, bob) = two_wallets("same");
+    let (home, node, alice, bob) = two_wallets("same");
     node.pay(&alice, 10 * TALLY, Some(40), false);
     for file in ["alice", "alice.toml"] {
-        std::fs::copy(desk.path(file), desk.path(&file.replace("alice", "copy"))).unwrap();
+        std::fs::copy(home.path(file), home.path(&file.replace("alice", "copy"))).unwrap();
     }
-    let sent = txid(&run(&desk, "alice", &["send", &bob, "6", "--yes"]));
-    let bumped = txid(&run(&desk, "copy", &["bump", &sent, "--yes"]));
-    let told = run(&desk, "alice", &["balance"]).stderr;
+    let sent = txid(&run(&home, "alice", &["send", &bob, "6", "--yes"]));
+    let bumped = txid(&run(&home, "copy", &["bump", &sent, "--yes"]));
+    let told = run(&home, "alice", &["balance"]).stderr;
     assert!(told.contains(&format!("to another transaction, {bumped}, which pays the same")), "{told}");
 }
 
 #[test]
 fn a_speed_up_of_a_replaced_payment_is_no_loss() {
-    let (desk, node, alice, bob) = two_wallets("both hurry");
+    let (home, node, alice, bob) = two_wallets("both hurry");
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let sent = txid(&run(&desk, "alice", &["send", &bob, "6", "--yes"]));
-    let child = txid(&run(&desk, "bob", &["speed-up", &sent, "--fee-rate", "8", "--yes"]));
-    run(&desk, "alice", &["bump", &sent, "--yes"]).json();
-    let told = run(&desk, "bob", &["balance"]);
+    let sent = txid(&run(&home, "alice", &["send", &bob, "6", "--yes"]));
+    let child = txid(&run(&home, "bob", &["speed-up", &sent, "--fee-rate", "8", "--yes"]));
+    run(&home, "alice", &["bump", &sent, "--yes"]).json();
+    let told = run(&home, "bob", &["balance"]);
     let note = format!(
         "note: your payment {child} to yourself is gone: the payment that it spends was replaced or dropped; look at `wallet balance`\n"
     );
     assert_eq!((&told.json()["pending"], &told.stderr), (&json!(6 * TALLY), &note));
-    assert_eq!(run(&desk, "bob", &["balance"]).stderr, "", "once is enough");
+    assert_eq!(run(&home, "bob", &["balance"]).stderr, "", "once is enough");
 }
 
 #[test]
 fn a_replaced_payment_is_never_sent_again() {
-    let (desk, node, alice, bob) = two_wallets("restart");
+    let (home, node, alice, bob) = two_wallets("restart");
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let first = txid(&run(&desk, "alice", &["send", &bob, "6", "--yes"]));
+    let first = txid(&run(&home, "alice", &["send", &bob, "6", "--yes"]));
     let old = node.ledger().mempool.values().next().unwrap().clone();
-    let second = txid(&run(&desk, "alice", &["cancel", &first, "--yes"]));
+    let second = txid(&run(&home, "alice", &["cancel", &first, "--yes"]));
     let waiting = || node.ledger().mempool.keys().map(ToString::to_string).collect::<Vec<String>>();
     // The node restarts, first without its mempool, then with one from before the cancellation.
     node.forget();
-    assert_eq!(run(&desk, "alice", &["balance"]).stderr, "");
+    assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
     assert_eq!(waiting(), std::slice::from_ref(&second));
     node.forget();
     node.offer(&old);
-    assert_eq!(run(&desk, "alice", &["balance"]).stderr, "");
+    assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
     assert_eq!(waiting(), [second]);
 }
 
 #[test]
 fn a_node_that_is_behind_declares_nothing_lost() {
-    let (desk, node, alice, bob) = two_wallets("behind");
+    let (home, node, alice, bob) = two_wallets("behind");
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    run(&desk, "alice", &["send", &bob, "6", "--yes"]).json();
+    run(&home, "alice", &["send", &bob, "6", "--yes"]).json();
     node.mine();
-    run(&desk, "alice", &["send", &bob, "1", "--yes"]).json();
-    let before = run(&desk, "alice", &["history"]).json();
+    run(&home, "alice", &["send", &bob, "1", "--yes"]).json();
+    let before = run(&home, "alice", &["history"]).json();
     let ahead = node.rewind(30);
-    let told = run(&desk, "alice", &["balance"]).stderr;
+    let told = run(&home, "alice", &["balance"]).stderr;
     assert!(told.starts_with("warning: the node's chain ends at block 30, but this wallet has seen block "), "{told}");
     assert_eq!(told.lines().count(), 1, "{told}");
     node.restore(ahead);
-    let after = run(&desk, "alice", &["history"]);
+    let after = run(&home, "alice", &["history"]);
     assert_eq!((after.json(), after.stderr.as_str()), (before, ""));
 }
 
 #[test]
 fn labels_and_frozen_coins_follow_a_replaced_payment() {
-    let (desk, node, alice, bob) = two_wallets("notes");
+    let (home, node, alice, bob) = two_wallets("notes");
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let first = txid(&run(&desk, "alice", &["send", &bob, "6", "--yes"]));
+    let first = txid(&run(&home, "alice", &["send", &bob, "6", "--yes"]));
     let coin = |wallet: &str| {
-        let coins = run(&desk, wallet, &["coins"]).json();
+        let coins = run(&home, wallet, &["coins"]).json();
         let pending = coins.as_array().unwrap().iter().find(|coin| coin["status"] == "pending").unwrap().clone();
         format!("{}:{}", pending["txid"].as_str().unwrap(), pending["index"])
     };
     for wallet in ["alice", "bob"] {
-        run(&desk, wallet, &["label", &first, "rent of May"]).json();
-        run(&desk, wallet, &["coins", "freeze", &coin(wallet)]).json();
+        run(&home, wallet, &["label", &first, "rent of May"]).json();
+        run(&home, wallet, &["coins", "freeze", &coin(wallet)]).json();
     }
-    let second = txid(&run(&desk, "alice", &["bump", &first, "--yes"]));
+    let second = txid(&run(&home, "alice", &["bump", &first, "--yes"]));
     for wallet in ["alice", "bob"] {
-        assert_eq!(run(&desk, wallet, &["balance"]).stderr, "");
-        assert_eq!(entry(&desk, wallet, &second)["label"], "rent of May", "{wallet}");
-        let coins = run(&desk, wallet, &["coins"]).json();
+        assert_eq!(run(&home, wallet, &["balance"]).stderr, "");
+        assert_eq!(entry(&home, wallet, &second)["label"], "rent of May", "{wallet}");
+        let coins = run(&home, wallet, &["coins"]).json();
         let frozen = coins.as_array().unwrap().iter().find(|coin| coin["txid"] == json!(second)).unwrap().clone();
         assert_eq!(frozen["frozen"], true, "{wallet}");
     }
     node.mine();
-    desk.run(&["--wallet", "bob", "send", &alice, "1", "--yes"]).fails_with(3, "0.00000000 TALLY spendable");
+    home.run(&["--wallet", "bob", "send", &alice, "1", "--yes"]).fails_with(3, "0.00000000 TALLY spendable");
 }
 
 #[test]
 fn a_bump_shortens_the_recipient_of_the_rest() {
-    let (desk, node, alice, bob) = two_wallets("rest");
-    let carol = desk.create("carol", &node);
+    let (home, node, alice, bob) = two_wallets("rest");
+    let carol = home.create("carol", &node);
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let first = txid(&run(&desk, "alice", &["send", &bob, "7", &carol, "max", "--yes"]));
-    let pending = |wallet: &str| run(&desk, wallet, &["balance"]).json()["pending"].as_u64().unwrap();
+    let first = txid(&run(&home, "alice", &["send", &bob, "7", &carol, "max", "--yes"]));
+    let pending = |wallet: &str| run(&home, wallet, &["balance"]).json()["pending"].as_u64().unwrap();
     let rest = pending("carol");
-    let second = txid(&run(&desk, "alice", &["bump", &first, "--from-payment", "--yes"]));
+    let second = txid(&run(&home, "alice", &["bump", &first, "--from-payment", "--yes"]));
     assert_eq!(pending("bob"), 7 * TALLY);
     assert!(pending("carol") < rest);
-    run(&desk, "alice", &["bump", &second, "--from-payment", "--yes"]).json();
+    run(&home, "alice", &["bump", &second, "--from-payment", "--yes"]).json();
     assert_eq!(pending("bob"), 7 * TALLY, "the second time, too");
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use super::node::MockNode;
-use super::run::Desk;
+use super::run::Home;
 
 const TALLY: u64 = 100_000_000;
 
@@ -13,15 +13,15 @@ const ENDINGS: [&str; 5] = [".cache", ".lock", ".tmp", ".light", ".headers"];
 
 #[test]
 fn wallets_named_like_side_files_survive() {
-    let (desk, node) = (Desk::new(), MockNode::start("neighbours"));
+    let (home, node) = (Home::new(), MockNode::start("neighbours"));
     for ending in ENDINGS {
-        desk.create(&format!("savings{ending}"), &node);
+        home.create(&format!("savings{ending}"), &node);
     }
-    let neighbours = || ENDINGS.map(|ending| fs::read(desk.path(&format!("savings{ending}"))).unwrap());
+    let neighbours = || ENDINGS.map(|ending| fs::read(home.path(&format!("savings{ending}"))).unwrap());
     let before = neighbours();
-    let address = desk.create("savings", &node);
+    let address = home.create("savings", &node);
     node.pay(&address, 10 * TALLY, Some(40), false);
-    let run = |arguments: &[&str]| desk.run(&[&["--wallet", "savings"], arguments].concat());
+    let run = |arguments: &[&str]| home.run(&[&["--wallet", "savings"], arguments].concat());
     let balance = run(&["balance"]);
     assert!(balance.stderr.starts_with("note: ") && balance.stderr.contains("savings.cache exists"), "{balance:?}");
     assert_eq!(balance.stderr.lines().count(), 1, "{balance:?}");
@@ -31,64 +31,64 @@ fn wallets_named_like_side_files_survive() {
     assert_eq!(run(&["balance", "--json"]).json()["confirmed"], 0);
     assert_eq!(neighbours(), before);
     for ending in ENDINGS {
-        assert_eq!(desk.run(&["--wallet", &format!("savings{ending}"), "words", "--yes"]).code, 0);
+        assert_eq!(home.run(&["--wallet", &format!("savings{ending}"), "words", "--yes"]).code, 0);
     }
 }
 
 #[test]
 fn a_cache_without_a_mark_is_replaced() {
-    let (desk, node) = (Desk::new(), MockNode::start("old cache"));
-    let address = desk.create("w", &node);
+    let (home, node) = (Home::new(), MockNode::start("old cache"));
+    let address = home.create("w", &node);
     node.pay(&address, 10 * TALLY, Some(40), false);
-    let balance = || desk.run(&["--wallet", "w", "balance"]);
+    let balance = || home.run(&["--wallet", "w", "balance"]);
     assert_eq!(balance().stdout, balance().stdout);
     // Version 0.1.0 wrote the same without the first line.
-    let cache = fs::read(desk.path("w.cache")).unwrap();
+    let cache = fs::read(home.path("w.cache")).unwrap();
     let mark = b"tallystick wallet cache\n";
     let old = cache.strip_prefix(mark).unwrap();
-    fs::write(desk.path("w.cache"), old).unwrap();
+    fs::write(home.path("w.cache"), old).unwrap();
     node.ledger().calls.clear();
     assert_eq!(balance().stderr, "");
     let asked_since = node.ledger().calls.iter().filter(|call| *call == "getaddresshistory").count();
     assert_eq!(asked_since, 1, "an old cache saves as much as a new one");
-    desk.run(&["--wallet", "w", "send", &address, "1", "--yes"]);
+    home.run(&["--wallet", "w", "send", &address, "1", "--yes"]);
     for _ in 0..20 {
         node.mine();
     }
     assert_eq!(balance().stderr, "");
-    assert!(fs::read(desk.path("w.cache")).unwrap().starts_with(mark));
+    assert!(fs::read(home.path("w.cache")).unwrap().starts_with(mark));
 }
 
 #[test]
 fn output_replaces_partial_transactions_only() {
-    let (desk, node) = (Desk::new(), MockNode::start("output"));
-    let (alice, bob) = (desk.create("alice", &node), desk.create("bob", &node));
+    let (home, node) = (Home::new(), MockNode::start("output"));
+    let (alice, bob) = (home.create("alice", &node), home.create("bob", &node));
     node.pay(&alice, 10 * TALLY, Some(40), false);
     let create = |amount: &str, output: &str| {
-        desk.run(&["--wallet", "alice", "partial", "create", &bob, amount, "--output", output])
+        home.run(&["--wallet", "alice", "partial", "create", &bob, amount, "--output", output])
     };
     assert_eq!(create("1", "rent").code, 0);
-    let partial = fs::read_to_string(desk.path("rent")).unwrap();
-    fs::write(desk.path("mail"), format!("Please sign:\n{partial}")).unwrap();
-    fs::write(desk.path("damaged"), partial.replacen('0', "1", 1)).unwrap();
-    fs::write(desk.path("notes"), "x").unwrap();
-    fs::create_dir(desk.path("folder")).unwrap();
+    let partial = fs::read_to_string(home.path("rent")).unwrap();
+    fs::write(home.path("mail"), format!("Please sign:\n{partial}")).unwrap();
+    fs::write(home.path("damaged"), partial.replacen('0', "1", 1)).unwrap();
+    fs::write(home.path("notes"), "x").unwrap();
+    fs::create_dir(home.path("folder")).unwrap();
     let contents = || -> BTreeMap<&str, Vec<u8>> {
-        ["bob", "alice", "mail", "damaged", "notes"].map(|name| (name, fs::read(desk.path(name)).unwrap())).into()
+        ["bob", "alice", "mail", "damaged", "notes"].map(|name| (name, fs::read(home.path(name)).unwrap())).into()
     };
     let before = contents();
     for name in before.keys().chain(&["folder", "/dev/stdout", "/dev/null"]) {
         for command in [&["create", &bob, "1"][..], &["sign", "rent", "--yes"], &["combine", "rent"]] {
             let arguments = [&["--wallet", "alice", "partial"], command, &["--output", name]].concat();
-            desk.run(&arguments).fails_with(1, "exists and is not a partially signed transaction alone");
+            home.run(&arguments).fails_with(1, "exists and is not a partially signed transaction alone");
         }
     }
     assert_eq!(contents(), before);
     // A file of the wallet's own is replaced, and so is an empty one, as `mktemp` makes it.
-    fs::write(desk.path("empty"), "").unwrap();
+    fs::write(home.path("empty"), "").unwrap();
     for name in ["rent", "empty"] {
         assert_eq!(create("2", name).code, 0);
-        let written = fs::read_to_string(desk.path(name)).unwrap();
+        let written = fs::read_to_string(home.path(name)).unwrap();
         assert!(written.starts_with("-----BEGIN") && written != partial, "{written}");
     }
 }
@@ -96,13 +96,13 @@ fn output_replaces_partial_transactions_only() {
 #[test]
 #[cfg(unix)]
 fn output_through_a_link_keeps_the_link() {
-    let (desk, node) = (Desk::new(), MockNode::start("link"));
-    let (alice, bob) = (desk.create("alice", &node), desk.create("bob", &node));
+    let (home, node) = (Home::new(), MockNode::start("link"));
+    let (alice, bob) = (home.create("alice", &node), home.create("bob", &node));
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    fs::create_dir(desk.path("stick")).unwrap();
-    fs::write(desk.path("stick/rent"), "").unwrap();
-    std::os::unix::fs::symlink("stick/rent", desk.path("link")).unwrap();
-    assert_eq!(desk.run(&["--wallet", "alice", "partial", "create", &bob, "1", "--output", "link"]).code, 0);
-    assert!(desk.path("link").symlink_metadata().unwrap().is_symlink());
-    assert!(fs::read_to_string(desk.path("stick/rent")).unwrap().starts_with("-----BEGIN"));
+    fs::create_dir(home.path("stick")).unwrap();
+    fs::write(home.path("stick/rent"), "").unwrap();
+    std::os::unix::fs::symlink("stick/rent", home.path("link")).unwrap();
+    assert_eq!(home.run(&["--wallet", "alice", "partial", "create", &bob, "1", "--output", "link"]).code, 0);
+    assert!(home.path("link").symlink_metadata().unwrap().is_symlink());
+    assert!(fs::read_to_string(home.path("stick/rent")).unwrap().starts_with("-----BEGIN"));
 }

@@ -8,34 +8,34 @@ use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
 
 use super::node::MockNode;
-use super::run::Desk;
+use super::run::Home;
 
 #[test]
 fn the_next_node_answers_if_one_fails() {
-    let (desk, node) = (Desk::new(), MockNode::start("fail-over"));
-    let address = desk.create("w", &node);
+    let (home, node) = (Home::new(), MockNode::start("fail-over"));
+    let address = home.create("w", &node);
     node.pay(&address, 70_000, Some(40), false);
     let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let (down, up) = (format!("http://{closed}"), node.url());
     let balance = ["--wallet", "w", "balance", "--json", "--cookie", "cookie", "--rpc", &down, "--rpc", &up];
-    assert_eq!(desk.run(&balance).json()["confirmed"], 70_000);
+    assert_eq!(home.run(&balance).json()["confirmed"], 70_000);
     // The same with nodes from the settings.
     let config = format!(
         "network = \"network.toml\"\n[[rpc]]\nurl = \"{down}\"\n[[rpc]]\nurl = \"{up}\"\ncookie = \"cookie\"\n"
     );
-    fs::write(desk.path("w.toml"), config).unwrap();
-    assert_eq!(desk.run(&["--wallet", "w", "balance", "--json"]).json()["confirmed"], 70_000);
-    let sent = desk.run(&["--wallet", "w", "send", &address, "0.0005", "--yes", "--json"]).json();
+    fs::write(home.path("w.toml"), config).unwrap();
+    assert_eq!(home.run(&["--wallet", "w", "balance", "--json"]).json()["confirmed"], 70_000);
+    let sent = home.run(&["--wallet", "w", "send", &address, "0.0005", "--yes", "--json"]).json();
     assert_eq!(sent["size"], 260);
 }
 
 #[test]
 fn nodes_that_disagree_are_named() {
-    let (desk, node, other) = (Desk::new(), MockNode::start("two minds"), MockNode::start("two minds"));
-    desk.create("w", &node);
+    let (home, node, other) = (Home::new(), MockNode::start("two minds"), MockNode::start("two minds"));
+    home.create("w", &node);
     let (first, second) = (node.url(), other.url());
     let warnings =
-        || desk.run(&["--wallet", "w", "balance", "--cookie", "cookie", "--rpc", &first, "--rpc", &second]).stderr;
+        || home.run(&["--wallet", "w", "balance", "--cookie", "cookie", "--rpc", &first, "--rpc", &second]).stderr;
     let both = format!("warning: the nodes at {first} and {second} disagree: ");
     other.mine();
     other.mine();
@@ -50,11 +50,11 @@ fn nodes_that_disagree_are_named() {
 
 #[test]
 fn a_node_of_another_network_is_not_believed() {
-    let (desk, node, other) = (Desk::new(), MockNode::start("ours"), MockNode::start("theirs"));
-    let address = desk.create("w", &node);
+    let (home, node, other) = (Home::new(), MockNode::start("ours"), MockNode::start("theirs"));
+    let address = home.create("w", &node);
     other.pay(&address, 70_000, Some(40), false);
     let (url, good) = (other.url(), node.url());
-    let outcome = desk.run(&["--wallet", "w", "--cookie", "cookie", "--rpc", &url, "--rpc", &good, "balance"]);
+    let outcome = home.run(&["--wallet", "w", "--cookie", "cookie", "--rpc", &url, "--rpc", &good, "balance"]);
     outcome.fails_with(1, &other.params().genesis_hash().to_string());
     assert!(outcome.stderr.contains(&node.params().genesis_hash().to_string()));
     assert_eq!(*other.ledger().calls, ["getblockhash"]);
@@ -62,25 +62,25 @@ fn a_node_of_another_network_is_not_believed() {
 
 #[test]
 fn a_wrong_cookie_is_named() {
-    let (desk, node) = (Desk::new(), MockNode::start("cookie"));
-    desk.create("w", &node);
-    fs::write(desk.path("cookie"), "__cookie__:wrong").unwrap();
-    desk.run(&["--wallet", "w", "balance"]).fails_with(4, "is not this node's");
-    desk.run(&["--wallet", "w", "balance", "--rpc-user", "me"]).fails_with(2, "--rpc-user needs a password");
-    fs::write(desk.path("password"), "guess\n").unwrap();
+    let (home, node) = (Home::new(), MockNode::start("cookie"));
+    home.create("w", &node);
+    fs::write(home.path("cookie"), "__cookie__:wrong").unwrap();
+    home.run(&["--wallet", "w", "balance"]).fails_with(4, "is not this node's");
+    home.run(&["--wallet", "w", "balance", "--rpc-user", "me"]).fails_with(2, "--rpc-user needs a password");
+    fs::write(home.path("password"), "guess\n").unwrap();
     let user = ["--wallet", "w", "balance", "--rpc-user", "me", "--rpc-password-file", "password"];
-    let outcome = desk.run(&user);
+    let outcome = home.run(&user);
     outcome.fails_with(4, "wrong password for user \"me\"");
     assert!(!outcome.stderr.contains("guess"));
 }
 
 #[test]
 fn the_reason_against_a_token_is_shown() {
-    let (desk, node) = (Desk::new(), MockNode::start("token"));
-    desk.create("w", &node);
+    let (home, node) = (Home::new(), MockNode::start("token"));
+    home.create("w", &node);
     let claims = Claims { user: "class".to_owned(), rights: Rights::all(), end: 0 };
     let token = TokenKey::new([7; 64]).sign(&claims).unwrap();
-    fs::write(desk.path("token"), &token).unwrap();
+    fs::write(home.path("token"), &token).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let expected = format!("authorization: Bearer {token}\r\n");
@@ -100,17 +100,17 @@ fn the_reason_against_a_token_is_shown() {
             let _ = reader.read_to_end(&mut Vec::new());
         }
     });
-    let refused = desk.run(&["--wallet", "w", "--rpc", &url, "--token-file", "token", "balance"]);
+    let refused = home.run(&["--wallet", "w", "--rpc", &url, "--token-file", "token", "balance"]);
     refused.fails_with(4, "does not let us in: the token expired");
-    let mut command = desk.command(&["--wallet", "w", "--rpc", &url, "balance"]);
+    let mut command = home.command(&["--wallet", "w", "--rpc", &url, "balance"]);
     let output = command.env("TALLY_RPC_TOKEN", &token).output().unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("the token expired"), "{output:?}");
 }
 
 #[test]
 fn something_else_than_a_node_is_skipped() {
-    let (desk, node) = (Desk::new(), MockNode::start("no node"));
-    desk.create("w", &node);
+    let (home, node) = (Home::new(), MockNode::start("no node"));
+    home.create("w", &node);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     std::thread::spawn(move || {
@@ -120,14 +120,14 @@ fn something_else_than_a_node_is_skipped() {
             let _ = stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 5\r\nconnection: close\r\n\r\nhello");
         }
     });
-    desk.run(&["--wallet", "w", "--rpc", &url, "--cookie", "cookie", "balance"]).fails_with(5, "makes no sense");
+    home.run(&["--wallet", "w", "--rpc", &url, "--cookie", "cookie", "balance"]).fails_with(5, "makes no sense");
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn a_cookie_may_come_from_a_pipe() {
-    let (desk, node) = (Desk::new(), MockNode::start("pipe"));
-    desk.create("w", &node);
+    let (home, node) = (Home::new(), MockNode::start("pipe"));
+    home.create("w", &node);
     let balance = ["--wallet", "w", "--rpc", &node.url(), "--cookie", "/dev/stdin", "--json", "balance"];
-    assert_eq!(desk.run_with_input(&balance, node.cookie()).json()["confirmed"], 0);
+    assert_eq!(home.run_with_input(&balance, node.cookie()).json()["confirmed"], 0);
 }

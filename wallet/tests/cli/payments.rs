@@ -5,53 +5,53 @@ use tally_primitives::units::{Amount, FeeRate};
 use tally_rpc::error::{RpcError, VERIFY_REJECTED};
 
 use super::node::MockNode;
-use super::run::Desk;
+use super::run::Home;
 
 const TALLY: u64 = 100_000_000;
 
-fn desk() -> (Desk, MockNode, String, String) {
-    let (desk, node) = (Desk::new(), MockNode::start("payments"));
-    let alice = desk.create("alice", &node);
-    let bob = desk.create("bob", &node);
-    (desk, node, alice, bob)
+fn home() -> (Home, MockNode, String, String) {
+    let (home, node) = (Home::new(), MockNode::start("payments"));
+    let alice = home.create("alice", &node);
+    let bob = home.create("bob", &node);
+    (home, node, alice, bob)
 }
 
-fn run(desk: &Desk, wallet: &str, arguments: &[&str]) -> serde_json::Value {
-    desk.run(&[&["--wallet", wallet, "--json"], arguments].concat()).json()
+fn run(home: &Home, wallet: &str, arguments: &[&str]) -> serde_json::Value {
+    home.run(&[&["--wallet", wallet, "--json"], arguments].concat()).json()
 }
 
 #[test]
 fn a_payment_changes_both_balances_exactly() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 100 * TALLY, Some(40), false);
     node.pay(&alice, 7, None, false);
     node.pay(&alice, 50 * TALLY, Some(95), true);
-    let before = run(&desk, "alice", &["balance"]);
+    let before = run(&home, "alice", &["balance"]);
     assert_eq!(
         before,
         json!({"confirmed": 100 * TALLY, "pending": 7, "immature": 50 * TALLY, "spendable": 100 * TALLY, "frozen": 0})
     );
 
-    let sent = run(&desk, "alice", &["send", &bob, "12.5", "--yes"]);
+    let sent = run(&home, "alice", &["send", &bob, "12.5", "--yes"]);
     let (txid, fee, size) = (&sent["txid"], sent["fee"].as_u64().unwrap(), sent["size"].as_u64().unwrap());
     assert_eq!(sent.as_object().unwrap().len(), 3, "{sent}");
     // One input, payment and change, at the minimum of one notch a byte.
     assert_eq!((fee, size), (260, 260));
     let change = 100 * TALLY - 1_250_000_000 - fee;
     assert_eq!(
-        run(&desk, "alice", &["balance"]),
+        run(&home, "alice", &["balance"]),
         json!({
             "confirmed": 0, "pending": change + 7, "immature": 50 * TALLY, "spendable": change, "frozen": 0
         })
     );
     assert_eq!(
-        run(&desk, "bob", &["balance"]),
+        run(&home, "bob", &["balance"]),
         json!({"confirmed": 0, "pending": 1_250_000_000, "immature": 0, "spendable": 0, "frozen": 0})
     );
 
     node.mine();
-    assert_eq!(run(&desk, "bob", &["balance"])["confirmed"], 1_250_000_000);
-    let history = run(&desk, "alice", &["history"]);
+    assert_eq!(run(&home, "bob", &["balance"])["confirmed"], 1_250_000_000);
+    let history = run(&home, "alice", &["history"]);
     let entry = history.as_array().unwrap().iter().find(|entry| entry["txid"] == *txid).unwrap();
     assert_eq!(
         *entry,
@@ -60,7 +60,7 @@ fn a_payment_changes_both_balances_exactly() {
             "fee": fee, "confirmations": 1
         })
     );
-    let received = run(&desk, "bob", &["history"]);
+    let received = run(&home, "bob", &["history"]);
     assert_eq!(
         received,
         json!([{
@@ -71,10 +71,10 @@ fn a_payment_changes_both_balances_exactly() {
 
 #[test]
 fn change_uses_fresh_addresses_and_is_spendable() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
     for _ in 0..3 {
-        run(&desk, "alice", &["send", &bob, "1", "--yes"]);
+        run(&home, "alice", &["send", &bob, "1", "--yes"]);
     }
     let ledger = node.ledger();
     let bob_lock = ledger.coins.iter().find(|coin| coin.output.value == Amount::ONE_TALLY).unwrap().output.lock;
@@ -88,46 +88,46 @@ fn change_uses_fresh_addresses_and_is_spendable() {
 
 #[test]
 fn max_sends_everything_but_the_fee() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 3 * TALLY, Some(40), false);
     node.pay(&alice, 4 * TALLY, Some(41), false);
     node.pay(&alice, 5 * TALLY, None, false);
-    let sent = run(&desk, "alice", &["send", &bob, "max", "--yes", "--fee-rate", "2.5"]);
+    let sent = run(&home, "alice", &["send", &bob, "max", "--yes", "--fee-rate", "2.5"]);
     assert_eq!(sent["size"], 28 + 2 * 152 + 40);
     assert_eq!(sent["fee"], 930);
-    assert_eq!(run(&desk, "bob", &["balance"])["pending"], 7 * TALLY - 930);
+    assert_eq!(run(&home, "bob", &["balance"])["pending"], 7 * TALLY - 930);
     assert_eq!(
-        run(&desk, "alice", &["balance"]),
+        run(&home, "alice", &["balance"]),
         json!({"confirmed": 0, "pending": 5 * TALLY, "immature": 0, "spendable": 0, "frozen": 0})
     );
 }
 
 #[test]
 fn the_fee_follows_the_estimate_within_the_limit() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
     node.ledger().estimate = Some(FeeRate::from_notches_per_kilobyte(3_200));
-    let sent = run(&desk, "alice", &["send", &bob, "1", "--dry-run", "--confirm-within", "2"]);
+    let sent = run(&home, "alice", &["send", &bob, "1", "--dry-run", "--confirm-within", "2"]);
     assert_eq!(sent["fee"], 832);
     // The estimate is below the mempool's minimum, so the minimum counts.
     node.ledger().estimate = Some(FeeRate::from_notches_per_kilobyte(10));
-    assert_eq!(run(&desk, "alice", &["send", &bob, "1", "--dry-run"])["fee"], 260);
+    assert_eq!(run(&home, "alice", &["send", &bob, "1", "--dry-run"])["fee"], 260);
     node.ledger().estimate = Some(FeeRate::from_notches_per_byte(100_000));
-    let absurd = desk.run(&["--wallet", "alice", "send", &bob, "1", "--yes"]);
+    let absurd = home.run(&["--wallet", "alice", "send", &bob, "1", "--yes"]);
     absurd.fails_with(1, "the fee would be 0.26000000 TALLY, above the limit of 0.10000000 TALLY");
     assert!(absurd.stderr.contains("--max-fee"));
     assert!(node.ledger().mempool.is_empty());
-    let meant = run(&desk, "alice", &["send", &bob, "1", "--yes", "--max-fee", "0.3"]);
+    let meant = run(&home, "alice", &["send", &bob, "1", "--yes", "--max-fee", "0.3"]);
     assert_eq!(meant["fee"], 26_000_000);
 }
 
 /// Nodes refuse more than 10,000 notches a byte, unless they are told that it is meant.
 #[test]
 fn a_fee_limit_counts_for_nodes_too() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
     let pay_much = |wallet, command: &[&str], rate| {
-        run(&desk, wallet, &[command, &["--yes", "--max-fee", "1", "--fee-rate", rate]].concat())
+        run(&home, wallet, &[command, &["--yes", "--max-fee", "1", "--fee-rate", rate]].concat())
     };
     let mut sent = pay_much("alice", &["send", &bob, "1"], "11000");
     for (command, rate) in [("bump", "22000"), ("cancel", "33000")] {
@@ -135,7 +135,7 @@ fn a_fee_limit_counts_for_nodes_too() {
     }
     // The wallet sends it again when the node has forgotten it.
     node.forget();
-    run(&desk, "alice", &["balance"]);
+    run(&home, "alice", &["balance"]);
     let waiting: Vec<String> = node.ledger().mempool.keys().map(ToString::to_string).collect();
     assert_eq!(waiting, [sent["txid"].as_str().unwrap()]);
     node.mine();
@@ -145,13 +145,13 @@ fn a_fee_limit_counts_for_nodes_too() {
 
 #[test]
 fn the_result_of_a_dry_run_is_valid() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let planned = run(&desk, "alice", &["send", &bob, "150000001notch", "--dry-run", "--memo", "rent"]);
+    let planned = run(&home, "alice", &["send", &bob, "150000001notch", "--dry-run", "--memo", "rent"]);
     assert!(node.ledger().mempool.is_empty());
     assert!(!node.ledger().calls.iter().any(|method| method == "sendrawtransaction"));
     let hex = planned["hex"].as_str().unwrap();
-    let sent = desk.run_with_input(&["--wallet", "alice", "--json", "broadcast", "-"], hex).json();
+    let sent = home.run_with_input(&["--wallet", "alice", "--json", "broadcast", "-"], hex).json();
     assert_eq!(sent, json!({"txid": planned["txid"]}));
     let ledger = node.ledger();
     let transaction = ledger.mempool.values().next().unwrap();
@@ -162,12 +162,12 @@ fn the_result_of_a_dry_run_is_valid() {
 
 #[test]
 fn the_links_that_receive_prints_can_be_paid() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let link = run(&desk, "bob", &["receive", "1.5"])["uri"].as_str().unwrap().to_owned();
+    let link = run(&home, "bob", &["receive", "1.5"])["uri"].as_str().unwrap().to_owned();
     let paid = |arguments: &[&str]| {
-        run(&desk, "alice", &[&["send", "--yes"], arguments].concat());
-        let pending = run(&desk, "bob", &["balance"])["pending"].as_u64().unwrap();
+        run(&home, "alice", &[&["send", "--yes"], arguments].concat());
+        let pending = run(&home, "bob", &["balance"])["pending"].as_u64().unwrap();
         node.mine();
         pending
     };
@@ -176,31 +176,31 @@ fn the_links_that_receive_prints_can_be_paid() {
     assert_eq!(paid(&[&link, &link, "1", &bob, "0.5"]), 3 * TALLY);
     let without = format!("tallystick:{bob}");
     for dust in ["0", "299notch"] {
-        desk.run(&["--wallet", "bob", "receive", dust]).fails_with(2, "too little to send");
+        home.run(&["--wallet", "bob", "receive", dust]).fails_with(2, "too little to send");
     }
-    let send = |to: &str| desk.run(&["--wallet", "alice", "send", to, "--yes"]);
+    let send = |to: &str| home.run(&["--wallet", "alice", "send", to, "--yes"]);
     send(&without).fails_with(2, &format!("no amount: write one after {without}"));
     send(&format!("{without}?amount=1,5")).fails_with(2, "'1,5' in the link is not an amount");
 }
 
 #[test]
 fn what_is_printed_can_be_pasted() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
     let pasted = format!(" {bob}\n");
     let sent =
-        run(&desk, "alice", &["send", &pasted, "1.50000000", "TALLY", &bob, ".5", &bob, "300", "notch", "--yes"]);
-    assert_eq!(run(&desk, "bob", &["balance"])["pending"], 2 * TALLY + 300);
+        run(&home, "alice", &["send", &pasted, "1.50000000", "TALLY", &bob, ".5", &bob, "300", "notch", "--yes"]);
+    assert_eq!(run(&home, "bob", &["balance"])["pending"], 2 * TALLY + 300);
     let txid = format!(" {} ", sent["txid"].as_str().unwrap());
-    run(&desk, "alice", &["bump", &txid, "--fee-rate", "3.000 notch/byte", "--yes"]);
-    assert_eq!(run(&desk, "alice", &["send", &bob, "MAX", "--dry-run"])["left"], 0);
+    run(&home, "alice", &["bump", &txid, "--fee-rate", "3.000 notch/byte", "--yes"]);
+    assert_eq!(run(&home, "alice", &["send", &bob, "MAX", "--dry-run"])["left"], 0);
 }
 
 #[test]
 fn a_payment_needs_a_yes() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let outcome = desk.run(&["--wallet", "alice", "send", &bob, "1"]);
+    let outcome = home.run(&["--wallet", "alice", "send", &bob, "1"]);
     assert_eq!(outcome.code, 2, "{outcome:?}");
     assert!(outcome.stderr.contains("no terminal") && outcome.stderr.contains("--yes"), "{outcome:?}");
     assert!(node.ledger().mempool.is_empty());
@@ -208,20 +208,20 @@ fn a_payment_needs_a_yes() {
 
 #[test]
 fn an_address_that_was_paid_before_is_named() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let pay = || desk.run(&["--wallet", "alice", "send", &bob, "1", "--yes"]).stdout;
+    let pay = || home.run(&["--wallet", "alice", "send", &bob, "1", "--yes"]).stdout;
     assert!(!pay().contains("Warning"));
     assert!(pay().contains("Warning: this address was paid before"));
-    let twice = desk.run(&["--wallet", "alice", "send", &bob, "1", &bob, "2", "--dry-run"]).stdout;
+    let twice = home.run(&["--wallet", "alice", "send", &bob, "1", &bob, "2", "--dry-run"]).stdout;
     assert_eq!(twice.matches("was paid before").count(), 1, "{twice}");
 }
 
 #[test]
 fn an_address_is_shown_until_it_is_used() {
-    let (desk, node, alice, _) = desk();
+    let (home, node, alice, _) = home();
     let address = |arguments: &[&str]| {
-        run(&desk, "alice", &[&["address"], arguments].concat())["address"].as_str().unwrap().to_owned()
+        run(&home, "alice", &[&["address"], arguments].concat())["address"].as_str().unwrap().to_owned()
     };
     assert_eq!(address(&[]), alice);
     assert_eq!(address(&[]), alice);
@@ -234,34 +234,34 @@ fn an_address_is_shown_until_it_is_used() {
     node.pay(&third, TALLY, None, false);
     let fourth = address(&[]);
     assert!(![alice, second, third].contains(&fourth));
-    assert_eq!(run(&desk, "alice", &["balance"])["pending"], 2 * TALLY);
+    assert_eq!(run(&home, "alice", &["balance"])["pending"], 2 * TALLY);
 }
 
 #[test]
 fn addresses_beyond_the_gap_warn_and_are_found() {
-    let (desk, node, ..) = desk();
+    let (home, node, ..) = home();
     let mut last = String::new();
     for number in 2..=21 {
-        let outcome = desk.run(&["--wallet", "alice", "address", "--new"]);
+        let outcome = home.run(&["--wallet", "alice", "address", "--new"]);
         assert_eq!(outcome.stderr.contains("warning"), number > 20, "address {number}: {outcome:?}");
         last = outcome.stdout.trim().to_owned();
     }
     node.pay(&last, TALLY, Some(50), false);
-    assert_eq!(run(&desk, "alice", &["balance"])["confirmed"], TALLY);
+    assert_eq!(run(&home, "alice", &["balance"])["confirmed"], TALLY);
 }
 
 #[test]
 fn coins_tell_their_status() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 5 * TALLY, Some(40), false);
     node.pay(&alice, 3 * TALLY, Some(95), true);
-    let coins = run(&desk, "alice", &["coins"]);
+    let coins = run(&home, "alice", &["coins"]);
     let coins = coins.as_array().unwrap();
     assert_eq!(coins[0]["status"], "confirmed");
     assert_eq!((&coins[0]["address"], &coins[0]["confirmations"]), (&json!(alice), &json!(61)));
     assert_eq!((&coins[1]["status"], &coins[1]["matures_at"]), (&json!("immature"), &json!(105)));
-    let txid = run(&desk, "alice", &["send", &bob, "1", "--yes"])["txid"].clone();
-    let coins = run(&desk, "alice", &["coins"]);
+    let txid = run(&home, "alice", &["send", &bob, "1", "--yes"])["txid"].clone();
+    let coins = run(&home, "alice", &["coins"]);
     let statuses: Vec<_> = coins.as_array().unwrap().iter().map(|coin| coin["status"].as_str().unwrap()).collect();
     assert_eq!(statuses, ["spent", "pending", "immature"]);
     assert_eq!(coins[0]["spent_by"], txid);
@@ -269,14 +269,14 @@ fn coins_tell_their_status() {
 
 #[test]
 fn people_read_tally_with_eight_decimals() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay(&alice, 1_250_000_001, Some(40), false);
-    let text = |arguments: &[&str]| desk.run(&[&["--wallet", "alice"], arguments].concat()).stdout;
+    let text = |arguments: &[&str]| home.run(&[&["--wallet", "alice"], arguments].concat()).stdout;
     let balance = "confirmed        12.50000001 TALLY\npending           0.00000000 TALLY\n\
                    immature          0.00000000 TALLY\nspendable        12.50000001 TALLY\n\
                    frozen            0.00000000 TALLY\n";
     assert_eq!(text(&["balance"]), balance);
-    assert_eq!(text(&["address"]).trim_end(), run(&desk, "alice", &["address"])["address"]);
+    assert_eq!(text(&["address"]).trim_end(), run(&home, "alice", &["address"])["address"]);
     let planned = text(&["send", &bob, "1", "--dry-run"]);
     for part in ["1.00000000 TALLY", "0.00000260 TALLY  (260 bytes at 1.000 notch/byte", "11.49999741 TALLY", &bob] {
         assert!(planned.contains(part), "{part}: {planned}");
@@ -288,22 +288,22 @@ fn people_read_tally_with_eight_decimals() {
 
 #[test]
 fn ten_thousand_coins_are_no_trouble() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay_often(&alice, 10_000);
     let start = std::time::Instant::now();
-    let sent = run(&desk, "alice", &["send", &bob, "30", "--yes"]);
+    let sent = run(&home, "alice", &["send", &bob, "30", "--yes"]);
     // For people who read the test's output; the book has the measured figures.
     println!("sent from 10,000 coins in {:?}", start.elapsed());
     assert!(sent["size"].as_u64().unwrap() < 1_500, "{sent}");
-    assert_eq!(run(&desk, "bob", &["balance"])["pending"], 30 * TALLY);
+    assert_eq!(run(&home, "bob", &["balance"])["pending"], 30 * TALLY);
 }
 
 #[test]
 fn a_merge_names_the_total_fee() {
-    let (desk, node, alice, _) = desk();
+    let (home, node, alice, _) = home();
     node.pay_often(&alice, 1_400);
     let merge = |options: &[&str]| {
-        desk.run(&[&["--wallet", "alice", "coins", "merge", "--fee-rate", "500", "--yes"], options].concat())
+        home.run(&[&["--wallet", "alice", "coins", "merge", "--fee-rate", "500", "--yes"], options].concat())
     };
     // Two transactions with 657 coins, and one with 86.
     merge(&[]).fails_with(1, "the fee would be 1.06502000 TALLY, above the limit of 0.10000000 TALLY");
@@ -313,8 +313,8 @@ fn a_merge_names_the_total_fee() {
 
 #[test]
 fn merged_coins_may_wait_for_a_block() {
-    let (desk, node, alice, bob) = desk();
-    let merge = |wallet: &str| desk.run(&["--wallet", wallet, "coins", "merge", "--yes"]);
+    let (home, node, alice, bob) = home();
+    let merge = |wallet: &str| home.run(&["--wallet", wallet, "coins", "merge", "--yes"]);
     let advice = "may have to wait for the next block.\n";
     node.pay(&bob, TALLY, Some(40), false);
     node.pay(&bob, TALLY, Some(40), false);
@@ -325,16 +325,16 @@ fn merged_coins_may_wait_for_a_block() {
     let reason = "with the unconfirmed transactions that depend on each other it has 200276 bytes; at most 101000 \
                   are allowed";
     node.ledger().refuses = Some(RpcError::new(VERIFY_REJECTED, reason));
-    let refused = desk.run(&["--wallet", "alice", "send", &bob, "max", "--yes"]);
+    let refused = home.run(&["--wallet", "alice", "send", &bob, "max", "--yes"]);
     refused.fails_with(4, "depend on each other");
     assert!(refused.stderr.ends_with("hint: wait for the next block, and try again\n"), "{refused:?}");
 }
 
 #[test]
 fn small_coins_are_merged_before_all_is_sent() {
-    let (desk, node, alice, bob) = desk();
+    let (home, node, alice, bob) = home();
     node.pay_often(&alice, 1_400);
-    let send = |amount: &str| desk.run(&["--wallet", "alice", "--json", "send", &bob, amount, "--yes"]);
+    let send = |amount: &str| home.run(&["--wallet", "alice", "--json", "send", &bob, amount, "--yes"]);
     let all = send("max");
     all.fails_with(1, "so many small coins");
     assert!(all.stderr.contains("`wallet --wallet alice coins merge`"), "{all:?}");
@@ -342,13 +342,13 @@ fn small_coins_are_merged_before_all_is_sent() {
     let (_, most) = all.stderr.split_once("which is enough for ").unwrap();
     let most: Amount = most.split_once(" TALLY").unwrap().0.parse().unwrap();
     send(&format!("{}notch", most.to_notches() + 1)).fails_with(1, "so many small coins");
-    let largest = run(&desk, "alice", &["send", &bob, &most.to_string(), "--dry-run"]);
+    let largest = run(&home, "alice", &["send", &bob, &most.to_string(), "--dry-run"]);
     assert_eq!(largest["size"], 28 + 657 * 152 + 40);
 
-    let merged = run(&desk, "alice", &["coins", "merge", "--yes"]);
+    let merged = run(&home, "alice", &["coins", "merge", "--yes"]);
     assert_eq!(merged["transactions"].as_array().unwrap().len(), 3);
     node.mine();
-    assert_eq!(run(&desk, "alice", &["balance"])["confirmed"], merged["amount"]);
+    assert_eq!(run(&home, "alice", &["balance"])["confirmed"], merged["amount"]);
     assert_eq!(send("max").json()["size"], 28 + 3 * 152 + 40);
-    desk.run(&["--wallet", "alice", "coins", "merge", "--yes"]).fails_with(3, "nothing to merge");
+    home.run(&["--wallet", "alice", "coins", "merge", "--yes"]).fails_with(3, "nothing to merge");
 }

@@ -8,12 +8,12 @@ use tally_wallet::ledger::{ChangeSet, KnownPolicy};
 
 use super::http;
 use super::node::MockNode;
-use super::run::{Desk, Outcome};
+use super::run::{Home, Outcome};
 
 const TALLY: u64 = 100_000_000;
 
 /// Runs `wallet policy` for one wallet.
-struct Policies<'a>(&'a Desk, &'a str);
+struct Policies<'a>(&'a Home, &'a str);
 
 impl Policies<'_> {
     fn run(&self, arguments: &[&str]) -> Outcome {
@@ -46,9 +46,9 @@ impl Policies<'_> {
 
 #[test]
 fn one_text_leads_to_one_address() {
-    let (desk, node) = (Desk::new(), MockNode::start("me"));
-    desk.create("alice", &node);
-    let alice = Policies(&desk, "alice");
+    let (home, node) = (Home::new(), MockNode::start("me"));
+    home.create("alice", &node);
+    let alice = Policies(&home, "alice");
     let shown = alice.address(&["show", "me and after(5)"]);
     let keys = [alice.key(), alice.key()];
     assert_eq!(alice.address(&["show", "me and after(5)"]), shown);
@@ -56,26 +56,26 @@ fn one_text_leads_to_one_address() {
     alice.json(&["forget", "savings"]);
     assert_eq!(alice.address(&["show", "me and after(5)"]), shown);
     // Bob types the first key that Alice gave him.
-    desk.create("bob", &node);
-    let bob = Policies(&desk, "bob");
+    home.create("bob", &node);
+    let bob = Policies(&home, "bob");
     let typed = format!("me={} and after(5)", keys[0]);
     assert_eq!(bob.json(&["show", &typed])["address"], json!(shown));
 
-    let words = desk.run(&["--wallet", "alice", "--json", "words", "--yes"]).json();
-    desk.restore("again", &node, words["words"].as_str().unwrap()).json();
-    assert_eq!(Policies(&desk, "again").address(&["show", "me and after(5)"]), shown);
+    let words = home.run(&["--wallet", "alice", "--json", "words", "--yes"]).json();
+    home.restore("again", &node, words["words"].as_str().unwrap()).json();
+    assert_eq!(Policies(&home, "again").address(&["show", "me and after(5)"]), shown);
 }
 
 #[test]
 fn an_old_file_gets_its_policy_key_once() {
-    let desk = Desk::new();
-    std::fs::write(desk.path("old"), include_str!("../vectors/version-1.wallet")).unwrap();
-    let old = Policies(&desk, "old");
+    let home = Home::new();
+    std::fs::write(home.path("old"), include_str!("../vectors/version-1.wallet")).unwrap();
+    let old = Policies(&home, "old");
     let first = old.key();
     // The name is so long that no temporary file fits beside it, so nothing can be written. The policy is shown anyway.
     let long = "o".repeat(236);
-    std::fs::copy(desk.path("old"), desk.path(&long)).unwrap();
-    let unwritable = Policies(&desk, &long);
+    std::fs::copy(home.path("old"), home.path(&long)).unwrap();
+    let unwritable = Policies(&home, &long);
     let shown = unwritable.address(&["show", "me and after(5)"]);
     assert_eq!(unwritable.file().state().me, None);
 
@@ -88,9 +88,9 @@ fn an_old_file_gets_its_policy_key_once() {
 
 #[test]
 fn a_policy_with_coins_is_not_forgotten_unasked() {
-    let (desk, node) = (Desk::new(), MockNode::start("forget"));
-    desk.create("alice", &node);
-    let alice = Policies(&desk, "alice");
+    let (home, node) = (Home::new(), MockNode::start("forget"));
+    home.create("alice", &node);
+    let alice = Policies(&home, "alice");
     let address = alice.address(&["add", "box", "me and older(5)"]);
     node.pay(&address, 40 * TALLY, Some(40), false);
     let asked = alice.run(&["forget", "box"]);
@@ -112,11 +112,11 @@ fn a_policy_with_coins_is_not_forgotten_unasked() {
 #[test]
 #[cfg(target_os = "linux")]
 fn at_a_terminal_the_owner_decides() {
-    let (desk, node) = (Desk::new(), MockNode::start("terminal"));
-    desk.create("alice", &node);
-    let alice = Policies(&desk, "alice");
+    let (home, node) = (Home::new(), MockNode::start("terminal"));
+    home.create("alice", &node);
+    let alice = Policies(&home, "alice");
     let type_in = |arguments: &[&str], question: &str, answer: &str, code: i32| {
-        let command = desk.command(&[&["--wallet", "alice", "policy"], arguments].concat());
+        let command = home.command(&[&["--wallet", "alice", "policy"], arguments].concat());
         let mut terminal = crate::contracts::terminal::Terminal::start(&command);
         terminal.answer(question, answer);
         terminal.finish_with(code)
@@ -135,9 +135,9 @@ fn at_a_terminal_the_owner_decides() {
 
 #[test]
 fn locks_of_many_years_come_with_a_warning() {
-    let (desk, node) = (Desk::new(), MockNode::start("locks"));
-    desk.create("alice", &node);
-    let alice = Policies(&desk, "alice");
+    let (home, node) = (Home::new(), MockNode::start("locks"));
+    home.create("alice", &node);
+    let alice = Policies(&home, "alice");
     // The network has no pace, and 100 blocks.
     for (text, warning) in [
         (
@@ -162,9 +162,9 @@ fn locks_of_many_years_come_with_a_warning() {
 
 #[test]
 fn policy_keys_beyond_the_gap_cause_a_warning() {
-    let (desk, node) = (Desk::new(), MockNode::start("keys beyond"));
-    desk.create("alice", &node);
-    let alice = Policies(&desk, "alice");
+    let (home, node) = (Home::new(), MockNode::start("keys beyond"));
+    home.create("alice", &node);
+    let alice = Policies(&home, "alice");
     alice.file().update(&ChangeSet { policy_keys: 199, ..ChangeSet::default() }).unwrap();
     let next = || alice.run(&["key"]);
     assert_eq!(next().stderr, "");
@@ -172,9 +172,9 @@ fn policy_keys_beyond_the_gap_cause_a_warning() {
     assert!(beyond.stderr.contains("`wallet restore --gap 201`"), "{beyond:?}");
     let beyond = beyond.json()["key"].as_str().unwrap().to_owned();
 
-    let words = desk.run(&["--wallet", "alice", "--json", "words", "--yes"]).json();
-    desk.restore("again", &node, words["words"].as_str().unwrap()).json();
-    let again = Policies(&desk, "again");
+    let words = home.run(&["--wallet", "alice", "--json", "words", "--yes"]).json();
+    home.restore("again", &node, words["words"].as_str().unwrap()).json();
+    let again = Policies(&home, "again");
     assert_eq!(again.json(&["show", &beyond])["own_keys"], json!([]));
     again.file().update(&ChangeSet { policy_gap: 201, ..ChangeSet::default() }).unwrap();
     assert_eq!(again.json(&["show", &beyond])["own_keys"], json!([beyond]));
@@ -186,9 +186,9 @@ fn policy_keys_beyond_the_gap_cause_a_warning() {
 
 #[test]
 fn a_thousand_and_one_policies_have_a_balance() {
-    let (desk, node) = (Desk::new(), MockNode::start("many"));
-    desk.create("alice", &node);
-    let alice = Policies(&desk, "alice");
+    let (home, node) = (Home::new(), MockNode::start("many"));
+    home.create("alice", &node);
+    let alice = Policies(&home, "alice");
     let mut changes = ChangeSet::default();
     for blocks in 0..1001 {
         let policy = SpendingPolicy::Older(blocks);
@@ -203,7 +203,7 @@ fn a_thousand_and_one_policies_have_a_balance() {
         node.pay(policy["address"].as_str().unwrap(), TALLY, Some(40), false);
     }
     let held = |list: &Value| list.as_array().unwrap().iter().map(|policy| policy["confirmed"].as_u64().unwrap()).sum();
-    let sum: u64 = held(&desk.run(&["--wallet", "alice", "--json", "balance"]).json()["policies"]);
+    let sum: u64 = held(&home.run(&["--wallet", "alice", "--json", "balance"]).json()["policies"]);
     assert_eq!(sum, 11 * TALLY);
     // A block arrives between two questions: their answers might contradict each other, so both are asked again.
     let mut ledger = node.ledger();

@@ -37,13 +37,13 @@ impl Outcome {
 }
 
 /// A directory with wallets.
-pub struct Desk {
+pub struct Home {
     pub directory: TempDir,
 }
 
-impl Desk {
-    pub fn new() -> Desk {
-        Desk { directory: tempfile::tempdir().unwrap() }
+impl Home {
+    pub fn new() -> Home {
+        Home { directory: tempfile::tempdir().unwrap() }
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -107,10 +107,10 @@ impl Desk {
 }
 
 /// Starts a node, and creates the wallets `alice` and `bob` on its network. Returns their addresses.
-pub fn two_wallets(genesis_message: &str) -> (Desk, MockNode, String, String) {
-    let (desk, node) = (Desk::new(), MockNode::start(genesis_message));
-    let (alice, bob) = (desk.create("alice", &node), desk.create("bob", &node));
-    (desk, node, alice, bob)
+pub fn two_wallets(genesis_message: &str) -> (Home, MockNode, String, String) {
+    let (home, node) = (Home::new(), MockNode::start(genesis_message));
+    let (alice, bob) = (home.create("alice", &node), home.create("bob", &node));
+    (home, node, alice, bob)
 }
 
 pub fn finish(command: &mut Command, input: &str) -> Outcome {

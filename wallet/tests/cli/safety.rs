@@ -4,60 +4,60 @@ use serde_json::json;
 use tally_primitives::address::Address;
 
 use super::node::MockNode;
-use super::run::{Desk, two_wallets};
+use super::run::{Home, two_wallets};
 
 const TALLY: u64 = 100_000_000;
 
-fn balance(desk: &Desk, wallet: &str) -> serde_json::Value {
-    desk.run(&["--wallet", wallet, "--json", "balance"]).json()
+fn balance(home: &Home, wallet: &str) -> serde_json::Value {
+    home.run(&["--wallet", wallet, "--json", "balance"]).json()
 }
 
 #[test]
 fn forgotten_payments_are_sent_again_until_deep() {
-    let (desk, node, alice, bob) = two_wallets("resend");
+    let (home, node, alice, bob) = two_wallets("resend");
     node.pay(&alice, 10 * TALLY, Some(40), false);
     // The second payment spends the change of the first.
-    let pay = || desk.run(&["--wallet", "alice", "--json", "send", &bob, "1", "--yes"]).json();
+    let pay = || home.run(&["--wallet", "alice", "--json", "send", &bob, "1", "--yes"]).json();
     let sent = [pay(), pay()].map(|sent| sent["txid"].as_str().unwrap().to_owned());
-    let before = balance(&desk, "alice");
+    let before = balance(&home, "alice");
     node.forget();
-    assert_eq!(balance(&desk, "bob")["pending"], 0);
-    assert_eq!(balance(&desk, "alice"), before);
-    assert_eq!(balance(&desk, "bob")["pending"], 2 * TALLY);
+    assert_eq!(balance(&home, "bob")["pending"], 0);
+    assert_eq!(balance(&home, "alice"), before);
+    assert_eq!(balance(&home, "bob")["pending"], 2 * TALLY);
     assert_eq!(node.ledger().mempool.len(), 2);
     // The command succeeds although the node refuses the payment.
     node.forget();
     node.ledger().refuses = Some(tally_rpc::error::RpcError::new(-26, "not now"));
-    assert_eq!(balance(&desk, "alice")["confirmed"], 10 * TALLY);
+    assert_eq!(balance(&home, "alice")["confirmed"], 10 * TALLY);
     // But the owner must know that the payments can still arrive.
-    let warnings = desk.run(&["--wallet", "alice", "balance"]).stderr;
+    let warnings = home.run(&["--wallet", "alice", "balance"]).stderr;
     assert_eq!(warnings.lines().count(), 2, "{warnings}");
     for txid in &sent {
         let warning = format!("warning: no node accepts your payment {txid} now, but it will be sent again");
         assert!(warnings.contains(&warning), "{warnings}");
     }
     node.ledger().refuses = None;
-    assert_eq!(balance(&desk, "alice"), before);
+    assert_eq!(balance(&home, "alice"), before);
     node.mine();
-    assert_eq!(balance(&desk, "bob")["confirmed"], 2 * TALLY);
-    let size = || std::fs::metadata(desk.path("alice")).unwrap().len();
+    assert_eq!(balance(&home, "bob")["confirmed"], 2 * TALLY);
+    let size = || std::fs::metadata(home.path("alice")).unwrap().len();
     let with_payments = size();
     for _ in 0..100 {
         node.mine();
     }
-    balance(&desk, "alice");
+    balance(&home, "alice");
     assert!(size() < with_payments, "payments deep in the chain are still kept");
 }
 
 #[test]
 fn a_refused_payment_keeps_its_coins() {
-    let (desk, node, alice, bob) = two_wallets("promised");
+    let (home, node, alice, bob) = two_wallets("promised");
     let coin = node.pay(&alice, 10 * TALLY, Some(40), false).to_string();
-    let sent = desk.run(&["--wallet", "alice", "--json", "send", &bob, "1", "--yes"]).json();
+    let sent = home.run(&["--wallet", "alice", "--json", "send", &bob, "1", "--yes"]).json();
     let txid = sent["txid"].as_str().unwrap();
     node.forget();
     node.ledger().refuses = Some(tally_rpc::error::RpcError::new(-26, "not now"));
-    let pay = |more: &[&str]| desk.run(&[&["--wallet", "alice", "send", &bob, "2", "--yes"], more].concat());
+    let pay = |more: &[&str]| home.run(&[&["--wallet", "alice", "send", &bob, "2", "--yes"], more].concat());
     let expect = |more: &[&str], code, text: &str| {
         let outcome = pay(more);
         assert!(outcome.code == code && outcome.stderr.contains(text), "{outcome:?}");
@@ -67,15 +67,15 @@ fn a_refused_payment_keeps_its_coins() {
     // Only the owner may cancel it.
     node.ledger().refuses = None;
     node.forget();
-    desk.run(&["--wallet", "alice", "--json", "cancel", txid, "--yes"]).json();
+    home.run(&["--wallet", "alice", "--json", "cancel", txid, "--yes"]).json();
     assert_eq!(pay(&[]).code, 0);
 }
 
 #[test]
 fn a_payment_without_coins_is_reported_once() {
-    let (desk, node, alice, bob) = two_wallets("lost");
+    let (home, node, alice, bob) = two_wallets("lost");
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let run = |arguments: &[&str]| desk.run(&[&["--wallet", "alice", "--json"], arguments].concat()).json();
+    let run = |arguments: &[&str]| home.run(&[&["--wallet", "alice", "--json"], arguments].concat()).json();
     let txid = |sent: &serde_json::Value| sent["txid"].as_str().unwrap().to_owned();
     let first = txid(&run(&["send", &bob, "1", "--yes"]));
     let transaction = node.ledger().mempool.values().next().unwrap().clone();
@@ -84,23 +84,23 @@ fn a_payment_without_coins_is_reported_once() {
     // A miner confirms the replaced payment.
     node.forget();
     node.confirm(&transaction);
-    let warnings = desk.run(&["--wallet", "alice", "balance"]).stderr;
+    let warnings = home.run(&["--wallet", "alice", "balance"]).stderr;
     assert_eq!(warnings.lines().count(), 2, "{warnings}");
     for txid in [&second, &third] {
         assert!(warnings.contains(&format!("your payment {txid} has lost its coins")), "{warnings}");
     }
     // Each is still known, or it would be reported like a stranger's payment.
     for txid in [&second, &third] {
-        let outcome = desk.run(&["--wallet", "alice", "cancel", txid, "--yes"]);
+        let outcome = home.run(&["--wallet", "alice", "cancel", txid, "--yes"]);
         assert!(outcome.code == 1 && !outcome.stderr.contains("neither the node nor this wallet"), "{outcome:?}");
     }
-    let file = || std::fs::metadata(desk.path("alice")).unwrap().len();
+    let file = || std::fs::metadata(home.path("alice")).unwrap().len();
     let with_payments = file();
     // Another branch could reverse the result, so both payments are kept until the confirmed one is deep in the chain.
     for blocks in [0, 50, 50] {
         (0..blocks).for_each(|_| node.mine());
         node.ledger().calls.clear();
-        assert_eq!(desk.run(&["--wallet", "alice", "balance"]).stderr, "");
+        assert_eq!(home.run(&["--wallet", "alice", "balance"]).stderr, "");
         assert!(!node.ledger().calls.iter().any(|method| method == "sendrawtransaction"));
     }
     assert!(file() < with_payments / 2, "{} and {with_payments}", file());
@@ -108,22 +108,22 @@ fn a_payment_without_coins_is_reported_once() {
 
 #[test]
 fn payments_by_strangers_wait_for_their_block() {
-    let (desk, node, alice, bob) = two_wallets("strangers");
+    let (home, node, alice, bob) = two_wallets("strangers");
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let sent = desk.run(&["--wallet", "alice", "--json", "send", &bob, "1", "--yes"]).json();
+    let sent = home.run(&["--wallet", "alice", "--json", "send", &bob, "1", "--yes"]).json();
     let change = 9 * TALLY - sent["fee"].as_u64().unwrap();
     let lock = node.ledger().coins.iter().find(|coin| coin.output.value.to_notches() == change).unwrap().output.lock;
     let address = Address::new(node.params().address_prefix, lock).to_string();
     node.mine();
     node.pay(&address, 50 * TALLY, None, false);
     assert_eq!(
-        balance(&desk, "alice"),
+        balance(&home, "alice"),
         json!({"confirmed": change, "pending": 50 * TALLY, "immature": 0, "spendable": change, "frozen": 0})
     );
-    let coins = desk.run(&["--wallet", "alice", "--json", "coins"]).json();
+    let coins = home.run(&["--wallet", "alice", "--json", "coins"]).json();
     let spendable = coins.as_array().unwrap().iter().filter(|coin| coin["spendable"] == true);
     assert_eq!(spendable.map(|coin| coin["value"].as_u64().unwrap()).sum::<u64>(), change);
-    let pay = |amount: &str| desk.run(&["--wallet", "alice", "send", &bob, amount, "--yes"]);
+    let pay = |amount: &str| home.run(&["--wallet", "alice", "send", &bob, amount, "--yes"]);
     pay("20").fails_with(3, "8.99999740 TALLY spendable");
     node.mine();
     assert_eq!(pay("20").code, 0);
@@ -131,14 +131,14 @@ fn payments_by_strangers_wait_for_their_block() {
 
 #[test]
 fn a_reorganisation_moves_balances_back_and_forth() {
-    let (desk, node, alice, bob) = two_wallets("reorganisation");
+    let (home, node, alice, bob) = two_wallets("reorganisation");
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    balance(&desk, "alice");
-    let sent = desk.run(&["--wallet", "alice", "--json", "send", &bob, "1", "--yes"]).json();
+    balance(&home, "alice");
+    let sent = home.run(&["--wallet", "alice", "--json", "send", &bob, "1", "--yes"]).json();
     let change = 9 * TALLY - sent["fee"].as_u64().unwrap();
     let expect = |confirmed: [u64; 2], pending: [u64; 2]| {
         for (wallet, (confirmed, pending)) in ["alice", "bob"].into_iter().zip(confirmed.into_iter().zip(pending)) {
-            let balance = balance(&desk, wallet);
+            let balance = balance(&home, wallet);
             let parts = ["confirmed", "pending", "immature"].map(|part| balance[part].as_u64().unwrap());
             assert_eq!(parts, [confirmed, pending, 0], "{wallet}");
         }
@@ -154,7 +154,7 @@ fn a_reorganisation_moves_balances_back_and_forth() {
     node.forget();
     // Bob does not see it yet. Alice's wallet has the payment, and sends it again.
     assert_eq!(
-        balance(&desk, "bob"),
+        balance(&home, "bob"),
         json!({"confirmed": 0, "pending": 0, "immature": 0, "spendable": 0, "frozen": 0})
     );
     expect([0, 0], [change, TALLY]);
@@ -162,11 +162,11 @@ fn a_reorganisation_moves_balances_back_and_forth() {
 
 #[test]
 fn frozen_coins_are_not_spent() {
-    let (desk, node) = (Desk::new(), MockNode::start("freeze"));
-    let alice = desk.create("alice", &node);
+    let (home, node) = (Home::new(), MockNode::start("freeze"));
+    let alice = home.create("alice", &node);
     let large = node.pay(&alice, 10 * TALLY, Some(40), false).to_string();
     node.pay(&alice, 2 * TALLY, Some(40), false);
-    let run = |arguments: &[&str]| desk.run(&[&["--wallet", "alice"], arguments].concat());
+    let run = |arguments: &[&str]| home.run(&[&["--wallet", "alice"], arguments].concat());
     assert!(run(&["coins", "freeze", &large]).stdout.contains("is frozen"));
     assert!(run(&["coins"]).stdout.contains("confirmed, frozen"));
     let short = run(&["send", &alice, "5", "--yes"]);
@@ -185,15 +185,15 @@ fn frozen_coins_are_not_spent() {
 
 #[test]
 fn amounts_mean_the_same_in_every_language() {
-    let (desk, node) = (Desk::new(), MockNode::start("locale"));
-    let alice = desk.create("alice", &node);
+    let (home, node) = (Home::new(), MockNode::start("locale"));
+    let alice = home.create("alice", &node);
     node.pay(&alice, 1_234_567_890_123, Some(40), false);
     for locale in ["C", "de_DE.UTF-8", "ar_EG.UTF-8"] {
-        let mut command = desk.command(&["--wallet", "alice", "balance"]);
+        let mut command = home.command(&["--wallet", "alice", "balance"]);
         let outcome = super::run::finish(command.env("LC_ALL", locale).env("LANG", locale), "");
         assert!(outcome.stdout.contains("12345.67890123 TALLY"), "{locale}: {outcome:?}");
     }
     for amount in ["1,5", "1.000,5", "1'000", "1 000", "١"] {
-        desk.run(&["--wallet", "alice", "send", &alice, amount, "--yes"]).fails_with(2, "is not an amount");
+        home.run(&["--wallet", "alice", "send", &alice, amount, "--yes"]).fails_with(2, "is not an amount");
     }
 }

@@ -10,16 +10,16 @@ use tally_wallet::keys::{Addresses, Backup, CoinType, KeyPath, KeySource, Keycha
 use zeroize::Zeroizing;
 
 use super::node::MockNode;
-use super::run::{Desk, finish, two_wallets};
+use super::run::{Home, finish, two_wallets};
 
 const TALLY: u64 = 100_000_000;
 const ABANDON: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
 
 #[test]
 fn every_saved_form_of_a_file_is_read() {
-    let (desk, node, alice, bob) = two_wallets("saved");
+    let (home, node, alice, bob) = two_wallets("saved");
     node.pay(&alice, 10 * TALLY, Some(40), false);
-    let write = |name: &str, text: &str| fs::write(desk.path(name), text).unwrap();
+    let write = |name: &str, text: &str| fs::write(home.path(name), text).unwrap();
     write("words", &format!("{ABANDON}\n"));
     write("extension", "Zoë und 🦀\n");
     write("passphrase", "Zoë und 🦀\n");
@@ -29,9 +29,9 @@ fn every_saved_form_of_a_file_is_read() {
     let loose = Address::new(node.params().address_prefix, lock);
     node.pay(&loose.to_string(), 3 * TALLY, Some(41), false);
     write("keys", &format!("0x{}\n\n", hex::encode([2; 32])));
-    assert_eq!(desk.run(&["--wallet", "alice", "partial", "create", &bob, "1", "--output", "partial"]).code, 0);
+    assert_eq!(home.run(&["--wallet", "alice", "partial", "create", &bob, "1", "--output", "partial"]).code, 0);
     let sealed = ["--wallet", "sealed", "--passphrase-file", "passphrase"];
-    assert_eq!(desk.run(&[&sealed[..], &["create", "--network", "network.toml"]].concat()).code, 0);
+    assert_eq!(home.run(&[&sealed[..], &["create", "--network", "network.toml"]].concat()).code, 0);
 
     let url = node.url();
     let restore = ["--wallet", "new", "--rpc", &url, "--cookie", "cookie", "restore", "--network", "network.toml"];
@@ -54,33 +54,33 @@ fn every_saved_form_of_a_file_is_read() {
         ("partial", of_alice(&["partial", "inspect", "partial"]), "txid"),
     ];
     for (name, arguments, field) in formats {
-        let clean = fs::read_to_string(desk.path(name)).unwrap();
+        let clean = fs::read_to_string(home.path(name)).unwrap();
         let mut right = None;
         for (form, bytes) in super::forms::forms(&clean) {
-            fs::write(desk.path(name), bytes).unwrap();
+            fs::write(home.path(name), bytes).unwrap();
             for made in ["new", "new.toml", "new.cache"] {
-                let _ = fs::remove_file(desk.path(made));
+                let _ = fs::remove_file(home.path(made));
             }
-            let mut command = desk.command(&[&["--json"], &arguments[..]].concat());
-            let shown = finish(command.stdin(File::open(desk.path(name)).unwrap()), "").json()[field].clone();
+            let mut command = home.command(&[&["--json"], &arguments[..]].concat());
+            let shown = finish(command.stdin(File::open(home.path(name)).unwrap()), "").json()[field].clone();
             assert!(!shown.is_null(), "{name}");
             assert_eq!(*right.get_or_insert_with(|| shown.clone()), shown, "{name}: {form}");
         }
-        fs::write(desk.path(name), clean).unwrap();
+        fs::write(home.path(name), clean).unwrap();
     }
-    fs::write(desk.path("words"), b"Zo\xeb").unwrap();
-    desk.run(&restore).fails_with(2, "cannot read words: line 1 is not UTF-8, perhaps of an older Windows code page");
+    fs::write(home.path("words"), b"Zo\xeb").unwrap();
+    home.run(&restore).fails_with(2, "cannot read words: line 1 is not UTF-8, perhaps of an older Windows code page");
 }
 
 #[test]
 fn restore_reads_what_create_prints() {
-    let (desk, node) = (Desk::new(), MockNode::start("layout"));
-    desk.create("any", &node);
-    let created = desk.run(&["--wallet", "old", "create", "--network", "devnet", "--no-passphrase", "--words", "24"]);
+    let (home, node) = (Home::new(), MockNode::start("layout"));
+    home.create("any", &node);
+    let created = home.run(&["--wallet", "old", "create", "--network", "devnet", "--no-passphrase", "--words", "24"]);
     let rows = created.stdout.split("\n\n").nth(2).unwrap();
     assert!(rows.lines().count() == 6 && rows.trim().starts_with("1 "), "{created:?}");
-    desk.restore("new", &node, rows).json();
-    let words = |wallet: &str| desk.run(&["--wallet", wallet, "words", "--yes"]).stdout;
+    home.restore("new", &node, rows).json();
+    let words = |wallet: &str| home.run(&["--wallet", wallet, "words", "--yes"]).stdout;
     assert_eq!(words("new"), words("old"));
 }
 
@@ -88,8 +88,8 @@ fn restore_reads_what_create_prints() {
 #[test]
 #[cfg(target_os = "linux")]
 fn words_pasted_on_several_lines_are_all_read() {
-    let (desk, node) = (Desk::new(), MockNode::start("paste"));
-    desk.create("any", &node);
+    let (home, node) = (Home::new(), MockNode::start("paste"));
+    home.create("any", &node);
     let url = node.url();
     // The first twelve words are a valid backup by themselves, but must not end the question.
     let of = |checksum: u8| {
@@ -103,7 +103,7 @@ fn words_pasted_on_several_lines_are_all_read() {
         |count| known.split(' ').collect::<Vec<_>>().chunks(count).map(|line| line.join(" ")).collect::<Vec<_>>();
     let start = |wallet: &str| {
         let place = ["--wallet", wallet, "--network", "network.toml", "--rpc", &url, "--cookie", "cookie"];
-        let command = desk.command(&[&place[..], &["restore", "--no-passphrase"]].concat());
+        let command = home.command(&[&place[..], &["restore", "--no-passphrase"]].concat());
         crate::contracts::terminal::Terminal::start(&command)
     };
     let mut pasted = start("pasted");
@@ -117,16 +117,16 @@ fn words_pasted_on_several_lines_are_all_read() {
     typed.answer("18 words so far", &parts[3]);
     typed.finish();
     for wallet in ["pasted", "typed"] {
-        assert_eq!(desk.run(&["--wallet", wallet, "words", "--yes"]).stdout.trim(), *known, "{wallet}");
+        assert_eq!(home.run(&["--wallet", wallet, "words", "--yes"]).stdout.trim(), *known, "{wallet}");
     }
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn an_answer_that_the_terminal_cuts_is_refused() {
-    let (desk, node) = (Desk::new(), MockNode::start("long"));
-    desk.create("any", &node);
-    let restore = desk.command(&["--wallet", "new", "restore", "--network", "network.toml", "--no-passphrase"]);
+    let (home, node) = (Home::new(), MockNode::start("long"));
+    home.create("any", &node);
+    let restore = home.command(&["--wallet", "new", "restore", "--network", "network.toml", "--no-passphrase"]);
     let mut words = crate::contracts::terminal::Terminal::start(&restore);
     words.answer("The words, on one line or several", &"é".repeat(3_000));
     assert!(words.finish_with(1).contains("error: the terminal cut the answer after 4095 bytes"));
@@ -134,8 +134,8 @@ fn an_answer_that_the_terminal_cuts_is_refused() {
 
 #[test]
 fn restore_takes_the_extension_that_has_payments() {
-    let (desk, node) = (Desk::new(), MockNode::start("extension"));
-    desk.create("any", &node);
+    let (home, node) = (Home::new(), MockNode::start("extension"));
+    home.create("any", &node);
     // Earlier versions kept the marks that Windows adds to a file.
     let address_of = |extension: &str| {
         let (words, extension) = (Words::parse(ABANDON).unwrap(), Zeroizing::new(extension.to_owned()));
@@ -144,7 +144,7 @@ fn restore_takes_the_extension_that_has_payments() {
         let first = KeyPath { keychain: Keychain::Receive, index: 0 };
         Addresses::new(&account, prefix).address(first).unwrap().to_string()
     };
-    fs::write(desk.path("words"), ABANDON).unwrap();
+    fs::write(home.path("words"), ABANDON).unwrap();
     let url = node.url();
     let stays = "counts as a part of it";
     // The wallet's extension, the content of the file today, and the note.
@@ -155,13 +155,13 @@ fn restore_takes_the_extension_that_has_payments() {
     ];
     for (number, (extension, saved, note)) in (1..).zip(cases) {
         node.pay(&address_of(extension), number * TALLY, Some(40), false);
-        fs::write(desk.path("extension"), saved).unwrap();
+        fs::write(home.path("extension"), saved).unwrap();
         let wallet = format!("wallet-{number}");
         let place = ["--wallet", &wallet, "--network", "network.toml", "--rpc", &url, "--cookie", "cookie"];
         let files = ["restore", "--no-passphrase", "--words-file", "words", "--extension-file", "extension"];
-        let restored = desk.run(&[&place[..], &files].concat());
+        let restored = home.run(&[&place[..], &files].concat());
         assert!(restored.code == 0 && restored.stderr.contains(note), "{restored:?}");
-        let balance = desk.run(&["--wallet", &wallet, "--json", "balance"]).json();
+        let balance = home.run(&["--wallet", &wallet, "--json", "balance"]).json();
         assert_eq!(balance["confirmed"], json!(number * TALLY), "{saved:?}");
     }
 }

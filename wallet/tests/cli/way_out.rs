@@ -9,19 +9,19 @@ use tally_rpc::error::{FORBIDDEN, RpcError};
 use tally_wallet::files::replace::FileLock;
 
 use super::node::MockNode;
-use super::run::{Desk, Outcome, two_wallets};
+use super::run::{Home, Outcome, two_wallets};
 
 const TALLY: u64 = 100_000_000;
 
 /// Names two nodes in the settings of `alice`.
-fn use_both(desk: &Desk, first: &MockNode, second: &MockNode) {
+fn use_both(home: &Home, first: &MockNode, second: &MockNode) {
     let node = |node: &MockNode| format!("[[rpc]]\nurl = \"{}\"\ncookie = \"cookie\"\n", node.url());
     let settings = format!("network = \"network.toml\"\n{}{}", node(first), node(second));
-    fs::write(desk.path("alice.toml"), settings).unwrap();
+    fs::write(home.path("alice.toml"), settings).unwrap();
 }
 
-fn alice(desk: &Desk, arguments: &[&str]) -> Outcome {
-    desk.run(&[&["--wallet", "alice"], arguments].concat())
+fn alice(home: &Home, arguments: &[&str]) -> Outcome {
+    home.run(&[&["--wallet", "alice"], arguments].concat())
 }
 
 /// The result of a payment whose answer is missing.
@@ -37,17 +37,17 @@ fn unanswered(outcome: &Outcome) -> String {
 
 #[test]
 fn a_payment_without_an_answer_is_in_the_history() {
-    let (desk, node, address, bob) = two_wallets("no answer");
+    let (home, node, address, bob) = two_wallets("no answer");
     node.pay(&address, 10 * TALLY, Some(40), false);
     node.ledger().hangs_up = Some("sendrawtransaction");
-    let txid = unanswered(&alice(&desk, &["send", &bob, "4", "--yes", "--json"]));
+    let txid = unanswered(&alice(&home, &["send", &bob, "4", "--yes", "--json"]));
     node.ledger().hangs_up = None;
     // The node has it, or has lost it again: the history is the same.
     for is_forgotten in [false, true] {
         if is_forgotten {
             node.forget();
         }
-        let outcome = alice(&desk, &["history", "--json"]);
+        let outcome = alice(&home, &["history", "--json"]);
         assert_eq!(outcome.json()[0]["txid"], txid, "{outcome:?}");
         let news = format!("your payment {txid} of 4.00000000 TALLY had no answer, but a node has it");
         assert_eq!(outcome.stderr.contains(&news), !is_forgotten, "{outcome:?}");
@@ -57,34 +57,34 @@ fn a_payment_without_an_answer_is_in_the_history() {
 
 #[test]
 fn a_payment_that_no_node_accepts_yet_is_shown() {
-    let (desk, node, address, bob) = two_wallets("not yet");
+    let (home, node, address, bob) = two_wallets("not yet");
     node.pay(&address, 10 * TALLY, Some(40), false);
     node.ledger().hangs_up = Some("sendrawtransaction");
-    let txid = unanswered(&alice(&desk, &["send", &bob, "4", "--yes", "--json"]));
+    let txid = unanswered(&alice(&home, &["send", &bob, "4", "--yes", "--json"]));
     node.forget();
     node.ledger().hangs_up = None;
     node.ledger().refuses = Some(RpcError::new(-26, "not now"));
-    let history = alice(&desk, &["history", "--json"]);
+    let history = alice(&home, &["history", "--json"]);
     let entry = &history.json()[0];
     assert_eq!((&entry["txid"], &entry["unsent"], &entry["net"]), (&json!(txid), &json!(true), &json!(-4_00000000)));
     assert!(history.stderr.contains("do not pay it twice"), "{history:?}");
-    assert!(alice(&desk, &["history"]).stdout.contains("not sent yet"));
+    assert!(alice(&home, &["history"]).stdout.contains("not sent yet"));
     // While no node answers at all, the owner must know too.
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
-    let blind = alice(&desk, &["balance", "--rpc", &closed, "--cookie", "cookie"]);
+    let blind = alice(&home, &["balance", "--rpc", &closed, "--cookie", "cookie"]);
     assert!(blind.code == 5 && blind.stderr.contains(&format!("your payment {txid} may have been sent")), "{blind:?}");
 }
 
 /// The node that answers now is one block behind, and does not know the payment's coin.
 #[test]
 fn a_late_node_hides_no_unanswered_payment() {
-    let (desk, node, address, bob) = two_wallets("late");
+    let (home, node, address, bob) = two_wallets("late");
     node.pay(&address, 10 * TALLY, Some(100), false);
     node.ledger().hangs_up = Some("sendrawtransaction");
-    let txid = unanswered(&alice(&desk, &["send", &bob, "4", "--yes", "--json"]));
+    let txid = unanswered(&alice(&home, &["send", &bob, "4", "--yes", "--json"]));
     node.ledger().hangs_up = None;
     node.rewind(99);
-    let history = alice(&desk, &["history", "--json"]);
+    let history = alice(&home, &["history", "--json"]);
     assert_eq!((&history.json()[0]["txid"], &history.json()[0]["unsent"]), (&json!(txid), &json!(true)));
     assert!(history.stderr.contains(&format!("your payment {txid} may have been sent")), "{history:?}");
 }
@@ -92,70 +92,70 @@ fn a_late_node_hides_no_unanswered_payment() {
 /// The test holds the lock, like a command that has written its payment down and looks for a node.
 #[test]
 fn a_look_leaves_a_payment_to_its_sender() {
-    let (desk, node, address, bob) = two_wallets("two processes");
+    let (home, node, address, bob) = two_wallets("two processes");
     node.pay(&address, 10 * TALLY, Some(40), false);
-    assert!(desk.run_killed_at("payment.written", &["--wallet", "alice", "send", &bob, "4", "--yes"]));
-    let lock = FileLock::acquire(&desk.path("alice"), Duration::ZERO).unwrap();
-    let balance = alice(&desk, &["balance", "--json"]);
+    assert!(home.run_killed_at("payment.written", &["--wallet", "alice", "send", &bob, "4", "--yes"]));
+    let lock = FileLock::acquire(&home.path("alice"), Duration::ZERO).unwrap();
+    let balance = alice(&home, &["balance", "--json"]);
     assert!(balance.stderr.contains("may have been sent"), "{balance:?}");
     assert_eq!((&balance.json()["spendable"], node.ledger().mempool.len()), (&json!(0), 0));
     drop(lock);
     // Another thread of the tests may have started a process, which shares the lock for a moment.
-    assert_eq!(alice(&desk, &["send", &bob, "1", "--dry-run"]).code, 0);
+    assert_eq!(alice(&home, &["send", &bob, "1", "--dry-run"]).code, 0);
     assert_eq!(node.ledger().mempool.len(), 1);
 }
 
 #[test]
 fn a_replacement_without_an_answer_names_the_old_payment() {
-    let (desk, node, address, bob) = two_wallets("killed cancel");
+    let (home, node, address, bob) = two_wallets("killed cancel");
     node.pay(&address, 10 * TALLY, Some(40), false);
-    let old = alice(&desk, &["send", &bob, "4", "--yes", "--json"]).json()["txid"].as_str().unwrap().to_owned();
-    assert!(desk.run_killed_at("payment.written", &["--wallet", "alice", "cancel", &old, "--yes"]));
-    let told = alice(&desk, &["balance"]).stderr;
+    let old = alice(&home, &["send", &bob, "4", "--yes", "--json"]).json()["txid"].as_str().unwrap().to_owned();
+    assert!(home.run_killed_at("payment.written", &["--wallet", "alice", "cancel", &old, "--yes"]));
+    let told = alice(&home, &["balance"]).stderr;
     assert!(told.contains(&format!("It replaces {old}")), "{told}");
 }
 
 #[test]
 fn a_channel_without_an_answer_may_lock_coins() {
-    let (desk, node, address, bob) = two_wallets("channel");
+    let (home, node, address, bob) = two_wallets("channel");
     node.pay(&address, 10 * TALLY, Some(40), false);
-    let key = desk.run(&["--wallet", "bob", "policy", "key", "--json"]).json()["key"].as_str().unwrap().to_owned();
+    let key = home.run(&["--wallet", "bob", "policy", "key", "--json"]).json()["key"].as_str().unwrap().to_owned();
     node.ledger().hangs_up = Some("sendrawtransaction");
-    let opened = alice(&desk, &["channel", "open", "cafe", &key, &bob, "2", "--lock", "30", "--yes"]);
+    let opened = alice(&home, &["channel", "open", "cafe", &key, &bob, "2", "--lock", "30", "--yes"]);
     assert!(opened.code == 5 && opened.stderr.contains("2.00000000 TALLY may be locked until block 131"), "{opened:?}");
 }
 
 #[test]
 fn a_user_who_only_reads_is_not_told_to_cancel() {
-    let (desk, node, address, bob) = two_wallets("reader");
+    let (home, node, address, bob) = two_wallets("reader");
     node.pay(&address, 10 * TALLY, Some(40), false);
-    assert_eq!(alice(&desk, &["send", &bob, "4", "--yes"]).code, 0);
+    assert_eq!(alice(&home, &["send", &bob, "4", "--yes"]).code, 0);
     node.forget();
     node.ledger().refuses = Some(RpcError::new(FORBIDDEN, "only: read"));
-    let told = alice(&desk, &["balance"]).stderr;
+    let told = alice(&home, &["balance"]).stderr;
     assert!(told.contains("lets this user only read") && !told.contains("cancel"), "{told}");
 }
 
 /// The first node has the payment and hangs up. The refusal of the second says nothing about that.
 #[test]
 fn a_refusal_after_a_lost_answer_is_no_refusal() {
-    let (desk, node, address, bob) = two_wallets("second opinion");
+    let (home, node, address, bob) = two_wallets("second opinion");
     node.pay(&address, 10 * TALLY, Some(40), false);
     let second = MockNode::start("second opinion");
-    use_both(&desk, &node, &second);
+    use_both(&home, &node, &second);
     node.ledger().hangs_up = Some("sendrawtransaction");
-    let txid = unanswered(&alice(&desk, &["send", &bob, "4", "--yes", "--json"]));
+    let txid = unanswered(&alice(&home, &["send", &bob, "4", "--yes", "--json"]));
     node.ledger().hangs_up = None;
     assert!(node.ledger().mempool.keys().any(|known| known.to_string() == txid));
-    alice(&desk, &["send", &bob, "4", "--yes"]);
+    alice(&home, &["send", &bob, "4", "--yes"]);
     assert_eq!(node.ledger().mempool.len(), 2, "a second payment is made on purpose, and spends another coin");
 }
 
 #[test]
 fn a_node_that_stops_has_not_refused() {
-    let (desk, node, address, bob) = two_wallets("stopped");
+    let (home, node, address, bob) = two_wallets("stopped");
     node.pay(&address, 10 * TALLY, Some(40), false);
-    let pay = || alice(&desk, &["send", &bob, "4", "--purpose", "rent", "--yes", "--json"]);
+    let pay = || alice(&home, &["send", &bob, "4", "--purpose", "rent", "--yes", "--json"]);
     node.ledger().refuses = Some(RpcError::internal("the node has stopped"));
     let txid = unanswered(&pay());
     node.ledger().refuses = None;
@@ -167,15 +167,15 @@ fn a_node_that_stops_has_not_refused() {
 /// The first node shows the payments and fails before it shows the coins. The coins of the second one, which has another mempool, do not fit.
 #[test]
 fn a_look_comes_from_one_node() {
-    let (desk, node, address, bob) = two_wallets("one look");
+    let (home, node, address, bob) = two_wallets("one look");
     let second = MockNode::start("one look");
     for node in [&node, &second] {
         node.pay(&address, 10 * TALLY, Some(40), false);
     }
-    use_both(&desk, &node, &second);
-    let first = alice(&desk, &["send", &bob, "4", "--yes", "--json"]).json()["txid"].clone();
+    use_both(&home, &node, &second);
+    let first = alice(&home, &["send", &bob, "4", "--yes", "--json"]).json()["txid"].clone();
     node.ledger().hangs_up = Some("getaddressutxos");
-    let sent = alice(&desk, &["send", &bob, "3", "--yes", "--json"]).json()["txid"].clone();
+    let sent = alice(&home, &["send", &bob, "3", "--yes", "--json"]).json()["txid"].clone();
     // Both are in the same mempool, so they spend different coins.
     let ledger = second.ledger();
     let both = [first, sent].map(|txid| ledger.mempool.contains_key(&serde_json::from_value(txid).unwrap()));
@@ -184,45 +184,45 @@ fn a_look_comes_from_one_node() {
 
 /// Runs a command while no file can have more than this many blocks of 512 bytes, as on a full disk.
 #[cfg(target_os = "linux")]
-fn alice_with_room(desk: &Desk, blocks: u32, arguments: &[&str]) -> std::process::Output {
+fn alice_with_room(home: &Home, blocks: u32, arguments: &[&str]) -> std::process::Output {
     let mut command = std::process::Command::new("sh");
     let line = format!(r#"ulimit -f {blocks}; trap '' XFSZ; exec "$0" --wallet alice "$@""#);
-    command.args(["-c", &line, env!("CARGO_BIN_EXE_wallet")]).args(arguments).current_dir(desk.directory.path());
-    command.env("HOME", desk.directory.path()).output().unwrap()
+    command.args(["-c", &line, env!("CARGO_BIN_EXE_wallet")]).args(arguments).current_dir(home.directory.path());
+    command.env("HOME", home.directory.path()).output().unwrap()
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn nothing_leaves_that_cannot_be_written_down() {
-    let (desk, node, address, bob) = two_wallets("full disk");
+    let (home, node, address, bob) = two_wallets("full disk");
     node.pay(&address, 10 * TALLY, Some(40), false);
     // It has nothing else to write.
-    assert_eq!(alice(&desk, &["balance"]).code, 0);
-    let output = alice_with_room(&desk, 0, &["send", &bob, "4", "--yes"]);
+    assert_eq!(alice(&home, &["balance"]).code, 0);
+    let output = alice_with_room(&home, 0, &["send", &bob, "4", "--yes"]);
     let text = String::from_utf8_lossy(&output.stderr);
     assert!(text.contains("nothing was sent, because the payment cannot be written down first"), "{output:?}");
     assert_eq!((output.status.code(), node.ledger().mempool.len()), (Some(1), 0));
-    assert_eq!(alice(&desk, &["history", "--json"]).json().as_array().unwrap().len(), 1);
+    assert_eq!(alice(&home, &["history", "--json"]).json().as_array().unwrap().len(), 1);
     assert_eq!(node.ledger().mempool.len(), 0);
 }
 
 /// A reorganisation removes a payment to three people, and its owner pays one of them again.
 #[test]
 fn a_payroll_that_is_paid_in_part_names_the_rest() {
-    let (desk, node, address, bob) = two_wallets("payroll");
-    let (carol, dave) = (desk.create("carol", &node), desk.create("dave", &node));
+    let (home, node, address, bob) = two_wallets("payroll");
+    let (carol, dave) = (home.create("carol", &node), home.create("dave", &node));
     let lost = node.pay(&address, 20 * TALLY, Some(95), false);
     node.pay(&address, 20 * TALLY, Some(40), false);
     let coin = lost.to_string();
     let payroll = ["send", &bob, "5", &carol, "6", &dave, "7", "--coins", &coin, "--yes", "--json"];
-    let payroll = alice(&desk, &payroll).json()["txid"].as_str().unwrap().to_owned();
+    let payroll = alice(&home, &payroll).json()["txid"].as_str().unwrap().to_owned();
     // On the new branch the coin does not exist.
     node.forget();
     node.ledger().coins.retain(|coin| coin.outpoint != lost);
     node.ledger().fork = (90, 7);
-    let told = alice(&desk, &["balance"]).stderr;
+    let told = alice(&home, &["balance"]).stderr;
     assert!(told.contains(&format!("your payment {payroll} is lost")) && told.contains("18.00000000"), "{told}");
-    let again = alice(&desk, &["send", &bob, "5", "--yes"]);
+    let again = alice(&home, &["send", &bob, "5", "--yes"]);
     let warning =
         format!("takes the place of your lost payment {payroll}, which is not sent again: 13.00000000 TALLY of it");
     assert!(again.stderr.contains(&warning), "{again:?}");
@@ -233,66 +233,66 @@ fn a_payroll_that_is_paid_in_part_names_the_rest() {
 
 #[test]
 fn what_belongs_to_a_network_stays_there() {
-    let (desk, node, address, bob) = two_wallets("home");
+    let (home, node, address, bob) = two_wallets("home");
     node.pay(&address, 10 * TALLY, Some(40), false);
-    let txid = alice(&desk, &["send", &bob, "3", "--yes", "--json"]).json()["txid"].clone();
+    let txid = alice(&home, &["send", &bob, "3", "--yes", "--json"]).json()["txid"].clone();
     node.mine();
     let other = MockNode::start("abroad");
-    fs::write(desk.path("other.toml"), Params::to_toml(&other.params())).unwrap();
+    fs::write(home.path("other.toml"), Params::to_toml(&other.params())).unwrap();
     let abroad = ["--network", "other.toml", "--rpc", &other.url(), "--cookie", "cookie"];
-    let balance = alice(&desk, &[&["balance"], &abroad[..]].concat());
+    let balance = alice(&home, &[&["balance"], &abroad[..]].concat());
     assert_eq!((balance.code, balance.stderr.as_str()), (0, ""), "{balance:?}");
     other.pay(&address, 10 * TALLY, Some(40), false);
-    alice(&desk, &[&["send", &bob, "1", "--yes"], &abroad[..]].concat()).stdout.contains("Sent");
+    alice(&home, &[&["send", &bob, "1", "--yes"], &abroad[..]].concat()).stdout.contains("Sent");
     // Both remember their own.
-    let history = alice(&desk, &["history", "--json"]);
+    let history = alice(&home, &["history", "--json"]);
     assert_eq!((&history.json()[0]["txid"], history.stderr.as_str()), (&txid, ""));
     other.forget();
-    let history = alice(&desk, &[&["history", "--json"], &abroad[..]].concat());
+    let history = alice(&home, &[&["history", "--json"], &abroad[..]].concat());
     assert_eq!(history.json().as_array().unwrap().len(), 2);
     assert_eq!(other.ledger().mempool.len(), 1, "the wallet has sent it again");
 }
 
 #[test]
 fn a_warning_waits_until_a_person_looks() {
-    let (desk, node, address, bob) = two_wallets("background");
+    let (home, node, address, bob) = two_wallets("background");
     node.pay(&address, 10 * TALLY, Some(40), false);
-    let first = alice(&desk, &["send", &bob, "4", "--yes", "--json"]).json()["txid"].as_str().unwrap().to_owned();
-    fs::copy(desk.path("alice"), desk.path("laptop")).unwrap();
-    fs::copy(desk.path("alice.toml"), desk.path("laptop.toml")).unwrap();
-    assert_eq!(desk.run(&["--wallet", "laptop", "cancel", &first, "--yes"]).code, 0);
+    let first = alice(&home, &["send", &bob, "4", "--yes", "--json"]).json()["txid"].as_str().unwrap().to_owned();
+    fs::copy(home.path("alice"), home.path("laptop")).unwrap();
+    fs::copy(home.path("alice.toml"), home.path("laptop.toml")).unwrap();
+    assert_eq!(home.run(&["--wallet", "laptop", "cancel", &first, "--yes"]).code, 0);
     node.mine();
-    let background = alice(&desk, &["--background", "balance"]);
+    let background = alice(&home, &["--background", "balance"]);
     assert_eq!((background.code, background.stderr.as_str()), (0, ""), "{background:?}");
-    assert!(alice(&desk, &["balance"]).stderr.contains("4.00000000 TALLY will not arrive"));
-    assert_eq!(alice(&desk, &["balance"]).stderr, "");
+    assert!(alice(&home, &["balance"]).stderr.contains("4.00000000 TALLY will not arrive"));
+    assert_eq!(alice(&home, &["balance"]).stderr, "");
 }
 
 /// The disk has room for the cache, but not for the wallet's file with its many labels.
 #[test]
 #[cfg(target_os = "linux")]
 fn a_warning_survives_a_file_that_cannot_be_written() {
-    let (desk, node, address, _) = two_wallets("little room");
+    let (home, node, address, _) = two_wallets("little room");
     let label = |number: u32| json!({"type": "tx", "ref": format!("{number:064x}"), "label": "x".repeat(200)});
     let labels: Vec<String> = (0..200).map(|number| label(number).to_string()).collect();
-    fs::write(desk.path("labels"), labels.join("\n")).unwrap();
-    assert_eq!(alice(&desk, &["labels", "import", "labels"]).code, 0);
+    fs::write(home.path("labels"), labels.join("\n")).unwrap();
+    assert_eq!(alice(&home, &["labels", "import", "labels"]).code, 0);
     node.pay(&address, 10 * TALLY, Some(95), false);
-    assert_eq!(alice(&desk, &["balance"]).code, 0);
+    assert_eq!(alice(&home, &["balance"]).code, 0);
     node.ledger().coins.clear();
     node.ledger().fork = (90, 7);
-    assert!(alice_with_room(&desk, 64, &["--background", "balance"]).status.success());
-    let told = alice(&desk, &["balance"]).stderr;
+    assert!(alice_with_room(&home, 64, &["--background", "balance"]).status.success());
+    let told = alice(&home, &["balance"]).stderr;
     assert!(told.contains("of 10.00000000 TALLY is lost"), "{told}");
 }
 
 #[test]
 fn a_purpose_is_paid_once() {
-    let (desk, node, address, bob) = two_wallets("purpose");
+    let (home, node, address, bob) = two_wallets("purpose");
     node.pay(&address, 10 * TALLY, Some(40), false);
     node.pay(&address, 10 * TALLY, Some(40), false);
     let pay =
-        |amount: &str, purpose: &str| alice(&desk, &["send", &bob, amount, "--purpose", purpose, "--yes", "--json"]);
+        |amount: &str, purpose: &str| alice(&home, &["send", &bob, amount, "--purpose", purpose, "--yes", "--json"]);
     node.ledger().hangs_up = Some("sendrawtransaction");
     let txid = unanswered(&pay("2", "ORDER-17"));
     node.ledger().hangs_up = None;
@@ -302,10 +302,10 @@ fn a_purpose_is_paid_once() {
     assert_ne!(pay("2", "ORDER-18").json()["txid"], txid);
     assert_eq!(node.ledger().mempool.len(), 2);
     // A higher fee is the same payment.
-    let bumped = alice(&desk, &["bump", &txid, "--yes", "--json"]).json()["txid"].clone();
+    let bumped = alice(&home, &["bump", &txid, "--yes", "--json"]).json()["txid"].clone();
     assert_eq!(pay("2", "ORDER-17").json()["txid"], bumped);
     // The owner has decided against it. A program that repeats itself must not undo that.
-    assert_eq!(alice(&desk, &["cancel", bumped.as_str().unwrap(), "--yes"]).code, 0);
+    assert_eq!(alice(&home, &["cancel", bumped.as_str().unwrap(), "--yes"]).code, 0);
     pay("2", "ORDER-17").fails_with(4, "was replaced by");
     // What was refused was not paid.
     node.ledger().refuses = Some(RpcError::new(-26, "not now"));

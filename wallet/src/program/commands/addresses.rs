@@ -21,7 +21,7 @@ use crate::keys::{KeyPath, Keychain};
 use crate::ledger::{ChangeSet, CoinStatus, GAP_LIMIT, Label, export_labels, import_labels};
 use crate::payments::addresses::PaymentRequest;
 use crate::payments::plan::PaymentError;
-use crate::payments::{Desk, Wallet, WalletError};
+use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::program::args::pasted;
 use crate::program::formats::{self, render, text_or};
 use crate::program::{Context, ProgramError, Result};
@@ -79,16 +79,16 @@ pub struct AddressesArgs {
 }
 
 pub(super) fn show_address(context: &Context, options: &AddressArgs) -> Result<Printed> {
-    let mut desk = context.desk()?;
-    learn_used(&mut desk)?;
-    let address = if options.new { desk.wallet.new_address()? } else { desk.wallet.unused_address()? };
+    let mut online = context.online()?;
+    learn_used(&mut online)?;
+    let address = if options.new { online.wallet.new_address()? } else { online.wallet.unused_address()? };
     Ok(Printed::new(context, &json!({ "address": address }), address.to_string()))
 }
 
 /// Finds the payments of a wallet that was just made from words or a public key, also beyond `gap` unused addresses. Says whether a node
 /// answered; if none did, the next command finds them.
-pub(super) fn find_payments(desk: &mut Desk, gap: u32) -> Result<bool> {
-    match desk.sync(Scope::Coins) {
+pub(super) fn find_payments(online: &mut OnlineWallet, gap: u32) -> Result<bool> {
+    match online.sync(Scope::Coins) {
         Err(WalletError::Nodes(error)) if error.is_unreachable() => {
             notice::warning(
                 "no node can be reached, so the payments and the used addresses of this wallet are not known: run `wallet balance` when one can",
@@ -101,9 +101,9 @@ pub(super) fn find_payments(desk: &mut Desk, gap: u32) -> Result<bool> {
         result => drop(result?),
     }
     if gap > GAP_LIMIT {
-        desk.wallet.look_far(&mut desk.nodes, gap)?;
+        online.wallet.look_far(&mut online.nodes, gap)?;
     }
-    let rows = &desk.wallet.file.state().rows;
+    let rows = &online.wallet.file.state().rows;
     if rows.receive.used == 0 && rows.change.used == 0 {
         notice::note(
             "no payment to this wallet was found. If there should be one: do the words have an extension, is it the right network, \
@@ -115,8 +115,8 @@ pub(super) fn find_payments(desk: &mut Desk, gap: u32) -> Result<bool> {
 
 /// Asks a node which addresses are used; the coins come with the answer, so the next command need not find them again. If no node answers, the
 /// wallet goes by what it remembers, and says so.
-fn learn_used(desk: &mut Desk) -> Result<()> {
-    match desk.sync(Scope::Coins) {
+fn learn_used(online: &mut OnlineWallet) -> Result<()> {
+    match online.sync(Scope::Coins) {
         Err(WalletError::Nodes(error)) if error.is_unreachable() => {
             notice::note("no node can be reached; payments since the last command are not known");
         }
@@ -144,10 +144,10 @@ pub(super) fn receive(context: &Context, options: &Receive) -> Result<Printed> {
     let (mut wallet, address) = match &options.address {
         Some(text) => again(context, text)?,
         None => {
-            let mut desk = context.desk()?;
-            learn_used(&mut desk)?;
-            let address = next(&mut desk.wallet, options)?;
-            (desk.wallet, address)
+            let mut online = context.online()?;
+            learn_used(&mut online)?;
+            let address = next(&mut online.wallet, options)?;
+            (online.wallet, address)
         }
     };
     if let Some(label) = &options.label {
@@ -184,7 +184,7 @@ fn next(wallet: &mut Wallet, options: &Receive) -> Result<Address> {
 }
 
 fn again(context: &Context, text: &str) -> Result<(Wallet, Address)> {
-    let (Desk { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
     let address = Address::parse_for(text, &wallet.params)?;
     let path = wallet.path_of(&address.lock)?.ok_or_else(|| ProgramError::NotOurs { address: address.clone() })?;
     if wallet.used_addresses(&snapshot).contains(&path) {
@@ -208,7 +208,7 @@ struct ShownAddress {
 }
 
 pub(super) fn list_addresses(context: &Context, options: &AddressesArgs) -> Result<Printed> {
-    let (Desk { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
     let maturity = wallet.params.coinbase_maturity;
     let mut balances: BTreeMap<KeyPath, Amount> = BTreeMap::new();
     for coin in &snapshot.coins {

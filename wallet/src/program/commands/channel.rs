@@ -26,7 +26,7 @@ use crate::ledger::confirmations;
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice};
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{ABSURD_RATE, PaymentError};
-use crate::payments::{Desk, Wallet, just_signed};
+use crate::payments::{OnlineWallet, Wallet, just_signed};
 use crate::policies::blocks_until;
 use crate::program::{Context, Result, prompt};
 use crate::sources::Scope;
@@ -156,18 +156,18 @@ fn message(context: &Context, message: &str, paid: Amount, what: &str) -> Printe
 }
 
 fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
-    let mut desk = context.desk()?;
-    desk.check_can_sign()?;
-    let params = desk.wallet.params.clone();
+    let mut online = context.online()?;
+    online.check_can_sign()?;
+    let params = online.wallet.params.clone();
     let payout = Address::parse_for(&options.address, &params)?;
     check_free(&options.state)?;
     if options.amount < DUST {
         return Err(PaymentError::Dust { amount: options.amount }.into());
     }
     let blocks = options.lock.unwrap_or(usual_lock(&params, LOCK_SECONDS, LOCK_BLOCKS));
-    let tip = desk.height()?;
+    let tip = online.height()?;
     let refund_height = tip.next().saturating_add(blocks);
-    check_lock(&mut desk, refund_height)?;
+    check_lock(&mut online, refund_height)?;
     let mut terms = Terms {
         genesis: params.genesis_hash(),
         // The wallet gives out a key only after the owner has agreed.
@@ -176,7 +176,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
         payout: payout.lock,
         capacity: options.amount,
         refund_height,
-        rate: fees::choose(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut desk.nodes)?.rate,
+        rate: fees::choose(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut online.nodes)?.rate,
     };
     notice::say(format_args!(
         "Lock {} TALLY for payments to {payout}.\nThe rest comes back when the receiver closes the channel. From block {refund_height} you can take \
@@ -184,23 +184,23 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
         options.amount
     ));
     let risks =
-        [desk.long_lock(terms.capacity, refund_height, tip), desk.small_amount(terms.capacity, &terms.policy())?];
+        [online.long_lock(terms.capacity, refund_height, tip), online.small_amount(terms.capacity, &terms.policy())?];
     risks.iter().flatten().for_each(notice::warning);
     prompt::agree("Lock them?", options.yes, "nothing was paid")?;
     // The answer may have taken a day.
-    check_lock(&mut desk, refund_height)?;
-    terms.payer = desk.wallet.new_policy_key()?;
+    check_lock(&mut online, refund_height)?;
+    terms.payer = online.wallet.new_policy_key()?;
     let policy = terms.policy();
-    let lock = desk.wallet.lock()?;
+    let lock = online.wallet.lock()?;
     // In this order: a channel that cannot be paid leaves no policy behind.
-    let snapshot = desk.wallet.sync_locked(&lock, &mut desk.nodes, Scope::Coins)?;
-    let funding = desk.fund(&snapshot, policy.hash(), terms.capacity)?;
-    desk.remember(&lock, &name(&policy), &policy)?;
+    let snapshot = online.wallet.sync_locked(&lock, &mut online.nodes, Scope::Coins)?;
+    let funding = online.fund(&snapshot, policy.hash(), terms.capacity)?;
+    online.remember(&lock, &name(&policy), &policy)?;
     let channel = OpenChannel::new(terms, &funding).ok_or(ContractError::Foreign)?;
     let opening = channel.to_text();
     let state = ChannelState {
         side: Side::Payer,
-        wallet: relative(&desk.wallet.file.path, &options.state),
+        wallet: relative(&online.wallet.file.path, &options.state),
         channel,
         confirmations: 0,
         funding: Some(funding.clone()),
@@ -211,7 +211,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     // Written down before it is sent: after a crash `status` sends the same again.
     StateFile::create(&options.state, state)?;
     let outgoing = just_signed(&funding).kept();
-    desk.send_out(&lock, outgoing).inspect_err(|_| {
+    online.send_out(&lock, outgoing).inspect_err(|_| {
         notice::warning(format_args!(
             "{} TALLY may be locked until block {refund_height}: `wallet channel status {}` goes on, and prints the opening",
             options.amount,
@@ -222,34 +222,34 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
 }
 
 /// Refuses a time lock so short that the receiver would have to close the channel at once.
-fn check_lock(desk: &mut Desk, refund_height: Height) -> Result<()> {
-    let left = blocks_until(refund_height, desk.height()?);
-    let least = closing_blocks(desk) + 1;
+fn check_lock(online: &mut OnlineWallet, refund_height: Height) -> Result<()> {
+    let left = blocks_until(refund_height, online.height()?);
+    let least = closing_blocks(online) + 1;
     if left < least { Err(ContractError::TooShort { left, least }.into()) } else { Ok(()) }
 }
 
 fn accept(context: &Context, options: &AcceptChannel) -> Result<ShownChannel> {
     let channel = OpenChannel::read(&read_text(&options.opening)?).map_err(ContractError::from)?;
-    let mut desk = context.desk()?;
-    desk.check_can_sign()?;
+    let mut online = context.online()?;
+    online.check_can_sign()?;
     let unacceptable = |problem: &str| Err(ContractError::Unacceptable { problem: problem.to_owned() }.into());
-    if channel.terms.genesis != desk.wallet.params.genesis_hash() {
+    if channel.terms.genesis != online.wallet.params.genesis_hash() {
         return unacceptable("it is on another network");
     }
     let receiver = channel.terms.receiver;
-    if !desk.wallet.own_keys(&[receiver].into())?.contains_key(&receiver) {
+    if !online.wallet.own_keys(&[receiver].into())?.contains_key(&receiver) {
         return unacceptable("its receiver's key does not belong to this wallet");
     }
-    if desk.wallet.path_of(&channel.terms.payout)?.is_none() {
+    if online.wallet.path_of(&channel.terms.payout)?.is_none() {
         return unacceptable("it pays to an address that does not belong to this wallet");
     }
     // Otherwise no node would relay the last transaction, and the payer would get everything back.
-    if channel.terms.rate < desk.nodes.ask(|node| node.mempool_info())?.mempoolminfee {
+    if channel.terms.rate < online.nodes.ask(|node| node.mempool_info())?.mempoolminfee {
         return unacceptable("its last transaction would pay a lower fee than nodes accept");
     }
     let mut state = ChannelState {
         side: Side::Receiver,
-        wallet: relative(&desk.wallet.file.path, &options.state),
+        wallet: relative(&online.wallet.file.path, &options.state),
         channel,
         confirmations: options.confirmations,
         funding: None,
@@ -258,17 +258,17 @@ fn accept(context: &Context, options: &AcceptChannel) -> Result<ShownChannel> {
         last: None,
     };
     let policy = state.channel.terms.policy();
-    let view = desk.look(&policy)?;
-    check_coin(&state, &view, margin_blocks(&desk.wallet.params))?;
+    let view = online.look(&policy)?;
+    check_coin(&state, &view, margin_blocks(&online.wallet.params))?;
     if !view.spent_by.is_empty() {
         return unacceptable("coins with the same lock were spent before; the payer must open a new one");
     }
     // If the payer replaces it, its inputs show whether it can still be confirmed.
-    state.funding = Some(desk.nodes.raw_transaction(&state.channel.coin.txid)?);
-    let lock = desk.wallet.lock()?;
-    let file = write_down(&options.state, state, &view, &desk.wallet)?;
-    remember_contract(&mut desk, &lock, &file.state.channel.terms)?;
-    Channel::new(context, file, OpenWallet::holding(desk)).shown("open", view.tip, None)
+    state.funding = Some(online.nodes.raw_transaction(&state.channel.coin.txid)?);
+    let lock = online.wallet.lock()?;
+    let file = write_down(&options.state, state, &view, &online.wallet)?;
+    remember_contract(&mut online, &lock, &file.state.channel.terms)?;
+    Channel::new(context, file, OpenWallet::holding(online)).shown("open", view.tip, None)
 }
 
 /// Checks that the locked coin exists, has enough confirmations, and stays locked for long enough.
@@ -298,8 +298,8 @@ fn pay(context: &Context, options: &PayChannel) -> Result<Printed> {
     if options.amount.is_some() || options.total.is_some() {
         channel.check_can_pay()?;
     }
-    let desk = channel.wallet.desk()?;
-    let lock = desk.wallet.lock()?;
+    let online = channel.wallet.online()?;
+    let lock = online.wallet.lock()?;
     channel.file.read_again()?;
     let state = &mut channel.file.state;
     let with_amount = |amount| state.paid.checked_add(amount).ok_or(ContractError::Exhausted { left: Amount::ZERO });
@@ -307,11 +307,11 @@ fn pay(context: &Context, options: &PayChannel) -> Result<Printed> {
         if state.last.is_some() {
             return Err(ContractError::TakenBack.into());
         }
-        let mut payment = new_payment(state, desk, sum)?;
+        let mut payment = new_payment(state, online, sum)?;
         // With every payment: the owner may have forgotten the policies or restored the wallet, and earlier versions paid the change to an address.
-        remember_contract(desk, &lock, &state.channel.terms)?;
-        remember_change(desk, &lock, &state.channel.terms)?;
-        desk.wallet.sign_partial(&mut payment)?;
+        remember_contract(online, &lock, &state.channel.terms)?;
+        remember_change(online, &lock, &state.channel.terms)?;
+        online.wallet.sign_partial(&mut payment)?;
         (state.paid, state.latest) = (sum, Some(payment));
         channel.file.save()?;
     }
@@ -321,8 +321,12 @@ fn pay(context: &Context, options: &PayChannel) -> Result<Printed> {
 }
 
 /// The payment of `sum` in total. It has the fee rate that blocks ask for today, if a node answers and enough is left.
-fn new_payment(state: &ChannelState, desk: &mut Desk, sum: Amount) -> Result<PartialTransaction, ContractError> {
-    let today = fees::choose(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut desk.nodes);
+fn new_payment(
+    state: &ChannelState,
+    online: &mut OnlineWallet,
+    sum: Amount,
+) -> Result<PartialTransaction, ContractError> {
+    let today = fees::choose(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut online.nodes);
     let today = today.map_or(state.rate(), |today| today.rate.min(ABSURD_RATE));
     let payment = state.channel.payment(sum, today).or_else(|_| state.channel.payment(sum, state.channel.terms.rate));
     payment.map_err(|error| match error {
@@ -336,18 +340,18 @@ fn new_payment(state: &ChannelState, desk: &mut Desk, sum: Amount) -> Result<Par
 fn receive(context: &Context, options: &ReceiveChannel) -> Result<ShownChannel> {
     let payment = PartialTransaction::read(&read_text(&options.payment)?)?;
     let mut channel = Channel::open(context, &options.state, Some(Side::Receiver))?;
-    let desk = channel.wallet.desk()?;
+    let online = channel.wallet.online()?;
     // First, because waiting for it takes time, in which another command may close the channel.
-    let lock = desk.wallet.lock()?;
+    let lock = online.wallet.lock()?;
     channel.file.read_again()?;
     let state = &mut channel.file.state;
     let (paid, latest) = state.channel.check(&payment, state.paid)?;
-    let view = desk.look(&state.channel.terms.policy())?;
-    check_coin(state, &view, margin_blocks(&desk.wallet.params))?;
-    remember_contract(desk, &lock, &state.channel.terms)?;
+    let view = online.look(&state.channel.terms.policy())?;
+    check_coin(state, &view, margin_blocks(&online.wallet.params))?;
+    remember_contract(online, &lock, &state.channel.terms)?;
     // Earlier versions did not write it down.
     if state.funding.is_none() {
-        state.funding = desk.nodes.raw_transaction(&state.channel.coin.txid).ok();
+        state.funding = online.nodes.raw_transaction(&state.channel.coin.txid).ok();
     }
     // Drop an earlier closing transaction that never reached a node: it pays less.
     (state.paid, state.latest, state.last) = (paid, Some(latest), None);

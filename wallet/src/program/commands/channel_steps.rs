@@ -20,7 +20,7 @@ use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::state_file::StateFile;
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice};
-use crate::payments::{Desk, Setback, just_signed};
+use crate::payments::{OnlineWallet, Setback, just_signed};
 use crate::policies::blocks_until;
 use crate::program::{Context, Result, command_for};
 use crate::sources::NodesError;
@@ -75,7 +75,7 @@ impl<'a> Channel<'a> {
             return Ok(());
         }
         for coin in coins {
-            let funding = self.wallet.desk()?.nodes.raw_transaction(&coin.txid)?;
+            let funding = self.wallet.online()?.nodes.raw_transaction(&coin.txid)?;
             if self.file.state.follow(&funding) {
                 // If it cannot be written now, the next look finds it again.
                 let _ = self.file.save();
@@ -90,11 +90,11 @@ impl<'a> Channel<'a> {
             Side::Receiver if ["open", "closing"].contains(&state) => self.slow(txid)?,
             _ => None,
         };
-        let desk = self.wallet.desk()?;
+        let online = self.wallet.online()?;
         let ChannelState { side, paid, channel, .. } = &self.file.state;
         let Terms { capacity, refund_height, .. } = channel.terms;
         // A transaction with a low fee may take longer.
-        let margin = closing_blocks(desk) * if slow.is_some() { 2 } else { 1 };
+        let margin = closing_blocks(online) * if slow.is_some() { 2 } else { 1 };
         let close_now =
             *side == Side::Receiver && state == "open" && height.saturating_add(margin).next() >= refund_height;
         let is_new = *side == Side::Payer && *paid == Amount::ZERO && ["opening", "open"].contains(&state);
@@ -112,21 +112,21 @@ impl<'a> Channel<'a> {
             change: None,
             left: None,
             opening: is_new.then(|| channel.to_text()),
-            command: command_for(&desk.wallet.file.path),
+            command: command_for(&online.wallet.file.path),
         })
     }
 
     /// Compares the fee rate of the last transaction with what blocks ask for. This is only a warning, so an error is ignored.
     pub fn slow(&mut self, last: Option<Txid>) -> Result<Option<Slow>> {
-        let desk = self.wallet.desk()?;
-        let Ok(wanted) = fees::choose(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut desk.nodes) else {
+        let online = self.wallet.online()?;
+        let Ok(wanted) = fees::choose(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut online.nodes) else {
             return Ok(None);
         };
         let together =
             |entry: MempoolEntry| FeeRate::of(entry.fees.chunk, usize::try_from(entry.chunksize).unwrap_or(usize::MAX));
-        let waiting = last.and_then(|last| desk.nodes.ask(|node| node.mempool_entry(&last)).ok());
+        let waiting = last.and_then(|last| online.nodes.ask(|node| node.mempool_entry(&last)).ok());
         let fee_rate = waiting.map_or(self.file.state.rate(), together);
-        let command = command_for(&desk.wallet.file.path);
+        let command = command_for(&online.wallet.file.path);
         let remedy = last.map(|last| format!("{command} speed-up {last}"));
         Ok((fee_rate < wanted.rate).then_some(Slow { fee_rate, wanted: wanted.rate, remedy }))
     }
@@ -155,15 +155,15 @@ impl Contract for Channel<'_> {
 
     fn look(&mut self) -> Result<(ContractView, ChannelStep)> {
         self.file.refresh();
-        let mut view = self.wallet.desk()?.look(&self.file.state.channel.terms.policy())?;
+        let mut view = self.wallet.online()?.look(&self.file.state.channel.terms.policy())?;
         self.follow_bump(&view)?;
         let (capacity, coin) = (self.file.state.channel.terms.capacity, self.file.state.channel.coin);
         if self.file.state.side == Side::Payer && !view.has_seen(coin) {
-            let desk = self.wallet.desk()?;
-            desk.find_setback(&mut view, &mut self.file.state.funding, capacity)?;
+            let online = self.wallet.online()?;
+            online.find_setback(&mut view, &mut self.file.state.funding, capacity)?;
             // A transaction from `wallet bump` that was forgotten pays into the channel too. Only now the wallet has sent it again.
             if let Some(Setback::Cancelling(by)) = view.setback
-                && let Ok(other) = desk.nodes.raw_transaction(&by)
+                && let Ok(other) = online.nodes.raw_transaction(&by)
                 && self.file.state.follow(&other)
             {
                 view.setback = None;
@@ -171,10 +171,10 @@ impl Contract for Channel<'_> {
         }
         if !view.unspent.is_empty() {
             let ChannelState { side, channel: OpenChannel { terms, .. }, latest, .. } = &self.file.state;
-            let desk = self.wallet.desk()?;
-            desk.keep_listed(&name(&terms.policy()), &terms.policy());
+            let online = self.wallet.online()?;
+            online.keep_listed(&name(&terms.policy()), &terms.policy());
             if *side == Side::Payer && latest.is_some() {
-                desk.keep_listed(&change_name(terms), &terms.change());
+                online.keep_listed(&change_name(terms), &terms.change());
             }
         }
         let step = next_step(&self.file.state, &view, self.wish);
@@ -190,7 +190,7 @@ impl Contract for Channel<'_> {
     }
 
     fn lock(&mut self) -> Result<FileLock> {
-        Ok(self.wallet.desk()?.wallet.lock()?)
+        Ok(self.wallet.online()?.wallet.lock()?)
     }
 
     fn act(&mut self, step: ChannelStep, view: &ContractView, _lock: Option<FileLock>) -> Result<ShownChannel> {
@@ -201,7 +201,7 @@ impl Contract for Channel<'_> {
             notice::note(format_args!(
                 "the payer seems to have replaced the first transaction: ask for the new opening, and accept it with \
                  `{} channel accept {} OPENING`",
-                command_for(&self.wallet.desk()?.wallet.file.path),
+                command_for(&self.wallet.online()?.wallet.file.path),
                 shell::word(&self.file.path)
             ));
         }
@@ -211,9 +211,9 @@ impl Contract for Channel<'_> {
             ChannelStep::Open => {
                 if let Some(funding) = &self.file.state.funding {
                     let outgoing = just_signed(funding).kept();
-                    let desk = self.wallet.desk()?;
-                    let lock = desk.wallet.lock()?;
-                    desk.send_out(&lock, outgoing)?;
+                    let online = self.wallet.online()?;
+                    let lock = online.wallet.lock()?;
+                    online.send_out(&lock, outgoing)?;
                 }
                 self.shown("opening", view.tip, None)
             }
@@ -269,8 +269,8 @@ impl Contract for Channel<'_> {
 }
 
 /// The receiver should close the channel this many blocks before the time lock ends: twice the time that this needs.
-pub(super) fn closing_blocks(desk: &Desk) -> u32 {
-    2 * margin_blocks(&desk.wallet.params)
+pub(super) fn closing_blocks(online: &OnlineWallet) -> u32 {
+    2 * margin_blocks(&online.wallet.params)
 }
 
 /// The name of the channel's policy in the wallet.
@@ -279,18 +279,18 @@ pub(super) fn name(policy: &SpendingPolicy) -> String {
 }
 
 /// Remembers the policy of the channel's own coin, unless the wallet knows it already.
-pub(super) fn remember_contract(desk: &mut Desk, lock: &FileLock, terms: &Terms) -> Result<()> {
+pub(super) fn remember_contract(online: &mut OnlineWallet, lock: &FileLock, terms: &Terms) -> Result<()> {
     let policy = terms.policy();
-    if !desk.remembers(&policy) {
-        desk.remember(lock, &name(&policy), &policy)?;
+    if !online.remembers(&policy) {
+        online.remember(lock, &name(&policy), &policy)?;
     }
     Ok(())
 }
 
 /// Remembers the policy of the channel's change, and returns its name.
-pub(super) fn remember_change(desk: &mut Desk, lock: &FileLock, terms: &Terms) -> Result<String> {
+pub(super) fn remember_change(online: &mut OnlineWallet, lock: &FileLock, terms: &Terms) -> Result<String> {
     let name = change_name(terms);
-    desk.remember(lock, &name, &terms.change())?;
+    online.remember(lock, &name, &terms.change())?;
     Ok(name)
 }
 
@@ -301,16 +301,16 @@ fn change_name(terms: &Terms) -> String {
 impl Channel<'_> {
     /// Adds the receiver's signature to the best payment, and sends it.
     pub fn close(&mut self, over: Option<Txid>, view: &ContractView) -> Result<ShownChannel> {
-        let desk = self.wallet.desk()?;
+        let online = self.wallet.online()?;
         if self.file.state.last.is_none() {
             let mut payment = self.file.state.latest.clone().ok_or(ContractError::NothingPaid)?;
-            desk.wallet.sign_partial(&mut payment)?;
+            online.wallet.sign_partial(&mut payment)?;
             self.file.state.last = Some(payment.finalise(None, None)?);
             self.file.save_if_possible();
         }
         let Some(last) = &self.file.state.last else { return Err(ContractError::NothingPaid.into()) };
         let txid = last.txid();
-        match desk.nodes.submit(last) {
+        match online.nodes.submit(last) {
             Ok(_) => self.shown("closing", view.tip, Some(txid)),
             // Nodes keep what they have, so that must be confirmed in time.
             Err(_) if over.is_some() => {
@@ -330,11 +330,11 @@ impl Channel<'_> {
 
     /// The last transaction is unconfirmed, and its fee may be too low by now.
     pub fn speed_up(&mut self, view: &ContractView) -> Result<()> {
-        let (desk, terms) = (self.wallet.desk()?, &self.file.state.channel.terms);
+        let (online, terms) = (self.wallet.online()?, &self.file.state.channel.terms);
         let Some((last, _)) = self.file.state.end(view) else { return Ok(()) };
         let left = blocks_until(terms.refund_height, view.tip);
-        let deadline = Deadline { left, window: closing_blocks(desk) };
-        match desk.speed_up_parent(last, terms.payout, (deadline, view.tip)) {
+        let deadline = Deadline { left, window: closing_blocks(online) };
+        match online.speed_up_parent(last, terms.payout, (deadline, view.tip)) {
             Ok(None) => {}
             Ok(Some(child)) => notice::note(format_args!(
                 "the last transaction is still unconfirmed: {} spends its output, and pays a fee for both",
@@ -349,15 +349,15 @@ impl Channel<'_> {
 
     /// Sends the payer's last transaction, or replaces it by one with a higher fee.
     pub fn take_back(&mut self, view: &ContractView) -> Result<ShownChannel> {
-        let desk = self.wallet.desk()?;
-        let taking = match desk.own_waiting(view)? {
+        let online = self.wallet.online()?;
+        let taking = match online.own_waiting(view)? {
             Some((_, taking)) => taking,
             None => {
                 let coins = view.to_take_back(self.file.state.channel.terms.capacity);
                 Taking { coins, rival: None, preimage: None, deadline: None, tip: view.tip }
             }
         };
-        let last = desk.take_out(&mut self.file, |state| &mut state.last, &taking)?;
+        let last = online.take_out(&mut self.file, |state| &mut state.last, &taking)?;
         let waiting = match taking.rival {
             Some(Rival::Own(waiting, _)) => Some(waiting),
             _ => None,
@@ -386,18 +386,18 @@ impl Channel<'_> {
     /// take it, and other coins in the contract.
     fn forget_policies(&mut self) -> Result<(Option<String>, Option<HeldCoins>)> {
         let ChannelState { channel: OpenChannel { terms, .. }, side, .. } = &self.file.state;
-        let desk = self.wallet.desk()?;
-        let held = desk.forget(&terms.policy())?;
+        let online = self.wallet.online()?;
+        let held = online.forget(&terms.policy())?;
         if *side == Side::Receiver {
             return Ok((None, None));
         }
         let left = (held > Amount::ZERO).then(|| HeldCoins { amount: held, policy: name(&terms.policy()) });
-        let view = desk.look(&terms.change())?;
+        let view = online.look(&terms.change())?;
         if view.unspent.is_empty() && view.contested.is_empty() {
-            desk.forget(&terms.change())?;
+            online.forget(&terms.change())?;
             return Ok((None, left));
         }
-        let lock = desk.wallet.lock()?;
-        Ok((Some(remember_change(desk, &lock, terms)?), left))
+        let lock = online.wallet.lock()?;
+        Ok((Some(remember_change(online, &lock, terms)?), left))
     }
 }

@@ -17,7 +17,7 @@ use super::{Printed, look};
 use crate::files::notice;
 use crate::ledger::{Balance, ChangeSet, CoinStatus, GAP_LIMIT, Label, OwnedCoin, Snapshot, confirmations, sum};
 use crate::payments::plan::{self, FeeLimit, Order, Payment, key_input};
-use crate::payments::{Desk, Wallet, WalletError, fees};
+use crate::payments::{OnlineWallet, Wallet, WalletError, fees};
 use crate::program::args::{Paying, pasted};
 use crate::program::formats::{render, text_or};
 use crate::program::{Context, Result};
@@ -63,7 +63,7 @@ struct ShownBalance {
 }
 
 pub(super) fn show_balance(context: &Context) -> Result<Printed> {
-    let (Desk { wallet, mut nodes }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { wallet, mut nodes }, snapshot) = look(context, Scope::Coins)?;
     let balance = Balance::of(&snapshot.coins, snapshot.height, wallet.params.coinbase_maturity);
     let Balance { confirmed, pending, immature } = balance.ok_or(NodesError::Overflow)?;
     let (spendable, frozen) = (sum(&wallet.spendable(&snapshot)), wallet.withheld(&snapshot).frozen);
@@ -130,7 +130,7 @@ pub(super) fn show_or_change_coins(context: &Context, options: &CoinsArgs) -> Re
 }
 
 fn list(context: &Context) -> Result<Printed> {
-    let (Desk { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
     let spendable: BTreeSet<OutPoint> = wallet.spendable(&snapshot).iter().map(|coin| coin.outpoint).collect();
     let show = |coin| show(&mut wallet, &snapshot, &spendable, coin);
     let mut coins: Vec<ShownCoin> = snapshot.coins.iter().map(show).collect::<Result<_, _>>()?;
@@ -148,7 +148,7 @@ fn list(context: &Context) -> Result<Printed> {
 
 /// Refuses a coin that does not exist: a mistyped one would protect nothing.
 fn freeze(context: &Context, coins: &[OutPoint]) -> Result<Printed> {
-    let (Desk { mut wallet, mut nodes }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::Coins)?;
     let known: BTreeSet<OutPoint> = snapshot.coins.iter().map(|coin| coin.outpoint).collect();
     if let Some(coin) = coins.iter().find(|coin| !known.contains(coin)) {
         return Err(WalletError::NoSuchCoin { coin: *coin }.into());
@@ -206,22 +206,22 @@ const WAIT: &str = "A payment that spends several of the merged coins may have t
 
 /// Merges many small coins into a few large ones. Nodes limit the size of a transaction, and so the number of coins that one payment can spend.
 fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
-    let mut desk = context.desk()?;
-    let (lock, snapshot) = desk.lock_and_sync(Scope::Coins)?;
-    let rate = fees::choose(options.fee.choice(), &mut desk.nodes)?;
+    let mut online = context.online()?;
+    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+    let rate = fees::choose(options.fee.choice(), &mut online.nodes)?;
     let least = rate.rate.fee_for(key_input()).checked_mul(LEAST_WORTH);
-    let mut coins = desk.wallet.spendable(&snapshot);
+    let mut coins = online.wallet.spendable(&snapshot);
     // Only confirmed coins: nodes limit chains of unconfirmed transactions.
     coins.retain(|coin| coin.height.is_some() && least.is_some_and(|least| coin.value >= least));
     coins.sort_by_key(|coin| Reverse(coin.value));
-    let to = desk.wallet.change_lock()?;
+    let to = online.wallet.change_lock()?;
     let order = Order::all_to(to, rate.rate, FeeLimit::NONE);
-    let genesis = desk.wallet.params.genesis_hash();
+    let genesis = online.wallet.params.genesis_hash();
     let mut payments: Vec<(Payment, Transaction)> = Vec::new();
     // Merging a single coin would only cost a fee.
     for batch in coins.chunks(plan::most_inputs(key_input())).filter(|batch| batch.len() > 1) {
         let payment = plan::plan(&order, batch)?;
-        let transaction = payment.sign(&desk.wallet.account, &genesis)?;
+        let transaction = payment.sign(&online.wallet.account, &genesis)?;
         payments.push((payment, transaction));
     }
     if payments.is_empty() {
@@ -232,5 +232,5 @@ fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
     let batch = Batch { payments, there, reasons: Vec::new(), policies: Vec::new(), rate, limit, wording };
     // Nodes also limit the size of unconfirmed transactions that depend on each other, to little more than that of a single one.
     let advice = (batch.payments.len() > 1 && !options.consent.dry_run).then_some(WAIT);
-    batch.carry_out(context, (&mut desk, &lock), options.consent, advice)
+    batch.carry_out(context, (&mut online, &lock), options.consent, advice)
 }

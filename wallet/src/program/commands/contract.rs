@@ -11,7 +11,7 @@ use crate::files::replace::{FileLock, is_same_file};
 use crate::files::state_file::{Owner, StateFileError, relative, resolve};
 use crate::files::wallet_file::{Closed, FileError};
 use crate::files::{failpoint, notice};
-use crate::payments::{Desk, WalletError};
+use crate::payments::{OnlineWallet, WalletError};
 use crate::program::prompt::PromptError;
 use crate::program::{ConfigError, Context, ContextError, ProgramError, Result};
 use crate::sources::NodesError;
@@ -47,33 +47,33 @@ fn name_missing_wallet(error: ProgramError) -> ProgramError {
 pub(super) struct OpenWallet {
     path: PathBuf,
     /// `None` until it was open once.
-    pub desk: Option<Desk>,
+    pub online: Option<OnlineWallet>,
 }
 
 impl OpenWallet {
     pub fn new(path: PathBuf) -> OpenWallet {
-        OpenWallet { path, desk: None }
+        OpenWallet { path, online: None }
     }
 
-    pub fn holding(desk: Desk) -> OpenWallet {
-        OpenWallet { path: desk.wallet.file.path.clone(), desk: Some(desk) }
+    pub fn holding(online: OnlineWallet) -> OpenWallet {
+        OpenWallet { path: online.wallet.file.path.clone(), online: Some(online) }
     }
 
     /// Reads the file as it is now, and the nodes in the settings beside it. Fails only if the wallet was never open.
     pub fn open(&mut self, context: &Context) -> Result<()> {
         let context = context.for_wallet(&self.path);
-        let Some(desk) = &mut self.desk else {
-            self.desk = Some(context?.desk().map_err(name_missing_wallet)?);
+        let Some(online) = &mut self.online else {
+            self.online = Some(context?.online().map_err(name_missing_wallet)?);
             return Ok(());
         };
-        if let Some(nodes) = context.as_ref().ok().and_then(|context| context.nodes(&desk.wallet.params).ok()) {
-            desk.nodes = nodes;
+        if let Some(nodes) = context.as_ref().ok().and_then(|context| context.nodes(&online.wallet.params).ok()) {
+            online.nodes = nodes;
         }
-        if let Err(error) = desk.wallet.file.refresh() {
+        if let Err(error) = online.wallet.file.refresh() {
             // Nobody may be there to answer a question.
             let newer = context.ok().and_then(|context| context.open_without_asking());
-            match newer.filter(|newer| newer.account.key() == desk.wallet.account.key()) {
-                Some(newer) => desk.wallet = newer,
+            match newer.filter(|newer| newer.account.key() == online.wallet.account.key()) {
+                Some(newer) => online.wallet = newer,
                 None => notice::warning(format_args!(
                     "{error}. What has begun goes on with the keys in memory: do not end this program, or open the wallet again first"
                 )),
@@ -82,8 +82,8 @@ impl OpenWallet {
         Ok(())
     }
 
-    pub fn desk(&mut self) -> Result<&mut Desk, ContractError> {
-        self.desk.as_mut().ok_or_else(|| ContractError::WalletGone { wallet: self.path.clone() })
+    pub fn online(&mut self) -> Result<&mut OnlineWallet, ContractError> {
+        self.online.as_mut().ok_or_else(|| ContractError::WalletGone { wallet: self.path.clone() })
     }
 }
 

@@ -20,7 +20,7 @@ use crate::files::wallet_file::{FileError, KdfParams, Mark, Protection, WalletFi
 use crate::keys::words::{earlier_extensions, without_margins};
 use crate::keys::{Account, AccountKey, Addresses, Backup, CoinType, KeySource, KeysError, Words};
 use crate::ledger::{ChangeSet, GAP_LIMIT, Ledger, Rows};
-use crate::payments::{Desk, Wallet, WalletError};
+use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::program::args::gap_parser;
 use crate::program::formats::{self, first_line};
 use crate::program::{Context, ProgramError, Result, command_for, prompt};
@@ -101,9 +101,9 @@ pub(super) fn create(context: &Context, options: &Create) -> Result<Printed> {
     let mut wallet = make(context, options.no_passphrase, keys)?;
     if options.watch.is_some() {
         // Its addresses may have been in use for years.
-        let mut desk = context.desk_of(wallet)?;
-        addresses::find_payments(&mut desk, options.gap)?;
-        wallet = desk.wallet;
+        let mut online = context.with_nodes(wallet)?;
+        addresses::find_payments(&mut online, options.gap)?;
+        wallet = online.wallet;
     }
     let address = wallet.unused_address()?;
     let (file, network) = (&wallet.file.path, &wallet.params.name);
@@ -184,9 +184,9 @@ pub(super) fn restore(context: &Context, options: &Restore) -> Result<Printed> {
     let mut wallet = make(context, options.no_passphrase, read)?;
     // The file remembers how far to look for policy keys, because the owner may add the policies long after the restore.
     wallet.file.update(&ChangeSet { policy_gap: options.gap, ..ChangeSet::default() })?;
-    let mut desk = context.desk_of(wallet)?;
-    let synced = addresses::find_payments(&mut desk, options.gap)?;
-    let Desk { mut wallet, mut nodes } = desk;
+    let mut online = context.with_nodes(wallet)?;
+    let synced = addresses::find_payments(&mut online, options.gap)?;
+    let OnlineWallet { mut wallet, mut nodes } = online;
     if nodes.light_client().is_some() {
         notice::note(
             "if this wallet had payment channels, their change shows as soon as a node answers it: `wallet balance --rpc URL`",

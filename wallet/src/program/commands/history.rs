@@ -16,7 +16,7 @@ use tally_rpc::transaction::{InputInfo, OutputInfo};
 use super::{Printed, look, to_json};
 use crate::ledger::{Entry, Label, Net, readable};
 use crate::payments::fees::WaitingError;
-use crate::payments::{Desk, Wallet, few};
+use crate::payments::{OnlineWallet, Wallet, few};
 use crate::policies::UnixTime;
 use crate::program::args::pasted;
 use crate::program::formats::{render, text_or};
@@ -70,7 +70,7 @@ struct Labelled<'a> {
 }
 
 pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<Printed> {
-    let (Desk { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
+    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
     let entries: Vec<&Entry> = snapshot.history.iter().take(options.limit.unwrap_or(usize::MAX)).collect();
     let unread: Vec<&Entry> = entries.iter().copied().filter(|entry| wallet.needs_details(entry)).collect();
     wallet.read_details(&mut nodes, &snapshot, &unread);
@@ -141,7 +141,7 @@ struct Memo {
 
 pub(super) fn show_transaction(context: &Context, options: &TransactionArgs) -> Result<Printed> {
     // A look first: it tells which addresses are the wallet's.
-    let (Desk { mut wallet, mut nodes }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::Coins)?;
     let txid = options.txid;
     if let Some(ended) = wallet.file.state().ended.get(&txid) {
         return Err(WaitingError::Ended { txid, by: ended.replaced_by }.into());
@@ -246,7 +246,7 @@ struct DumpRow {
 }
 
 pub(super) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
-    let (Desk { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
+    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
     let mut entries: Vec<(Height, &Entry)> =
         snapshot.history.iter().filter_map(|entry| Some((entry.height?, entry))).collect();
     let confirmed: Vec<&Entry> = entries.iter().map(|(_, entry)| *entry).collect();

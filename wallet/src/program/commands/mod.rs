@@ -36,7 +36,7 @@ use super::context::{Context, command_for};
 use super::{ProgramError, Result};
 use crate::files::notice;
 use crate::ledger::Snapshot;
-use crate::payments::Desk;
+use crate::payments::OnlineWallet;
 use crate::sources::Scope;
 use partial::PartialCommand;
 
@@ -83,16 +83,16 @@ fn to_json(report: &impl Serialize) -> String {
 }
 
 /// Opens the wallet and finds out what happened to it.
-fn look(context: &Context, scope: Scope) -> Result<(Desk, Snapshot)> {
-    let mut desk = context.desk()?;
-    let snapshot = desk.sync(scope)?;
+fn look(context: &Context, scope: Scope) -> Result<(OnlineWallet, Snapshot)> {
+    let mut online = context.online()?;
+    let snapshot = online.sync(scope)?;
     for rest in &snapshot.rests {
-        let command = command_for(&desk.wallet.file.path);
+        let command = command_for(&online.wallet.file.path);
         notice::note(format_args!(
             "{rest} holds the change of a payment channel; `{command} send ADDRESS max --from {rest}` takes it"
         ));
     }
-    Ok((desk, snapshot))
+    Ok((online, snapshot))
 }
 
 pub fn run(arguments: Arguments) -> Result<Printed> {

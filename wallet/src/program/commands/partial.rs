@@ -31,7 +31,7 @@ use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice, parse_rate};
 use crate::payments::fees::{WaitingError, list, warn_of_lost_payments};
 use crate::payments::partial::{PartialError, PartialOrder, PartialTransaction, View, Viewer, create};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Order, Recipient, SendAmount};
-use crate::payments::{Desk, Funds, Wallet, WalletError};
+use crate::payments::{Funds, OnlineWallet, Wallet, WalletError};
 use crate::policies::{Condition, KeyNames, PolicyUseError, UnixTime, largest_input};
 use crate::program::args::parse_send_amount;
 use crate::program::formats::{self, first_line};
@@ -166,8 +166,8 @@ pub(super) fn run(context: &Context, command: &PartialCommand) -> Result<Printed
         }
         PartialCommand::Broadcast(options) => {
             let text = read_text(&options.finalise.file.file)?;
-            let (desk, transaction) = finalise(context, &text, options.finalise.way)?;
-            let txid = send_from(desk, &transaction, options.replacement)?;
+            let (online, transaction) = finalise(context, &text, options.finalise.way)?;
+            let txid = send_from(online, &transaction, options.replacement)?;
             let printed = Printed::new(context, &json!({ "txid": txid }), format!("Sent in transaction {txid}"));
             return Ok(Printed { done: sent_in([txid]), ..printed });
         }
@@ -271,7 +271,7 @@ fn parse(wallet: &Wallet, text: &str) -> Result<PartialTransaction> {
 
 fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     check_output(&options.output)?;
-    let Desk { mut wallet, mut nodes } = context.desk()?;
+    let OnlineWallet { mut wallet, mut nodes } = context.online()?;
     let to = Address::parse_for(&options.address, &wallet.params)?;
     let (Funds { height, coins, withheld }, change_policy) = match &options.from {
         Some(name) => {
@@ -340,16 +340,16 @@ fn combine(context: &Context, options: &CombinePartials) -> Result<Written> {
 }
 
 /// Finalises a transaction. Asks a node only if a time lock depends on it.
-pub(super) fn finalise(context: &Context, text: &str, way: Option<usize>) -> Result<(Desk, Transaction)> {
-    let mut desk = context.desk()?;
-    let mut partial = parse(&desk.wallet, text)?;
+pub(super) fn finalise(context: &Context, text: &str, way: Option<usize>) -> Result<(OnlineWallet, Transaction)> {
+    let mut online = context.online()?;
+    let mut partial = parse(&online.wallet, text)?;
     let transaction = match partial.finalise(None, way) {
         Err(PartialError::Incomplete { missing, .. })
             if missing.iter().any(|way| way.iter().all(Condition::is_time_lock)) =>
         {
             let mut policies: Vec<SpendingPolicy> = partial.inputs.iter().map(|input| input.policy.clone()).collect();
             policies.dedup();
-            let (height, coins) = desk.wallet.policy_coins(&mut desk.nodes, &policies)?;
+            let (height, coins) = online.wallet.policy_coins(&mut online.nodes, &policies)?;
             // The file may be older than their blocks.
             for input in &mut partial.inputs {
                 let coin = coins.iter().find(|coin| coin.outpoint == input.outpoint);
@@ -359,8 +359,8 @@ pub(super) fn finalise(context: &Context, text: &str, way: Option<usize>) -> Res
         }
         result => result,
     };
-    let transaction = transaction.map_err(|error| error.with_names(desk.wallet.key_names()))?;
-    Ok((desk, transaction))
+    let transaction = transaction.map_err(|error| error.with_names(online.wallet.key_names()))?;
+    Ok((online, transaction))
 }
 
 #[derive(Debug, Args)]
@@ -385,7 +385,7 @@ fn send_finished(
     let replaced = if let Some(mut wallet) = wallet
         && is_payer(&mut wallet, transaction)?
     {
-        send_own(&mut Desk { wallet, nodes }, transaction, replacement)?
+        send_own(&mut OnlineWallet { wallet, nodes }, transaction, replacement)?
     } else {
         let replaced = find_replaced(params, &mut nodes, None, transaction)?;
         allow(&replaced, replacement)?;
@@ -398,29 +398,29 @@ fn send_finished(
     Ok(txid)
 }
 
-pub(super) fn send_from(desk: Desk, transaction: &Transaction, replacement: Replacement) -> Result<Txid> {
-    let params = desk.wallet.params.clone();
-    send_finished(Some(desk.wallet), desk.nodes, &params, transaction, replacement)
+pub(super) fn send_from(online: OnlineWallet, transaction: &Transaction, replacement: Replacement) -> Result<Txid> {
+    let params = online.wallet.params.clone();
+    send_finished(Some(online.wallet), online.nodes, &params, transaction, replacement)
 }
 
 /// Returns the payments that the transaction has replaced.
-fn send_own(desk: &mut Desk, transaction: &Transaction, replacement: Replacement) -> Result<Vec<Txid>> {
-    let (lock, snapshot) = desk.lock_and_sync(Scope::Coins)?;
-    let payer = Some((&desk.wallet, &snapshot));
-    let replaced = find_replaced(&desk.wallet.params, &mut desk.nodes, payer, transaction)?;
+fn send_own(online: &mut OnlineWallet, transaction: &Transaction, replacement: Replacement) -> Result<Vec<Txid>> {
+    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+    let payer = Some((&online.wallet, &snapshot));
+    let replaced = find_replaced(&online.wallet.params, &mut online.nodes, payer, transaction)?;
     allow(&replaced, replacement)?;
     for txid in &replaced {
-        warn_of_lost_payments(*txid, &mut desk.wallet)?;
+        warn_of_lost_payments(*txid, &mut online.wallet)?;
     }
     let mut old = Vec::new();
     for txid in &replaced {
-        old.push(match desk.wallet.file.state().sent.get(txid) {
+        old.push(match online.wallet.file.state().sent.get(txid) {
             Some(sent) => sent.transaction.clone(),
-            None => desk.nodes.raw_transaction(txid)?,
+            None => online.nodes.raw_transaction(txid)?,
         });
     }
-    let outgoing = desk.wallet.outgoing(SentTransaction::new(UnixTime::now(), transaction.clone()), &old);
-    desk.send_out(&lock, outgoing)?;
+    let outgoing = online.wallet.outgoing(SentTransaction::new(UnixTime::now(), transaction.clone()), &old);
+    online.send_out(&lock, outgoing)?;
     Ok(replaced)
 }
 
@@ -504,8 +504,8 @@ pub(super) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
     let text = if path == Path::new("-") || path.is_file() { read_text(path)? } else { options.transaction.clone() };
     let txid = match PartialTransaction::is_in(&text) {
         true => {
-            let (desk, transaction) = finalise(context, &text, None)?;
-            send_from(desk, &transaction, options.replacement)?
+            let (online, transaction) = finalise(context, &text, None)?;
+            send_from(online, &transaction, options.replacement)?
         }
         false => {
             let transaction = encode::decode_hex(&hex_digits(&text), MAX_ENCODED_SIZE);

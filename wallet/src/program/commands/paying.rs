@@ -16,7 +16,7 @@ use crate::ledger::{ChangeSet, Label, PaidPurpose, SentTransaction};
 use crate::payments::fees::ChosenRate;
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
-use crate::payments::{Desk, WalletError};
+use crate::payments::{OnlineWallet, WalletError};
 use crate::policies::UnixTime;
 use crate::program::args::Consent;
 use crate::program::{Context, ProgramError, Result, prompt};
@@ -74,27 +74,27 @@ pub(super) struct Draft {
 }
 
 /// Signs a payment, and sends it if its owner agrees.
-pub(super) fn settle(desk: &mut Desk, lock: &FileLock, draft: Draft, consent: Consent) -> Result<Sent> {
+pub(super) fn settle(online: &mut OnlineWallet, lock: &FileLock, draft: Draft, consent: Consent) -> Result<Sent> {
     let Draft { payment, signer, missing, summary, question, replaces, label, purpose } = draft;
-    let account = &desk.wallet.account;
+    let account = &online.wallet.account;
     let signer: &dyn Signer = match &signer {
         Some(keys) => keys,
         None => account,
     };
     let signed = account.can_sign() && missing.is_none();
     let transaction = match signed {
-        true => payment.sign(signer, &desk.wallet.params.genesis_hash())?,
+        true => payment.sign(signer, &online.wallet.params.genesis_hash())?,
         false => payment.unsigned(signer)?,
     };
     let replaced = replaces.as_ref().map(Transaction::txid);
     let sent = Sent::new(transaction.txid(), payment.fee, payment.size);
     let mut sent = Sent { replaces: replaced, missing, signed, summary, ..sent };
     if !signed {
-        let genesis = desk.wallet.params.genesis_hash();
+        let genesis = online.wallet.params.genesis_hash();
         let mut partial = PartialTransaction::of(&transaction, &payment.spent, genesis)?;
         if sent.missing.is_some() && !consent.dry_run {
             agree(&mut sent.summary, "Sign it for the others?", consent)?;
-            desk.wallet.sign_partial(&mut partial)?;
+            online.wallet.sign_partial(&mut partial)?;
         }
         sent.partial = Some(partial.to_text());
     }
@@ -109,8 +109,8 @@ pub(super) fn settle(desk: &mut Desk, lock: &FileLock, draft: Draft, consent: Co
         (purpose, Some(PaidPurpose { txid: sent.txid, fee: sent.fee, size: sent.size, order }))
     }));
     let payment = SentTransaction { max_to: payment.max_to, ..SentTransaction::new(UnixTime::now(), transaction) };
-    let outgoing = desk.wallet.outgoing(payment, replaces.as_slice()).with(notes);
-    Ok(sent.with_doubt(send(desk, lock, outgoing)?))
+    let outgoing = online.wallet.outgoing(payment, replaces.as_slice()).with(notes);
+    Ok(sent.with_doubt(send(online, lock, outgoing)?))
 }
 
 fn is_true(value: &bool) -> bool {
@@ -127,8 +127,8 @@ pub(super) fn agree(summary: &mut String, question: &str, consent: Consent) -> R
 }
 
 /// Sends a payment. If the answer is missing, that is a result too: the payment may be on its way. Returns the error then, to be shown beside it.
-pub(super) fn send(desk: &mut Desk, lock: &FileLock, outgoing: Outgoing) -> Result<Option<ProgramError>> {
-    match desk.send_out(lock, outgoing) {
+pub(super) fn send(online: &mut OnlineWallet, lock: &FileLock, outgoing: Outgoing) -> Result<Option<ProgramError>> {
+    match online.send_out(lock, outgoing) {
         Ok(()) => Ok(None),
         Err(WalletError::Nodes(error)) if error.is_unanswered() => Ok(Some(error.into())),
         Err(error) => Err(error.into()),

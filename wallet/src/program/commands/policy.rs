@@ -23,7 +23,7 @@ use crate::files::notice;
 use crate::files::replace::{FileLock, private};
 use crate::files::wallet_file::FileError;
 use crate::ledger::{CoinStatus, Entry, KnownPolicy, OwnedCoin, Record, sum};
-use crate::payments::{Desk, Wallet, WalletError};
+use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::policies::{
     AtHand, Condition, KeyNames, ME, NamedPolicy, PolicyUseError, UnixTime, Way, depends_on_tip, full_text, keys_of,
     needs_signature, parse, risks, short_text, tree, ways,
@@ -310,7 +310,7 @@ pub struct ListedPolicy {
 }
 
 fn list(context: &Context) -> Result<Printed> {
-    let Desk { wallet, mut nodes } = context.desk()?;
+    let OnlineWallet { wallet, mut nodes } = context.online()?;
     let listed = holdings(&wallet, &mut nodes)?;
     if listed.is_empty() {
         let text = commands_in("No policy is remembered: `wallet policy add NAME POLICY` adds one.");
@@ -353,7 +353,7 @@ struct ListedCoin {
 }
 
 fn coins(context: &Context) -> Result<Printed> {
-    let Desk { wallet, mut nodes } = context.desk()?;
+    let OnlineWallet { wallet, mut nodes } = context.online()?;
     let policies: Vec<SpendingPolicy> = wallet.policies().map(|known| known.policy.clone()).collect();
     let (tip, coins) = wallet.policy_coins(&mut nodes, &policies)?;
     let listed = |coin: &OwnedCoin| {
@@ -386,7 +386,7 @@ struct PolicyPayment {
 }
 
 fn history(context: &Context) -> Result<Printed> {
-    let Desk { wallet, mut nodes } = context.desk()?;
+    let OnlineWallet { wallet, mut nodes } = context.online()?;
     let mut payments = Vec::new();
     // One address at a time: for several a node returns only the sum.
     for known in wallet.policies() {

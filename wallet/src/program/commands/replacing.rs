@@ -20,7 +20,7 @@ use crate::payments::fees::{self, ChosenRate, RateSource};
 use crate::payments::fees::{WaitingError, WaitingPayment, warn_of_lost_payments};
 use crate::payments::plan::{self, Order, Payment, PaymentError, Recipient, SendAmount, ToBeat, plan_replacement};
 use crate::payments::selection::SelectionError;
-use crate::payments::{Desk, Purse, Wallet, WalletError};
+use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
 use crate::program::args::{FeeOptions, Paying, pasted};
 use crate::program::{Context, ProgramError, Result, prompt};
 use crate::sources::{Parents, Scope};
@@ -46,13 +46,13 @@ pub struct Bump {
 /// An unconfirmed payment, and everything that it takes to replace it.
 struct Replacing<'a> {
     context: &'a Context,
-    desk: Desk,
+    online: OnlineWallet,
     lock: FileLock,
     waiting: WaitingPayment,
     /// The coins that the payment spends.
     spent: Vec<OwnedCoin>,
     /// More coins that the new payment may spend.
-    purse: Purse,
+    spendable: SpendableCoins,
     to_beat: ToBeat,
     rate: ChosenRate,
     options: &'a ChangeWaiting,
@@ -60,16 +60,16 @@ struct Replacing<'a> {
 
 impl<'a> Replacing<'a> {
     fn open(context: &'a Context, options: &'a ChangeWaiting) -> Result<Replacing<'a>> {
-        let mut desk = context.desk()?;
-        let (lock, snapshot) = desk.lock_and_sync(Scope::Coins)?;
-        let waiting = WaitingPayment::find(options.payment, &mut desk)?;
-        let (spent, purse) = find_coins(&mut desk, &snapshot, &waiting)?;
-        let incremental = fees::for_replacement(&mut desk.nodes)?;
+        let mut online = context.online()?;
+        let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+        let waiting = WaitingPayment::find(options.payment, &mut online)?;
+        let (spent, spendable) = find_coins(&mut online, &snapshot, &waiting)?;
+        let incremental = fees::for_replacement(&mut online.nodes)?;
         let to_beat = waiting.to_beat(&spent, incremental);
-        let rate = fees::choose(options.paying.fee.choice(), &mut desk.nodes)?;
+        let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?;
         // Nodes demand less if the new payment is larger than the old one, but then it would hardly be faster.
         let rate = rate.above(to_beat.rate, incremental);
-        Ok(Replacing { context, desk, lock, waiting, spent, purse, to_beat, rate, options })
+        Ok(Replacing { context, online, lock, waiting, spent, spendable, to_beat, rate, options })
     }
 
     fn fee(&self) -> &FeeOptions {
@@ -89,40 +89,40 @@ impl<'a> Replacing<'a> {
     }
 
     fn settle(mut self, payment: Payment, summary: &[String], question: &'static str) -> Result<Printed> {
-        let Purse { signer, missing, .. } = self.purse;
+        let SpendableCoins { signer, missing, .. } = self.spendable;
         let replaces = Some(self.waiting.transaction.clone());
         let summary = summary.join("\n");
         let draft = Draft { payment, signer, missing, summary, question, replaces, label: None, purpose: None };
-        let drops = warn_of_lost_payments(self.waiting.txid, &mut self.desk.wallet)?;
-        let mut sent = settle(&mut self.desk, &self.lock, draft, self.options.paying.consent)?;
+        let drops = warn_of_lost_payments(self.waiting.txid, &mut self.online.wallet)?;
+        let mut sent = settle(&mut self.online, &self.lock, draft, self.options.paying.consent)?;
         sent.drops = drops;
         Ok(sent.print(self.context))
     }
 }
 
-/// The coins that the payment spends, and a purse with others. Fails if they are somebody else's, or if this wallet alone cannot spend them.
+/// The coins that the payment spends, and others that it could add. Fails if they are somebody else's, or if this wallet alone cannot spend them.
 fn find_coins(
-    desk: &mut Desk,
+    online: &mut OnlineWallet,
     snapshot: &Snapshot,
     waiting: &WaitingPayment,
-) -> Result<(Vec<OwnedCoin>, Purse), WalletError> {
-    let Desk { wallet, nodes } = desk;
+) -> Result<(Vec<OwnedCoin>, SpendableCoins), WalletError> {
+    let OnlineWallet { wallet, nodes } = online;
     let inputs = &waiting.transaction.inputs;
     let policies = &wallet.file.state().policies;
     let known = inputs.first().and_then(|input| policies.get(&input.witness.policy.hash()));
     let Some(name) = known.map(|known| known.name.clone()) else {
         let spent = waiting.own_coins(snapshot)?;
         let (coins, change_to) = (others(wallet, snapshot, waiting), wallet.lock_back(snapshot, &spent)?);
-        return Ok((spent, Purse { coins, change_to, ..wallet.own_purse(snapshot)? }));
+        return Ok((spent, SpendableCoins { coins, change_to, ..wallet.own_spendable(snapshot)? }));
     };
-    let mut purse = wallet.purse(nodes, &name, Some(waiting.txid))?;
+    let mut spendable = wallet.spendable_under(nodes, &name, Some(waiting.txid))?;
     let is_spent = |coin: &OwnedCoin| inputs.iter().any(|input| input.outpoint == coin.outpoint);
-    let (spent, others): (Vec<OwnedCoin>, Vec<OwnedCoin>) = purse.coins.into_iter().partition(is_spent);
+    let (spent, others): (Vec<OwnedCoin>, Vec<OwnedCoin>) = spendable.coins.into_iter().partition(is_spent);
     if spent.len() != inputs.len() {
         return Err(WaitingError::NotOurs { txid: waiting.txid }.into());
     }
-    purse.coins = others;
-    Ok((spent, purse))
+    spendable.coins = others;
+    Ok((spent, spendable))
 }
 
 /// Confirmed coins that the payment does not spend. Unconfirmed ones might depend on what the replacement throws out of the mempool.
@@ -137,23 +137,23 @@ fn others(wallet: &Wallet, snapshot: &Snapshot, waiting: &WaitingPayment) -> Vec
 /// If the wallet has paid only itself, the fee comes from that payment first.
 pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let mut old = Replacing::open(context, &options.change)?;
-    let change = change_of(&mut old.desk.wallet, &old.waiting, &old.purse)?;
-    let pays_itself = pays_itself(&mut old.desk.wallet, &old.waiting, &old.purse)?;
+    let change = change_of(&mut old.online.wallet, &old.waiting, &old.spendable)?;
+    let pays_itself = pays_itself(&mut old.online.wallet, &old.waiting, &old.spendable)?;
     let order = Order {
         recipients: recipients_of(&old.waiting, change),
         rate: old.rate.rate,
         memo: old.waiting.transaction.memo.clone(),
-        change_to: change.unwrap_or(old.purse.change_to),
+        change_to: change.unwrap_or(old.spendable.change_to),
         limit: old.fee().limit(),
         must_spend: old.spent.clone(),
-        input_size: old.purse.input_size,
+        input_size: old.spendable.input_size,
         parents: Parents::default(),
     };
-    let state = old.desk.wallet.file.state();
+    let state = old.online.wallet.file.state();
     let max_to = state.sent.get(&old.waiting.txid).and_then(|sent| sent.max_to);
     let no_coins: &[OwnedCoin] = &[];
     let at_their_cost = || old.plan(&from_payment_of(&order, max_to), no_coins);
-    let with_others = || old.plan(&order, &old.purse.coins);
+    let with_others = || old.plan(&order, &old.spendable.coins);
     let planned = match options.from_payment {
         // Another coin would only make the transaction larger and more expensive.
         _ if pays_itself => if_short(if_short(old.plan(&order, no_coins), at_their_cost), with_others),
@@ -163,8 +163,8 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     };
     let is_shortened = options.from_payment || pays_itself;
     let (payment, rate) =
-        planned.map_err(|error| explain(error.with_frozen(old.purse.withheld.frozen), is_shortened))?;
-    let prefix = &old.desk.wallet.params.address_prefix;
+        planned.map_err(|error| explain(error.with_frozen(old.spendable.withheld.frozen), is_shortened))?;
+    let prefix = &old.online.wallet.params.address_prefix;
     let addresses: Vec<Address> =
         order.recipients.iter().map(|recipient| Address::new(prefix.clone(), recipient.to)).collect();
     let mut summary = vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now", old.to_beat.rate)];
@@ -204,14 +204,18 @@ fn explain(error: WalletError, is_from_payment: bool) -> WalletError {
 }
 
 /// The change output of a payment. A payment with a single output has none: if that output is the wallet's own, the wallet paid itself.
-fn change_of(wallet: &mut Wallet, waiting: &WaitingPayment, purse: &Purse) -> Result<Option<LockHash>, WalletError> {
+fn change_of(
+    wallet: &mut Wallet,
+    waiting: &WaitingPayment,
+    spendable: &SpendableCoins,
+) -> Result<Option<LockHash>, WalletError> {
     let outputs = &waiting.transaction.outputs;
     if outputs.len() > 1 {
         for output in outputs {
             let path = wallet.path_of(&output.lock)?;
-            let is_change = match &purse.signer {
+            let is_change = match &spendable.signer {
                 None => path.is_some_and(|path| path.keychain == Keychain::Change),
-                Some(_) if purse.keeps_change() => output.lock == purse.change_to,
+                Some(_) if spendable.keeps_change() => output.lock == spendable.change_to,
                 Some(_) => path.is_some(),
             };
             if is_change {
@@ -223,9 +227,9 @@ fn change_of(wallet: &mut Wallet, waiting: &WaitingPayment, purse: &Purse) -> Re
 }
 
 /// Whether nobody else receives anything: after `wallet cancel` and `wallet coins merge`, and if the owner has paid an address of this wallet.
-fn pays_itself(wallet: &mut Wallet, waiting: &WaitingPayment, purse: &Purse) -> Result<bool, WalletError> {
+fn pays_itself(wallet: &mut Wallet, waiting: &WaitingPayment, spendable: &SpendableCoins) -> Result<bool, WalletError> {
     for output in &waiting.transaction.outputs {
-        if output.lock != purse.change_to && wallet.path_of(&output.lock)?.is_none() {
+        if output.lock != spendable.change_to && wallet.path_of(&output.lock)?.is_none() {
             return Ok(false);
         }
     }
@@ -282,8 +286,8 @@ fn drop_lost(context: &Context, options: &ChangeWaiting, by: Option<Txid>) -> Re
 
 fn replace(old: Replacing<'_>) -> Result<Printed> {
     let plan = |must_spend: Vec<OwnedCoin>| {
-        let input_size = old.purse.input_size;
-        let all = Order::all_to(old.purse.change_to, old.rate.rate, old.fee().limit());
+        let input_size = old.spendable.input_size;
+        let all = Order::all_to(old.spendable.change_to, old.rate.rate, old.fee().limit());
         old.plan(&Order { must_spend, input_size, ..all }, &[])
     };
     // All coins of the payment. One of them would be enough to make this payment impossible, but not an earlier one that it has replaced:
@@ -291,13 +295,13 @@ fn replace(old: Replacing<'_>) -> Result<Printed> {
     let planned = match plan(old.spent.clone()) {
         // They cannot pay the fee: another coin helps.
         Err(WalletError::Payment(PaymentError::Selection(_))) => {
-            let largest = old.purse.coins.iter().max_by_key(|coin| coin.value);
+            let largest = old.spendable.coins.iter().max_by_key(|coin| coin.value);
             plan(old.spent.iter().chain(largest).cloned().collect())
         }
         planned => planned,
     };
-    let (payment, rate) = planned.map_err(|error| error.with_frozen(old.purse.withheld.frozen))?;
-    let back = if old.purse.keeps_change() { "back to the policy" } else { "to this wallet" };
+    let (payment, rate) = planned.map_err(|error| error.with_frozen(old.spendable.withheld.frozen))?;
+    let back = if old.spendable.keeps_change() { "back to the policy" } else { "to this wallet" };
     let summary = [
         format!("Cancel  {}", old.waiting.txid),
         format!("by paying {} TALLY of it {back}", payment.amount()),
@@ -307,19 +311,19 @@ fn replace(old: Replacing<'_>) -> Result<Printed> {
 }
 
 pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
-    let mut desk = context.desk()?;
-    let (lock, snapshot) = desk.lock_and_sync(Scope::Coins)?;
-    let waiting = WaitingPayment::find(options.payment, &mut desk)?;
-    let output = waiting.best_output(&desk.wallet, &snapshot)?;
+    let mut online = context.online()?;
+    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+    let waiting = WaitingPayment::find(options.payment, &mut online)?;
+    let output = waiting.best_output(&online.wallet, &snapshot)?;
     let parents = waiting.with_parents()?;
     let paid = FeeRate::of(parents.fee, parents.size);
     // The same step as for a replacement.
-    let step = fees::for_replacement(&mut desk.nodes)?;
-    let rate = fees::choose(options.paying.fee.choice(), &mut desk.nodes)?.above(paid, step);
+    let step = fees::for_replacement(&mut online.nodes)?;
+    let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?.above(paid, step);
     if paid >= rate.rate {
         return Err(WaitingError::FastEnough { txid: waiting.txid, rate: paid, wanted: rate.rate }.into());
     }
-    let to = desk.wallet.lock_back(&snapshot, std::slice::from_ref(&output))?;
+    let to = online.wallet.lock_back(&snapshot, std::slice::from_ref(&output))?;
     let plan = |must_spend| {
         let order = Order { must_spend, parents, ..Order::all_to(to, rate.rate, options.paying.fee.limit()) };
         plan::plan(&order, &[])
@@ -327,12 +331,12 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     // If the payment brought too little to pay for both, another coin helps.
     let planned = match plan(vec![output.clone()]) {
         Err(error @ PaymentError::Selection(_)) => {
-            let largest = others(&desk.wallet, &snapshot, &waiting).into_iter().max_by_key(|coin| coin.value);
+            let largest = others(&online.wallet, &snapshot, &waiting).into_iter().max_by_key(|coin| coin.value);
             largest.map_or(Err(error), |largest| plan(vec![output, largest]))
         }
         planned => planned,
     };
-    let frozen = desk.wallet.withheld(&snapshot).frozen;
+    let frozen = online.wallet.withheld(&snapshot).frozen;
     let payment = planned.map_err(|error| WalletError::from(error).with_frozen(frozen))?;
     let summary = [
         format!("Speed up {}", waiting.txid),
@@ -343,5 +347,5 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     let (summary, question) = (summary.join("\n"), "Send it?");
     let (signer, missing, replaces, label, purpose) = Default::default();
     let draft = Draft { payment, signer, missing, summary, question, replaces, label, purpose };
-    Ok(settle(&mut desk, &lock, draft, options.paying.consent)?.print(context))
+    Ok(settle(&mut online, &lock, draft, options.paying.consent)?.print(context))
 }

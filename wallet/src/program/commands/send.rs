@@ -19,7 +19,7 @@ use crate::ledger::{ChangeSet, CoinError, Label, LabelError, sum};
 use crate::payments::addresses::PaymentRequest;
 use crate::payments::fees::{self, ChosenRate};
 use crate::payments::plan::{self, Order, Payment, PaymentError, Recipient, SendAmount, most_recipients};
-use crate::payments::{Purse, Wallet, WalletError, few, order_of};
+use crate::payments::{SpendableCoins, Wallet, WalletError, few, order_of};
 use crate::program::args::{Paying, parse_send_amount, pasted};
 use crate::program::formats::{self, TableRow};
 use crate::program::{Context, ProgramError, Result};
@@ -115,70 +115,76 @@ const NOT_THERE: &str = "it is not under this policy, or still locked (see `wall
 pub(super) fn run(context: &Context, options: &Send) -> Result<Printed> {
     // Before the passphrase: nobody should type it for a command line with a mistake.
     let typed = options.payments().map_err(|error| context.with_own_prefix(error))?;
-    let mut desk = context.desk()?;
+    let mut online = context.online()?;
     let payees = match &options.from_csv {
-        Some(path) => read(path, &desk.wallet.params)?,
-        None => on_network(typed, &desk.wallet.params)?,
+        Some(path) => read(path, &online.wallet.params)?,
+        None => on_network(typed, &online.wallet.params)?,
     };
-    let (lock, snapshot) = desk.lock_and_sync(Scope::Coins)?;
+    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
     let recipients = payees.iter().map(|payee| match payee.amount {
         SendAmount::Exactly(amount) => format!("{} {amount}", payee.address),
         SendAmount::Max => format!("{} max", payee.address),
     });
     let purpose = options.purpose.clone().map(|purpose| (purpose, order_of(recipients)));
     if let Some((purpose, order)) = &purpose
-        && let Some(paid) = desk.wallet.paid_for(&snapshot, purpose, order)?
+        && let Some(paid) = online.wallet.paid_for(&snapshot, purpose, order)?
     {
-        return Ok(Sent::before(&paid, desk.wallet.doubt_about(paid.txid).map(ProgramError::from)).print(context));
+        return Ok(Sent::before(&paid, online.wallet.doubt_about(paid.txid).map(ProgramError::from)).print(context));
     }
     let fee = &options.paying.fee;
-    let rate = fees::choose(fee.choice(), &mut desk.nodes)?;
-    let mut purse = match &options.from {
-        Some(name) => desk.wallet.purse(&mut desk.nodes, name, None)?,
-        None => desk.wallet.own_purse(&snapshot)?,
+    let rate = fees::choose(fee.choice(), &mut online.nodes)?;
+    let mut spendable = match &options.from {
+        Some(name) => online.wallet.spendable_under(&mut online.nodes, name, None)?,
+        None => online.wallet.own_spendable(&snapshot)?,
     };
     let names = Vec::from_iter(options.coins.iter().copied().collect::<BTreeSet<OutPoint>>());
-    let must_spend = purse.named_coins(&names, |outpoint| match &purse.signer {
-        None => desk.wallet.why_not(&snapshot, outpoint),
+    let must_spend = spendable.named_coins(&names, |outpoint| match &spendable.signer {
+        None => online.wallet.why_not(&snapshot, outpoint),
         Some(_) => CoinError { outpoint, reason: NOT_THERE.to_owned() }.into(),
     })?;
     if !names.is_empty() {
         // The owner named the coins, and knows that others stay.
-        (purse.coins, purse.withheld) = Default::default();
+        (spendable.coins, spendable.withheld) = Default::default();
     }
     let order = Order {
         recipients: payees.iter().map(|payee| Recipient { to: payee.address.lock, amount: payee.amount }).collect(),
         rate: rate.rate,
         memo: options.memo.clone().unwrap_or_default().into_bytes(),
-        change_to: purse.change_to,
+        change_to: spendable.change_to,
         limit: fee.limit(),
         must_spend,
-        input_size: purse.input_size,
+        input_size: spendable.input_size,
         parents: Parents::default(),
     };
-    let payment = plan::plan(&order, &purse.coins);
-    let payment = payment.map_err(|error| WalletError::from(error).with_frozen(purse.withheld.frozen))?;
-    let left = payment.max_to.filter(|_| names.is_empty()).map(|_| left_by(&payment, &purse));
-    let mut summary = summary(options, &payment, &payees, &rate, &purse);
+    let payment = plan::plan(&order, &spendable.coins);
+    let payment = payment.map_err(|error| WalletError::from(error).with_frozen(spendable.withheld.frozen))?;
+    let left = payment.max_to.filter(|_| names.is_empty()).map(|_| left_by(&payment, &spendable));
+    let mut summary = summary(options, &payment, &payees, &rate, &spendable);
     summary.extend(left.iter().flatten().map(|(left, reason)| format!("Left    {left:>17} TALLY  ({reason})")));
-    if payment.change.is_some() && purse.signer.is_some() && !purse.keeps_change() {
+    if payment.change.is_some() && spendable.signer.is_some() && !spendable.keeps_change() {
         summary.push("The change goes to this wallet: under the policy it would have to wait again.".to_owned());
     }
-    summary.extend(reused(&desk.wallet, &payees));
+    summary.extend(reused(&online.wallet, &payees));
     let (summary, question) = (summary.join("\n"), "Send it?");
-    let (signer, label) = (purse.signer, options.label.clone());
+    let (signer, label) = (spendable.signer, options.label.clone());
     let draft = Draft { payment, signer, missing: None, summary, question, replaces: None, label, purpose };
-    let mut sent = settle(&mut desk, &lock, draft, options.paying.consent)?;
+    let mut sent = settle(&mut online, &lock, draft, options.paying.consent)?;
     sent.left = left.and_then(|left| Amount::checked_sum(left.into_iter().map(|(amount, _)| amount)));
     if sent.txid_if_sent().is_some() {
-        remember_labels(&mut desk.wallet, &lock, &payees);
+        remember_labels(&mut online.wallet, &lock, &payees);
     }
     Ok(sent.print(context))
 }
 
 /// What the owner sees before they agree.
-fn summary(options: &Send, payment: &Payment, payees: &[Payee], rate: &ChosenRate, purse: &Purse) -> Vec<String> {
-    let mut lines: Vec<String> = purse.title.iter().map(|title| format!("From    {title}")).collect();
+fn summary(
+    options: &Send,
+    payment: &Payment,
+    payees: &[Payee],
+    rate: &ChosenRate,
+    spendable: &SpendableCoins,
+) -> Vec<String> {
+    let mut lines: Vec<String> = spendable.title.iter().map(|title| format!("From    {title}")).collect();
     let addresses: Vec<Address> = payees.iter().map(|payee| payee.address.clone()).collect();
     lines.extend(describe(payment, &addresses, rate));
     if options.from_csv.is_some() {
@@ -383,12 +389,12 @@ fn also_wrong(others: &[(usize, String)]) -> String {
     }
 }
 
-/// What a payment of everything (`max`) leaves in the purse, and why. The owner should know that before they delete the wallet.
-fn left_by(payment: &Payment, purse: &Purse) -> Vec<(Amount, &'static str)> {
+/// What a payment of everything (`max`) leaves behind, and why. The owner should know that before they delete the wallet.
+fn left_by(payment: &Payment, spendable: &SpendableCoins) -> Vec<(Amount, &'static str)> {
     let reasons = [
-        (purse.withheld.frozen, "frozen"),
-        (purse.withheld.waiting, "not confirmed, not mature, or still locked"),
-        (sum(&purse.coins).checked_sub(sum(&payment.spent)).unwrap_or_default(), "coins worth less than their fee"),
+        (spendable.withheld.frozen, "frozen"),
+        (spendable.withheld.waiting, "not confirmed, not mature, or still locked"),
+        (sum(&spendable.coins).checked_sub(sum(&payment.spent)).unwrap_or_default(), "coins worth less than their fee"),
     ];
     reasons.into_iter().filter(|(amount, _)| *amount > Amount::ZERO).collect()
 }

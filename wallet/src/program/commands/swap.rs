@@ -28,7 +28,7 @@ use crate::contracts::{ContractError, ContractView, Rival, Taking, margin_blocks
 use crate::files::replace::FileLock;
 use crate::files::state_file::{StateFile, check_free, relative};
 use crate::files::{armour, notice};
-use crate::payments::{Desk, WalletError, just_signed};
+use crate::payments::{OnlineWallet, WalletError, just_signed};
 use crate::program::{Context, Result, command_for, prompt};
 use crate::sources::Scope;
 
@@ -147,31 +147,31 @@ pub fn chain(params: &Params, view: ContractView) -> Chain {
 }
 
 /// A chain before there is a contract: only its height matters.
-fn bare_chain(desk: &mut Desk) -> Result<Chain> {
-    let tip = desk.height()?;
-    Ok(chain(&desk.wallet.params, ContractView { tip, ..ContractView::default() }))
+fn bare_chain(online: &mut OnlineWallet) -> Result<Chain> {
+    let tip = online.height()?;
+    Ok(chain(&online.wallet.params, ContractView { tip, ..ContractView::default() }))
 }
 
-fn both_desks(context: &Context, other: &Path) -> Result<[Desk; 2]> {
-    let desks = [context.desk()?, context.for_wallet(other)?.desk()?];
-    if desks[0].wallet.params.genesis_hash() == desks[1].wallet.params.genesis_hash() {
+fn both_wallets(context: &Context, other: &Path) -> Result<[OnlineWallet; 2]> {
+    let wallets = [context.online()?, context.for_wallet(other)?.online()?];
+    if wallets[0].wallet.params.genesis_hash() == wallets[1].wallet.params.genesis_hash() {
         return Err(ContractError::OneNetwork.into());
     }
-    desks.iter().try_for_each(Desk::check_can_sign)?;
-    Ok(desks)
+    wallets.iter().try_for_each(OnlineWallet::check_can_sign)?;
+    Ok(wallets)
 }
 
 fn offer(context: &Context, options: &OfferSwap) -> Result<String> {
     check_free(&options.state)?;
-    let mut desks = both_desks(context, &options.other_wallet)?;
-    let [give, get] = &mut desks;
+    let mut wallets = both_wallets(context, &options.other_wallet)?;
+    let [give, get] = &mut wallets;
     let (first, second) = (bare_chain(give)?, bare_chain(get)?);
     let second_lock = options.lock.unwrap_or(usual_lock(&get.wallet.params, LOCK_SECONDS, LOCK_BLOCKS));
     // Twice the time, because some of it passes before the second payment is made.
     let first_lock = blocks_needed(second_lock.saturating_mul(2), &first, &second);
     let secret = random_preimage()?;
-    let proposal = |desk: &Desk, amount, chain: &Chain, lock| Proposal {
-        genesis: desk.wallet.params.genesis_hash(),
+    let proposal = |online: &OnlineWallet, amount, chain: &Chain, lock| Proposal {
+        genesis: online.wallet.params.genesis_hash(),
         amount,
         refund_height: chain.view.tip.next().saturating_add(lock),
         key: NO_KEY,
@@ -183,12 +183,12 @@ fn offer(context: &Context, options: &OfferSwap) -> Result<String> {
     };
     offer.check_amounts()?;
     check_time(&offer, &first, &second)?;
-    prompt::accept_risks(&risks(&offer, Role::Initiator, &mut desks)?, options.yes, "nothing was offered")?;
-    let [give, get] = &mut desks;
+    prompt::accept_risks(&risks(&offer, Role::Initiator, &mut wallets)?, options.yes, "nothing was offered")?;
+    let [give, get] = &mut wallets;
     (offer.first.key, offer.second.key) = (give.wallet.new_policy_key()?, get.wallet.new_policy_key()?);
-    let state = new_state(Role::Initiator, &desks, (&options.state, options.confirmations), offer, Some(secret));
+    let state = new_state(Role::Initiator, &wallets, (&options.state, options.confirmations), offer, Some(secret));
     let file = StateFile::create(&options.state, state)?;
-    notice::say(terms(&file.state, desks.each_ref()));
+    notice::say(terms(&file.state, wallets.each_ref()));
     notice::say(format_args!(
         "{} holds the secret of this swap: keep the file until the swap is over.",
         file.path.display()
@@ -199,7 +199,7 @@ fn offer(context: &Context, options: &OfferSwap) -> Result<String> {
 
 fn new_state(
     role: Role,
-    [give, get]: &[Desk; 2],
+    [give, get]: &[OnlineWallet; 2],
     (file, confirmations): (&Path, u32),
     offer: Offer,
     secret: Option<Preimage>,
@@ -222,8 +222,8 @@ fn accept(context: &Context, options: &AcceptSwap) -> Result<String> {
     check_free(&options.state)?;
     let offer: Offer = armour::read(OFFER, &read_text(&options.offer)?).map_err(ContractError::from)?;
     offer.check_amounts()?;
-    let mut desks = both_desks(context, &options.other_wallet)?;
-    let [give, get] = &mut desks;
+    let mut wallets = both_wallets(context, &options.other_wallet)?;
+    let [give, get] = &mut wallets;
     let mismatch = |what| Err(ContractError::Mismatch { what }.into());
     if offer.first.genesis != get.wallet.params.genesis_hash() {
         return mismatch("first network");
@@ -233,11 +233,11 @@ fn accept(context: &Context, options: &AcceptSwap) -> Result<String> {
     }
     check_time(&offer, &bare_chain(get)?, &bare_chain(give)?)?;
     let place = (options.state.as_path(), options.confirmations);
-    let mut state = new_state(Role::Responder, &desks, place, offer.clone(), None);
-    notice::say(terms(&state, desks.each_ref()));
-    risks(&offer, Role::Responder, &mut desks)?.iter().for_each(notice::warning);
+    let mut state = new_state(Role::Responder, &wallets, place, offer.clone(), None);
+    notice::say(terms(&state, wallets.each_ref()));
+    risks(&offer, Role::Responder, &mut wallets)?.iter().for_each(notice::warning);
     prompt::agree("Accept it?", options.yes, "nothing was accepted")?;
-    let [give, get] = &mut desks;
+    let [give, get] = &mut wallets;
     let acceptance =
         Acceptance { offer, first_key: get.wallet.new_policy_key()?, second_key: give.wallet.new_policy_key()? };
     state.acceptance = Some(acceptance.clone());
@@ -270,7 +270,7 @@ fn begin(options: &BeginSwap) -> Result<SwapProgress> {
     Ok(SwapProgress::new("agreed", None, message))
 }
 
-pub(super) fn terms(state: &SwapState, [give, get]: [&Desk; 2]) -> String {
+pub(super) fn terms(state: &SwapState, [give, get]: [&OnlineWallet; 2]) -> String {
     let [own, partners] = state.sides();
     let until = partners.refund_height;
     let (order, until, when) = match state.role {
@@ -289,7 +289,7 @@ pub(super) fn terms(state: &SwapState, [give, get]: [&Desk; 2]) -> String {
 }
 
 /// How this side could lose money even if everybody keeps to the terms.
-fn risks(offer: &Offer, role: Role, [give, get]: &mut [Desk; 2]) -> Result<Vec<String>> {
+fn risks(offer: &Offer, role: Role, [give, get]: &mut [OnlineWallet; 2]) -> Result<Vec<String>> {
     let contracts = Acceptance { offer: offer.clone(), first_key: NO_KEY, second_key: NO_KEY };
     let (first, second) = ((&offer.first, contracts.first_policy()), (&offer.second, contracts.second_policy()));
     let ((own, own_policy), (partners, partners_policy)) = match role {
@@ -333,16 +333,16 @@ impl SwapProgress {
     }
 
     /// The owner has made the unconfirmed transaction by other means, so this program leaves it alone.
-    pub fn still_waiting(desk: &Desk, view: &ContractView) -> SwapProgress {
+    pub fn still_waiting(online: &OnlineWallet, view: &ContractView) -> SwapProgress {
         match view.spent_by.iter().find(|(_, depth)| *depth == 0) {
-            Some((last, _)) => SwapProgress::waiting(desk, last, Ok(None), ""),
+            Some((last, _)) => SwapProgress::waiting(online, last, Ok(None), ""),
             None => SwapProgress::look_again(),
         }
     }
 
     /// The `last` transaction is unconfirmed, unless a `better` one has replaced it by now.
     pub fn waiting(
-        desk: &Desk,
+        online: &OnlineWallet,
         last: &Transaction,
         better: Result<Option<Transaction>, WalletError>,
         step: &'static str,
@@ -359,7 +359,7 @@ impl SwapProgress {
         let message = format!(
             "Wait for a block with the last transaction.\n{problem}`wallet swap next` raises its fee when necessary. To speed it up \
              now:\n  {} speed-up {}",
-            command_for(&desk.wallet.file.path),
+            command_for(&online.wallet.file.path),
             last.txid()
         );
         SwapProgress::new("waiting_for_confirmation", Some(last), message)
@@ -378,7 +378,7 @@ impl Swap<'_> {
 
     /// How commands for the wallet that pays begin.
     fn command(&mut self) -> Result<String, ContractError> {
-        Ok(command_for(&self.give.desk()?.wallet.file.path))
+        Ok(command_for(&self.give.online()?.wallet.file.path))
     }
 
     /// This side's payment is not on its way.
@@ -416,7 +416,7 @@ impl Swap<'_> {
             ),
             SwapWait::Cancellation(by) => return Ok(SwapProgress::cancelling(by)),
             SwapWait::PartnersClaim => {
-                let params = self.get.desk()?.wallet.params.clone();
+                let params = self.get.online()?.wallet.params.clone();
                 let what = format!(
                     "Wait for the partner to take the coins, which shows the secret.\nLook again before block {} of {}: \
                      later the partner could take both payments.",
@@ -441,7 +441,7 @@ impl Swap<'_> {
             false => format!(
                 "\nYou can take your coins back from block {} of {}; it is at block {}.",
                 own.refund_height,
-                self.give.desk()?.wallet.params.name,
+                self.give.online()?.wallet.params.name,
                 give.view.tip
             ),
         };
@@ -462,7 +462,7 @@ impl Swap<'_> {
                 ("expired", "It is too late to begin: the time locks end too soon. Nothing was paid; make a new offer.")
             }
         };
-        let left = match self.give.desk()?.forget(&self.policies[0]) {
+        let left = match self.give.online()?.forget(&self.policies[0]) {
             Ok(Amount::ZERO) => String::new(),
             Ok(held) => self.left_over(step, held, give)?,
             Err(error) => format!("\nIts contract stays in `wallet policy list`: {error}"),
@@ -523,9 +523,9 @@ impl<'a> Swap<'a> {
 
     /// Takes the next step on the partner's network, if one is due. The other network's node may be down.
     fn claim_alone(&mut self) -> Result<Option<SwapProgress>> {
-        let desk = self.get.desk()?;
-        let view = desk.look(&self.policies[1])?;
-        let get = chain(&desk.wallet.params, view);
+        let online = self.get.online()?;
+        let view = online.look(&self.policies[1])?;
+        let get = chain(&online.wallet.params, view);
         match claim_step(&self.file.state, &get) {
             Some(SwapStep::Claim(secret)) => self.claim(&get, secret).map(Some),
             Some(_) => self.wait_for_claim(&get).map(Some),
@@ -549,7 +549,7 @@ impl<'a> Swap<'a> {
         }
         coins.sort_unstable();
         for (value, txid) in coins.into_iter().rev().take(MAX_LOOKED_AT) {
-            let other = self.give.desk()?.nodes.raw_transaction(&txid)?;
+            let other = self.give.online()?.nodes.raw_transaction(&txid)?;
             let is_first = known.is_none() && value >= state.sides()[0].amount;
             if is_first {
                 state.funding = Some(other);
@@ -566,7 +566,7 @@ impl<'a> Swap<'a> {
     /// Shows the terms before the first payment, and asks.
     fn ask(&mut self) -> Result<()> {
         if self.file.state.funding.is_none() {
-            notice::say(terms(&self.file.state, [&*self.give.desk()?, &*self.get.desk()?]));
+            notice::say(terms(&self.file.state, [&*self.give.online()?, &*self.get.online()?]));
             prompt::agree("Pay now?", self.has_agreed, "nothing was paid")?;
             self.has_agreed = true;
         }
@@ -576,7 +576,7 @@ impl<'a> Swap<'a> {
     fn fund(&mut self, lock: &FileLock) -> Result<SwapProgress> {
         let own = self.file.state.sides()[0];
         let (amount, refund_height, name) = (own.amount, own.refund_height, self.name());
-        let give = self.give.desk()?;
+        let give = self.give.online()?;
         let transaction = match self.file.state.funding.clone() {
             Some(transaction) => transaction,
             None => {
@@ -606,7 +606,7 @@ impl<'a> Swap<'a> {
     fn refund(&mut self, view: &ContractView) -> Result<SwapProgress> {
         let coins = view.to_take_back(self.file.state.paid(&view.lock));
         let taking = Taking { coins, rival: None, preimage: None, deadline: None, tip: view.tip };
-        let refund = self.give.desk()?.take_out(&mut self.file, |state| &mut state.refund, &taking)?;
+        let refund = self.give.online()?.take_out(&mut self.file, |state| &mut state.refund, &taking)?;
         let Some(refund) = refund else { return Ok(SwapProgress::look_again()) };
         let message = format!("Your coins are on their way back, in transaction {}.", refund.txid());
         Ok(SwapProgress::new("refunding", Some(&refund), message))
@@ -617,11 +617,11 @@ impl<'a> Swap<'a> {
         if revealed(&self.file.state.offer.hash, &get.view).is_some() {
             return self.wait_for_claim(get);
         }
-        let desk = self.give.desk()?;
-        let own = desk.own_waiting(&give.view)?;
-        let Some((last, taking)) = own else { return Ok(SwapProgress::still_waiting(desk, &give.view)) };
-        let better = desk.take_out(&mut self.file, |state| &mut state.refund, &taking);
-        Ok(SwapProgress::waiting(desk, &last, better, "refunding"))
+        let online = self.give.online()?;
+        let own = online.own_waiting(&give.view)?;
+        let Some((last, taking)) = own else { return Ok(SwapProgress::still_waiting(online, &give.view)) };
+        let better = online.take_out(&mut self.file, |state| &mut state.refund, &taking);
+        Ok(SwapProgress::waiting(online, &last, better, "refunding"))
     }
 
     /// Takes the partner's coins. If the partner is taking them back at the same time, the higher fee wins.
@@ -633,7 +633,7 @@ impl<'a> Swap<'a> {
         let deadline = Some(claim_deadline(&self.file.state, get));
         let taking = Taking { coins: vec![coin.clone()], rival, preimage: Some(secret), deadline, tip: view.tip };
         self.file.state.secret = Some(secret);
-        let claim = self.get.desk()?.take_out(&mut self.file, |state| &mut state.claim, &taking)?;
+        let claim = self.get.online()?.take_out(&mut self.file, |state| &mut state.claim, &taking)?;
         let Some(claim) = claim else { return Ok(SwapProgress::look_again()) };
         let race = match rival {
             None => "",
@@ -652,13 +652,13 @@ impl<'a> Swap<'a> {
 
     /// The claim is unconfirmed while the partner's time lock runs: raises its fee if necessary.
     fn wait_for_claim(&mut self, get: &Chain) -> Result<SwapProgress> {
-        let desk = self.get.desk()?;
-        let own = desk.own_waiting(&get.view)?;
-        let Some((last, taking)) = own else { return Ok(SwapProgress::still_waiting(desk, &get.view)) };
+        let online = self.get.online()?;
+        let own = online.own_waiting(&get.view)?;
+        let Some((last, taking)) = own else { return Ok(SwapProgress::still_waiting(online, &get.view)) };
         let preimage = revealed(&self.file.state.offer.hash, &get.view);
         let taking = Taking { preimage, deadline: Some(claim_deadline(&self.file.state, get)), ..taking };
-        let better = desk.take_out(&mut self.file, |state| &mut state.claim, &taking);
-        Ok(SwapProgress::waiting(desk, &last, better, "claimed"))
+        let better = online.take_out(&mut self.file, |state| &mut state.claim, &taking);
+        Ok(SwapProgress::waiting(online, &last, better, "claimed"))
     }
 }
 
@@ -669,19 +669,19 @@ impl Contract for Swap<'_> {
 
     fn look(&mut self) -> Result<([Chain; 2], SwapStep)> {
         self.file.refresh();
-        let mut give = self.give.desk()?.look(&self.policies[0])?;
-        let get = self.get.desk()?.look(&self.policies[1])?;
+        let mut give = self.give.online()?.look(&self.policies[0])?;
+        let get = self.get.online()?.look(&self.policies[1])?;
         self.adopt_payment(&give)?;
         let amount = self.file.state.sides()[0].amount;
         if give.payment(self.file.state.paid(&give.lock)).is_none() && give.spent_by.is_empty() {
-            self.give.desk()?.find_setback(&mut give, &mut self.file.state.funding, amount)?;
+            self.give.online()?.find_setback(&mut give, &mut self.file.state.funding, amount)?;
         }
         if !give.unspent.is_empty() {
             let name = self.name();
-            self.give.desk()?.keep_listed(&name, &self.policies[0]);
+            self.give.online()?.keep_listed(&name, &self.policies[0]);
         }
-        let give = chain(&self.give.desk()?.wallet.params, give);
-        let get = chain(&self.get.desk()?.wallet.params, get);
+        let give = chain(&self.give.online()?.wallet.params, give);
+        let get = chain(&self.get.online()?.wallet.params, get);
         let step = next_step(&self.file.state, &give, &get);
         Ok(([give, get], step))
     }
@@ -699,7 +699,7 @@ impl Contract for Swap<'_> {
 
     /// The wallet that pays stands for the swap: copies of the state file share it.
     fn lock(&mut self) -> Result<FileLock> {
-        Ok(self.give.desk()?.wallet.lock()?)
+        Ok(self.give.online()?.wallet.lock()?)
     }
 
     fn act(&mut self, step: SwapStep, [give, get]: &[Chain; 2], lock: Option<FileLock>) -> Result<SwapProgress> {
@@ -733,7 +733,7 @@ impl Contract for Swap<'_> {
 
     fn deadline(&self) -> Option<String> {
         // Without a payment there is nothing to lose.
-        let get = self.get.desk.as_ref().filter(|_| self.file.state.funding.is_some())?;
+        let get = self.get.online.as_ref().filter(|_| self.file.state.funding.is_some())?;
         let (block, network) = (self.deadline_at(&get.wallet.params), &get.wallet.params.name);
         Some(format!(
             "if the swap does not go on before block {block} of {network}, the partner can take both payments"

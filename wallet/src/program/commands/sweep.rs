@@ -27,7 +27,9 @@ use crate::payments::fees::{self, ChosenRate};
 use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, Order, OtherKeys, Payment, PaymentError, Signer, key_input};
 use crate::payments::selection::SelectionError;
-use crate::payments::{Desk, OwnKey, POLICY_GAP, Purse, Wallet, WalletError, change_policy, just_signed};
+use crate::payments::{
+    OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, Wallet, WalletError, change_policy, just_signed,
+};
 use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::args::{Consent, Paying, gap_parser};
 use crate::program::prompt::PassphraseSource;
@@ -81,14 +83,14 @@ fn describe_rest(there: Amount, reasons: &[String]) -> String {
 }
 
 pub(super) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
-    let mut desk = context.desk()?;
+    let mut online = context.online()?;
     let Source { piles, there, reasons, holdings, lock: _other } =
-        Source::open(options, &mut desk.wallet, &mut desk.nodes)?;
-    let (lock, _) = desk.lock_and_sync(Scope::Addresses)?;
-    let rate = fees::choose(options.paying.fee.choice(), &mut desk.nodes)?;
+        Source::open(options, &mut online.wallet, &mut online.nodes)?;
+    let (lock, _) = online.lock_and_sync(Scope::Addresses)?;
+    let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?;
     // Not a change address, whose coins count before they are confirmed: somebody else may know the other keys, and spend the coins first.
-    let to = desk.wallet.own_lock()?;
-    let genesis = desk.wallet.params.genesis_hash();
+    let to = online.wallet.own_lock()?;
+    let genesis = online.wallet.params.genesis_hash();
     let sign = |(signer, payment): (&dyn Signer, Payment)| -> Result<(Payment, Transaction), PaymentError> {
         let transaction = payment.sign(signer, &genesis)?;
         Ok((payment, transaction))
@@ -103,7 +105,7 @@ pub(super) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     }
     let (limit, wording) = (options.paying.fee.limit(), ("Take", "Take it?"));
     let batch = Batch { payments, there, reasons, policies, rate, limit, wording };
-    batch.carry_out(context, (&mut desk, &lock), options.paying.consent, None)
+    batch.carry_out(context, (&mut online, &lock), options.paying.consent, None)
 }
 
 /// As many payments as necessary, each with its signer: a transaction has room for some hundred coins, all of one kind. Coins that are not worth
@@ -338,8 +340,8 @@ fn of_policies(other: &mut Wallet, path: &Path, nodes: &mut Nodes) -> Result<(Ve
         }
         let (wallet, name) = (command_for(path), shell::word(&policy));
         let alone = format!("{wallet} send ADDRESS max --from {name}");
-        let (reason, command) = match other.purse(nodes, &policy, None) {
-            Ok(Purse { signer, coins, input_size, .. }) => {
+        let (reason, command) = match other.spendable_under(nodes, &policy, None) {
+            Ok(SpendableCoins { signer, coins, input_size, .. }) => {
                 piles.extend(signer.map(|signer| Pile { signer: Box::new(signer), coins, input_size }));
                 ("unconfirmed, frozen, still locked, or not worth the fee".to_owned(), alone)
             }
@@ -433,7 +435,7 @@ impl Batch {
     pub fn carry_out(
         self,
         context: &Context,
-        (desk, lock): (&mut Desk, &FileLock),
+        (online, lock): (&mut OnlineWallet, &FileLock),
         consent: Consent,
         advice: Option<&str>,
     ) -> Result<Printed> {
@@ -458,7 +460,7 @@ impl Batch {
             let hex = consent.dry_run.then(|| hex::encode(encode::encode(transaction)));
             if hex.is_none() {
                 let outgoing = just_signed(transaction);
-                doubt = send(desk, lock, outgoing).inspect_err(|_| warn_of_sent(&transactions))?;
+                doubt = send(online, lock, outgoing).inspect_err(|_| warn_of_sent(&transactions))?;
             }
             lines.push(match (&hex, &doubt) {
                 (Some(hex), _) => format!("Nothing was sent. The transaction {txid}:\n{hex}"),

@@ -132,18 +132,18 @@ impl AddressIndex for FakeNode {
 }
 
 /// A wallet with the state that the real one keeps.
-struct Desk {
+struct TestWallet {
     account: Account,
     addresses: Addresses,
     ledger: Ledger,
     rows: Rows,
 }
 
-impl Desk {
-    fn new() -> Desk {
+impl TestWallet {
+    fn new() -> TestWallet {
         let account = account();
         let addresses = Addresses::new(&account, Params::devnet().address_prefix);
-        Desk { account, addresses, ledger: Ledger::default(), rows: Rows::default() }
+        TestWallet { account, addresses, ledger: Ledger::default(), rows: Rows::default() }
     }
 
     fn address(&self, keychain: Keychain, index: u32) -> Address {
@@ -165,7 +165,7 @@ impl Desk {
     #[track_caller]
     fn agrees_with_a_fresh_one(&mut self, node: &mut FakeNode) -> Snapshot {
         let mut known = self.run(node, Scope::History).unwrap();
-        let mut fresh = Desk::new().run(node, Scope::History).unwrap();
+        let mut fresh = TestWallet::new().run(node, Scope::History).unwrap();
         known.coins.sort_by_key(|coin| coin.outpoint);
         fresh.coins.sort_by_key(|coin| coin.outpoint);
         assert_eq!(known.coins, fresh.coins);
@@ -181,51 +181,51 @@ fn net(snapshot: &Snapshot) -> i128 {
 
 #[test]
 fn finds_coins_in_both_rows_across_gaps() {
-    let mut desk = Desk::new();
+    let mut wallet = TestWallet::new();
     let last = GAP_LIMIT - 1;
     let used =
         [(Keychain::Receive, 0), (Keychain::Receive, last), (Keychain::Receive, 2 * last), (Keychain::Change, 3)];
-    let addresses = used.map(|(keychain, index)| desk.address(keychain, index));
+    let addresses = used.map(|(keychain, index)| wallet.address(keychain, index));
     let mut node = FakeNode { height: 100, ..FakeNode::default() };
     // One transaction, so that its sums come from several answers.
     node.pay(9, Some(5), &addresses.iter().collect::<Vec<_>>());
     // Beyond the gap: the wallet never shows so many unused addresses in a row without a warning.
-    node.pay(8, Some(5), &[&desk.address(Keychain::Change, 4 + GAP_LIMIT)]);
-    let snapshot = desk.run(&mut node, Scope::History).unwrap();
+    node.pay(8, Some(5), &[&wallet.address(Keychain::Change, 4 + GAP_LIMIT)]);
+    let snapshot = wallet.run(&mut node, Scope::History).unwrap();
     let found: BTreeSet<_> = snapshot.coins.iter().map(|coin| (coin.path.keychain, coin.path.index)).collect();
     assert_eq!(found, BTreeSet::from(used));
-    assert_eq!((desk.rows.receive.used, desk.rows.change.used), (2 * last + 1, 4));
+    assert_eq!((wallet.rows.receive.used, wallet.rows.change.used), (2 * last + 1, 4));
     assert_eq!((snapshot.height, snapshot.history.len(), net(&snapshot)), (Height::new(100), 1, 400));
 }
 
 #[test]
 fn what_is_known_is_not_asked_again() {
-    let mut desk = Desk::new();
-    let address = desk.address(Keychain::Receive, 0);
+    let mut wallet = TestWallet::new();
+    let address = wallet.address(Keychain::Receive, 0);
     let mut node = FakeNode { height: 100, ..FakeNode::default() };
     node.pay(1, Some(5), &[&address]);
-    desk.agrees_with_a_fresh_one(&mut node);
-    let snapshot = desk.run(&mut node, Scope::Coins).unwrap();
+    wallet.agrees_with_a_fresh_one(&mut node);
+    let snapshot = wallet.run(&mut node, Scope::Coins).unwrap();
     assert_eq!((node.requests.len(), snapshot.coins.len()), (1, 1));
     assert!(matches!(&node.requests[0], Request::History { since: Some(_), .. }));
     // A new payment costs one more question, about one address.
     node.height += 1;
     node.pay(2, Some(101), &[&address]);
-    let snapshot = desk.run(&mut node, Scope::Coins).unwrap();
+    let snapshot = wallet.run(&mut node, Scope::Coins).unwrap();
     assert_eq!((node.requests.len(), snapshot.coins.len()), (2, 2));
     assert_eq!(node.requests[1], Request::Coins(vec![address]));
 }
 
 #[test]
 fn many_addresses_go_in_batches() {
-    let mut desk = Desk::new();
+    let mut wallet = TestWallet::new();
     let far = u32::try_from(MAX_ADDRESSES).unwrap() + 50;
-    desk.rows.receive = Row { used: far + 1, revealed: far + 1 };
+    wallet.rows.receive = Row { used: far + 1, revealed: far + 1 };
     let mut node = FakeNode { height: 100, ..FakeNode::default() };
-    let addresses = [0, far].map(|index| desk.address(Keychain::Receive, index));
+    let addresses = [0, far].map(|index| wallet.address(Keychain::Receive, index));
     node.pay(1, Some(5), &addresses.iter().collect::<Vec<_>>());
     for expected in [3, 2] {
-        let snapshot = desk.run(&mut node, Scope::History).unwrap();
+        let snapshot = wallet.run(&mut node, Scope::History).unwrap();
         assert_eq!((snapshot.coins.len(), snapshot.history.len(), net(&snapshot)), (2, 1, 200));
         assert_eq!(node.requests.len(), expected);
     }
@@ -320,29 +320,29 @@ fn updates_and_a_fresh_scan_agree() {
     for (name, happens, expected) in SCENARIOS {
         // Once with one earlier synchronisation to fall back on, once with none.
         for has_fallback in [true, false] {
-            let mut desk = Desk::new();
-            let addresses = [0, 1].map(|index| desk.address(Keychain::Receive, index));
+            let mut wallet = TestWallet::new();
+            let addresses = [0, 1].map(|index| wallet.address(Keychain::Receive, index));
             let mut node = FakeNode { height: 80, ..FakeNode::default() };
             if has_fallback {
-                desk.run(&mut node, Scope::Coins).unwrap();
+                wallet.run(&mut node, Scope::Coins).unwrap();
             }
             node.height = 100;
             let coin = node.pay(1, Some(95), &[&addresses[0]]);
-            assert_eq!(desk.agrees_with_a_fresh_one(&mut node).coins.len(), 1);
+            assert_eq!(wallet.agrees_with_a_fresh_one(&mut node).coins.len(), 1);
             happens(&mut node, &addresses, coin);
-            let snapshot = desk.agrees_with_a_fresh_one(&mut node);
+            let snapshot = wallet.agrees_with_a_fresh_one(&mut node);
             let found = (snapshot.coins.len(), snapshot.waiting.len(), net(&snapshot));
             assert_eq!(found, expected, "{name}, {has_fallback}");
             // The next synchronisation confirms the result.
-            desk.agrees_with_a_fresh_one(&mut node);
+            wallet.agrees_with_a_fresh_one(&mut node);
         }
     }
 }
 
 #[test]
 fn a_replaced_payment_leaves_the_balance() {
-    let mut desk = Desk::new();
-    let [ours, change] = [(Keychain::Receive, 0), (Keychain::Change, 0)].map(|(row, index)| desk.address(row, index));
+    let mut wallet = TestWallet::new();
+    let [ours, change] = [(Keychain::Receive, 0), (Keychain::Change, 0)].map(|(row, index)| wallet.address(row, index));
     let mut node = FakeNode { height: 100, ..FakeNode::default() };
     let coin = node.pay(1, Some(95), &[&ours]);
     for (number, has_change) in [(2, true), (3, false), (4, true)] {
@@ -351,27 +351,27 @@ fn a_replaced_payment_leaves_the_balance() {
         if has_change {
             node.events[1].pays.push(change.clone());
         }
-        let snapshot = desk.agrees_with_a_fresh_one(&mut node);
+        let snapshot = wallet.agrees_with_a_fresh_one(&mut node);
         assert_eq!(snapshot.coins.len(), 1 + usize::from(has_change));
         assert_eq!(snapshot.waiting[0].txid, Txid::from_bytes([number; 32]));
     }
     node.events.truncate(1);
-    assert_eq!(net(&desk.agrees_with_a_fresh_one(&mut node)), 100, "nodes forgot the payment");
+    assert_eq!(net(&wallet.agrees_with_a_fresh_one(&mut node)), 100, "nodes forgot the payment");
 }
 
 #[test]
 fn a_new_block_restarts_the_synchronisation() {
-    let mut desk = Desk::new();
+    let mut wallet = TestWallet::new();
     let mut node = FakeNode { height: 100, ..FakeNode::default() };
-    node.pay(1, Some(5), &[&desk.address(Keychain::Receive, 0)]);
+    node.pay(1, Some(5), &[&wallet.address(Keychain::Receive, 0)]);
     // The requests: the history, the addresses after it, and then the coins under another tip.
     node.moves_at = BTreeSet::from([3]);
-    let snapshot = desk.run(&mut node, Scope::History).unwrap();
+    let snapshot = wallet.run(&mut node, Scope::History).unwrap();
     assert_eq!((snapshot.height, snapshot.tip), (Height::new(101), node.hash(101)));
     assert_eq!((snapshot.coins.len(), snapshot.history.len(), net(&snapshot)), (1, 1, 100));
     node.moves_at = (1..200).collect();
-    node.pay(2, None, &[&desk.address(Keychain::Receive, 0)]);
-    assert!(matches!(desk.run(&mut node, Scope::History).unwrap_err(), NodesError::Restless { .. }));
+    node.pay(2, None, &[&wallet.address(Keychain::Receive, 0)]);
+    assert!(matches!(wallet.run(&mut node, Scope::History).unwrap_err(), NodesError::Restless { .. }));
 }
 
 #[test]
@@ -390,13 +390,14 @@ fn nonsense_is_refused() {
     }
 
     let stranger = Address::new(Params::devnet().address_prefix, LockHash::from_bytes([1; 32]));
-    let mut desk = Desk::new();
+    let mut wallet = TestWallet::new();
     let mut node = FakeNode { height: 100, ..FakeNode::default() };
-    node.pay(1, Some(5), &[&stranger, &desk.address(Keychain::Receive, 0)]);
-    desk.run(&mut node, Scope::Coins).unwrap();
+    node.pay(1, Some(5), &[&stranger, &wallet.address(Keychain::Receive, 0)]);
+    wallet.run(&mut node, Scope::Coins).unwrap();
     let mut node = Confused(node, None);
-    let mut ask =
-        |node: &mut Confused| scan(&mut desk.addresses, &mut desk.ledger, desk.rows, Scope::Coins, node).unwrap_err();
+    let mut ask = |node: &mut Confused| {
+        scan(&mut wallet.addresses, &mut wallet.ledger, wallet.rows, Scope::Coins, node).unwrap_err()
+    };
     assert!(matches!(ask(&mut node), NodesError::UnexpectedAnswer));
     node.1 = Some(stranger.clone());
     node.0.events[0].height = None;
