@@ -6,8 +6,8 @@
 //! - [`payment`], [`full_block`]: a typical transaction, and a block with as many of them as possible
 //! - [`Spend`]: policies with witnesses that satisfy them
 //! - [`chance`]: numbers that are the same in every run, and the coins that they choose
-//! - [`payments`]: who pays whom in the chains that real nodes are measured on
 //! - [`tools`]: medians, the resources of a process, files, and how a benchmark starts and ends
+//! - [`payments`]: who pays whom in the chains that real nodes are measured on
 //! - `benches/hashing.rs`: kernels, header hashes, Merkle roots
 //! - `benches/checking.rs`: signatures, policies, encoding, ids
 
