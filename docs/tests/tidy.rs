@@ -58,7 +58,11 @@ const EDGES: [(&str, &[&str], &[&str]); 29] = [
     ("tally-kernels", &["tally-lanes"], &[]),
     ("tally-miner", &["tally-primitives", "tally-process", "tally-rpc", "tally-stratum", "tally-kernels"], &[]),
     // A simulated network is on stage too: its attackers and its links are the ones that the stage knows.
-    ("tally-sim", &["tally-primitives", "tally-consensus", "tally-wire", "tally-node-core", "tally-stage"], &[]),
+    (
+        "tally-sim",
+        &["tally-primitives", "tally-consensus", "tally-wire", "tally-meet", "tally-node-core", "tally-stage"],
+        &[],
+    ),
     ("tally-stage", &["tally-primitives", "tally-rpc"], &[]),
     ("tally-class", &["tally-primitives"], &[]),
     // The only other place where a node and a wallet are in one program.

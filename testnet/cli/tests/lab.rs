@@ -77,6 +77,9 @@ fn every_lab_is_listed() {
         "partition",
         "eclipse",
         "churn",
+        "line",
+        "routers",
+        "lookup",
         "pow",
         "intervals",
         "retarget",
@@ -151,7 +154,13 @@ fn labs_take_their_own_arguments() {
     assert_eq!(rows(&["retarget", "--factor", "2", "--half-life", "60", "--worlds", "4"]), Some(1));
     assert_eq!(rows(&["spv", "--transactions", "1,9", "--headers", "10", "--worlds", "2"]), Some(2));
     assert_eq!(rows(&["fees", "--load", "1.2", "--worlds", "2"]), Some(1));
+    assert_eq!(rows(&["line", "--kilobytes", "1,20", "--mbit", "5", "--loss", "0", "--worlds", "10"]), Some(2));
+    assert_eq!(rows(&["routers", "--symmetric", "0", "--port-restricted", "50", "--worlds", "5"]), Some(1));
+    assert_eq!(rows(&["lookup", "--nodes", "50", "--keys", "1", "--worlds", "5"]), Some(1));
     for wrong in [
+        ["line", "--mbit", "0"],
+        ["routers", "--symmetric", "51"],
+        ["lookup", "--nodes", "1"],
         ["pow", "--zero-bits", "25"],
         ["intervals", "--within", "0"],
         ["retarget", "--factor", "NaN"],

@@ -2,6 +2,7 @@
 
 mod bitflip;
 mod blocks;
+mod calls;
 mod cap;
 mod labs;
 mod map_order;

@@ -20,9 +20,12 @@ use tally_sim::labs::fees::{Fees, LOADS};
 use tally_sim::labs::gossip::{self, Gossip};
 use tally_sim::labs::intervals::{Intervals, MAX_CONFIRMATIONS};
 use tally_sim::labs::latency::{self, Latency};
+use tally_sim::labs::line::{Line, MAX_MBIT};
+use tally_sim::labs::lookup::LookupLab;
 use tally_sim::labs::partition::{self, Partition};
 use tally_sim::labs::pow::{MAX_ZERO_BITS, Pow};
 use tally_sim::labs::retarget::Retarget;
+use tally_sim::labs::routers::{MAX_PERCENT, Routers};
 use tally_sim::labs::selfish::Selfish;
 use tally_sim::labs::spv::{MAX_TRANSACTIONS, Spv};
 use tally_sim::labs::upgrade::Upgrade;
@@ -76,6 +79,55 @@ pub enum LabCommand {
     Eclipse(MeasureArgs),
     /// Churn: how well nodes stay in step if they are often offline
     Churn(MeasureArgs),
+    /// One line: how slow start, old blocks and lost packets delay a new block
+    #[command(after_help = "\
+Examples:
+  testnet lab line
+  testnet lab line --mbit 2 --kilobytes 1     a header over a slow line
+  testnet lab line --loss 0.02 --json")]
+    Line {
+        /// Size of the new block, a row for each
+        #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "1,14,15,43,44,200,1000", value_parser = clap::value_parser!(u32).range(1..=1_000))]
+        kilobytes: Vec<u32>,
+        /// Speed of the line, in Mbit/s
+        #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_MBIT)))]
+        mbit: u32,
+        /// Share of lost packets, in the experiments with loss
+        #[arg(long, value_name = "P", default_value = "0.005", value_parser = number_in(0.0..=0.1, "a share from 0 to 0.1"))]
+        loss: f64,
+        #[command(flatten)]
+        measure: MeasureArgs,
+    },
+    /// Hole punching: which nodes at home can call each other through their routers (NAT)
+    #[command(after_help = "\
+Examples:
+  testnet lab routers
+  testnet lab routers --symmetric 50 --port-restricted 50    only strict routers")]
+    Routers {
+        /// Share of symmetric routers, in percent, a row for each
+        #[arg(long, value_name = "S,…", value_delimiter = ',', default_value = "0,10,20,30,50", value_parser = clap::value_parser!(u32).range(0..=i64::from(MAX_PERCENT)))]
+        symmetric: Vec<u32>,
+        /// Share of port-restricted routers, in percent
+        #[arg(long, value_name = "P", default_value_t = 40, value_parser = clap::value_parser!(u32).range(0..=i64::from(MAX_PERCENT)))]
+        port_restricted: u32,
+        #[command(flatten)]
+        measure: MeasureArgs,
+    },
+    /// Kademlia (DHT): the hops to find an identity, and the price of surrounding one
+    #[command(after_help = "\
+Examples:
+  testnet lab lookup
+  testnet lab lookup --nodes 1000 --keys 1000    an attacker who tries a million keys")]
+    Lookup {
+        /// Number of honest public nodes, a row for each
+        #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "100,1000,10000,100000", value_parser = count(50..=1_000_000))]
+        nodes: Vec<usize>,
+        /// Keys that the attacker tries for each honest node
+        #[arg(long, value_name = "N", default_value_t = 30, value_parser = count(1..=1_000))]
+        keys: usize,
+        #[command(flatten)]
+        measure: MeasureArgs,
+    },
     /// Proof of work: how many hashes a block takes, and why no block is ever due
     #[command(after_help = "\
 Examples:
@@ -306,6 +358,11 @@ pub(super) fn run(lab: LabCommand) -> Result<(), Error> {
         LabCommand::Partition(measure) => measure.run(&Partition, 100, &partition::LENGTHS),
         LabCommand::Eclipse(measure) => measure.run(&Eclipse, 1_000, &eclipse::PERCENTS),
         LabCommand::Churn(measure) => measure.run(&Churn { cycles: 25 }, 20, &churn::SESSIONS_S),
+        LabCommand::Line { kilobytes, mbit, loss, measure } => measure.run(&Line { mbit, loss }, 400, &kilobytes),
+        LabCommand::Routers { symmetric, port_restricted, measure } => {
+            measure.run(&Routers { port_percent: port_restricted }, 1_000, &symmetric)
+        }
+        LabCommand::Lookup { nodes, keys, measure } => measure.run(&LookupLab { keys }, 100, &nodes),
         LabCommand::Pow { zero_bits, searches, measure } => measure.run(&Pow { searches }, RACE_WORLDS, &zero_bits),
         LabCommand::Intervals { miners, confirmations, within, blocks, measure } => {
             let lab = Intervals { miners, confirmations, within, blocks };

@@ -18,6 +18,9 @@
 //! | [`partition`] | what is lost when a split network reconnects |
 //! | [`eclipse`] | how likely an attacker controls all outbound peers of a node |
 //! | [`churn`] | how well a node keeps up that is often offline |
+//! | [`mod@line`] | when a new block waits on its way to a peer |
+//! | [`routers`] | which nodes at home can call each other |
+//! | [`lookup`] | how many hops it takes to find an identity, and what it costs to surround one |
 //! | [`pow`] | how many hashes a block costs, and why no block is ever due |
 //! | [`intervals`] | how far apart blocks are, and how long confirmations take |
 //! | [`retarget`] | how the difficulty follows the hash rate, with two rules |
@@ -41,10 +44,13 @@ pub mod gossip;
 pub mod intervals;
 pub mod latency;
 pub mod ledgers;
+pub mod line;
 pub mod live;
+pub mod lookup;
 pub mod partition;
 pub mod pow;
 pub mod retarget;
+pub mod routers;
 pub mod selfish;
 pub mod spv;
 pub mod statistics;
