@@ -11,6 +11,7 @@ const LEFT: f64 = 70.0;
 const RIGHT: f64 = 20.0;
 const TOP: f64 = 40.0;
 const BOTTOM: f64 = 56.0;
+const LEGEND_LINE: f64 = 18.0;
 
 /// Axes, grid and text.
 const GREY: &str = "#808080";
@@ -74,6 +75,7 @@ pub fn draw(plot: &Plot) -> String {
     let mut svg = format!("{}{}</title>\n", opening(), escape(plot.title));
     text(&mut svg, (LEFT, TOP - 18.0), "start", plot.title);
     axes(&mut svg, &x, &y);
+    let legend_top = legend_top(plot, &x, &y);
     for (number, series) in plot.series.iter().enumerate() {
         let colour = COLOURS[number % COLOURS.len()];
         if series.is_line {
@@ -81,7 +83,7 @@ pub fn draw(plot: &Plot) -> String {
         } else {
             series.points.iter().for_each(|point| dot(&mut svg, point, &x, &y, colour));
         }
-        legend(&mut svg, number, series, colour);
+        legend(&mut svg, legend_top + LEGEND_LINE * number as f64, series, colour);
     }
     svg.push_str("</svg>\n");
     svg
@@ -146,8 +148,18 @@ fn dot(svg: &mut String, point: &Point, x: &Scale, y: &Scale, colour: &str) {
     let _ = writeln!(svg, "<circle cx=\"{left:.1}\" cy=\"{top:.1}\" r=\"3.5\" fill=\"{colour}\"/>");
 }
 
-fn legend(svg: &mut String, number: usize, series: &Series, colour: &str) {
-    let top = TOP + 12.0 + 18.0 * number as f64;
+/// The legend is in the upper left corner, unless it covers fewer points in the lower one.
+fn legend_top(plot: &Plot, x: &Scale, y: &Scale) -> f64 {
+    let height = LEGEND_LINE * plot.series.len() as f64;
+    let covered = |top: f64| {
+        let left = plot.series.iter().flat_map(|series| &series.points).filter(|point| x.place(point.x) < WIDTH / 2.0);
+        left.filter(|point| (top - LEGEND_LINE..top + height).contains(&y.place(point.y))).count()
+    };
+    let (upper, lower) = (TOP + 12.0, HEIGHT - BOTTOM - height);
+    if covered(lower) < covered(upper) { lower } else { upper }
+}
+
+fn legend(svg: &mut String, top: f64, series: &Series, colour: &str) {
     let left = LEFT + 16.0;
     if series.is_line {
         let _ = writeln!(svg, "<path d=\"M{left} {top}h22\" stroke=\"{colour}\" stroke-width=\"1.5\"/>");

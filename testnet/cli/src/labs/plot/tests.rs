@@ -57,3 +57,10 @@ fn empty_and_flat_plots_are_valid() {
         assert!(!svg.contains("NaN") && !svg.contains("inf"), "{svg}");
     }
 }
+
+#[test]
+fn the_legend_avoids_the_points() {
+    let with = |points: [(f64, f64); 2]| draw(&Plot { series: vec![Series::line("theory", points)], ..plot() });
+    assert!(with([(1.0, 0.0), (100.0, 3.0)]).contains("y=\"56.0\" text-anchor=\"start\">theory<"));
+    assert!(with([(1.0, 3.0), (100.0, 0.0)]).contains("y=\"370.0\" text-anchor=\"start\">theory<"));
+}
