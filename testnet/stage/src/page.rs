@@ -17,7 +17,7 @@ macro_rules! scripts {
     };
 }
 
-pub const SCRIPTS: [(&str, &str); 54] = scripts![
+pub const SCRIPTS: [(&str, &str); 55] = scripts![
     // Receives events and redraws what they change; switches between the views.
     "page.js" "views.js"
     // What the page knows; what the audience must have time to read; from the state to what is shown.
@@ -30,6 +30,8 @@ pub const SCRIPTS: [(&str, &str); 54] = scripts![
     "card.js" "play.js" "scenes.js" "lessons.js" "spread.js" "signals.js" "bar.js" "opened.js"
     // The first steps: a hash, a signature, a chain that breaks; a question for the audience, a node's reasons, the bytes of a block, SHA-256.
     "hashing.js" "signing.js" "breaking.js" "guess.js" "refusals.js" "rawblock.js" "sha256.js"
+    // How nodes at home call each other, and how a block overtakes others.
+    "tales.js"
     // Tasks for people who try things out; the phones of a class, and what they vote.
     "missions.js" "class.js" "votes.js"
     // A lecture: its plan, the choice of one, the lecturer's window, the keys.
@@ -45,6 +47,7 @@ pub const STYLES: &str = concat!(
     include_str!("page/details.css"),
     include_str!("page/stage.css"),
     include_str!("page/first.css"),
+    include_str!("page/tales.css"),
     include_str!("page/missions.css"),
     include_str!("page/class.css"),
     include_str!("page/lecture.css")
@@ -57,6 +60,7 @@ pub fn content() -> Markup {
         (stage())
         (details())
         (first::views())
+        (tales::views())
         (missions::content())
         (class::content())
         (lecture::content())
@@ -302,5 +306,6 @@ fn news() -> Markup {
 
 mod first;
 mod lecture;
+mod tales;
 #[cfg(test)]
 mod tests;

@@ -15,7 +15,7 @@ import { Trouble } from "./trouble.js";
 import { refusal, say, translate } from "./words.js";
 
 /** Views without the network. What they ask it about must not change in the meantime. */
-const STEPS = new Set(["hash", "signature", "break"]);
+const STEPS = new Set(["hash", "signature", "break", "doors", "overtake"]);
 /** What old browsers lack. */
 const NEEDED = ["WebAssembly", "DecompressionStream", "Worker"];
 

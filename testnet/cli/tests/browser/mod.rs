@@ -18,4 +18,5 @@ mod scenes;
 mod sight;
 mod stage;
 mod tabs;
+mod tales;
 mod webdriver;

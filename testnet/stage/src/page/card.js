@@ -57,7 +57,7 @@ export class Card {
         this.close = html("button", { type: "button", id: "close-scene" }, say("scene.end"));
         this.list = html("div", { class: "menu" });
         const charts = Object.values(this.charts).map((chart) => chart.drawing);
-        const head = html("div", { class: "title" }, this.title, this.again, this.close);
+        const head = html("div", { class: "title" }, this.title, html("a", { id: "to-tales", href: "#doors" }, say("tale.link")), this.again, this.close);
         this.box.replaceChildren(head, this.list, this.said, ...charts, this.poll, this.problem, this.go);
         this.go.addEventListener("click", () => this.forward());
         this.again.addEventListener("click", () => this.start(this.scene.id));

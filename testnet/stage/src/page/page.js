@@ -23,6 +23,7 @@ import { show } from "./show.js";
 import { Signing } from "./signing.js";
 import { Room } from "./state.js";
 import { Story } from "./story.js";
+import { tales } from "./tales.js";
 import { Tree, branchesInWords, legend } from "./tree.js";
 import { looks, views } from "./views.js";
 import { language, parts, say, translate } from "./words.js";
@@ -101,7 +102,7 @@ export class Page {
         });
         /** The views by their names. @type {Map<string, HTMLElement>} */
         this.views = new Map([["stage", byId("stage")]]);
-        for (const name of ["details", "hash", "signature", "break", "missions", "lecture", "class"]) this.views.set(name, byId(`view-${name}`));
+        for (const name of ["details", ...Object.keys(this.steps), "missions", "lecture", "class"]) this.views.set(name, byId(`view-${name}`));
         this.lecture = new Lecture(this);
         this.switchView = views(this.views, (view) => this.show(view), () => this.lecture.place);
         window.addEventListener("hashchange", () => {
@@ -135,8 +136,8 @@ export class Page {
         this.story = new Story(room, (txid) => this.opened.open("payment", txid));
         this.card = new Card(room, source, this.controls.can, () => this.pulses.moving.length === 0);
         this.bar = new Bar(room, this.controls, this.card);
-        /** The first steps, by the names of their views. @type {Record<string, Step>} */
-        this.steps = { hash: new Hashing(), signature: new Signing(room, source), break: new Breaking(room, source) };
+        /** The first steps and the tales, by the names of their views. @type {Record<string, Step>} */
+        this.steps = { hash: new Hashing(), signature: new Signing(room, source), break: new Breaking(room, source), ...tales() };
         this.missions = new Missions(room, this.controls.can);
         this.class = new ClassView(room, this.controls);
         this.network.onFit = () => {

@@ -31,7 +31,7 @@ import { say } from "./words.js";
 /** The names that a kind allows. null: any text. `stage` needs none. @type {Record<Kind, string[] | null>} */
 const KINDS = {
     scene: ["payment", "fork", "split", "attack", "patience", "luck", "difficulty", "gossip", "upgrade", "selfish", "latency", "eclipse"],
-    view: ["hash", "signature", "break", "details"],
+    view: ["hash", "signature", "break", "doors", "overtake", "details"],
     lab: ["double-spend", "selfish", "latency", "partition"],
     words: null,
     world: null,

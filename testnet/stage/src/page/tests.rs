@@ -37,6 +37,7 @@ fn scripts_and_styles_are_tidy() {
         ("details.css", include_str!("details.css")),
         ("stage.css", include_str!("stage.css")),
         ("first.css", include_str!("first.css")),
+        ("tales.css", include_str!("tales.css")),
         ("lecture.css", include_str!("lecture.css")),
     ];
     for (name, text) in SCRIPTS.into_iter().chain(styles) {
