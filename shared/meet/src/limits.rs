@@ -10,7 +10,7 @@ pub const MAX_PER_GROUP: usize = 2;
 /// Questions of a look-up that are open at the same time: Kademlia's *α*.
 pub const PARALLEL_QUESTIONS: usize = 3;
 
-/// Questions of a whole look-up. A network of 100,000 nodes needs about 20.
+/// Questions of a whole look-up. A network of 100,000 nodes needs about 15.
 pub const MAX_QUESTIONS: usize = 32;
 
 /// After this many contacts of one teller have failed, a look-up ignores its other ones.
