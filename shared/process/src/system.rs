@@ -16,8 +16,9 @@ use self::windows as this;
 pub use this::{
     CommandExt, DirBuilderExt, FAULTS_OF_DATA, Family, FileExt, OPENER, OpenOptionsExt, UNREADABLE, be_less_urgent,
     can_write, close_new_files, close_to_others, close_tree_to_others, command_lines, command_to_close, ending_signal,
-    forbid_core_dumps, has_terminal, is_input_waiting, is_locked, kill_self, limit_unsent, link_file, mount_point,
-    open_output, raise_open_files, replace_file, rights_of_others, signal, steady_clock, sync_directory,
+    enter_network, forbid_core_dumps, has_terminal, is_input_waiting, is_locked, kill_self, limit_unsent, link_file,
+    mount_point, open_output, path_for_others, raise_open_files, replace_file, rights_of_others, signal, steady_clock,
+    sync_directory,
 };
 #[cfg(feature = "signals")]
 pub use this::{StopSignals, survive_file_limit};

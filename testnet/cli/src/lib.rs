@@ -10,6 +10,7 @@
 //! |---|---|
 //! | [`files`] | a network's directory: its paths, its lock, and how files are read and written; all errors |
 //! | [`terminal`] | what commands print, lines that are redrawn in place, and Ctrl-C |
+//! | [`routers`] | a small internet in network namespaces, with homes behind routers |
 //! | [`network`] | what a network consists of: its rules, people, wallets and settings |
 //! | [`nodes`] | starts nodes, looks after them, and links them |
 //! | [`attack`] | the 51 % attack on real processes |
@@ -24,4 +25,5 @@ pub mod files;
 mod labs;
 pub mod network;
 pub mod nodes;
+pub mod routers;
 mod terminal;

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, ErrorKind};
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
@@ -204,6 +204,24 @@ pub fn limit_unsent(socket: &impl AsFd, bytes: u32) {
 /// Changes nothing: only Linux's limit can be set.
 #[cfg(not(target_os = "linux"))]
 pub fn limit_unsent(_: &impl AsFd, _: u32) {}
+
+/// Moves this thread into the network namespace that the file stands for.
+#[cfg(target_os = "linux")]
+pub fn enter_network(namespace: &File) -> io::Result<()> {
+    use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+    Ok(move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network))?)
+}
+
+/// Fails: only Linux has network namespaces.
+#[cfg(not(target_os = "linux"))]
+pub fn enter_network(_: &File) -> io::Result<()> {
+    Err(ErrorKind::Unsupported.into())
+}
+
+/// The path by which other processes of Linux can open a file without a name, while this one has it open.
+pub fn path_for_others(file: &File) -> String {
+    format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd())
+}
 
 /// Ends this process at once, without any clean-up.
 pub fn kill_self() -> ! {

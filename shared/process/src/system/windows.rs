@@ -252,6 +252,16 @@ pub fn be_less_urgent(_: i32) {}
 /// Changes nothing: there is no such limit.
 pub fn limit_unsent<S>(_: &S, _: u32) {}
 
+/// Fails: there are no network namespaces.
+pub fn enter_network(_: &File) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+/// Empty: other processes cannot open a file without a name.
+pub fn path_for_others(_: &File) -> String {
+    String::new()
+}
+
 /// Ends this process at once, without any clean-up.
 pub fn kill_self() -> ! {
     std::process::abort()

@@ -56,6 +56,8 @@ pub enum Error {
     Wallet { command: String, reason: String },
     #[error("port {port} ({purpose}) is in use by another program")]
     PortInUse { port: u16, purpose: String },
+    #[error("cannot make routers on this machine: {reason}")]
+    NoRouters { reason: String },
     /// A node ended, or does not answer, where all nodes are needed. `how` is a verb phrase.
     #[error("{name} {how}{}", if log.is_empty() { String::new() } else { format!("; its log ends with: {log}") })]
     NodeFailed { name: String, how: String, log: String },
@@ -189,6 +191,10 @@ impl Error {
                     .to_owned()
             }
             Error::PortInUse { .. } => "choose another --base-port, or omit it to use free ports".to_owned(),
+            Error::NoRouters { .. } => {
+                "routers need Linux, root, and the programs unshare, ip and nft (util-linux, iproute2, nftables)"
+                    .to_owned()
+            }
             Error::NotInStep { dir, .. } => format!("see {}/node-*/node.log", dir.display()),
             Error::NobodyMines { dir } => {
                 format!("start it with miners: `testnet up --dir {} --hashrate 400k`", shell::word(dir))
