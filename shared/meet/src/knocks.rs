@@ -106,14 +106,16 @@ impl Knocks {
             return;
         }
         self.series.retain_mut(|series| {
-            if series.address != from || series.until.is_none() {
+            // A caller may answer before it knows of the meeting. It needs a later knock to learn our port.
+            let goes_on = matches!(series.purpose, Purpose::Expect { .. });
+            if series.address != from || series.until.is_none() || goes_on {
                 return true;
             }
             let opens = matches!(series.purpose, Purpose::Talk | Purpose::Call { .. });
             if opens {
                 (series.left, series.until) = (0, None);
                 outputs.push_back(Output::Open { address: from });
-            } else if series.purpose == Purpose::Probe {
+            } else {
                 outputs.push_back(Output::Probed { address: from, is_there: true });
             }
             opens

@@ -1,5 +1,6 @@
 //! Honest nodes find each other.
 
+use tally_meet::message::Message;
 use tally_meet::output::{NoWay, Way};
 use tally_meet::table::Contact;
 
@@ -70,4 +71,18 @@ fn a_silent_anchor_is_named_as_reason() {
     let mut net = Net::default();
     net.add(contact(100), false, Some(address(0)));
     assert_eq!(net.find(address(100), contact(101).id), Err(NoWay::NobodyToAsk));
+}
+
+/// Behind a symmetric router, only these knocks show the caller where to call.
+#[test]
+fn an_early_answer_ends_no_knocking() {
+    let mut net = public_nodes(1);
+    net.add(contact(100), false, Some(address(0)));
+    // This finder answers knocks, and never hears of the meeting.
+    net.add(contact(101), true, None);
+    let talk = net.open_as(contact(101), address(0), false);
+    net.say(talk, Message::Meet { target: contact(100).id });
+    let first = net.knocked[&address(101)];
+    net.run(1_000);
+    assert!(net.knocked[&address(101)] > first);
 }
