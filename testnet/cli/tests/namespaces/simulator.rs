@@ -1,22 +1,11 @@
 //! Compares the simulator with real nodes. Each node has its own network namespace, and the connections between them delay packets and lose some.
-//!
-//! This needs Linux, the right to make namespaces and TUN devices, `ip` and `python3`. If one of them is missing, the tests print a message and pass.
-//! The script `delay-line` delays the packets. `tc netem` could do the same, but not every kernel has it.
-
-#![allow(clippy::unwrap_used, reason = "helpers of tests stop a test as the tests themselves do")]
-
-#[path = "network/support.rs"]
-#[expect(dead_code, reason = "the tests in `network` use the rest")]
-mod support;
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::sync::{Mutex, PoisonError};
 
 use serde_json::Value;
-use support::{programs, until};
 use tally_launch::NodeProcess;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
@@ -24,6 +13,9 @@ use tally_primitives::params::Params;
 use tally_sim::network::{Latency, Network};
 use tally_sim::world::{World, WorldConfig};
 use tempfile::TempDir;
+
+use super::alone;
+use super::support::{programs, until};
 
 /// A ring of links: the node that dials, the other node, and the delay in one direction, in milliseconds. Nodes 2 and 3 are far from node 0 on both ways.
 const LINKS: [(usize, usize, u64); 6] = [(1, 0, 100), (2, 1, 150), (3, 2, 100), (4, 3, 200), (5, 4, 100), (0, 5, 150)];
@@ -40,9 +32,6 @@ const ROUNDS: usize = 7;
 
 /// Blocks to measure at most, if the machine is busy with other work.
 const MAX_ROUNDS: usize = 100;
-
-/// Only one test at a time, because they measure time.
-static ALONE: Mutex<()> = Mutex::new(());
 
 /// Namespaces, connections and nodes. Dropping this removes all of them.
 struct Net {
@@ -226,7 +215,7 @@ fn column(rows: &[Vec<f64>], host: usize) -> impl Iterator<Item = f64> {
 
 #[test]
 fn blocks_take_as_long_as_the_simulator_says() {
-    let _alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
+    let _alone = alone();
     let Some(net) = net(0) else { return };
     let expected = simulated(0, 1).concat();
     let mut measured: Vec<Vec<f64>> = Vec::new();
@@ -254,7 +243,7 @@ fn blocks_take_as_long_as_the_simulator_says() {
 /// With losses, the time of a single block is random, so it cannot be compared with the simulator. The test only demands that every block arrives.
 #[test]
 fn blocks_arrive_though_packets_are_lost() {
-    let _alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
+    let _alone = alone();
     let loss = 30_000;
     let Some(net) = net(loss) else { return };
     let rounds = 10;
