@@ -9,6 +9,7 @@
 
 mod computer;
 mod homes;
+mod line;
 mod simulator;
 #[path = "../network/support.rs"]
 #[expect(dead_code, reason = "the tests in `network` use the rest")]

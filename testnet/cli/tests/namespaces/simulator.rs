@@ -1,9 +1,8 @@
 //! Compares the simulator with real nodes. Each node has its own network namespace, and the connections between them delay packets and lose some.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read};
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 use serde_json::Value;
 use tally_launch::NodeProcess;
@@ -12,10 +11,12 @@ use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
 use tally_sim::network::{Latency, Network};
 use tally_sim::world::{World, WorldConfig};
+use tally_testnet::routers::Namespace;
 use tempfile::TempDir;
 
-use super::alone;
+use super::line::{Line, Quality};
 use super::support::{programs, until};
+use super::{alone, or_skip};
 
 /// A ring of links: the node that dials, the other node, and the delay in one direction, in milliseconds. Nodes 2 and 3 are far from node 0 on both ways.
 const LINKS: [(usize, usize, u64); 6] = [(1, 0, 100), (2, 1, 150), (3, 2, 100), (4, 3, 200), (5, 4, 100), (0, 5, 150)];
@@ -35,35 +36,22 @@ const MAX_ROUNDS: usize = 100;
 
 /// Namespaces, connections and nodes. Dropping this removes all of them.
 struct Net {
-    names: Vec<String>,
-    lines: Vec<Child>,
     nodes: Vec<NodeProcess>,
+    _lines: Vec<Line>,
+    hosts: Vec<Namespace>,
     directory: TempDir,
 }
 
-fn ip(arguments: &[&str]) -> Result<(), String> {
-    let output = Command::new("ip").args(arguments).output().map_err(|error| format!("ip: {error}"))?;
-    if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()) }
-}
-
 impl Net {
-    /// Returns the reason if this machine cannot do it.
-    fn new(loss: u64) -> Result<Net, String> {
-        let directory = TempDir::new().unwrap();
-        let mut net = Net { names: Vec::new(), lines: Vec::new(), nodes: Vec::new(), directory };
-        for host in 0..HOSTS {
-            let name = format!("tally-{}-{host}", std::process::id());
-            // A test that was ended early may have left one behind, with the process number that this test has.
-            let _ = ip(&["netns", "delete", &name]);
-            ip(&["netns", "add", &name])?;
-            net.names.push(name.clone());
-            ip(&["-n", &name, "link", "set", "lo", "up"])?;
-        }
-        for (number, (caller, called, delay)) in LINKS.into_iter().enumerate() {
-            let line = line(&net.names[caller], &net.names[called], number, delay, loss)?;
-            net.lines.push(line);
-        }
-        Ok(net)
+    /// `None` if this machine cannot do it.
+    fn new(loss: u64) -> Option<Net> {
+        let hosts: Vec<Namespace> = or_skip((0..HOSTS).map(|_| Namespace::new()).collect())?;
+        let line = |(number, (caller, called, delay_ms)): (usize, (usize, usize, u64))| {
+            let quality = Quality { delay_ms, loss_percent: loss as f64 / 10_000.0, mbit_per_second: None };
+            Line::lay([&hosts[caller], &hosts[called]], number, quality)
+        };
+        let lines = or_skip(LINKS.into_iter().enumerate().map(line).collect())?;
+        Some(Net { nodes: Vec::new(), _lines: lines, hosts, directory: TempDir::new().unwrap() })
     }
 
     /// Starts the nodes, and waits until each has its two peers.
@@ -94,8 +82,8 @@ impl Net {
 
     /// A command that runs the node program in a host's namespace.
     fn inside(&self, host: usize) -> Command {
-        let mut command = Command::new("ip");
-        command.args(["netns", "exec", &self.names[host]]).arg(programs().join("node"));
+        let mut command = Command::new("nsenter");
+        command.arg(format!("--net={}", self.hosts[host].path())).arg(programs().join("node"));
         tally_testnet::network::programs::without_settings(&mut command);
         command
     }
@@ -116,39 +104,6 @@ impl Net {
             (0..HOSTS).map(|host| until("the block arrives", || tip_time(&self.log(host), height))).collect();
         times.iter().map(|time| (time - times[0]).rem_euclid(86_400_000.0)).collect()
     }
-}
-
-impl Drop for Net {
-    fn drop(&mut self) {
-        self.nodes.clear();
-        for child in &mut self.lines {
-            // It may have ended already.
-            let _ = child.kill();
-            let _ = child.wait();
-        }
-        for name in &self.names {
-            let _ = ip(&["netns", "delete", name]);
-        }
-    }
-}
-
-fn line(caller: &str, called: &str, number: usize, delay_ms: u64, loss: u64) -> Result<Child, String> {
-    let program = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/delay-line");
-    let mut command = Command::new("python3");
-    command.args([program, caller, &format!("10.77.{number}.1"), called, &format!("10.77.{number}.2")]);
-    let percent = loss as f64 / 10_000.0;
-    command.args([delay_ms.to_string(), percent.to_string(), number.to_string()]);
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.spawn().map_err(|error| format!("python3: {error}"))?;
-    let mut said = String::new();
-    BufReader::new(child.stdout.as_mut().unwrap()).read_line(&mut said).unwrap();
-    if said.trim() == "ready" {
-        return Ok(child);
-    }
-    let mut why = String::new();
-    child.stderr.as_mut().unwrap().read_to_string(&mut why).unwrap();
-    child.wait().unwrap();
-    Err(why.lines().last().unwrap_or("the line does not start").to_owned())
 }
 
 /// When a node got a tip with this height, according to its log, in milliseconds since midnight.
@@ -195,13 +150,7 @@ fn simulated(loss: u64, blocks: usize) -> Vec<Vec<f64>> {
 
 /// Connected nodes, or a message about why this machine cannot run them.
 fn net(loss: u64) -> Option<Net> {
-    let mut net = match Net::new(loss) {
-        Ok(net) => net,
-        Err(why) => {
-            eprintln!("\n*** SKIPPED: no network namespaces with delaying lines here: {why}\n");
-            return None;
-        }
-    };
+    let mut net = Net::new(loss)?;
     net.start();
     for height in 1..=WARM_UP {
         net.block(height);
