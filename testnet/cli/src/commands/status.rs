@@ -16,6 +16,7 @@ use crate::attack::attack_waits;
 use crate::control::access::ControlFile;
 use crate::files::{Error, Layout, PEOPLE};
 use crate::network::{NodeState, State, people};
+use crate::nodes::homes::{Call, calls};
 use crate::nodes::{Health, Watch, our_processes};
 use crate::terminal::{Colours, Size, aligned, print_json, print_line};
 
@@ -41,14 +42,14 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
         say(ATTACK_WAITS);
     }
     let health = Watch::default().ask(&layout, &state.nodes);
-    let report = Report::new(&layout, &state, &health);
+    let report = Report { calls: calls(&layout, &state), ..Report::new(&layout, &state, &health) };
     if args.json {
         return print_json(&report);
     }
     // A file has no width.
     let columns = if io::stdout().is_terminal() { Size::of_stdout().columns } else { usize::MAX };
     let lines = table_within(&report, Colours::of_stdout(), columns);
-    lines.iter().try_for_each(|line| print_line(line))
+    lines.iter().chain(&report.call_lines()).try_for_each(|line| print_line(line))
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -59,6 +60,9 @@ pub struct Report {
     pub network_file: PathBuf,
     /// The control room; null if there is none.
     pub web: Option<String>,
+    /// Who has reached whom; missing for a network without routers.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub calls: Vec<Call>,
 }
 
 /// What we cannot know, because the node does not run or does not answer, is null.
@@ -94,7 +98,12 @@ impl Report {
             network_file: layout.network_file(),
             // Not worth an error here: commands that need a damaged file report it.
             web: ControlFile::load(layout).ok().flatten().map(|file| file.web),
+            calls: Vec::new(),
         }
+    }
+
+    pub fn call_lines(&self) -> Vec<String> {
+        self.calls.iter().map(|call| format!("  {call}")).collect()
     }
 }
 

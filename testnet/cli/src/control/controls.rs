@@ -224,7 +224,7 @@ impl Controls {
 
     fn link(&self, a: &str, b: &str) -> Result<Link, Error> {
         let (first, second) = (self.node(a)?.0, self.node(b)?.0);
-        let all = topology::links(self.supervisor().state().nodes.len());
+        let all = self.supervisor().links();
         let wanted = Link { from: first.max(second), to: first.min(second) };
         if all.contains(&wanted) {
             return Ok(wanted);
@@ -286,15 +286,14 @@ impl Controls {
     }
 
     fn heal_all(&self) -> Value {
-        let Wiring { cut, cables } = self.supervisor().wiring().clone();
+        let Wiring { cut, cables, .. } = self.supervisor().wiring().clone();
         let all: Vec<Link> = cut.into_iter().chain(cables.into_keys()).collect();
         self.set_cut(&all, false)
     }
 
     fn partition(&self, side: &[String]) -> Result<Value, Error> {
         let side = side.iter().map(|name| Ok(self.node(name)?.0)).collect::<Result<Vec<usize>, Error>>()?;
-        let count = self.supervisor().state().nodes.len();
-        let all = topology::links(count);
+        let all = self.supervisor().links();
         let between: Vec<Link> =
             all.into_iter().filter(|link| side.contains(&link.from) != side.contains(&link.to)).collect();
         if between.is_empty() {

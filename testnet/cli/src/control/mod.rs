@@ -20,7 +20,7 @@ use tally_rpc::client::{Auth, Client};
 use tally_stage::languages::Said;
 use tally_stage::model::{Event, NetworkView, WalletView};
 use tally_stage::room::{Room, Setup};
-use tally_stage::topology;
+use tally_stage::topology::{self, Link};
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::server::ServerCertificate;
 use tally_web::site::SiteUrl;
@@ -73,9 +73,12 @@ impl ControlRoom {
         supervisor: &Arc<Mutex<Supervisor>>,
     ) -> Result<ControlRoom, Error> {
         let Opening { is_closed, certificate, public, class } = opening;
-        let state = lock(supervisor).state();
+        let (state, links) = {
+            let supervisor = lock(supervisor);
+            (supervisor.state(), supervisor.links())
+        };
         let dir = layout.clone();
-        let hub = Hub::new(setup(layout, settings, &state)?, move |node| Auth::CookieFile(dir.cookie(node)));
+        let hub = Hub::new(setup(layout, settings, &state, links)?, move |node| Auth::CookieFile(dir.cookie(node)));
         let bridge = class.map(|plan| ClassBridge::open(plan, &hub, layout)).transpose()?;
         let controls = Arc::new(Controls {
             layout: layout.clone(),
@@ -168,7 +171,7 @@ impl Drop for ControlRoom {
     }
 }
 
-fn setup(layout: &Layout, settings: &Settings, state: &State) -> Result<Setup, Error> {
+fn setup(layout: &Layout, settings: &Settings, state: &State, links: Vec<Link>) -> Result<Setup, Error> {
     let params = rules::load(layout)?;
     Ok(Setup {
         network: NetworkView {
@@ -179,7 +182,7 @@ fn setup(layout: &Layout, settings: &Settings, state: &State) -> Result<Setup, E
             can_upgrade: !params.deployments.is_empty(),
         },
         names: state.nodes.iter().map(|node| node.name.clone()).collect(),
-        links: topology::links(state.nodes.len()),
+        links,
         wallets: wallet_views(&people::all(layout, settings)?, state.nodes.len()),
     })
 }

@@ -13,7 +13,7 @@ use tally_primitives::units::Amount;
 use tally_stage::controls::Action;
 use tally_stage::model::change_payment;
 use tally_stage::refusal::Refusal;
-use tally_stage::topology::{self, Link};
+use tally_stage::topology::Link;
 
 use super::controls::{Controls, MINE_LIMIT};
 use crate::control::class::ClassBridge;
@@ -117,7 +117,7 @@ impl Controls {
     /// Cuts all links and cables between these and the others.
     fn part(&self, bridge: &Arc<ClassBridge>, side: &[String]) -> Result<Value, Error> {
         let ends = side.iter().map(|name| self.end(bridge, name)).collect::<Result<BTreeSet<End>, Error>>()?;
-        let all = topology::links(self.supervisor().state().nodes.len());
+        let all = self.supervisor().links();
         let is_between = |link: &Link| ends.contains(&End::Node(link.from)) != ends.contains(&End::Node(link.to));
         let between: Vec<Link> = all.into_iter().filter(is_between).collect();
         let answer = self.set_cut(&between, true);

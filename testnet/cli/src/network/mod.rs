@@ -9,7 +9,7 @@ pub(crate) mod wallets;
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::panic::resume_unwind;
 use std::thread;
 use std::time::Duration;
@@ -24,6 +24,7 @@ use tally_rpc::node_file::NodeFile;
 use tally_stage::refusal::Refusal;
 
 use crate::files::{self, Error, Layout, MINER, PEOPLE, json_in, load_json, save_json};
+use crate::routers::Router;
 
 pub use people::Person;
 pub use programs::{Program, Programs};
@@ -185,6 +186,9 @@ impl Settings {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct State {
     pub nodes: Vec<NodeState>,
+    /// The router of each node; empty without `--routers`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub routers: Vec<Router>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -214,7 +218,10 @@ pub struct Addresses {
 
 impl From<NodeFile> for Addresses {
     fn from(file: NodeFile) -> Addresses {
-        let NodeFile { pid: _, listen, rpc, web, stratum, certificate: _ } = file;
+        let NodeFile { pid: _, mut listen, rpc, web, stratum, certificate: _ } = file;
+        if listen.ip().is_unspecified() {
+            listen.set_ip(Ipv4Addr::LOCALHOST.into());
+        }
         Addresses { listen, rpc, web, stratum }
     }
 }

@@ -38,7 +38,7 @@ fn state_comes_back() {
     };
     let running = NodeState { name: "node-1".to_owned(), pid: Some(7), addresses: Some(addresses) };
     let down = NodeState { name: "node-2".to_owned(), pid: None, addresses: None };
-    let state = State { nodes: vec![running, down] };
+    let state = State { nodes: vec![running, down], ..State::default() };
     state.save(&layout).expect("written");
     assert_eq!(State::load(&layout).expect("readable"), Some(state.clone()));
     assert_eq!(state.node("node-2").expect("there").pid, None);

@@ -13,9 +13,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tally_stage::refusal::Refusal;
-use tally_stage::topology::Link;
+use tally_stage::topology::{self, Link};
 
-use super::lock;
+use super::{Homes, homes, lock};
 use crate::files::Error;
 use crate::network::{MAX_DELAY, NodeState};
 
@@ -47,14 +47,22 @@ pub struct Wiring {
     pub cut: BTreeSet<Link>,
     /// Of links that are slow, or were. Other nodes are connected directly.
     pub cables: BTreeMap<Link, Arc<Cable>>,
+    /// If the nodes are behind routers.
+    pub homes: Option<Arc<Homes>>,
 }
 
 impl Wiring {
-    /// The address that the node at the beginning of a link dials; `None` if the other node has never run.
-    pub fn address(&self, nodes: &[NodeState], link: Link) -> Option<SocketAddr> {
-        match self.cables.get(&link) {
-            Some(cable) => Some(cable.address()),
-            None => Some(nodes.get(link.to)?.addresses?.listen),
+    /// All links between that many nodes.
+    pub fn links(&self, count: usize) -> Vec<Link> {
+        if self.homes.is_some() { homes::links(count) } else { topology::links(count) }
+    }
+
+    /// The address or identity that the node at the beginning of a link dials; `None` if the other node has never run.
+    pub fn address(&self, nodes: &[NodeState], link: Link) -> Option<String> {
+        match (&self.homes, self.cables.get(&link)) {
+            (Some(homes), _) => homes.address(link.to),
+            (None, Some(cable)) => Some(cable.address().to_string()),
+            (None, None) => Some(nodes.get(link.to)?.addresses?.listen.to_string()),
         }
     }
 

@@ -5,7 +5,6 @@
 //! told to do so at once, so that nobody has to wait for their next attempt. A link that was cut stays cut.
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
 use std::thread;
 use std::time::Duration;
 
@@ -21,8 +20,10 @@ use crate::network::{Addresses, NodeState};
 
 /// Makes all links but those that are cut.
 pub fn make_all(layout: &Layout, nodes: &[NodeState], wiring: &Wiring) -> Result<(), ClientError> {
+    wiring.homes.iter().try_for_each(|homes| homes.learn_identities(layout, nodes))?;
     thread::scope(|scope| {
-        let dialling: Vec<_> = links(nodes.len())
+        let dialling: Vec<_> = wiring
+            .links(nodes.len())
             .into_iter()
             .filter(|link| !wiring.cut.contains(link))
             .filter_map(|link| {
@@ -38,13 +39,17 @@ pub fn make_all(layout: &Layout, nodes: &[NodeState], wiring: &Wiring) -> Result
 /// Tells the nodes that dial this one that it runs again, and at which address. A node that does not answer now will find it itself, or dials it after its own
 /// restart.
 pub fn renew(layout: &Layout, nodes: &[NodeState], node: usize, before: &Addresses, wiring: &Wiring) {
-    for link in links(nodes.len()).into_iter().filter(|link| link.to == node && !wiring.cut.contains(link)) {
+    for link in wiring.links(nodes.len()).into_iter().filter(|link| link.to == node && !wiring.cut.contains(link)) {
         let Some((dialler, now)) = ends(layout, nodes, wiring, link) else {
             continue;
         };
-        let before = if wiring.cables.contains_key(&link) { now } else { before.listen };
         // Nothing to do after a failure, see above.
-        let _ = redial(&dialler, before, now);
+        let _ = match (&wiring.homes, wiring.cables.contains_key(&link)) {
+            // Over UDP, the dialler may not have noticed yet that the old connection is dead.
+            (Some(_), _) => remove(&dialler, &now).and_then(|()| add(&dialler, &now)),
+            (None, true) => redial(&dialler, &now, &now),
+            (None, false) => redial(&dialler, &before.listen.to_string(), &now),
+        };
     }
 }
 
@@ -58,7 +63,9 @@ pub fn set_cut(
 ) -> Result<(), ClientError> {
     match ends(layout, nodes, wiring, link) {
         Some((dialler, to)) if cut => remove(&dialler, to),
-        Some((dialler, to)) => redial(&dialler, to, to),
+        // Some routers let no call through. The node tries again by itself, with growing pauses.
+        Some((dialler, to)) if wiring.homes.is_some() => add(&dialler, to),
+        Some((dialler, to)) => redial(&dialler, &to, &to),
         None => Ok(()),
     }
 }
@@ -75,12 +82,12 @@ pub fn move_to_cable(layout: &Layout, nodes: &[NodeState], cable: &Cable, link: 
 }
 
 /// The node that dials a link, and the address that it dials: the last one, if that node is down.
-fn ends(layout: &Layout, nodes: &[NodeState], wiring: &Wiring, link: Link) -> Option<(Client, SocketAddr)> {
+fn ends(layout: &Layout, nodes: &[NodeState], wiring: &Wiring, link: Link) -> Option<(Client, String)> {
     Some((client(layout, nodes.get(link.from)?)?, wiring.address(nodes, link)?))
 }
 
 /// Makes a node forget an address that it dials, and closes the connection. Succeeds too if there is no such link.
-pub fn remove(dialler: &Client, to: SocketAddr) -> Result<(), ClientError> {
+pub fn remove(dialler: &Client, to: impl ToString) -> Result<(), ClientError> {
     let to = to.to_string();
     allowing(CLIENT_NODE_NOT_ADDED, dialler.add_node(&to, "remove"))?;
     disconnect(dialler, &to)
@@ -100,17 +107,16 @@ fn allowing(code: i32, answer: Result<(), ClientError>) -> Result<(), ClientErro
 }
 
 /// Makes a node dial an address now, unless it is connected already.
-fn redial(dialler: &Client, old: SocketAddr, now: SocketAddr) -> Result<(), ClientError> {
-    let target = now.to_string();
-    if dialler.peer_info()?.iter().any(|peer| !peer.inbound && peer.addr == target) {
+fn redial(dialler: &Client, old: &str, now: &str) -> Result<(), ClientError> {
+    if dialler.peer_info()?.iter().any(|peer| !peer.inbound && peer.addr == now) {
         return Ok(());
     }
-    allowing(CLIENT_NODE_NOT_ADDED, dialler.add_node(&old.to_string(), "remove"))?;
+    allowing(CLIENT_NODE_NOT_ADDED, dialler.add_node(old, "remove"))?;
     add(dialler, now)
 }
 
 /// Makes a node dial an address now, and again whenever the connection ends. Succeeds too if it does so already.
-pub fn add(dialler: &Client, to: SocketAddr) -> Result<(), ClientError> {
+pub fn add(dialler: &Client, to: impl ToString) -> Result<(), ClientError> {
     allowing(CLIENT_NODE_ALREADY_ADDED, dialler.add_node(&to.to_string(), "add"))
 }
 

@@ -1,12 +1,12 @@
 //! Keeps nodes running: starts them, restarts those that crash, and stops them all. A node is ready when its `node.json` says so.
 
 pub mod cables;
+pub mod homes;
 pub mod links;
 mod plan;
 pub mod processes;
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
 use std::process::ExitStatus;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -21,6 +21,7 @@ use crate::network::saved::date;
 use crate::network::{Addresses, Conditions, NodeState, Settings, State};
 
 pub use cables::{Cable, Wiring, delay};
+pub use homes::Homes;
 pub use links::{Health, Watch, client, client_with, clients, missing, patient_client, set_date_of_all};
 pub use plan::{Mining, Plan, Ports};
 pub use processes::{end_attackers, end_child, end_ours, our_processes, signal};
@@ -199,7 +200,7 @@ impl Supervisor {
         // Peers and wallets know its old addresses. If it could not start there, another program may have taken a port.
         let usual = if node.failed_starts == 0 { node.addresses } else { None };
         let nodes = self.state().nodes;
-        let peers: Vec<SocketAddr> = node
+        let peers: Vec<String> = node
             .plan
             .dials
             .iter()
@@ -230,7 +231,18 @@ impl Supervisor {
             },
             addresses: node.addresses,
         };
-        State { nodes: self.nodes.iter().map(node).collect() }
+        let routers = self.wiring.homes.as_ref().map(|homes| homes.routers.clone()).unwrap_or_default();
+        State { nodes: self.nodes.iter().map(node).collect(), routers }
+    }
+
+    /// Says that the plans have put the nodes into these homes.
+    pub fn set_homes(&mut self, homes: Option<Homes>) {
+        self.wiring.homes = homes.map(Arc::new);
+    }
+
+    /// All links, also those that are cut.
+    pub fn links(&self) -> Vec<Link> {
+        self.wiring.links(self.nodes.len())
     }
 
     pub fn ready(&self) -> usize {
@@ -346,6 +358,9 @@ impl Supervisor {
 
     /// Sets how long messages take over a link. If it has a cable only from now on, its nodes must move to that.
     pub fn set_delay(&mut self, link: Link, delay: Duration) -> Result<(), Error> {
+        if self.wiring.homes.is_some() {
+            return Err(Error::bad("links between routers cannot be slowed: start the network without --routers"));
+        }
         if !self.wiring.cables.contains_key(&link) {
             let cable = Cable::lay().map_err(Error::system("open a port for a slow link"))?;
             if let Some(addresses) = self.nodes.get(link.to).and_then(|node| node.addresses) {

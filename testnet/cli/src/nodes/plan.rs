@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use tally_launch::NodeProcess;
 use tally_primitives::address::Address;
@@ -11,11 +12,12 @@ use tally_stage::topology::{self, links};
 
 use crate::files::{Error, Layout};
 use crate::network::{Addresses, MAX_NODES, Program, Settings};
+use crate::routers::Namespace;
 
 /// A larger log is put aside at the next start, in place of the one that was put aside before.
 const MAX_LOG_BYTES: u64 = 8 << 20;
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub struct Plan {
     pub name: String,
     pub program: Program,
@@ -32,6 +34,8 @@ pub struct Plan {
     pub has_old_rules: bool,
     /// The nodes that it dials, by index.
     pub dials: Vec<usize>,
+    /// Where it runs, if not in this machine's own network.
+    pub computer: Option<Arc<Namespace>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +74,7 @@ impl Plan {
             closed: false,
             has_old_rules: false,
             dials: Vec::new(),
+            computer: None,
         }
     }
 
@@ -103,7 +108,7 @@ impl Plan {
         &self,
         layout: &Layout,
         usual: Option<Addresses>,
-        peers: &[SocketAddr],
+        peers: &[String],
     ) -> Result<NodeProcess, Error> {
         let log = layout.node_log(&self.name);
         if fs::metadata(&log).is_ok_and(|log| log.len() > MAX_LOG_BYTES) {
@@ -113,16 +118,23 @@ impl Plan {
         command.args(self.arguments(layout, usual, peers));
         // Ctrl-C in a terminal reaches the whole process group. We stop the nodes ourselves, in order.
         command.process_group(0);
-        Ok(NodeProcess::start(command, &layout.node_dir(&self.name), &log)?)
+        let start = || Ok(NodeProcess::start(command, &layout.node_dir(&self.name), &log)?);
+        match &self.computer {
+            Some(computer) => computer.inside(start)?,
+            None => start(),
+        }
     }
 
-    fn arguments(&self, layout: &Layout, usual: Option<Addresses>, peers: &[SocketAddr]) -> Vec<String> {
+    fn arguments(&self, layout: &Layout, usual: Option<Addresses>, peers: &[String]) -> Vec<String> {
         let local = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        let (listen, rpc, web) = match (self.ports, usual) {
+        let (mut listen, rpc, web) = match (self.ports, usual) {
             (Some(ports), _) => (local(ports.peers), local(ports.rpc), local(ports.explorer)),
             (None, Some(usual)) => (usual.listen, usual.rpc, usual.web.unwrap_or(local(0))),
             (None, None) => (local(0), local(0), local(0)),
         };
+        if self.computer.is_some() {
+            listen.set_ip(Ipv4Addr::UNSPECIFIED.into());
+        }
         let path = |path: PathBuf| path.to_string_lossy().into_owned();
         let mut arguments: Vec<String> = vec!["run".to_owned()];
         let mut add = |name: &str, value: String| arguments.extend([name.to_owned(), value]);
@@ -145,7 +157,7 @@ impl Plan {
         // The testnet decides which nodes are linked (`topology`), so no node may look for more peers.
         add("--max-outbound", "0".to_owned());
         for peer in peers {
-            add("--connect", peer.to_string());
+            add("--connect", peer.clone());
         }
         add("--mine-name", self.name.clone());
         if let Some(mining) = &self.mining {

@@ -14,6 +14,7 @@ mod simulator;
 #[path = "../network/support.rs"]
 #[expect(dead_code, reason = "the tests in `network` use the rest")]
 mod support;
+mod up;
 
 use std::fmt::Display;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};

@@ -50,7 +50,7 @@ impl Cut {
                     assert_eq!(error.as_rpc().map(|error| error.code), Some(CLIENT_NODE_NOT_ADDED), "{error}")
                 }
             }
-            links::add(&self.far, address.parse().expect("an address")).expect("added");
+            links::add(&self.far, address).expect("added");
         }
     }
 }

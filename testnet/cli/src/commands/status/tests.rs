@@ -21,7 +21,7 @@ fn the_json_has_the_documented_fields() {
         stratum: Some("127.0.0.1:4".parse().expect("an address")),
     };
     let node = |name: &str, pid| NodeState { name: name.to_owned(), pid, addresses: Some(addresses) };
-    let state = State { nodes: vec![node("node-1", Some(7)), node("node-2", None)] };
+    let state = State { nodes: vec![node("node-1", Some(7)), node("node-2", None)], ..State::default() };
     let tip = BlockHash::from_bytes([1; 32]);
     let health = Health { height: Height::new(5), tip, peers: 3, waiting: 1 };
     let report = Report::new(&layout, &state, &[Some(health), None]);
@@ -76,6 +76,7 @@ fn report() -> Report {
         wallets: std::collections::BTreeMap::new(),
         network_file: "network.toml".into(),
         web: None,
+        calls: Vec::new(),
     }
 }
 

@@ -25,9 +25,11 @@ use crate::files::{Error, Layout};
 use crate::network::{
     self, Conditions, MAX_NODES, NetworkSize, Person, Programs, Settings, State, people, rules, saved, wallets,
 };
+use crate::nodes::homes::{Call, calls};
 use crate::nodes::{
-    Health, Notice, Plan, Ports, Supervisor, Watch, delay, links, lock, missing, save_date, set_date_of_all,
+    Health, Homes, Notice, Plan, Ports, Supervisor, Watch, delay, links, lock, missing, save_date, set_date_of_all,
 };
+use crate::routers::{Internet, Router};
 use crate::terminal::{Interrupts, warnings};
 use output::Output;
 
@@ -39,6 +41,7 @@ Examples:
   testnet up --for 120 --json
   testnet up --from lesson.tar.gz            continue a network that `testnet save` saved, also on another machine
   testnet up --old-rules 2                   let two nodes lack the newest rules, to watch an upgrade
+  testnet up --routers cone,port,symmetric   put three nodes behind home routers, and watch who can call whom
   testnet up --open                          open the control room in a browser, too
   testnet up --web 8080                      serve the control room on a fixed port
   testnet up --web 0.0.0.0:8080 --closed     let others look, but only with a token; with --tls, nobody can listen
@@ -72,6 +75,9 @@ pub struct UpArgs {
     /// time, else 0]
     #[arg(long, value_name = "N")]
     pub old_rules: Option<u8>,
+    /// Start one public node, and one behind each of these home routers; needs Linux and root
+    #[arg(long, value_name = "KIND,…", value_delimiter = ',', conflicts_with_all = ["nodes", "from", "stratum_listen"])]
+    pub routers: Vec<Router>,
     /// Let people join with their phones: serves the control room and a page for phones in the local network
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "Tallystick", conflicts_with = "no_web")]
     pub class: Option<String>,
@@ -132,6 +138,7 @@ pub fn run(args: &UpArgs) -> Result<(), Error> {
     let mut output = Output::new(args.json);
     // First, so that no directory is made if a program is missing.
     let programs = Programs::find()?;
+    let args = &UpArgs { nodes: args.nodes.or(nodes_for(&args.routers)?), ..args.clone() };
     let layout = Layout::create(args.dir.dir.as_deref())?;
     // Before anything is written or removed there.
     match args.from {
@@ -156,22 +163,13 @@ pub fn run(args: &UpArgs) -> Result<(), Error> {
         visitors::share_key(&layout, plans.len())?;
         plans.iter_mut().for_each(|plan| plan.closed = true);
     }
+    let homes = (!args.routers.is_empty()).then(|| Homes::build(&args.routers, &mut plans)).transpose()?;
     output.progress(&format!("starting {} nodes", plans.len()));
     let speed = conditions.as_ref().map_or(1.0, |conditions| conditions.speed);
     let mut supervisor = Supervisor::start_at_speed(&layout, plans, speed)?;
+    supervisor.set_homes(homes);
     supervisor.advance_clock(settings.clock_ahead_seconds);
-    if let Some(conditions) = &conditions {
-        // With another number of nodes there are other links.
-        let links = topology::links(settings.nodes.into());
-        let is_cut = |link: &Link| conditions.cut.contains(&(link.from, link.to));
-        supervisor.set_cut(&links.iter().copied().filter(is_cut).collect::<Vec<_>>(), true);
-        for (from, to, seconds) in &conditions.slow {
-            let link = Link { from: *from, to: *to };
-            if links.contains(&link) {
-                supervisor.set_delay(link, delay(*seconds)?)?;
-            }
-        }
-    }
+    conditions.iter().try_for_each(|conditions| restore_links(&mut supervisor, conditions))?;
     let (supervisor, watch) = (Arc::new(Mutex::new(supervisor)), Watch::default());
     let people = Vec::new();
     let (room, warnings) = (None, warnings());
@@ -185,6 +183,30 @@ pub fn run(args: &UpArgs) -> Result<(), Error> {
     let stopped = run.stop(result.is_ok(), args.delete);
     drop(lock);
     result.and(stopped)
+}
+
+/// How many nodes these routers make; `None` if there are none. Fails early on a machine without namespaces.
+fn nodes_for(routers: &[Router]) -> Result<Option<u8>, Error> {
+    let Some(first) = routers.first() else { return Ok(None) };
+    let nodes = u8::try_from(routers.len() + 1).ok().filter(|nodes| *nodes <= MAX_NODES);
+    let nodes =
+        nodes.ok_or_else(|| Error::bad(format!("--routers: a network has at most {} routers", MAX_NODES - 1)))?;
+    Internet::new()?.add_home(*first)?;
+    Ok(Some(nodes))
+}
+
+/// Cuts and slows the links as they were in a saved network. With another number of nodes there are other links.
+fn restore_links(supervisor: &mut Supervisor, conditions: &Conditions) -> Result<(), Error> {
+    let links = supervisor.links();
+    let is_cut = |link: &Link| conditions.cut.contains(&(link.from, link.to));
+    supervisor.set_cut(&links.iter().copied().filter(is_cut).collect::<Vec<_>>(), true);
+    for (from, to, seconds) in &conditions.slow {
+        let link = Link { from: *from, to: *to };
+        if links.contains(&link) {
+            supervisor.set_delay(link, delay(*seconds)?)?;
+        }
+    }
+    Ok(())
 }
 
 struct Run {
@@ -225,8 +247,8 @@ impl Run {
         let wiring = self.supervisor().wiring().clone();
         links::make_all(&self.layout, &state.nodes, &wiring)
             .map_err(|error| self.layout.not_in_step(START_LIMIT, error.to_string()))?;
-        let health = self.wait_until_in_step(end)?;
-        let report = Report::new(&self.layout, &state, &health);
+        let (health, calls) = self.wait_until_in_step(end)?;
+        let report = Report { calls, ..Report::new(&self.layout, &state, &health) };
         let page = self.room.as_ref().map(ControlRoom::page);
         let words = match args.json {
             true => Vec::new(),
@@ -316,19 +338,24 @@ impl Run {
         Ok(())
     }
 
-    fn wait_until_in_step(&mut self, end: Instant) -> Result<Vec<Option<Health>>, Error> {
+    fn wait_until_in_step(&mut self, end: Instant) -> Result<(Vec<Option<Health>>, Vec<Call>), Error> {
         loop {
             self.handle_notices()?;
-            let nodes = self.supervisor().state().nodes;
-            let health = self.watch.ask(&self.layout, &nodes);
-            let Some(text) = missing(&health, self.supervisor().cut()) else {
-                return Ok(health);
+            let state = self.supervisor().state();
+            let (calls, health) = (calls(&self.layout, &state), self.watch.ask(&self.layout, &state.nodes));
+            let mut absent = self.supervisor().cut().clone();
+            let open = calls.iter().find(|call| !call.is_settled() && !absent.contains(&call.link));
+            absent.extend(calls.iter().filter(|call| call.reached_by.is_none()).map(|call| call.link));
+            absent.retain(|link| topology::links(state.nodes.len()).contains(link));
+            let Some(text) = open.map(Call::to_string).or_else(|| missing(&health, &absent)) else {
+                return Ok((health, calls));
             };
             if Instant::now() >= end {
                 return Err(self.layout.not_in_step(START_LIMIT, text));
             }
             self.output.progress(&text);
-            self.interrupts.pause(START_PAUSE)?;
+            // A meeting may take seconds.
+            self.interrupts.pause(if open.is_some() { RUN_PAUSE } else { START_PAUSE })?;
         }
     }
 

@@ -87,6 +87,7 @@ impl Output {
         let took = self.started.elapsed().as_secs_f64();
         let mut lines =
             vec![self.colours.strong(&format!("{} nodes are in step after {took:.1} s.", report.nodes.len()))];
+        lines.extend(report.call_lines());
         lines.extend_from_slice(words);
         if let Some(page) = page {
             lines.extend([String::new(), "Watch and control it in a browser:".to_owned(), format!("  {page}")]);

@@ -47,7 +47,7 @@ fn a_plan_becomes_a_command_line() {
     let usual = Some(Addresses { listen: at(5), rpc: at(6), web: Some(at(4)), stratum: Some(at(3)) });
     plan.mining = None;
     assert_eq!(
-        line(&plan, usual, &[at(7), at(8)]),
+        line(&plan, usual, &[at(7).to_string(), at(8).to_string()]),
         format!(
             "{common} --listen 127.0.0.1:5 --rpc-listen 127.0.0.1:6 --web-listen 127.0.0.1:4 --payout {address} --max-outbound 0 --connect 127.0.0.1:7 --connect 127.0.0.1:8 --mine-name node-1"
         )

@@ -1,0 +1,152 @@
+//! The nodes of `testnet up --routers`: the first one is public, and each other one has a home with a router.
+//!
+//! All homes dial the public node by its address. Their other links are the usual ones, but they know each other by identity only, and must meet first.
+//! Each port of a node also has a door on this machine, so wallets, the control room and an attacker need not know about the routers.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex};
+
+use serde::Serialize;
+use serde_json::Value;
+use tally_rpc::client::ClientError;
+use tally_stage::topology::{self, Link};
+
+use super::links::{client, patient_client};
+use super::{Plan, Ports, lock};
+use crate::files::{self, Error, Layout};
+use crate::network::{NodeState, State};
+use crate::routers::{Door, Home, Internet, Router};
+
+/// The usual links, and one from each home to the public node.
+pub fn links(count: usize) -> Vec<Link> {
+    let mut links = topology::links(count);
+    links.extend((1..count).map(|from| Link { from, to: 0 }));
+    links.sort_unstable();
+    links.dedup();
+    links
+}
+
+#[derive(Debug)]
+pub struct Homes {
+    /// Of all nodes, with the public one.
+    pub routers: Vec<Router>,
+    public: SocketAddr,
+    /// By node. They are known as soon as all nodes have answered, and never change.
+    identities: Mutex<BTreeMap<usize, String>>,
+    _parts: (Internet, Vec<Home>, Vec<Door>),
+}
+
+impl Homes {
+    /// Makes the routers, and changes the plans so that the nodes start behind them. There must be one more plan than routers.
+    pub fn build(routers: &[Router], plans: &mut [Plan]) -> Result<Homes, Error> {
+        let routers: Vec<Router> = [&[Router::None], routers].concat();
+        let (mut internet, mut homes, mut doors) = (Internet::new()?, Vec::new(), Vec::new());
+        for (index, (plan, router)) in plans.iter_mut().zip(&routers).enumerate() {
+            let home = internet.add_home(*router)?;
+            let mut open = |port| {
+                doors.push(Door::open(&home.computer, port)?);
+                Ok::<u16, Error>(doors[doors.len() - 1].address.port())
+            };
+            let Ports { peers, rpc, explorer } = plan.ports.unwrap_or(Ports { peers: 0, rpc: 0, explorer: 0 });
+            plan.ports = Some(Ports { peers: open(peers)?, rpc: open(rpc)?, explorer: open(explorer)? });
+            plan.dials = links(routers.len()).iter().filter(|link| link.from == index).map(|link| link.to).collect();
+            plan.computer = Some(Arc::clone(&home.computer));
+            homes.push(home);
+        }
+        let public = SocketAddr::from((homes[0].address, doors[0].address.port()));
+        Ok(Homes { routers, public, identities: Mutex::default(), _parts: (internet, homes, doors) })
+    }
+
+    pub fn learn_identities(&self, layout: &Layout, nodes: &[NodeState]) -> Result<(), ClientError> {
+        for (index, node) in nodes.iter().enumerate() {
+            let info = patient_client(layout, node).map(|client| client.network_info()).transpose()?;
+            lock(&self.identities).extend(info.and_then(|info| Some((index, info.node_id?))));
+        }
+        Ok(())
+    }
+
+    /// What others dial to reach a node: an address or an identity.
+    pub fn address(&self, node: usize) -> Option<String> {
+        if node == 0 { Some(self.public.to_string()) } else { lock(&self.identities).get(&node).cloned() }
+    }
+}
+
+/// How a link has come about, as the node that dials it says.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Call {
+    #[serde(skip)]
+    pub link: Link,
+    pub from: String,
+    pub to: String,
+    pub routers: [Router; 2],
+    /// As in `getpeerinfo`; null without a connection.
+    pub reached_by: Option<String>,
+    /// Why there is no connection, if the node has said it.
+    pub problem: Option<String>,
+}
+
+impl Call {
+    /// Whether waiting longer changes nothing.
+    pub fn is_settled(&self) -> bool {
+        self.reached_by.is_some() || self.is_blocked()
+    }
+
+    fn is_blocked(&self) -> bool {
+        self.problem.as_ref().is_some_and(|problem| problem.contains("symmetric NAT"))
+    }
+}
+
+impl fmt::Display for Call {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let how = match self.reached_by.as_deref() {
+            Some("address") => "by its address",
+            Some("meeting") => "by its identity, after a meeting",
+            Some(_) => "by its identity",
+            None if self.is_blocked() => "not connected: these routers let no call through",
+            None => "not connected",
+        };
+        let [one, other] =
+            self.routers.map(|router| if router == Router::None { "public".to_owned() } else { router.to_string() });
+        write!(f, "{} ({one}) calls {} ({other}): {how}", self.from, self.to)
+    }
+}
+
+/// Asks the nodes how they have reached each other. Empty for a network without routers.
+pub fn calls(layout: &Layout, state: &State) -> Vec<Call> {
+    let ask = |node: &NodeState| {
+        let client = client(layout, node)?;
+        let peers: Vec<Value> = client.call("getpeerinfo", Vec::new()).ok()?;
+        Some((client.network_info().ok()?.node_id?, peers))
+    };
+    let nodes: Vec<_> =
+        state.nodes.iter().zip(&state.routers).map(|(node, router)| (node, *router, ask(node))).collect();
+    let describe = |link: Link| {
+        let ((from, own_router, own), (to, other_router, other)) = (&nodes[link.from], &nodes[link.to]);
+        let (mut reached_by, mut problem) = (None, None);
+        if let (Some((_, peers)), Some((id, _))) = (own, other) {
+            match peers.iter().find(|peer| peer["node_id"] == *id && peer["inbound"] == false) {
+                Some(peer) => reached_by = peer["reached_by"].as_str().map(str::to_owned),
+                None => problem = problem_with(layout, from, id),
+            }
+        }
+        Call {
+            link,
+            from: from.name.clone(),
+            to: to.name.clone(),
+            routers: [*own_router, *other_router],
+            reached_by,
+            problem,
+        }
+    };
+    links(nodes.len()).into_iter().map(describe).collect()
+}
+
+/// The last reason that a node has logged since its start for not reaching this identity.
+fn problem_with(layout: &Layout, node: &NodeState, id: &str) -> Option<String> {
+    let (log, start) = (files::read(&layout.node_log(&node.name)).ok()?, format!("cannot reach {id}: "));
+    let log = String::from_utf8_lossy(&log);
+    let mut since_start = log.lines().rev().take_while(|line| !line.contains(" INFO joining "));
+    since_start.find_map(|line| Some(line.split_once(&start)?.1.to_owned()))
+}
