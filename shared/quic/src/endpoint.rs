@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 
 use crate::finding::{Finding, Input};
 use crate::port::Port;
-use crate::session::{PEER, PeerStreams, QuicError, Sessions, server_config};
+use crate::session::{OPEN_TALK, PEER, PeerStreams, QuicError, Sessions, TALK, server_config};
 
 /// Callers that may be in their handshake at the same time. One network has [`MAX_TALKS_PER_GROUP`] of these places.
 const MAX_HANDSHAKES: usize = 256;
@@ -55,7 +55,7 @@ impl Quic {
         let finder = FinderConfig { id: Id(key.id().to_bytes()), secret, is_callable, own_addresses, groups };
 
         let (port, knocks) = Port::new(socket)?;
-        let server = is_callable.then(server_config).transpose()?;
+        let server = is_callable.then(|| server_config(&[PEER, TALK])).transpose()?;
         let (shared, runtime) = (Arc::clone(&port), Arc::new(TokioRuntime));
         let endpoint = Endpoint::new_with_abstract_socket(EndpointConfig::default(), server, shared, runtime)?;
         let sessions = Sessions { endpoint, key, genesis };
@@ -63,6 +63,15 @@ impl Quic {
         if let Some(callers) = callers {
             tokio::spawn(quic.clone().accept(callers, groups));
         }
+        Ok(quic)
+    }
+
+    /// Starts a port that accepts no peers, and introduces the nodes of any network that name it as their anchor.
+    pub fn start_meeting_point(socket: UdpSocket) -> io::Result<Quic> {
+        let (key, callers) = (NodeKey::generate().map_err(io::Error::other)?, Some(mpsc::channel(1).0));
+        let (genesis, groups) = (BlockHash::ZERO, AddressGroups::Public);
+        let quic = Quic::start(socket, QuicConfig { key, genesis, callers, external_address: None, groups })?;
+        quic.sessions.endpoint.set_server_config(Some(server_config(&[OPEN_TALK])?));
         Ok(quic)
     }
 

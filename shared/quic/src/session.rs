@@ -21,6 +21,8 @@ use tokio::time::timeout;
 /// The names by which a caller says what the connection is for (ALPN).
 pub(crate) const PEER: &[u8] = b"tally-peer/1";
 pub(crate) const TALK: &[u8] = b"tally-meet/1";
+/// A talk with a meeting point that belongs to no network. Callers offer both, and nodes accept only the first.
+pub(crate) const OPEN_TALK: &[u8] = b"tally-meet-open/1";
 
 /// Routers forget a silent connection after as little as 30 seconds.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
@@ -108,8 +110,8 @@ fn transport() -> Arc<TransportConfig> {
     Arc::new(config)
 }
 
-pub(crate) fn server_config() -> io::Result<ServerConfig> {
-    let tls = tally_tls::quic::answering(&[PEER, TALK]).map_err(io::Error::other)?;
+pub(crate) fn server_config(purposes: &[&[u8]]) -> io::Result<ServerConfig> {
+    let tls = tally_tls::quic::answering(purposes).map_err(io::Error::other)?;
     let mut config = ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(tls).map_err(io::Error::other)?));
     // A connection keeps the address that it has proved: limits and bans know it, and meeting points pass it on.
     config.transport_config(transport()).migration(false);
@@ -120,7 +122,8 @@ pub(crate) fn server_config() -> io::Result<ServerConfig> {
 impl Sessions {
     /// Connects to an address that has answered a knock.
     pub async fn call(&self, address: SocketAddr, purpose: &[u8], id: Option<NodeId>) -> Result<Session, QuicError> {
-        let tls = tally_tls::quic::calling(purpose).map_err(io::Error::other)?;
+        let mut tls = tally_tls::quic::calling(purpose).map_err(io::Error::other)?;
+        tls.alpn_protocols.extend((purpose == TALK).then(|| OPEN_TALK.to_vec()));
         let mut config = ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).map_err(io::Error::other)?));
         config.transport_config(transport());
         let connecting = self.endpoint.connect_with(config, address, "peer").map_err(io::Error::other)?;
@@ -148,15 +151,15 @@ impl Sessions {
     /// Peers compare their networks later, and can say what differs.
     fn binding(&self, connection: &Connection) -> io::Result<[u8; 32]> {
         let (mut secret, network) = ([0; 32], self.genesis.to_string());
-        let context = if is_talk(connection) { network.as_bytes() } else { &[] };
+        let context = if is_for(connection, TALK) { network.as_bytes() } else { &[] };
         let exported = connection.export_keying_material(&mut secret, b"EXPORTER-tallystick-identity", context);
         exported.map(|()| secret).map_err(|_| io::Error::other("TLS exports no secret"))
     }
 }
 
-fn is_talk(connection: &Connection) -> bool {
+fn is_for(connection: &Connection, purpose: &[u8]) -> bool {
     let data = connection.handshake_data().and_then(|data| data.downcast::<HandshakeData>().ok());
-    data.is_some_and(|data| data.protocol.as_deref() == Some(TALK))
+    data.is_some_and(|data| data.protocol.as_deref() == Some(purpose))
 }
 
 async fn in_time<T>(steps: impl Future<Output = Result<T, QuicError>>) -> Result<T, QuicError> {
@@ -181,7 +184,7 @@ impl Session {
                 // The keys of Noise are not used: QUIC encrypts already.
                 Step::Done(answer, secured) => {
                     AsyncWriteExt::write_all(&mut send, &answer).await?;
-                    let (address, is_talk) = (canonical(connection.remote_address()), is_talk(&connection));
+                    let (address, is_talk) = (canonical(connection.remote_address()), !is_for(&connection, PEER));
                     return Ok(Session { connection, peer: secured.peer, address, is_talk, send, receive });
                 }
             }

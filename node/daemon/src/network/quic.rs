@@ -40,6 +40,8 @@ const FIRST_PEER_PATIENCE: Duration = Duration::from_secs(15);
 pub(super) struct QuicPeers {
     pub port: Quic,
     pub is_preferred: bool,
+    /// The one that the owner has chosen, in place of peers.
+    meeting_point: Option<SocketAddr>,
     has_anchor: watch::Sender<bool>,
     /// What the log last said about each identity that cannot be reached.
     failures: Mutex<BTreeMap<NodeId, Option<Discriminant<NoWay>>>>,
@@ -51,15 +53,23 @@ pub(super) fn stand_in_for(id: NodeId) -> SocketAddr {
 
 impl Transport {
     /// Accepts peers on this socket from now on. The callers of `config` are replaced.
-    pub fn start_quic(&self, socket: UdpSocket, config: QuicConfig, is_preferred: bool) -> io::Result<()> {
+    pub fn start_quic(
+        &self,
+        socket: UdpSocket,
+        config: QuicConfig,
+        is_preferred: bool,
+        meeting_point: Option<SocketAddr>,
+    ) -> io::Result<()> {
         let (callers, mut called) = mpsc::channel::<PeerStreams>(1);
         let port = Quic::start(socket, QuicConfig { callers: Some(callers), ..config })?;
         let _ = self.quic.set(QuicPeers {
             port,
             is_preferred,
+            meeting_point,
             has_anchor: watch::Sender::new(false),
             failures: Mutex::default(),
         });
+        meeting_point.inspect(|address| self.wait_at(*address));
         let transport = self.clone();
         tokio::spawn(async move {
             while let Some(streams) = called.recv().await {
@@ -82,7 +92,8 @@ impl Transport {
 
     /// Lets the node wait for callers at this peer, and ask it for others.
     pub fn wait_at(&self, address: SocketAddr) {
-        if let Some(quic) = self.quic.get().filter(|_| !is_stand_in(address.ip())) {
+        let is_wanted = |quic: &&QuicPeers| quic.meeting_point.is_none_or(|chosen| chosen == address);
+        if let Some(quic) = self.quic.get().filter(is_wanted).filter(|_| !is_stand_in(address.ip())) {
             let (port, has_anchor) = (quic.port.clone(), quic.has_anchor.clone());
             tokio::spawn(async move {
                 port.add_anchor(address).await;

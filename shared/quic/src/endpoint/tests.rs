@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 
 use super::{Quic, QuicConfig};
 use crate::port::bind;
-use crate::session::{PEER, PeerStreams, QuicError, server_config};
+use crate::session::{PEER, PeerStreams, QuicError, TALK, server_config};
 
 struct End {
     quic: Quic,
@@ -58,7 +58,7 @@ async fn another_identity_is_refused() {
 #[tokio::test]
 async fn somebody_in_the_middle_is_noticed() {
     let (caller, called) = (start(&Params::devnet(), false), start(&Params::devnet(), true));
-    let middle = quinn::Endpoint::server(server_config().unwrap(), "127.0.0.1:0".parse().unwrap()).unwrap();
+    let middle = quinn::Endpoint::server(server_config(&[PEER]).unwrap(), "127.0.0.1:0".parse().unwrap()).unwrap();
     let (address, target) = (middle.local_addr().unwrap(), called.address);
     tokio::spawn(async move {
         let front = middle.accept().await.unwrap().await.unwrap();
@@ -106,4 +106,15 @@ async fn an_identity_is_found_in_its_network_only() {
     };
     assert_eq!((ours.address, home.callers.recv().await.unwrap().peer), (home.address, wallet.id));
     assert!(matches!(stranger.quic.call_identity(home.id).await, Err(QuicError::NoWay(NoWay::NobodyToAsk))));
+}
+
+#[tokio::test]
+async fn a_lone_meeting_point_talks_to_every_network() {
+    let socket = bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let (address, _point) = (socket.local_addr().unwrap(), Quic::start_meeting_point(socket).unwrap());
+    for params in [Params::devnet(), Params::testnet()] {
+        let sessions = start(&params, false).quic.sessions;
+        assert!(sessions.call(address, TALK, None).await.unwrap().is_talk);
+        assert!(sessions.call(address, PEER, None).await.is_err(), "it is nobody's peer");
+    }
 }

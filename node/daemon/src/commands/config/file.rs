@@ -67,7 +67,7 @@ impl ConfigFile {
 }
 
 /// Each key, what it takes, and an example.
-const FORMS: [(&str, &str, &str); 50] = [
+const FORMS: [(&str, &str, &str); 51] = [
     ("network", "the name of a network, or a network file", "'testnet'"),
     ("data-dir", "a directory", "'~/chain'"),
     ("index-engine", "fjall, sled or redb", "'fjall'"),
@@ -95,6 +95,7 @@ const FORMS: [(&str, &str, &str); 50] = [
     ("tor-password", "a password", "'correct horse'"),
     ("discover-lan", "true or false", "true"),
     ("quic", "accept, prefer or off", "'prefer'"),
+    ("meeting-point", "an IP address with a UDP port", "'192.0.2.1:8080'"),
     ("max-upload", "a number of megabytes a day", "500"),
     (
         "minimum-chain-work",

@@ -65,6 +65,7 @@ pub struct Config {
     pub encrypt_peers: bool,
     pub accept_plaintext: AcceptPlaintext,
     pub quic: UseQuic,
+    pub meeting_point: Option<SocketAddr>,
     pub rpc: RpcConfig,
     pub web_listen: Option<SocketAddr>,
     /// Only users and holders of tokens see the explorer.
@@ -141,6 +142,7 @@ impl Config {
             encrypt_peers: encrypt_peers(&given)?,
             accept_plaintext: settings.peers.accept_plaintext.unwrap_or_default(),
             quic: quic(&given)?,
+            meeting_point: settings.peers.meeting_point,
             rpc: rpc(&given, here(params.rpc_port))?,
             web_closed: settings.web_closed.unwrap_or(false),
             web_listen: settings.web_listen.map(|address| address.or(here(params.web_port))),
@@ -231,6 +233,9 @@ fn quic(given: &Given<'_>) -> Result<UseQuic> {
     }
     if peers.quic.is_some_and(|wanted| wanted != UseQuic::Off) {
         return Err(given.wrong("quic", reason).with_hint(format!("leave out --quic or {option}")));
+    }
+    if peers.meeting_point.is_some() {
+        return Err(given.wrong("meeting-point", reason).with_hint(format!("leave out --meeting-point or {option}")));
     }
     Ok(UseQuic::Off)
 }

@@ -6,6 +6,7 @@
 //! [`Config::resolve`](crate::commands::config::Config::resolve), where it gets its default.
 
 use std::convert::Infallible;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -236,6 +237,10 @@ pub struct PeerArgs {
     /// prefer (also call by it, before TCP) or off [default: accept; off with --proxy, --plaintext-peers or --max-inbound 0]
     #[arg(long, value_name = "USE", env = "TALLY_QUIC", value_parser = word::<UseQuic>(["accept", "prefer", "off"]))]
     pub quic: Option<UseQuic>,
+    /// Wait for callers at this UDP address, as IP:PORT, and ask it for identities: a public node, or a `testnet relay`
+    /// [default: up to three outbound peers]
+    #[arg(long, value_name = "ADDR", env = "TALLY_MEETING_POINT")]
+    pub meeting_point: Option<SocketAddr>,
     /// Do not encrypt connections, so that everybody can read them; other nodes accept such callers only from their own machine
     #[arg(long, value_name = "BOOL", env = "TALLY_PLAINTEXT_PEERS", num_args = 0..=1, default_missing_value = "true")]
     pub plaintext_peers: Option<bool>,

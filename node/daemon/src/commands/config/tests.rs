@@ -141,6 +141,7 @@ fn a_proxy_hides_the_node() {
     for (arguments, part) in [
         (["--discover-lan"].as_slice(), "announces on the LAN"),
         (&["--external-address", "192.0.2.1"], "tells peers the address"),
+        (&["--meeting-point", "192.0.2.1:8080"], "beside the proxy"),
         (&["--onion", "--tor-control", "0.0.0.0:1"], "--tor-control: nobody can connect"),
         (&["--onion", "--onion-target", "0.0.0.0"], "--onion-target: nobody can connect"),
         (&["--proxy", "0.0.0.0:9050"], "nobody can connect to 0.0.0.0:9050"),

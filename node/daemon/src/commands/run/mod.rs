@@ -273,7 +273,7 @@ fn start_quic(process: &Process, sockets: &Sockets, transport: &Transport) {
     let FindingConfig { own_address: external_address, groups, .. } = config.node.finding;
     let genesis = config.location.params.genesis_hash();
     let quic = QuicConfig { key: key.clone(), genesis, callers: None, external_address, groups };
-    let start = |socket| transport.start_quic(socket, quic, config.quic == UseQuic::Prefer);
+    let start = |socket| transport.start_quic(socket, quic, config.quic == UseQuic::Prefer, config.meeting_point);
     if let Err(error) = socket.try_clone().and_then(start) {
         tracing::warn!("cannot use QUIC: {error}. The node uses TCP only");
     }
