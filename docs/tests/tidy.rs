@@ -96,6 +96,7 @@ const EDGES: [(&str, &[&str], &[&str]); 29] = [
             "tally-stage",
             "tally-class",
             "tally-examiner",
+            "tally-quic",
             "tally-tls",
             "tally-web",
             "tally-wire",

@@ -79,6 +79,9 @@ const HELLO_MS: u64 = 10_000;
 /// Connections that have not said hello. The class has one address, like a flood, so this is for all together.
 const MOST_STRANGERS: usize = 200;
 
+/// A node's identity, in hexadecimal digits.
+const IDENTITY_DIGITS: usize = 64;
+
 /// How many times as many hashes the phones of an attacking half make.
 const ATTACKERS_FACTOR: u64 = 4;
 
@@ -91,6 +94,8 @@ pub struct Seat {
     heard_ms: u64,
     /// Whether its node runs. Some phones can only vote.
     pub has_node: bool,
+    /// Of a computer's node, which others can call directly.
+    identity: Option<String>,
     pub state: SeatState,
     /// Whether the lecturer has replaced its name.
     pub is_muted: bool,
@@ -297,6 +302,9 @@ impl Class {
         match (serde_json::from_str::<Phone>(text), seat) {
             (Ok(Phone::Hello { version, key, name }), None) => self.admit(caller, version, key, &name, now_ms),
             (Ok(Phone::Here {}), Some(_)) => self.say(caller, &ToPhone::Here {}),
+            (Ok(Phone::Identity { identity }), Some(seat)) => {
+                self.seats[seat].identity = Some(identity).filter(|identity| identity.len() == IDENTITY_DIGITS);
+            }
             (Ok(Phone::Ready {}), Some(seat)) => {
                 self.seats[seat].has_node = true;
                 self.version += 1;
@@ -372,7 +380,7 @@ impl Class {
             self.changed.insert(seat);
         }
         let it = &mut self.seats[seat];
-        (it.caller, it.has_node, it.heard_ms) = (Some(caller), false, now_ms);
+        (it.caller, it.has_node, it.identity, it.heard_ms) = (Some(caller), false, None, now_ms);
         self.strangers.remove(&caller);
         self.callers.insert(caller, seat);
         self.version += 1;
@@ -565,11 +573,19 @@ impl Class {
                 End::Seat(seat) => {
                     self.seats[seat].cables += 1;
                     if let Some(caller) = self.seats[seat].caller {
-                        self.say(caller, &ToPhone::Open { cable, peer: address_of(other), calls });
+                        let meeting = self.meeting(cable, seat, other).filter(|_| calls);
+                        self.say(caller, &meeting.unwrap_or(ToPhone::Open { cable, peer: address_of(other), calls }));
                     }
                 }
             }
         }
+    }
+
+    /// Two computers try to connect without the cable.
+    fn meeting(&self, cable: u32, seat: usize, other: End) -> Option<ToPhone> {
+        let End::Seat(other) = other else { return None };
+        let (_, identity) = self.seats[seat].identity.as_ref().zip(self.seats[other].identity.clone())?;
+        Some(ToPhone::Meet { cable, identity, name: self.seats[other].name.clone() })
     }
 
     /// `knows` is the end that has hung up, and need not be told.

@@ -27,6 +27,10 @@ pub enum Phone {
     },
     /// Said every few seconds. A phone that is silent sleeps.
     Here {},
+    /// Before `ready`, from a computer whose node others can call by this identity.
+    Identity {
+        identity: String,
+    },
     /// The node runs, and wants peers.
     Ready {},
     /// How the node is, whenever that has changed.
@@ -79,6 +83,12 @@ pub enum ToPhone {
         cable: u32,
         peer: SocketAddr,
         calls: bool,
+    },
+    /// In place of `open`, if both ends have an identity: the node calls this one, and uses the cable only if that fails.
+    Meet {
+        cable: u32,
+        identity: String,
+        name: String,
     },
     Close {
         cable: u32,

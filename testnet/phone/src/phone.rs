@@ -275,6 +275,8 @@ impl Phone {
             ToPhone::Mine { rate, taps } => self.miner.set(rate, taps),
             ToPhone::MineNow {} => self.miner.is_ordered = true,
             ToPhone::Date { date_ms } => self.set_date(now, date_ms),
+            // A phone names no identity.
+            ToPhone::Meet { .. } => {}
             // The page shows these.
             ToPhone::Here {} | ToPhone::Refused { .. } | ToPhone::Question(_) | ToPhone::Lock { .. } => {}
         }

@@ -259,3 +259,19 @@ fn a_flood_of_connections_that_say_nothing_ends() {
     assert_eq!(left(&class.take()), MOST_STRANGERS);
     assert!(class.seats()[0].is_awake());
 }
+
+#[test]
+fn only_two_computers_call_by_identity() {
+    let mut class = class(&["Phone"]);
+    for (caller, name, digit) in [(1, "Mia", "a"), (2, "Ben", "b")] {
+        hello(&mut class, caller, &format!("{KEY}{caller}"), name);
+        class.hear(caller, &json!({ "say": "identity", "identity": digit.repeat(64) }).to_string(), 0);
+        class.hear(caller, r#"{"say":"ready"}"#, 0);
+    }
+    let todo = class.take();
+    let meetings = |caller| {
+        let said = heard(&todo, caller).into_iter().filter(|said| said["say"] == "meet");
+        said.map(|said| json!([said["name"], said["identity"]])).collect::<Vec<_>>()
+    };
+    assert_eq!([0, 1, 2].map(meetings), [vec![], vec![], vec![json!(["Mia", "a".repeat(64)])]]);
+}

@@ -25,6 +25,7 @@ use tally_sim::labs::whole;
 use tally_stage::controls::Action;
 
 use crate::control::class::relay::{self, RelayArgs};
+use crate::control::class::student::{self, JoinArgs};
 use crate::control::remote::{self, WatchArgs};
 use crate::files::{Error, Layout};
 use crate::labs::{self, LabArgs};
@@ -248,6 +249,8 @@ Examples:
     Watch(WatchArgs),
     /// Let phones and a class meet that cannot reach each other directly (`up --class --relay`)
     Relay(RelayArgs),
+    /// Take part in a class with this computer: a real node and a wallet in the lecturer's network
+    Join(JoinArgs),
     /// Measure simulated networks and compare them with theory
     Lab(LabArgs),
     /// Examine a node that you wrote, in any language, and name the rule that it breaks
@@ -274,6 +277,7 @@ pub fn run(args: Args) -> Result<(), Error> {
         Command::Mission(args) => return mission::run(&args),
         Command::Watch(args) => return remote::run(&args),
         Command::Relay(args) => return relay::run(&args),
+        Command::Join(args) => return student::run(&args),
         Command::Lab(args) => return labs::run(args.lab),
         Command::Examine(args) => return examine::run(&args),
         Command::Worksheet(args) => return worksheet::run(&args),

@@ -56,6 +56,8 @@ pub enum Error {
     Wallet { command: String, reason: String },
     #[error("port {port} ({purpose}) is in use by another program")]
     PortInUse { port: u16, purpose: String },
+    #[error("cannot join the class at {address}: {reason}")]
+    NoClass { address: String, reason: String },
     #[error("cannot make routers on this machine: {reason}")]
     NoRouters { reason: String },
     /// A node ended, or does not answer, where all nodes are needed. `how` is a verb phrase.

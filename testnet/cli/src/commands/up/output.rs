@@ -118,6 +118,7 @@ impl Output {
             let picture = code.render::<Dense1x2>().build();
             picture.lines().for_each(|line| self.say(&format!("\u{1b}[30;107m{line}\u{1b}[0m")));
         }
+        self.say(&format!("Computers join with `testnet join {address} --name NAME`"));
         if !has_program {
             self.say("note: phones can only vote, because the program for their nodes is missing; in the source, testnet/phones builds it");
         }

@@ -1,10 +1,11 @@
-//! The lecturer's end of a relay: one connection, through which all phones speak.
+//! The lecturer's end of a relay: one connection, through which all phones speak. A student's computer opens its own in the same way.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::http::HeaderMap;
 use futures_util::{SinkExt, StreamExt};
 use tally_class::frames::Relayed;
 use tally_process::lines;
@@ -16,16 +17,16 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::ServerName;
-use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{self, Message};
+use tokio_tungstenite::{WebSocketStream, client_async};
 
 use super::bridge::ClassBridge;
 use super::line::{Line, Queue};
 use super::relay::SECRET_HEADER;
 
 /// Before the next attempt to connect.
-const PAUSE: Duration = Duration::from_secs(2);
+pub const PAUSE: Duration = Duration::from_secs(2);
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 
@@ -44,7 +45,9 @@ pub async fn keep(bridge: Arc<ClassBridge>, relay: String) {
     }
 }
 
-trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+pub type Socket = WebSocketStream<Box<dyn Stream>>;
+
+pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
 
 /// Opens a connection, with TLS for `https://`.
@@ -61,23 +64,32 @@ async fn connect(relay: &SiteUrl) -> io::Result<Box<dyn Stream>> {
     Ok(Box::new(TlsConnector::from(Arc::new(config)).connect(name, stream).await?))
 }
 
+/// Opens the WebSocket at a path below a server's address. Also returns the headers of the answer.
+pub async fn open_socket(server: &SiteUrl, path: &str, secret: Option<&str>) -> Result<(Socket, HeaderMap), String> {
+    let url = format!("{server}/{path}").replacen("http", "ws", 1);
+    let mut request = url.into_client_request().map_err(|error| error.to_string())?;
+    if let Some(secret) = secret {
+        request.headers_mut().insert(SECRET_HEADER, secret.parse().map_err(|_| "the class has no secret")?);
+    }
+    let opening = async {
+        let stream = connect(server).await.map_err(|error| explain(&error))?;
+        let (socket, answer) = client_async(request, stream).await.map_err(|error| match error {
+            tungstenite::Error::Http(answer) => {
+                let (status, body) = (answer.status(), answer.into_body().unwrap_or_default());
+                let text = String::from_utf8_lossy(&body).trim().to_owned();
+                // Other servers answer with a whole page.
+                if text.is_empty() || text.starts_with('<') { format!("it answers {status}") } else { text }
+            }
+            error => error.to_string(),
+        })?;
+        Ok((socket, answer.into_parts().0.headers))
+    };
+    timeout(CONNECT_LIMIT, opening).await.unwrap_or_else(|_| Err("it does not answer".to_owned()))
+}
+
 async fn call(bridge: &Arc<ClassBridge>, relay: &str) -> Result<(), String> {
     let relay: SiteUrl = relay.parse().map_err(|error: SiteUrlError| error.to_string())?;
-    let stream = match timeout(CONNECT_LIMIT, connect(&relay)).await {
-        Ok(stream) => stream.map_err(|error| explain(&error))?,
-        Err(_) => return Err("it does not answer".to_owned()),
-    };
-    let url = format!("{relay}/{}/class", bridge.code()).replacen("http", "ws", 1);
-    let mut request = url.into_client_request().map_err(|error| error.to_string())?;
-    let secret = bridge.secret().parse().map_err(|_| "the class has no secret")?;
-    request.headers_mut().insert(SECRET_HEADER, secret);
-    let (socket, _) = client_async(request, stream).await.map_err(|error| match error {
-        tungstenite::Error::Http(answer) => {
-            let body = answer.into_body().unwrap_or_default();
-            String::from_utf8_lossy(&body).trim().to_owned()
-        }
-        error => error.to_string(),
-    })?;
+    let (socket, _) = open_socket(&relay, &format!("{}/class", bridge.code()), Some(bridge.secret())).await?;
     bridge.relay_is(None);
     let (line, queue) = Line::new();
     let (mut to_relay, mut from_relay) = socket.split();

@@ -1,5 +1,7 @@
 //! `testnet relay`: a meeting point for a class whose Wi-Fi keeps devices apart. The lecturer's machine and the phones both call it, and it passes on what they
 //! say. Cables between nodes are encrypted, so it cannot read them; it can read names and votes. It keeps nothing.
+//!
+//! At the UDP port with the same number, it introduces the nodes of students' computers to each other, so that they need it less.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -14,8 +16,10 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use clap::Args as ClapArgs;
 use tally_class::frames::{MAX_RELAYED_BYTES, Relayed};
+use tally_process::lines;
 use tally_process::listen::ListenAddress;
 use tally_process::system::raise_open_files;
+use tally_quic::Quic;
 use tally_tls::server::ServerCertificate;
 use tally_web::listener::Limited;
 use tally_web::security::{AllowedHosts, protect_site};
@@ -34,13 +38,16 @@ use crate::terminal::{Interrupts, show_warnings, tell_line};
 /// Proves that a class belongs to who calls.
 pub const SECRET_HEADER: &str = "x-tally-class";
 
+/// The UDP port at which the relay introduces nodes. Behind a proxy, the address of the page has another one.
+pub const MEETING_HEADER: &str = "x-tally-meeting-port";
+
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
 Examples:
   testnet relay --listen 0.0.0.0:8080                                       on a server that everybody can reach
   testnet relay --listen 0.0.0.0:443 --tls-certificate site.pem --allow-host relay.example.org
 
-Then start the class with `testnet up --class --relay http://SERVER:8080`.")]
+Then start the class with `testnet up --class --relay http://SERVER:8080`. Open the port for TCP and for UDP.")]
 pub struct RelayArgs {
     /// Accept calls at this address, port or both; port 0 means any free port
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:8080")]
@@ -67,6 +74,7 @@ pub struct RelayArgs {
 struct Relay {
     args: RelayArgs,
     program: Option<Vec<u8>>,
+    meeting_port: Option<u16>,
     classes: Mutex<BTreeMap<String, Arc<Meeting>>>,
 }
 
@@ -107,7 +115,15 @@ pub fn run(args: &RelayArgs) -> Result<(), Error> {
     let encryption = certificate.map(|own| Encryption { certificate: Arc::new(own), asks_clients: false });
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().map_err(failed)?;
     let connections = (usize::from(args.phones) + 20) * usize::from(args.classes);
-    let relay = Relay { args: args.clone(), program: find_program(), classes: Mutex::default() };
+    let meeting_point = runtime.block_on(async { Quic::start_meeting_point(tally_quic::bind(address)?) });
+    if let Err(error) = &meeting_point {
+        lines::say(&format!(
+            "warning: cannot use UDP port {}: {error}; the relay carries all connections",
+            address.port()
+        ));
+    }
+    let meeting_port = meeting_point.is_ok().then_some(address.port());
+    let relay = Relay { args: args.clone(), program: find_program(), meeting_port, classes: Mutex::default() };
     let hosts = AllowedHosts::new(&args.allow_host).with_public(args.public_url.clone());
     runtime.spawn(async move {
         let Ok(listener) = tokio::net::TcpListener::from_std(listener) else { return };
@@ -155,7 +171,7 @@ async fn phone(State(relay): State<Arc<Relay>>, Path(class): Path<String>, upgra
     if lock(&meeting.phones).len() >= relay.args.phones.into() {
         return (StatusCode::SERVICE_UNAVAILABLE, "the class is full\n").into_response();
     }
-    limited(upgrade).on_upgrade(|socket| async move {
+    let mut answer = limited(upgrade).on_upgrade(|socket| async move {
         let number = meeting.next_phone.fetch_add(1, Ordering::Relaxed);
         let (line, queue) = Line::new();
         lock(&meeting.phones).insert(number, line);
@@ -171,7 +187,11 @@ async fn phone(State(relay): State<Arc<Relay>>, Path(class): Path<String>, upgra
         }
         lock(&meeting.phones).remove(&number);
         send(Relayed::Gone);
-    })
+    });
+    if let Some(port) = relay.meeting_port {
+        answer.headers_mut().insert(MEETING_HEADER, port.into());
+    }
+    answer
 }
 
 async fn lecturer(

@@ -1,0 +1,233 @@
+//! What `testnet join` keeps on a student's computer: a directory with the seat and the wallet, and a node.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use serde::{Deserialize, Serialize};
+use tally_class::words::SeatState;
+use tally_launch::NodeProcess;
+use tally_primitives::address::Address;
+use tally_primitives::hash::{BlockHash, LockHash};
+use tally_primitives::miner_name::MinerName;
+use tally_primitives::params::Params;
+use tally_primitives::printable::one_line;
+use tally_process::files::FileLock;
+use tally_process::shell;
+use tally_process::system::CommandExt;
+use tally_rpc::client::{Client, ClientError, Timeouts};
+use tally_rpc::network::PeerInfo;
+
+use crate::control::access::new_token;
+use crate::files::{self, Error, Layout};
+use crate::network::wallets::{self, RpcEndpoint};
+use crate::network::{Addresses, Programs, Wallet, rules};
+use crate::nodes::processes::End;
+use crate::nodes::{end_ours, signal};
+use crate::terminal::{Interrupts, print_line};
+
+/// With the name of a network's node, one that a killed run has left is found again.
+const NODE: &str = "node-1";
+const OWNER: &str = "my";
+const SEAT_FILE: &str = "seat.json";
+const PEOPLE_FILE: &str = "people.txt";
+
+const STOP_LIMIT: Duration = Duration::from_secs(10);
+const MINE_LIMIT: Duration = Duration::from_secs(120);
+const TIMEOUTS: Timeouts = Timeouts { connect: Duration::from_secs(5), call: Duration::from_secs(10) };
+
+/// `seat.json`: what lasts from one lesson to the next.
+#[derive(Serialize, Deserialize)]
+pub struct Seat {
+    /// The secret by which the class knows the seat.
+    pub key: String,
+    pub name: String,
+    /// Where the class pays, and the node mines.
+    address: Option<Address>,
+}
+
+/// The directory, for this process alone.
+pub struct Desk {
+    pub seat: Seat,
+    layout: Layout,
+    programs: Programs,
+    _lock: FileLock,
+}
+
+impl Desk {
+    pub fn open(dir: &Path, name: Option<String>, usual_name: impl FnOnce() -> Option<String>) -> Result<Desk, Error> {
+        let (programs, layout) = (Programs::find()?, Layout::create(Some(dir))?);
+        let (shown, path) = (layout.dir().display(), layout.dir().join(SEAT_FILE));
+        let other_dir = |problem: &str| Error::bad(format!("{shown} {problem}: choose another --dir"));
+        if !path.exists() && layout.names()?.iter().any(|name| layout.dir().join(name) != layout.lock_file()) {
+            return Err(other_dir("holds files that `testnet join` has not made"));
+        }
+        let lock = layout.lock(Duration::ZERO).map_err(|error| match error {
+            Error::InUse { .. } => other_dir("is in use by another `testnet join`"),
+            error => error,
+        })?;
+        let mut seat = match files::read_if_there(&path)? {
+            Some(text) => serde_json::from_str(&text).map_err(|_| other_dir(&format!("has a damaged {SEAT_FILE}")))?,
+            None => Seat { key: new_token()?, name: usual_name().unwrap_or_default(), address: None },
+        };
+        seat.name = name.unwrap_or(seat.name);
+        let desk = Desk { seat, layout, programs, _lock: lock };
+        desk.save()?;
+        end_ours(&desk.layout, STOP_LIMIT);
+        Ok(desk)
+    }
+
+    fn save(&self) -> Result<(), Error> {
+        files::replace_private(&self.layout.dir().join(SEAT_FILE), &files::json(&self.seat)?)
+    }
+
+    /// Saves the network file of the class, unless the directory has the chain of another one.
+    pub fn accept_network(&self, text: &str) -> Result<Params, Error> {
+        let unusable = |error| Error::bad(one_line(&format!("the class's network cannot be used: {error}")));
+        // The class decides who is linked to whom.
+        let params = Params { seeds: Vec::new(), ..Params::from_toml(text).map_err(unusable)? };
+        if self.layout.network_file().exists() && rules::load(&self.layout)?.genesis_hash() != params.genesis_hash() {
+            let dir = self.layout.dir().display();
+            return Err(Error::bad(format!(
+                "{dir} has the chain of another class, or an earlier one: choose another --dir"
+            )));
+        }
+        files::replace(&self.layout.network_file(), &params.to_toml())?;
+        Ok(params)
+    }
+
+    /// Writes down who can be paid, with addresses of the same network as `own`.
+    pub fn list_people(&self, people: &BTreeMap<LockHash, String>, own: &Address) -> Result<(), Error> {
+        let mut people: Vec<(&String, &LockHash)> = people.iter().map(|(lock, name)| (name, lock)).collect();
+        people.sort_unstable();
+        let line = |(name, lock): (&String, &LockHash)| format!("{}  {name}\n", Address { lock: *lock, ..own.clone() });
+        files::replace(&self.layout.dir().join(PEOPLE_FILE), &people.into_iter().map(line).collect::<String>())
+    }
+
+    /// The wallet's address. Makes the wallet if there is none.
+    fn address(&mut self, params: &Params) -> Result<Address, Error> {
+        if let Some(address) = &self.seat.address {
+            return Ok(Address::new(params.address_prefix.clone(), address.lock));
+        }
+        let wallet = Wallet::of(&self.programs.wallet, &self.layout, OWNER);
+        let address = if self.layout.wallet(OWNER).exists() { wallet.address()? } else { wallet.create()? };
+        self.seat.address = Some(address.clone());
+        self.save()?;
+        Ok(address)
+    }
+}
+
+/// The student's node. Dropping it stops the node.
+pub struct Computer {
+    pub client: Arc<Client>,
+    pub identity: String,
+    pub listen: SocketAddr,
+    pub has_meeting_point: bool,
+    pub address: Address,
+    miner_name: Option<MinerName>,
+    process: NodeProcess,
+    mining: Option<JoinHandle<()>>,
+}
+
+impl Computer {
+    pub fn start(
+        desk: &mut Desk,
+        params: &Params,
+        name: &str,
+        meeting_point: Option<SocketAddr>,
+        interrupts: &Interrupts,
+    ) -> Result<Computer, Error> {
+        let (address, miner_name) = (desk.address(params)?, name.parse::<MinerName>().ok());
+        let Desk { layout, programs, .. } = &*desk;
+        let mut command = programs.node.command();
+        command.arg("run").arg("--network").arg(layout.network_file()).arg("--data-dir").arg(layout.node_dir(NODE));
+        command.args(["--rpc-listen", "127.0.0.1:0", "--web-listen", "127.0.0.1:0", "--max-outbound", "0"]);
+        // Callers through cables seem to be on this machine.
+        command.args(["--accept-plaintext", "none", "--mine-limit", "0", "--mine", &address.to_string()]);
+        command.args(miner_name.as_ref().map(|name| format!("--mine-name={}", name.as_str())));
+        match meeting_point {
+            Some(point) => command.args(["--listen", "0", "--meeting-point", &point.to_string()]),
+            None => command.args(["--listen", "127.0.0.1:0", "--quic", "off"]),
+        };
+        // Ctrl-C in a terminal reaches the whole process group. We stop the node ourselves.
+        command.process_group(0);
+        let mut process = NodeProcess::start(command, &layout.node_dir(NODE), &layout.node_log(NODE))?;
+        let file = loop {
+            match process.ready() {
+                Some(file) => break file,
+                None => check(&mut process).and_then(|()| interrupts.pause(Duration::from_millis(20)))?,
+            }
+        };
+        let (client, addresses) = (Arc::new(process.client(&file, TIMEOUTS)), Addresses::from(file));
+        let identity =
+            client.network_info().map_err(|error| Error::node("the node", error))?.node_id.unwrap_or_default();
+        wallets::configure(layout, &[OWNER], &[RpcEndpoint { url: addresses.rpc_url(), cookie: layout.cookie(NODE) }])?;
+
+        let wallet = format!("{} --wallet {}", programs.wallet.typed(), shell::word(layout.wallet(OWNER)));
+        print_line(&format!("Your node runs until Ctrl-C. Its explorer: {}", addresses.web_url().unwrap_or_default()))?;
+        print_line(&format!("Try in another terminal:\n  {wallet} balance\n  {wallet} send ADDRESS 1"))?;
+        print_line(&format!("The addresses of the others are in {}.", layout.dir().join(PEOPLE_FILE).display()))?;
+        let (listen, has_meeting_point) = (addresses.listen, meeting_point.is_some());
+        Ok(Computer { client, identity, listen, has_meeting_point, address, miner_name, process, mining: None })
+    }
+
+    /// Fails if the node has ended.
+    pub fn check(&mut self) -> Result<(), Error> {
+        check(&mut self.process)
+    }
+
+    pub fn look(&self) -> Result<(SeatState, Vec<PeerInfo>), ClientError> {
+        let (chain, mempool) = (self.client.blockchain_info()?, self.client.mempool_info()?.size);
+        let peers = self.client.peer_info()?;
+        let state = SeatState {
+            height: chain.blocks,
+            tip: chain.bestblockhash,
+            mempool: u32::try_from(mempool).unwrap_or(u32::MAX),
+            peers: u32::try_from(peers.len()).unwrap_or(u32::MAX),
+            lock: Some(self.address.lock),
+            ..SeatState::default()
+        };
+        Ok((state, peers))
+    }
+
+    pub fn has_mined(&self, block: &BlockHash) -> bool {
+        self.client.block(block).is_ok_and(|block| block.miner.is_some() && block.miner == self.miner_name)
+    }
+
+    /// A node that misses this learns the date with the next block that the lecturer orders.
+    pub fn set_date(&self, since_epoch: Duration) {
+        let ahead = since_epoch.saturating_sub(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default());
+        let _ = self.client.set_clock_ahead(u32::try_from(ahead.as_secs()).unwrap_or(u32::MAX));
+    }
+
+    /// In hashes a second. A node that misses this hears it again when somebody comes or leaves.
+    pub fn set_rate(&self, rate: u64) {
+        let _ = self.client.set_mining_limit(Some(rate as f64));
+    }
+
+    pub fn mine_now(&mut self) {
+        if self.mining.as_ref().is_none_or(JoinHandle::is_finished) {
+            let (client, address) = (Arc::clone(&self.client), self.address.clone());
+            // The lecturer sees it if no block comes.
+            self.mining = Some(thread::spawn(move || drop(client.generate_one(MINE_LIMIT, &address))));
+        }
+    }
+}
+
+impl Drop for Computer {
+    fn drop(&mut self) {
+        if self.check().is_ok() {
+            signal(self.process.pid(), End::Ask);
+            self.process.wait(STOP_LIMIT);
+        }
+    }
+}
+
+fn check(process: &mut NodeProcess) -> Result<(), Error> {
+    let Ok(Some(status)) = process.status() else { return Ok(()) };
+    let log = one_line(process.log().lines().last().unwrap_or_default());
+    Err(Error::NodeFailed { name: "the node".to_owned(), how: format!("ended ({status})"), log })
+}
