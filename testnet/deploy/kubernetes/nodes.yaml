@@ -54,6 +54,7 @@ spec:
               valueFrom: {secretKeyRef: {name: rpc, key: password}}
           ports:
             - {name: peers, containerPort: 39740}
+            - {name: peers-quic, containerPort: 39740, protocol: UDP}
             - {name: rpc, containerPort: 39741}
             - {name: web, containerPort: 39742}
             - {name: stratum, containerPort: 3333}
@@ -101,6 +102,7 @@ spec:
   selector: {app: node}
   ports:
     - {name: peers, port: 39740, targetPort: peers}
+    - {name: peers-quic, port: 39740, targetPort: peers-quic, protocol: UDP}
     - {name: rpc, port: 39741, targetPort: rpc}
 ---
 # Miners and wallets can use any node that is in step.
