@@ -68,7 +68,7 @@ fn it_builds_and_starts_the_network() {
     let root = testnet.parent().expect("a directory").display().to_string();
     let elsewhere = machine.path("elsewhere").display().to_string();
     assert_eq!(stdout, [elsewhere, "testnet up --nodes 2 a b".to_owned(), format!("dir={}/data", testnet.display())]);
-    let build = "build --release --locked -p tallystick";
+    let build = "build --release --locked --config testnet/first-build.toml -p tallystick";
     assert_eq!(machine.called(), [root, build.to_owned(), "target=".to_owned()]);
     for program in ["miner", "node", "testnet", "wallet"] {
         let link = fs::read_link(machine.path("target/release").join(program)).expect("a link");
