@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use std::sync::Mutex;
+use std::thread;
+
 use tally_docs::console::{self, Step};
 use tally_docs::markdown::{self, Fence};
 use tally_docs::programs;
@@ -115,22 +118,32 @@ fn nothing_is_left_to_fill_in() {
 
 #[test]
 fn commands_print_what_the_book_says() {
-    let mut checked = 0;
-    let mut complaints = Vec::new();
+    let mut blocks = Vec::new();
     for page in markdown::all_pages() {
         let (fences, _) = markdown::split(&page.text);
-        for fence in fences.iter().filter(|fence| console::is_checked(fence)) {
+        let checked = fences.iter().filter(|fence| console::is_checked(fence));
+        blocks.extend(checked.map(|fence| (format!("{}:{}", page.path, fence.line), console::steps(fence))));
+    }
+    assert!(!blocks.is_empty(), "the book has no block that is checked");
+    let (waiting, complaints) = (Mutex::new(blocks.into_iter()), Mutex::new(Vec::new()));
+    let next = || waiting.lock().expect("nobody panics with it").next();
+    let check = || {
+        while let Some((place, steps)) = next() {
             let home = tempfile::tempdir().expect("a temporary folder can be made");
-            for step in console::steps(fence) {
-                checked += 1;
+            for step in steps {
                 if let Some(problem) = step_problem(&step, home.path()) {
-                    complaints.push(format!("{}:{}: $ {}\n{problem}", page.path, fence.line, step.command));
+                    let complaint = format!("{place}: $ {}\n{problem}", step.command);
+                    complaints.lock().expect("nobody panics with it").push(complaint);
                 }
             }
         }
-    }
-    assert_none("commands that print something else", &complaints);
-    assert!(checked > 0, "the book has no block that is checked");
+    };
+    // Each block has a home of its own, so two can run at a time.
+    thread::scope(|scope| {
+        scope.spawn(check);
+        check();
+    });
+    assert_none("commands that print something else", &complaints.into_inner().expect("nobody has panicked"));
 }
 
 fn step_problem(step: &Step, home: &std::path::Path) -> Option<String> {

@@ -9,7 +9,7 @@ use std::{env, fs, process, thread};
 use tally_examiner::exam::Setup;
 use tally_examiner::examine;
 use tally_examiner::report::{Answer, Result as Outcome};
-use tally_examiner::stages::{Question, RuleId};
+use tally_examiner::stages::{Question, RuleId, STAGES};
 use tally_examiner::student::Given;
 
 const NODE: &str = include_str!("../../student/node.py");
@@ -50,7 +50,14 @@ fn our_node() -> PathBuf {
     tally_launch::build::programs_beside(this.parent().expect("target/debug/deps"), &["node", "testnet"]).join("node")
 }
 
-fn assert_full_points(answers: Vec<Answer>) {
+/// Most questions wait for the node, so the stages are examined at the same time.
+fn assert_full_points(examine_stage: impl Fn(usize) -> Vec<Answer> + Sync) {
+    let examine_stage = &examine_stage;
+    let answers: Vec<Answer> = thread::scope(|scope| {
+        let stages: Vec<_> = (1..=STAGES.len()).map(|stage| scope.spawn(move || examine_stage(stage))).collect();
+        stages.into_iter().flat_map(|stage| stage.join().expect("the stage is examined")).collect()
+    });
+    assert_eq!(answers.len(), STAGES.iter().map(|stage| stage.questions.len()).sum::<usize>());
     let wrong = answers.into_iter().filter(|answer| answer.result != Outcome::Right);
     let wrong: Vec<String> = wrong.map(|answer| answer.in_words()).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
@@ -66,7 +73,8 @@ fn our_own_node_has_full_points() {
     let program = ["sh".into(), "-c".into(), start.into(), our_node().into_os_string(), "run".into()];
     let program = program.into_iter().chain(words.map(OsString::from));
     let options = ["--max-outbound=0", "--connect={peers}", "--mine={mine}", "--plaintext-peers"].map(OsString::from);
-    assert_full_points(examine_program(program.chain(options), 60, |_, _| true));
+    let program: Vec<OsString> = program.chain(options).collect();
+    assert_full_points(|wanted| examine_program(program.clone(), 60, |stage, _| stage == wanted));
 }
 
 #[test]
@@ -74,7 +82,7 @@ fn the_smallest_node_has_full_points() {
     if !crate::has_python() {
         return;
     }
-    assert_full_points(examined(NODE, 60, |_, _| true));
+    assert_full_points(|wanted| examined(NODE, 60, |stage, _| stage == wanted));
 }
 
 /// Rules that others cover: bits that are too easy are also not those that the difficulty rule asks for, this node judges an
@@ -149,7 +157,7 @@ fn answers_have_a_page() {
         let words = line.trim_start_matches('#').trim().to_lowercase();
         words.chars().filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-')).collect::<String>().replace(' ', "-")
     };
-    for stage in &tally_examiner::stages::STAGES {
+    for stage in &STAGES {
         let page = fs::read_to_string(book.join("write-your-own-node.md")).expect("the page exists");
         assert!(
             page.lines().filter(|line| line.starts_with("## ")).any(|line| anchor(line) == stage.place),
