@@ -38,10 +38,44 @@ const KINDS = {
     stage: null,
 };
 const HEADING = /^(#{1,2})\s+(.*?)\s*$/;
-const MINUTES = /\s*\((\d+(?:[.,]\d+)?)[\s\u00a0]*(?:\p{L}+\.?)?\)$/u;
+/** What people and their editors make of a heading: indented, without the space, with more signs, or with a backslash before each. */
+const LOOSE_HEADING = /^\s*((?:\\?#)+)\s*(.*?)\s*$/;
+const DURATION = /\s*\((\d+(?:[.,]\d+)?)\s*(?:(\p{L}+)\.?)?\)$/u;
+/** Any other word means minutes, because plans may be in any language. */
+const HOURS = /^(?:h|hrs?|hours?|heures?|horas?|or[ae]|uur|st|std|stunden?|ч|час\p{L}*)$/iu;
+const SECONDS = /^(?:s|se[ckg]\p{L}*|с|сек\p{L}*|秒)$/iu;
+/** The code page in which Windows saves text for these languages. Most others have windows-1252. */
+const CODE_PAGES = {
+    "windows-1250": ["cs", "hr", "hu", "pl", "ro", "sk", "sl"],
+    "windows-1251": ["be", "bg", "mk", "ru", "uk"],
+    "windows-1253": ["el"],
+    "windows-1254": ["tr"],
+    "windows-1255": ["he"],
+    "windows-1256": ["ar", "fa"],
+    "windows-1257": ["et", "lt", "lv"],
+    "shift_jis": ["ja"],
+    "euc-kr": ["ko"],
+    "gbk": ["zh"],
+};
 const SHOWN = /^(\w+)\s*:\s*(.*?)\s*$/;
 const ITEM = /^\s*[-*]\s+/;
 const WORLD = /^(?:.*#)?(v\d+(?:&.*)?)$/;
+
+/**
+ * The text of a file. One that is not Unicode does not name its code page, so the language of the browser decides.
+ * @param {Uint8Array} bytes
+ * @param {string} locale Such as de-AT.
+ */
+export function decodePlan(bytes, locale) {
+    if (bytes[0] === 0xff && bytes[1] === 0xfe) return new TextDecoder("utf-16le").decode(bytes);
+    if (bytes[0] === 0xfe && bytes[1] === 0xff) return new TextDecoder("utf-16be").decode(bytes);
+    try {
+        return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    } catch {
+        const page = Object.keys(CODE_PAGES).find((name) => CODE_PAGES[name].includes(locale.split("-")[0]));
+        return new TextDecoder(page ?? "windows-1252").decode(bytes);
+    }
+}
 
 /**
  * @param {string} text
@@ -55,23 +89,22 @@ export function readPlan(text) {
     let part = plan;
     /** The line of a heading that nothing has followed yet. */
     let heading = 0;
-    const lines = text.replace(/^\uFEFF/, "").split(/\r?\n/);
+    const lines = text.replace(/^\uFEFF/, "").split(/\r\n?|\n/);
     for (const [index, line] of lines.entries()) {
         const number = index + 1;
-        const [, sign, title] = HEADING.exec(line) ?? [];
+        const [sign, title] = readHeading(lines, index);
         if (sign && heading) blame(heading, say("lecture.shows_nothing"));
         if (sign) heading = 0;
         if (sign === "#") {
             if (plan.title || plan.steps.length > 0) blame(number, say("lecture.second_title"));
             else plan.title = title;
         } else if (sign) {
-            const minutes = MINUTES.exec(title);
-            if (!minutes) blame(number, say("lecture.no_minutes"));
+            const minutes = readMinutes(title);
+            if (minutes === null) blame(number, say("lecture.no_minutes"));
             /** @type {Step} */
-            const step = { title: title.replace(MINUTES, ""), minutes: 0, starts: plan.minutes, kind: "stage", what: "", notes: "" };
-            if (minutes) step.minutes = Number(minutes[1].replace(",", "."));
+            const step = { title: title.replace(DURATION, ""), minutes: minutes ?? 0, starts: plan.minutes, kind: "stage", what: "", notes: "" };
             plan.steps.push(step);
-            plan.minutes += step.minutes;
+            plan.minutes = rounded(plan.minutes + step.minutes);
             part = step;
             heading = number;
         } else if (heading && line.trim()) {
@@ -89,10 +122,37 @@ export function readPlan(text) {
     return plan;
 }
 
+/** The sign of a heading, # or ##, and its text. Nothing for other lines: notes may have `### Questions` or `#hashtag`. */
+function readHeading(lines, index) {
+    const exact = HEADING.exec(lines[index]);
+    if (exact) return exact.slice(1);
+    const [, signs, title] = LOOSE_HEADING.exec(lines[index]) ?? [];
+    if (!title) return [];
+    const sign = signs.replaceAll("\\", "");
+    const next = lines.find((line, later) => later > index && line.trim()) ?? "";
+    if (sign === "##" || Object.hasOwn(KINDS, splitShown(next.trim()).kind)) return ["##", title];
+    return sign === "#" && lines.findIndex((line) => line.trim()) === index ? ["#", title] : [];
+}
+
+const rounded = (minutes) => Math.round(minutes * 100) / 100;
+
+/** The minutes in the brackets at the end of a heading, or null. */
+function readMinutes(title) {
+    const [, digits, unit = ""] = DURATION.exec(title) ?? [];
+    if (!digits) return null;
+    const number = Number(digits.replace(",", "."));
+    if (HOURS.test(unit)) return rounded(number * 60);
+    return SECONDS.test(unit) ? rounded(number / 60) : number;
+}
+
+function splitShown(line) {
+    const [, word = line, what = ""] = SHOWN.exec(line) ?? [];
+    return { kind: word.toLowerCase(), what };
+}
+
 /** Reads the line that says what the stage shows. Returns what is wrong with it. */
 function readShown(line, step) {
-    const [, word = line, what = ""] = SHOWN.exec(line) ?? [];
-    const kind = word.toLowerCase();
+    const { kind, what } = splitShown(line);
     if (!Object.hasOwn(KINDS, kind)) return say("lecture.unknown_line", { line });
     const names = KINDS[kind];
     if (names && !names.includes(what)) return say("lecture.unknown_name", { kind, what, names: names.join(", ") });

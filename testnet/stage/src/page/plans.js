@@ -2,7 +2,7 @@
 
 import { byId, html, setText } from "./dom.js";
 import { keep, kept } from "./memory.js";
-import { readPlan } from "./plan.js";
+import { decodePlan, readPlan } from "./plan.js";
 import { language, say } from "./words.js";
 
 /** The name of the plan that the lecturer has written or changed. */
@@ -30,7 +30,7 @@ export class Plans {
         const file = /** @type {HTMLInputElement} */ (byId("plan-file"));
         byId("plan-open").addEventListener("click", () => file.click());
         file.addEventListener("change", async () => {
-            if (file.files.length > 0) this.change(await file.files[0].text());
+            if (file.files.length > 0) this.change(decodePlan(new Uint8Array(await file.files[0].arrayBuffer()), navigator.language));
             // The same file can be opened again after a change.
             file.value = "";
         });

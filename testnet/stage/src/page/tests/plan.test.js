@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { readFileSync, readdirSync } from "node:fs";
 import test from "node:test";
 
 import "./room.js";
 
 const { LANGUAGES, say } = await import("../words.js");
-const { addressOfStep, readNotes, readPlan } = await import("../plan.js");
+const { addressOfStep, decodePlan, readNotes, readPlan } = await import("../plan.js");
 const { scenesFor } = await import("../scenes.js");
 
 const folder = new URL("../plans/", import.meta.url);
@@ -36,6 +37,37 @@ test("a plan has steps with their minutes and notes", () => {
         ["A fork", 2.5, "scene", "fork", ""],
         ["Free play", 7.5, "stage", "", ""],
     ]);
+});
+
+test("a heading that is written loosely keeps its step", () => {
+    for (const start of ["##", "### ", " ## ", "\t##", "\\#\\# ", "\\## ", "#"]) {
+        const plan = readPlan(`\\# Mine\n## First (1)\nstage\nA note.\n${start}A fork (5 min)\n\nscene: fork`);
+        assert.deepEqual([plan.title, plan.mistakes], ["Mine", []], start);
+        assert.deepEqual(plan.steps.map(({ title, minutes, what, notes }) => [title, minutes, what, notes]), [["First", 1, "", "A note."], ["A fork", 5, "fork", ""]], start);
+    }
+    assert.deepEqual(readPlan("# A\n## B (1)\nstage\n### C\nscene: fork").mistakes, [{ line: 4, text: say("lecture.no_minutes") }]);
+    assert.deepEqual(readPlan("# A\n## B (1)\nstage\n##C (1)").mistakes, [{ line: 4, text: say("lecture.shows_nothing") }]);
+});
+
+test("notes may have headings and hashtags", () => {
+    const notes = "### Questions (2 min)\nAsk them.\n#bitcoin\n#lecture=90\n####";
+    const { steps, mistakes } = readPlan(`# A\n## B (1)\nstage\n${notes}`);
+    assert.deepEqual([mistakes, steps.map((step) => step.notes)], [[], [notes]]);
+});
+
+test("hours and seconds become minutes", () => {
+    const minutes = { "1 h": 60, "1,5 Std.": 90, "2 hours": 120, "90 s": 1.5, "30 Sek.": 0.5, "20 seconds": 0.33, "5\u00a0min": 5, "5m": 5, "5 minutos": 5 };
+    for (const [written, meant] of Object.entries(minutes)) assert.equal(readPlan(`# A\n## B (${written})\nstage`).minutes, meant, written);
+});
+
+test("a file may have the encodings of Windows", () => {
+    const text = "# Größe";
+    const wide = Buffer.from(`\uFEFF${text}`, "utf16le");
+    for (const bytes of [Buffer.from(text), Buffer.from(`\uFEFF${text}`), Buffer.from(text, "latin1"), wide, Buffer.from(wide).swap16()]) {
+        assert.equal(decodePlan(bytes, "de-AT"), text);
+    }
+    assert.equal(decodePlan(Uint8Array.of(0xa3, 0xf3, 0x64, 0x9f), "pl"), "Łódź");
+    assert.equal(decodePlan(Uint8Array.of(0xcf, 0xeb, 0xe0, 0xed), "uk-UA"), "План");
 });
 
 test("each mistake names its line", () => {
