@@ -1,9 +1,9 @@
 //! The class: who sits where, which cables there are, what was asked, and what the lecturer has decided.
 //!
-//! The owner tells [`Class`] what happens, and carries out what [`Class::take`] returns, in order. Seats are never removed: a phone that sleeps finds its own
-//! again by its key.
+//! The owner tells [`Class`] what happens, and carries out what [`Class::take`] returns, in order. A phone that sleeps finds its seat again by its key,
+//! unless a newcomer to a full class has got it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
@@ -51,6 +51,8 @@ pub enum Do {
     HangUp {
         cable: u32,
     },
+    /// Tell the lecturer that a cable was removed, because it got more than it could pass on.
+    ReportOverload,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -67,6 +69,12 @@ const WANTED_CABLES: usize = 4;
 const MOST_CABLES: usize = 8;
 /// Cables of phones to one of the lecturer's nodes. Nodes accept few more calls.
 const MOST_TO_NODE: usize = 100;
+
+/// What may be on its way through a slow cable: several of the largest blocks.
+const MOST_DELAYED_BYTES: usize = 8 << 20;
+
+/// People in one message, which then is shorter than the longest frame.
+const PEOPLE_AT_ONCE: usize = 200;
 
 /// How long news for everybody are collected: with 200 phones that join in a minute, each would hear of each.
 const COLLECT_MS: u64 = 1_000;
@@ -89,6 +97,8 @@ pub struct Seat {
     /// The connection, while the phone is awake.
     caller: Option<Caller>,
     heard_ms: u64,
+    /// When the phone last came or left.
+    seen_ms: u64,
     /// Whether its node runs. Some phones can only vote.
     pub has_node: bool,
     pub state: SeatState,
@@ -117,6 +127,16 @@ pub struct SavedSeat {
     pub is_muted: bool,
     #[serde(default)]
     pub lock: Option<LockHash>,
+    #[serde(default)]
+    pub seen_ms: u64,
+}
+
+/// What travels through a slow cable.
+#[derive(Default)]
+struct Delayed {
+    /// With the time when each arrives, and its cost in bytes.
+    pieces: VecDeque<(u64, usize, Do)>,
+    bytes: usize,
 }
 
 /// A phone's node has another tip.
@@ -152,9 +172,7 @@ pub struct Class {
     severed: BTreeSet<(End, End)>,
     /// Pairs with slow cables, in milliseconds.
     slow: BTreeMap<(End, End), u64>,
-    /// What travels through slow cables, by the time when it arrives.
-    late: BTreeMap<(u64, u64), Do>,
-    sent: u64,
+    delayed: BTreeMap<u32, Delayed>,
     question: Question,
     votes: BTreeMap<usize, usize>,
     taps: bool,
@@ -192,8 +210,7 @@ impl Class {
             cuts: BTreeSet::new(),
             severed: BTreeSet::new(),
             slow: BTreeMap::new(),
-            late: BTreeMap::new(),
-            sent: 0,
+            delayed: BTreeMap::new(),
             question: Question::default(),
             votes: BTreeMap::new(),
             taps: false,
@@ -211,10 +228,10 @@ impl Class {
 
     /// Gives the seats of an earlier lesson back to their phones.
     pub fn restore(&mut self, saved: Vec<SavedSeat>) {
-        for SavedSeat { name, key, is_muted, lock } in saved {
+        for SavedSeat { name, key, is_muted, lock, seen_ms } in saved {
             self.by_key.insert(key.clone(), self.seats.len());
             let state = SeatState { lock, ..SeatState::default() };
-            self.seats.push(Seat { name, key, is_muted, state, ..Seat::default() });
+            self.seats.push(Seat { name, key, is_muted, state, seen_ms, ..Seat::default() });
         }
     }
 
@@ -224,7 +241,7 @@ impl Class {
             return;
         }
         self.others = others;
-        self.say_to_all(&ToPhone::People { people: self.others.clone() });
+        in_batches(&self.others).iter().for_each(|people| self.say_to_all(people));
         let mut taken: BTreeSet<String> = self.others.iter().map(|person| look(&person.name)).collect();
         for seat in 0..self.seats.len() {
             if !taken.insert(look(&self.seats[seat].name)) {
@@ -242,6 +259,7 @@ impl Class {
             key: seat.key.clone(),
             is_muted: seat.is_muted,
             lock: seat.state.lock,
+            seen_ms: seat.seen_ms,
         };
         self.seats.iter().map(saved).collect()
     }
@@ -353,20 +371,15 @@ impl Class {
         let Some(wanted) = nickname(name) else {
             return self.refuse(caller, Refusal::NoName);
         };
-        let seat = match self.by_key.get(&key) {
-            Some(seat) => *seat,
-            None if self.seats.len() >= self.limits.seats => return self.refuse(caller, Refusal::Full),
-            None => {
-                self.by_key.insert(key.clone(), self.seats.len());
-                self.seats.push(Seat { key, ..Seat::default() });
-                self.seats.len() - 1
-            }
+        let Some(seat) = self.by_key.get(&key).copied().or_else(|| self.give_seat(key)) else {
+            return self.refuse(caller, Refusal::Full);
         };
         // The old connection may be dead, and nobody has noticed yet.
         if let Some(old) = self.seats[seat].caller {
             self.gone(old);
             self.todo.push(Do::Leave { to: old });
         }
+        self.seats[seat].seen_ms = now_ms;
         if !self.seats[seat].is_muted {
             self.seats[seat].name = self.free_name(seat, &wanted);
             self.changed.insert(seat);
@@ -379,15 +392,45 @@ impl Class {
         let name = self.seats[seat].name.clone();
         let (network, date_ms) = (self.network.clone(), now_ms + self.date_ahead_ms);
         self.say(caller, &ToPhone::Welcome { name, network, date_ms });
-        self.say(caller, &ToPhone::People { people: self.others.clone() });
-        let everybody = (0..self.seats.len()).collect();
-        self.say(caller, &self.people(&everybody));
+        let everybody = [self.others.clone(), self.people(0..self.seats.len())].concat();
+        in_batches(&everybody).iter().for_each(|people| self.say(caller, people));
         self.say(caller, &self.mining(seat));
         if !self.question.answers.is_empty() {
             self.say(caller, &ToPhone::Question(self.question.clone()));
         }
         if self.is_locked {
             self.say(caller, &ToPhone::Lock { locked: true });
+        }
+    }
+
+    /// Finds a seat for a newcomer. In a full class, that is the seat of the phone that has slept longest. Its money stays in its wallet.
+    fn give_seat(&mut self, key: String) -> Option<usize> {
+        let seat = if self.seats.len() < self.limits.seats {
+            self.seats.push(Seat::default());
+            self.seats.len() - 1
+        } else {
+            let asleep = (0..self.seats.len()).filter(|seat| !self.seats[*seat].is_awake());
+            let oldest = asleep.min_by_key(|seat| self.seats[*seat].seen_ms)?;
+            self.forget_owner(oldest);
+            oldest
+        };
+        self.by_key.insert(key.clone(), seat);
+        self.seats[seat].key = key;
+        Some(seat)
+    }
+
+    /// The next owner of a seat inherits nothing: no vote, and no decision of the lecturer.
+    fn forget_owner(&mut self, seat: usize) {
+        let end = End::Seat(seat);
+        let is_of_others = |(a, b): &(End, End)| *a != end && *b != end;
+        self.by_key.remove(&std::mem::take(&mut self.seats[seat]).key);
+        self.votes.remove(&seat);
+        self.attackers.remove(&seat);
+        self.cuts.retain(is_of_others);
+        self.severed.retain(is_of_others);
+        self.slow.retain(|ends, _| is_of_others(ends));
+        for side in &mut self.walls {
+            side.remove(&end);
         }
     }
 
@@ -407,12 +450,12 @@ impl Class {
         names.find(is_free).unwrap_or_else(|| name_of_seat(seat))
     }
 
-    fn people(&self, seats: &BTreeSet<usize>) -> ToPhone {
-        let entry = |seat: &usize| {
-            let seat = &self.seats[*seat];
+    fn people(&self, seats: impl IntoIterator<Item = usize>) -> Vec<Entry> {
+        let entry = |seat: usize| {
+            let seat = &self.seats[seat];
             Some(Entry { name: seat.name.clone(), lock: seat.state.lock? })
         };
-        ToPhone::People { people: seats.iter().filter_map(entry).collect() }
+        seats.into_iter().filter_map(entry).collect()
     }
 
     fn miners(&self) -> usize {
@@ -441,6 +484,7 @@ impl Class {
         self.strangers.remove(&caller);
         let Some(seat) = self.callers.remove(&caller) else { return };
         self.seats[seat].caller = None;
+        self.seats[seat].seen_ms = self.seats[seat].heard_ms;
         self.version += 1;
         for cable in self.cables_of(End::Seat(seat)) {
             self.remove_cable(cable, Some(End::Seat(seat)));
@@ -449,9 +493,13 @@ impl Class {
 
     /// Call this a few times a second: slow cables deliver, and everybody hears of what was collected.
     pub fn tick(&mut self, now_ms: u64) {
-        while let Some(entry) = self.late.first_entry().filter(|entry| entry.key().0 <= now_ms) {
-            self.todo.push(entry.remove());
-        }
+        self.delayed.retain(|_, delayed| {
+            while let Some((_, bytes, what)) = delayed.pieces.pop_front_if(|(due_ms, ..)| *due_ms <= now_ms) {
+                delayed.bytes -= bytes;
+                self.todo.push(what);
+            }
+            !delayed.pieces.is_empty()
+        });
         if now_ms < self.collect_until_ms {
             return;
         }
@@ -467,10 +515,8 @@ impl Class {
             self.strangers.remove(&caller);
             self.todo.push(Do::Leave { to: caller });
         }
-        if !self.changed.is_empty() {
-            let changed = std::mem::take(&mut self.changed);
-            self.say_to_all(&self.people(&changed));
-        }
+        let changed = std::mem::take(&mut self.changed);
+        in_batches(&self.people(changed)).iter().for_each(|people| self.say_to_all(people));
         if self.miners() != self.miners_told {
             self.tell_miners();
         }
@@ -486,6 +532,11 @@ impl Class {
 /// The name of a phone that may not have its own. No phone can choose it.
 fn name_of_seat(seat: usize) -> String {
     format!("seat {}", seat + 1)
+}
+
+/// Phones add each list of people to those that they know.
+fn in_batches(people: &[Entry]) -> Vec<ToPhone> {
+    people.chunks(PEOPLE_AT_ONCE).map(|batch| ToPhone::People { people: batch.to_vec() }).collect()
 }
 
 fn written(what: &ToPhone) -> Arc<str> {
@@ -575,6 +626,7 @@ impl Class {
     /// `knows` is the end that has hung up, and need not be told.
     fn remove_cable(&mut self, cable: u32, knows: Option<End>) {
         let Some(ends) = self.cables.remove(&cable) else { return };
+        self.delayed.remove(&cable);
         self.version += 1;
         for end in ends {
             match end {
@@ -590,10 +642,18 @@ impl Class {
         }
     }
 
+    /// Removes a cable that gets more than it can pass on. Both ends stay in the class, and get other cables if they have too few.
+    pub fn remove_overloaded(&mut self, cable: u32) {
+        self.remove_cable(cable, None);
+        self.todo.push(Do::ReportOverload);
+    }
+
     /// A phone's node sent something through a cable. What belongs to no cable of its own is dropped: the cable may have been cut just now.
     pub fn carry(&mut self, caller: Caller, frame: &[u8], now_ms: u64) {
         let seat = self.callers.get(&caller).copied();
         if let Some((seat, (cable, bytes))) = seat.zip(frames::split(frame)) {
+            // Its `here` may wait behind many frames.
+            self.seats[seat].heard_ms = now_ms;
             self.deliver(cable, End::Seat(seat), bytes, now_ms);
         }
     }
@@ -618,12 +678,16 @@ impl Class {
                 None => return,
             },
         };
-        match self.slow.get(&pair(from, to)) {
-            Some(delay_ms) => {
-                self.sent += 1;
-                self.late.insert((now_ms + delay_ms, self.sent), what);
-            }
-            None => self.todo.push(what),
+        let delay_ms = self.slow.get(&pair(from, to)).copied().unwrap_or(0);
+        // After healing, nothing may pass what is still on its way.
+        if delay_ms == 0 && !self.delayed.contains_key(&cable) {
+            return self.todo.push(what);
+        }
+        let (delayed, cost) = (self.delayed.entry(cable).or_default(), bytes.len() + frames::OVERHEAD_BYTES);
+        delayed.pieces.push_back((now_ms + delay_ms, cost, what));
+        delayed.bytes += cost;
+        if delayed.bytes > MOST_DELAYED_BYTES {
+            self.remove_overloaded(cable);
         }
     }
 

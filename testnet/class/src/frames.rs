@@ -11,6 +11,9 @@ pub const MAX_PIECE_BYTES: usize = 64 << 10;
 /// The longest binary message.
 pub const MAX_FRAME_BYTES: usize = NUMBER_BYTES + MAX_PIECE_BYTES;
 
+/// What a waiting message costs beside its content. So a flood of empty ones reaches a limit too.
+pub const OVERHEAD_BYTES: usize = 64;
+
 pub fn join(cable: u32, bytes: &[u8]) -> Vec<u8> {
     [&cable.to_le_bytes()[..], bytes].concat()
 }
@@ -30,16 +33,32 @@ pub enum Relayed {
     Gone,
     Text(Arc<str>),
     Frame(Vec<u8>),
+    /// About the relay itself, so the number means nothing.
+    Notice(Notice),
 }
 
+/// What a relay tells the lecturer's machine. Older versions say none of this, and ignore it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Notice {
+    /// Its first message: texts may have [`MAX_TEXT_BYTES`]. Other relays end the class for one that is longer than a frame.
+    TakesLongTexts,
+    /// It has refused a phone, because it has no room.
+    Full,
+    /// The class has used up its rate.
+    Throttled,
+}
+
+/// The longest text for a phone behind a relay. The welcome has the network file, which grows with the people who have money at first.
+pub const MAX_TEXT_BYTES: usize = 4 << 20;
+
 /// The longest message between a relay and the lecturer's machine.
-pub const MAX_RELAYED_BYTES: usize = NUMBER_BYTES + 1 + MAX_FRAME_BYTES;
+pub const MAX_RELAYED_BYTES: usize = NUMBER_BYTES + 1 + MAX_TEXT_BYTES;
 
 impl Relayed {
     /// The bytes of its content.
     pub fn size(&self) -> usize {
         match self {
-            Relayed::Came | Relayed::Gone => 0,
+            Relayed::Came | Relayed::Gone | Relayed::Notice(_) => 0,
             Relayed::Text(text) => text.len(),
             Relayed::Frame(frame) => frame.len(),
         }
@@ -51,6 +70,9 @@ impl Relayed {
             Relayed::Gone => (1, &[][..]),
             Relayed::Text(text) => (2, text.as_bytes()),
             Relayed::Frame(bytes) => (3, &bytes[..]),
+            Relayed::Notice(Notice::TakesLongTexts) => (4, &[][..]),
+            Relayed::Notice(Notice::Full) => (5, &[][..]),
+            Relayed::Notice(Notice::Throttled) => (6, &[][..]),
         };
         [&phone.to_le_bytes()[..], &[kind], bytes].concat()
     }
@@ -64,6 +86,9 @@ impl Relayed {
             1 => Relayed::Gone,
             2 => Relayed::Text(str::from_utf8(bytes).ok()?.into()),
             3 => Relayed::Frame(bytes.to_vec()),
+            4 => Relayed::Notice(Notice::TakesLongTexts),
+            5 => Relayed::Notice(Notice::Full),
+            6 => Relayed::Notice(Notice::Throttled),
             _ => return None,
         };
         Some((u32::from_le_bytes(*phone), relayed))

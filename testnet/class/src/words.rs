@@ -137,10 +137,26 @@ pub struct Question {
 /// A nickname as everybody may see it: one line without anything that misleads, and not too long. `None` if nothing is left.
 pub fn nickname(text: &str) -> Option<String> {
     // Miners write names between slashes.
-    let plain = one_line(text).replace('/', " ");
+    let plain = without_invisible(&one_line(text)).replace('/', " ");
     let short: String = plain.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(MAX_NAME).collect();
     let short = short.trim().to_owned();
     (!look(&short).is_empty()).then_some(short)
+}
+
+/// Leaves out signs that show nothing: nobody could type the name in order to pay.
+fn without_invisible(text: &str) -> String {
+    let mut kept = String::new();
+    for sign in text.chars() {
+        // Emoji and some scripts need these after a sign of their own.
+        let shapes_last = matches!(sign, '\u{200c}' | '\u{200d}' | '\u{fe0f}')
+            && kept.chars().next_back().is_some_and(|last| !last.is_ascii());
+        // Empty pictures, which Unicode does not list as invisible.
+        let is_blank = matches!(sign, '\u{2800}' | '\u{fff9}'..='\u{fffc}' | '\u{1d159}');
+        if shapes_last || !(is_blank || skeleton(sign.encode_utf8(&mut [0; 4])).next().is_none()) {
+            kept.push(sign);
+        }
+    }
+    kept
 }
 
 /// What a reader sees of a name: the same text for two names that somebody could take for each other. Capitals, spaces, accents, and letters of other

@@ -122,6 +122,8 @@ pub struct ClassView {
     /// What keeps the relay from working, if something does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<ClassWarning>,
     pub locked: bool,
     pub by_tapping: bool,
     /// Phones that make more hashes than the others.
@@ -130,6 +132,21 @@ pub struct ClassView {
     pub votes: Vec<usize>,
     /// The nicknames, in the order in which people came.
     pub people: Vec<String>,
+}
+
+/// A limit that a class has met lately.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ClassWarning {
+    /// All seats have a phone that is awake.
+    Full,
+    RelayFull,
+    /// The relay's rate, or the way there, holds the class back.
+    SlowRelay,
+    /// A message for a phone is longer than the relay takes.
+    TooLong,
+    /// A cable was removed, because it got more than it could pass on.
+    Overload,
 }
 
 /// How far a phone has come on its way into a class.

@@ -228,8 +228,7 @@ fn all_phones_make_as_many_hashes_unless_one_half_attacks() {
 #[test]
 fn a_slow_cable_delivers_later_and_in_order() {
     let mut class = class(&["Mia", "Ben"]);
-    let cable = class.cables.iter().find(|(_, ends)| !ends.iter().any(|end| matches!(end, End::Node(_))));
-    let cable = *cable.expect("the phones are linked").0;
+    let cable = cable_between_phones(&class);
     class.slow(End::Seat(0), End::Seat(1), 500);
     class.take();
     class.carry(0, &frames::join(cable, b"first"), 100);
@@ -258,4 +257,118 @@ fn a_flood_of_connections_that_say_nothing_ends() {
     class.tick(HELLO_MS);
     assert_eq!(left(&class.take()), MOST_STRANGERS);
     assert!(class.seats()[0].is_awake());
+}
+
+#[test]
+fn a_name_has_nothing_invisible() {
+    for name in ["Mi\u{200b}a", "\u{3164}Mia\u{2800}", "M\u{200d}i\u{ad}a", &format!("{}Mia", "\u{2060}".repeat(20))] {
+        assert_eq!(nickname(name).as_deref(), Some("Mia"), "{name:?}");
+    }
+    for name in ["\u{2800}", "\u{3164}", "\u{115f}\u{1160}", "\u{ffa0} \u{fe0f}", "\u{e0041}", "\u{1d159}\u{fffc}"] {
+        assert_eq!(nickname(name), None, "{name:?}");
+    }
+    for name in ["👩\u{200d}🚀", "❤\u{fe0f}", "علی\u{200c}رضا", "Zoe\u{308}"] {
+        assert_eq!(nickname(name).as_deref(), Some(name));
+    }
+}
+
+#[test]
+fn a_newcomer_gets_the_seat_that_slept_longest() {
+    let mut first = class(&["Mia", "Ben", "Ada"]);
+    first.limits.seats = 3;
+    for (caller, last_ms) in [(0, 3_000), (1, 1_000), (2, 2_000)] {
+        first.hear(caller, r#"{"say":"here"}"#, last_ms);
+        first.gone(caller);
+    }
+    let mut next = Class::new(first.limits, String::new(), 2);
+    next.restore(first.saved());
+    let names = |class: &Class| class.seats().iter().map(|seat| seat.name.as_str()).collect::<Vec<_>>().join(" ");
+    hello(&mut next, 10, &format!("{KEY}10"), "Eva");
+    assert_eq!(names(&next), "Mia Eva Ada");
+    // Ben is a newcomer then.
+    hello(&mut next, 11, &format!("{KEY}1"), "Ben");
+    assert_eq!(names(&next), "Mia Eva Ben");
+    hello(&mut next, 12, &format!("{KEY}0"), "Mia");
+    hello(&mut next, 13, &format!("{KEY}13"), "Tom");
+    assert_eq!(heard(&next.take(), 13), [json!({ "say": "refused", "reason": "full" })], "all are awake");
+    assert_eq!((names(&next).as_str(), next.by_key.len()), ("Mia Eva Ben", 3));
+}
+
+#[test]
+fn a_newcomer_inherits_nothing_with_a_seat() {
+    let mut class = class(&["Mia", "Ben"]);
+    class.limits.seats = 2;
+    class.ask("Which one stays?", &["blue".to_owned()]);
+    class.hear(1, r#"{"say":"vote","question":1,"answer":0}"#, 0);
+    class.mute(1);
+    class.set_attackers(BTreeSet::from([1]));
+    class.slow(End::Seat(0), End::Seat(1), 500);
+    class.cut(End::Seat(0), End::Seat(1));
+    class.part(BTreeSet::from([End::Seat(1)]));
+    class.gone(1);
+    hello(&mut class, 2, &format!("{KEY}2"), "Eva");
+    class.hear(2, r#"{"say":"ready"}"#, 0);
+    assert_eq!((class.seats()[1].name.as_str(), class.votes()), ("Eva", vec![0]));
+    assert!(class.attackers().is_empty() && class.slow.is_empty());
+    assert!(class.links().all(|(_, _, is_cut)| !is_cut));
+    cable_between_phones(&class);
+}
+
+fn cable_between_phones(class: &Class) -> u32 {
+    let is_between = |ends: &[End; 2]| ends.iter().all(|end| matches!(end, End::Seat(_)));
+    *class.cables.iter().find(|(_, ends)| is_between(ends)).expect("the phones are linked").0
+}
+
+#[test]
+fn a_long_list_of_people_comes_in_batches() {
+    let mut class = Class::new(Limits { seats: 500, hashes_per_second: 0 }, String::new(), 2);
+    // As released versions saved them.
+    let seat = |number: u32| {
+        let name = format!("{}{number:03}", "🦊".repeat(13));
+        json!({ "name": name, "key": format!("{KEY}{number}"), "is_muted": false, "lock": format!("{number:064x}") })
+    };
+    class.restore(serde_json::from_value((0..499).map(seat).collect()).expect("seats"));
+    hello(&mut class, 0, KEY, "Mia");
+    let said = heard(&class.take(), 0);
+    assert!(said.iter().all(|one| one.to_string().len() < frames::MAX_FRAME_BYTES));
+    assert_eq!(said.iter().filter_map(|one| one["people"].as_array()).map(Vec::len).sum::<usize>(), 499);
+}
+
+#[test]
+fn a_phone_that_sends_frames_is_awake() {
+    let mut class = class(&["Mia", "Ben"]);
+    class.carry(0, &frames::join(cable_between_phones(&class), b"a block"), SILENT_MS - 1);
+    class.tick(SILENT_MS);
+    assert_eq!(class.seats().iter().map(Seat::is_awake).collect::<Vec<_>>(), [true, false]);
+}
+
+#[test]
+fn a_flood_ends_a_slow_cable_and_no_seat() {
+    let mut class = class(&["Mia", "Ben"]);
+    let cable = cable_between_phones(&class);
+    class.slow(End::Seat(0), End::Seat(1), 500);
+    class.take();
+    let frame = frames::join(cable, &vec![0; frames::MAX_PIECE_BYTES]);
+    (0..127).for_each(|_| class.carry(0, &frame, 0));
+    assert_eq!(class.take(), []);
+    (0..127).for_each(|_| class.carry(0, &frame, 0));
+    let todo = class.take();
+    assert_eq!(heard(&todo, 1), [json!({ "say": "close", "cable": cable })]);
+    assert!(todo.contains(&Do::ReportOverload) && class.delayed.is_empty());
+    class.tick(1_000);
+    assert_eq!(cable_between_phones(&class), cable + 1);
+}
+
+#[test]
+fn a_healed_cable_keeps_the_order() {
+    let mut class = class(&["Mia", "Ben"]);
+    let cable = cable_between_phones(&class);
+    class.slow(End::Seat(0), End::Seat(1), 500);
+    class.take();
+    class.carry(0, &frames::join(cable, b"first"), 0);
+    class.heal_all();
+    class.carry(0, &frames::join(cable, b"second"), 1);
+    class.tick(500);
+    let sent = |bytes| Do::Send { to: 1, frame: frames::join(cable, bytes) };
+    assert_eq!(class.take()[..2], [sent(b"first"), sent(b"second")]);
 }

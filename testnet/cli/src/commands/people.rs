@@ -11,6 +11,7 @@ use tally_stage::words::short_amount;
 
 use super::CommonArgs;
 use super::down::{clean_up, delete_nodes, take_over};
+use crate::control::class::bridge;
 use crate::files::{self, Error, Layout, MINER, PEOPLE};
 use crate::network::people::{self, Added, parse_name};
 use crate::network::{self, Programs, Settings, State, Wallet, rules, wallets};
@@ -145,7 +146,7 @@ Examples:
   testnet reset                    stop the network; the next `testnet up` starts a new chain
   testnet reset --spacing 10       the same, with a block every 10 seconds
 
-Wallets, addresses and settings stay. Everybody gets the money that they had at first.")]
+Wallets, addresses and settings stay. Everybody gets the money that they had at first. The seats of a class become free.")]
 pub struct ResetArgs {
     /// Seconds between blocks of the new chain [default: as before]
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..=3600))]
@@ -167,6 +168,7 @@ pub fn reset(args: &ResetArgs) -> Result<(), Error> {
     let old = rules::load(&layout)?;
     // A damaged file is reported before anything stops.
     people::added(&layout)?;
+    bridge::check_saved(&layout)?;
     let programs = Programs::find()?;
     let lock = take_over(&layout)?;
     clean_up(&layout)?;
@@ -181,6 +183,7 @@ pub fn reset(args: &ResetArgs) -> Result<(), Error> {
     files::replace(&layout.network_file(), &params.to_toml())?;
     settings.clock_ahead_seconds = 0;
     settings.save(&layout)?;
+    bridge::free_seats(&layout)?;
     drop(lock);
     let people: Vec<String> = people::all(&layout, &settings)?.into_iter().map(|person| person.name).collect();
     if args.common.json {

@@ -165,6 +165,10 @@ impl Error {
 
     pub fn hint(&self) -> Option<String> {
         Some(match self {
+            Error::Damaged { path, .. } if path.ends_with(super::CLASS_FILE) => format!(
+                "delete {}: phones then get new seats and keep their money, and the class gets a new address at a relay",
+                shell::word(path)
+            ),
             Error::Damaged { dir, .. } => {
                 format!("`testnet down --dir {}` cleans up; the chain is not touched", shell::word(dir))
             }

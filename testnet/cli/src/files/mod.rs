@@ -26,6 +26,8 @@ pub const PEOPLE: [&str; 2] = ["alice", "bob"];
 /// The owner of the wallet that receives the nodes' rewards.
 pub const MINER: &str = "miner";
 
+const CLASS_FILE: &str = "class.json";
+
 /// The attacker of `testnet attack`, and the directory of the attacker's own nodes.
 pub const ATTACKER: &str = "attacker";
 
@@ -200,7 +202,7 @@ impl Layout {
 
     /// The seats of the class, with the keys of its phones.
     pub fn class(&self) -> PathBuf {
-        self.dir.join("class.json")
+        self.dir.join(CLASS_FILE)
     }
 
     /// The state of the attack on this network, or of the last one.

@@ -1,15 +1,20 @@
 //! A class whose phones are nodes, without browsers.
 
 use std::io::{BufRead, BufReader};
+use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
+use tally_class::frames::{self, MAX_PIECE_BYTES, Relayed};
 use tally_phone::phone::Catch;
+use tally_primitives::params::{Allocation, Params};
+use tally_primitives::units::Amount;
 use tally_tls::certificate::CertificateFiles;
+use tungstenite::{Message, WebSocket};
 
 use super::phones::Tab;
-use super::support::{Net, outcome, programs, testnet, until};
+use super::support::{Net, PATIENCE, outcome, programs, testnet, until};
 
 /// A class that opens blocks quickly, with its control room.
 struct Class {
@@ -23,7 +28,12 @@ struct Class {
 impl Class {
     #[track_caller]
     fn open(dir: &Path, more: &[&str]) -> Class {
-        let usual = ["--class", "Networks", "--web", "127.0.0.1:0", "--nodes", "4", "--spacing", "2"];
+        Class::start(dir, &[&["--nodes", "4", "--spacing", "2"], more].concat())
+    }
+
+    #[track_caller]
+    fn start(dir: &Path, more: &[&str]) -> Class {
+        let usual = ["--class", "Networks", "--web", "127.0.0.1:0"];
         let net = Net::up(dir, &[&usual, more].concat());
         let file = std::fs::read(net.layout.dir().join("control.json")).expect("the room says where it is");
         let file: Value = serde_json::from_slice(&file).expect("JSON");
@@ -255,4 +265,222 @@ fn a_relay_needs_a_web_address_and_room() {
     };
     assert!(refused(&["up", "--class", "--relay", "relay.example.org"]).contains("begins with https:// or http://"));
     assert!(refused(&["relay", "--classes", "0"]).contains("0 is not in 1.."));
+}
+
+/// A phone without a node, which sends what the test wants.
+struct Bare(WebSocket<TcpStream>);
+
+impl Bare {
+    /// Says hello, and returns the answer too.
+    fn call(page: &str, name: &str) -> (Bare, Value) {
+        let place = page.split_once("://").expect("an address").1;
+        let stream = TcpStream::connect(place.split('/').next().expect("a server")).expect("it listens");
+        stream.set_read_timeout(Some(PATIENCE)).expect("a limit");
+        let mut phone = Bare(tungstenite::client(format!("ws://{place}/socket"), stream).expect("a WebSocket").0);
+        phone.say(&hello(name));
+        let answer = phone.hear(|_| true);
+        (phone, answer)
+    }
+
+    fn say(&mut self, what: &Value) {
+        self.0.send(Message::text(what.to_string())).expect("it is connected");
+    }
+
+    fn hear(&mut self, is_it: impl Fn(&Value) -> bool) -> Value {
+        loop {
+            let Message::Text(text) = self.0.read().expect("it is connected") else { continue };
+            let said = serde_json::from_str(&text).expect("JSON");
+            if is_it(&said) {
+                return said;
+            }
+        }
+    }
+
+    /// Asks for cables, and returns the first whose peer has such an address.
+    fn cable_to(&mut self, peer: &str) -> u32 {
+        self.say(&json!({ "say": "ready" }));
+        let open = self.hear(|said| said["peer"].as_str().is_some_and(|address| address.starts_with(peer)));
+        serde_json::from_value(open["cable"].clone()).expect("a number")
+    }
+
+    fn send(&mut self, cable: u32, bytes: &[u8]) {
+        for piece in bytes.chunks(MAX_PIECE_BYTES) {
+            self.0.send(Message::binary(frames::join(cable, piece))).expect("it is connected");
+        }
+    }
+
+    /// The next bytes of a cable.
+    fn receive(&mut self, cable: u32, length: usize) -> Vec<u8> {
+        let mut all = Vec::new();
+        while all.len() < length {
+            let Message::Binary(frame) = self.0.read().expect("it is connected") else { continue };
+            all.extend(
+                frames::split(&frame).filter(|(number, _)| *number == cable).map_or(&[][..], |(_, bytes)| bytes),
+            );
+            self.say(&json!({ "say": "here" }));
+        }
+        all
+    }
+
+    fn is_still_there(&mut self) {
+        self.say(&json!({ "say": "here" }));
+        self.hear(|said| said["say"] == "here");
+    }
+}
+
+fn hello(name: &str) -> Value {
+    json!({ "say": "hello", "version": 1, "key": format!("the long secret of {name}"), "name": name })
+}
+
+impl Class {
+    /// A class that needs little of the machine.
+    fn quiet(dir: &Path, more: &[&str]) -> Class {
+        Class::start(dir, &[&["--nodes", "1", "--hashrate", "0", "--made-for", "1k"], more].concat())
+    }
+
+    fn behind(relay: &Relay, dir: &Path) -> Class {
+        let class = Class::quiet(dir, &["--relay", &relay.url]);
+        until("the relay knows the class", || ureq::get(&class.page).call().is_ok().then_some(()));
+        class
+    }
+
+    #[track_caller]
+    fn warns_of(&self, warning: &str) {
+        until(warning, || self.state()["class"]["warnings"].as_array()?.contains(&json!(warning)).then_some(()));
+    }
+}
+
+#[test]
+fn a_burst_through_a_relay_loses_nobody() {
+    let (dir, relay) = (tempfile::tempdir().expect("a directory"), relay(&["--rate", "8000"]));
+    let class = Class::behind(&relay, dir.path());
+    let mut phones = [0, 1, 2, 3].map(|seat| Bare::call(&class.page, &format!("phone {seat}")).0);
+    phones.iter_mut().for_each(|phone| phone.say(&json!({ "say": "ready" })));
+    let bytes: Vec<u8> = (0..=250).cycle().take(3_500_000).collect();
+    std::thread::scope(|scope| {
+        for (seat, phone) in phones.iter_mut().enumerate() {
+            let bytes = &bytes;
+            scope.spawn(move || {
+                let cable = phone.cable_to(&format!("10.77.0.{}:", seat ^ 1));
+                phone.send(cable, bytes);
+                assert!(phone.receive(cable, bytes.len()) == *bytes, "the bytes have changed");
+            });
+        }
+    });
+    assert_eq!(Bare::call(&class.page, "Mia").1["say"], "welcome");
+}
+
+#[test]
+fn a_relay_says_which_limit_is_met() {
+    let (dir, relay) = (tempfile::tempdir().expect("a directory"), relay(&["--phones", "1", "--rate", "20"]));
+    let class = Class::behind(&relay, dir.path());
+    let (mut mia, _) = Bare::call(&class.page, "Mia");
+    assert_eq!(Bare::call(&class.page, "Ben").1, json!({ "say": "refused", "reason": "full" }));
+    mia.send(0, &vec![0; 60_000]);
+    class.warns_of("relay_full");
+    class.warns_of("slow_relay");
+    drop(mia);
+    until("her place is free", || (Bare::call(&class.page, "Ben").1["say"] == "welcome").then_some(()));
+}
+
+/// Makes a network whose file is longer than a frame, as 60 people with money do. Returns the file.
+fn with_long_network_file(dir: &Path) -> String {
+    let file = Class::quiet(dir, &[]).net.layout.network_file();
+    assert_eq!(outcome(testnet(["reset", "--dir"]).arg(dir)).0, 0);
+    let mut params = Params::from_toml(&std::fs::read_to_string(&file).expect("a file")).expect("a network");
+    let coin = Allocation { value: Amount::ONE_TALLY, ..params.allocations[0].clone() };
+    params.allocations.extend(vec![coin; 800]);
+    let text = params.to_toml();
+    assert!(text.len() > frames::MAX_FRAME_BYTES, "{}", text.len());
+    std::fs::write(&file, &text).expect("written");
+    text
+}
+
+#[test]
+fn a_long_network_file_closes_no_class() {
+    let (dir, relay) = (tempfile::tempdir().expect("a directory"), relay(&[]));
+    let network = with_long_network_file(dir.path());
+    let class = Class::behind(&relay, dir.path());
+    assert!(Bare::call(&class.page, "Mia").1["network"] == network.as_str(), "it is another network");
+    drop(class);
+
+    // A released relay does not say that it takes long texts.
+    let old = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let class = Class::quiet(dir.path(), &["--relay", &format!("http://{}", old.local_addr().expect("an address"))]);
+    let (stream, _) = old.accept().expect("the class calls");
+    stream.set_read_timeout(Some(PATIENCE)).expect("a limit");
+    let mut socket = tungstenite::accept(stream).expect("a WebSocket");
+    for what in [Relayed::Came, Relayed::Text(hello("Mia").to_string().into())] {
+        socket.send(Message::binary(what.pack(7))).expect("it is connected");
+    }
+    let answer = std::iter::repeat_with(|| socket.read().expect("it is connected")).find(Message::is_binary);
+    assert_eq!(Relayed::unpack(&answer.expect("an answer").into_data()), Some((7, Relayed::Gone)));
+    class.warns_of("too_long");
+}
+
+#[test]
+fn a_flood_for_a_phone_ends_only_its_cable() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let class = Class::quiet(dir.path(), &[]);
+    let [mut mia, mut ben] = ["Mia", "Ben"].map(|name| Bare::call(&class.page, name).0);
+    ben.say(&json!({ "say": "ready" }));
+    let cable = mia.cable_to("10.77.");
+    // Ben reads nothing.
+    flood(&class, &mut mia, cable, || ben.say(&json!({ "say": "here" })));
+    ben.hear(|said| *said == json!({ "say": "close", "cable": cable }));
+    ben.is_still_there();
+}
+
+/// Sends until the class removes the cable. The system's buffers take some megabytes before anything waits in the class.
+fn flood(class: &Class, phone: &mut Bare, cable: u32, mut in_between: impl FnMut()) {
+    for _ in 0..32 {
+        phone.send(cable, &vec![0; 1 << 20]);
+        in_between();
+    }
+    phone.hear(|said| *said == json!({ "say": "close", "cable": cable }));
+    phone.is_still_there();
+    class.warns_of("overload");
+}
+
+#[cfg(unix)]
+#[test]
+fn a_flood_for_a_node_ends_only_its_cable() {
+    use rustix::process::{Pid, Signal, kill_process};
+
+    struct Stopped(Pid);
+    impl Drop for Stopped {
+        fn drop(&mut self) {
+            let _ = kill_process(self.0, Signal::CONT);
+        }
+    }
+    let dir = tempfile::tempdir().expect("a directory");
+    let class = Class::quiet(dir.path(), &[]);
+    let pid = serde_json::from_value(class.net.report["nodes"][0]["pid"].clone()).expect("a number");
+    let node = Stopped(Pid::from_raw(pid).expect("a process"));
+    kill_process(node.0, Signal::STOP).expect("it reads nothing");
+    let (mut mia, _) = Bare::call(&class.page, "Mia");
+    let cable = mia.cable_to("10.78.");
+    flood(&class, &mut mia, cable, || ());
+}
+
+#[test]
+fn reset_frees_the_seats_and_keeps_the_address() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let class = Class::quiet(dir.path(), &[]);
+    let file = class.net.layout.class();
+    let saved = || serde_json::from_slice::<Value>(&std::fs::read(&file).ok()?).ok();
+    let _mia = Bare::call(&class.page, "Mia");
+    let before = until("her seat is kept", || saved().filter(|saved| saved["seats"][0]["name"] == "Mia"));
+    drop(class);
+    let reset = || outcome(testnet(["reset", "--dir"]).arg(dir.path()));
+    assert_eq!(reset().0, 0);
+    assert_eq!(saved(), Some(json!({ "secret": before["secret"], "seats": [] })));
+
+    std::fs::write(&file, "{").expect("written");
+    let up = outcome(testnet(["up", "--class", "--web", "127.0.0.1:0", "--dir"]).arg(dir.path()));
+    for (code, _, error) in [up, reset()] {
+        assert!(code == 1 && error.contains(&format!("delete {}: phones", file.display())), "{error}");
+    }
+    std::fs::remove_file(&file).expect("removed");
+    assert_eq!(Bare::call(&Class::quiet(dir.path(), &[]).page, "Mia").1["name"], "Mia");
 }

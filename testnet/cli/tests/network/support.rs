@@ -15,7 +15,7 @@ use tally_testnet::files::Layout;
 use tally_testnet::nodes::processes::{End, signal};
 
 /// Nothing takes longer than this, even while the machine is busy with other tests.
-const PATIENCE: Duration = Duration::from_secs(120);
+pub const PATIENCE: Duration = Duration::from_secs(120);
 
 /// The directory with all programs.
 pub fn programs() -> &'static Path {

@@ -7,6 +7,13 @@ import { say } from "./words.js";
 const COINS = "2";
 /** The white border that a camera needs. */
 const QUIET = 4;
+const WARNINGS = {
+    full: "class.full",
+    relay_full: "class.relay-full",
+    slow_relay: "class.slow-relay",
+    too_long: "class.too-long",
+    overload: "class.overload",
+};
 
 export class ClassView {
     /**
@@ -40,7 +47,7 @@ export class ClassView {
         setText(byId("class-address"), own.address);
         setText(byId("class-count"), say("class.count", { awake: own.awake, asleep: own.asleep }));
         setText(byId("class-check"), advice(own));
-        setText(byId("class-problem"), own.problem ? say("class.relay", { why: own.problem }) : own.has_program ? "" : say("class.only-votes"));
+        setText(byId("class-problem"), problems(own));
         setAttribute(byId("class-code"), "viewBox", `${-QUIET} ${-QUIET} ${own.qr_size + 2 * QUIET} ${own.qr_size + 2 * QUIET}`);
         setAttribute(this.drawing, "d", own.qr);
         setText(byId("class-lock"), own.locked ? say("class.unlock") : say("class.lock"));
@@ -56,6 +63,12 @@ export class ClassView {
             return html("li", {}, button);
         }));
     }
+}
+
+/** What is wrong with the class, or was a moment ago. */
+function problems({ problem, warnings = [], has_program: hasProgram }) {
+    if (problem) return say("class.relay", { why: problem });
+    return [...warnings.map((warning) => say(WARNINGS[warning])), ...(hasProgram ? [] : [say("class.only-votes")])].join(" ");
 }
 
 /** What keeps the last phone from getting further. */

@@ -9,7 +9,7 @@ use std::time::Duration;
 use qrcode::{Color, EcLevel, QrCode};
 use serde::{Deserialize, Serialize};
 use tally_class::class::{Caller, SavedSeat};
-use tally_class::frames::Relayed;
+use tally_class::frames::{self, Relayed};
 use tally_class::words::Entry;
 use tally_class::{Class, Do, End, Limits};
 use tally_primitives::address::{Address, AddressPrefix};
@@ -17,16 +17,15 @@ use tally_primitives::hash::sha256;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::Transaction;
 use tally_process::system::raise_open_files;
-use tally_stage::model::{ClassView, PulseKind, Reached};
+use tally_stage::model::{ClassView, ClassWarning, PulseKind, Reached};
 use tally_stage::room::phones::PhoneReport;
 use tally_stage::topology::Link;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
-use super::line::Line;
+use super::line::{Line, PAUSE, Queue, is_written};
 use super::stranger::Stranger;
 use crate::control::Hub;
 use crate::files::{self, Error, Layout};
@@ -47,8 +46,8 @@ const SAVE_MS: u64 = 2_000;
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(2);
 
-/// How long a node waits whose phone does not keep up.
-const PAUSE: Duration = Duration::from_millis(20);
+/// How long the lecturer sees a warning after its last cause.
+const WARNING_MS: u64 = 30_000;
 
 /// What the user wants of the class.
 #[derive(Clone, Debug)]
@@ -72,6 +71,17 @@ struct SavedClass {
     seats: Vec<SavedSeat>,
 }
 
+/// Frees all seats. The class keeps its address at a relay, which may be on paper.
+pub fn free_seats(layout: &Layout) -> Result<(), Error> {
+    let Some(SavedClass { secret, .. }) = files::load_json(layout, &layout.class())? else { return Ok(()) };
+    files::replace_private(&layout.class(), &files::json(&SavedClass { secret, seats: Vec::new() })?)
+}
+
+/// Fails if the file of the class is damaged.
+pub fn check_saved(layout: &Layout) -> Result<(), Error> {
+    files::load_json::<SavedClass>(layout, &layout.class()).map(drop)
+}
+
 pub struct ClassBridge {
     pub plan: ClassPlan,
     hub: Arc<Hub>,
@@ -88,7 +98,7 @@ struct State {
     class: Class,
     lines: BTreeMap<Caller, Line>,
     /// The ends of cables at the network's nodes.
-    to_nodes: BTreeMap<u32, UnboundedSender<Vec<u8>>>,
+    to_nodes: BTreeMap<u32, Line>,
     /// The same for cables of a stranger who offers this payment.
     strangers: BTreeMap<u32, Stranger>,
     offered: Option<Transaction>,
@@ -96,6 +106,8 @@ struct State {
     /// Phones whose node has run, in the order in which the stage shows them.
     on_stage: Vec<usize>,
     view: ClassView,
+    /// Until when the lecturer sees each.
+    warnings: BTreeMap<ClassWarning, u64>,
     shown: (u64, u64),
     /// The seats in the file. `None` until this run has written it.
     saved: Option<Vec<SavedSeat>>,
@@ -125,6 +137,7 @@ impl ClassBridge {
             next_caller: 0,
             on_stage,
             view,
+            warnings: BTreeMap::new(),
             shown: (u64::MAX, 0),
             saved: None,
             saved_ms: 0,
@@ -184,6 +197,11 @@ impl ClassBridge {
         state.class.version += 1;
     }
 
+    pub fn warn(&self, warning: ClassWarning) {
+        let now_ms = self.hub.with(|_, now_ms| now_ms);
+        lock(&self.state).warn(warning, now_ms);
+    }
+
     /// Changes the class, and carries out what follows.
     pub fn with<R>(self: &Arc<ClassBridge>, act: impl FnOnce(&mut Class, u64) -> R) -> R {
         let now_ms = self.hub.with(|_, now_ms| now_ms);
@@ -201,6 +219,9 @@ impl ClassBridge {
     fn carry_out(self: &Arc<ClassBridge>, state: &mut State, what: Do, now_ms: u64) {
         match what {
             Do::Say { to, text } => state.send(to, Relayed::Text(text)),
+            Do::Send { to, frame } if state.lines.get(&to).is_some_and(Line::is_overloaded) => {
+                frames::split(&frame).into_iter().for_each(|(cable, _)| state.class.remove_overloaded(cable));
+            }
             Do::Send { to, frame } => state.send(to, Relayed::Frame(frame)),
             Do::Leave { to } => {
                 state.send(to, Relayed::Gone);
@@ -209,28 +230,41 @@ impl ClassBridge {
             Do::Dial { cable, node } if node == self.plan.nodes => {
                 let stranger = state.offered.clone().map(|payment| Stranger::call(&self.plan.params, payment, now_ms));
                 if let Some(Ok(mut stranger)) = stranger {
-                    let opening = stranger.hear(&[]);
+                    let opening = stranger.hear(&[]).unwrap_or_default();
                     state.strangers.insert(cable, stranger);
                     state.class.carry_from_node(cable, &opening, now_ms);
                 }
             }
             Do::Dial { cable, node } => {
                 let address = self.hub.nodes().get(node).and_then(|node| Some(node.reachable()?.listen));
-                let (to_node, bytes) = unbounded_channel();
+                let (to_node, queue) = Line::new();
                 state.to_nodes.insert(cable, to_node);
                 if let Some(runtime) = self.runtime.get() {
-                    runtime.spawn(Arc::clone(self).connect_cable(cable, address, bytes));
+                    runtime.spawn(Arc::clone(self).connect_cable(cable, address, queue));
                 }
             }
             Do::ToNode { cable, bytes } => {
                 if let Some(stranger) = state.strangers.get_mut(&cable) {
-                    let answer = stranger.hear(&bytes);
+                    let Some(answer) = stranger.hear(&bytes) else {
+                        state.strangers.remove(&cable);
+                        return state.class.node_hung_up(cable);
+                    };
                     return state.class.carry_from_node(cable, &answer, now_ms);
                 }
-                // If the node has hung up, the cable is removed soon.
-                let _ = state.to_nodes.get(&cable).map(|to_node| to_node.send(bytes));
+                match state.to_nodes.get(&cable) {
+                    // The phone cannot be made to wait: behind a relay, all others would wait with it.
+                    Some(to_node) if to_node.is_overloaded() => {
+                        to_node.discard();
+                        state.to_nodes.remove(&cable);
+                        state.class.remove_overloaded(cable);
+                    }
+                    // If the node has hung up, the cable is removed soon.
+                    Some(to_node) => _ = to_node.send(Relayed::Frame(bytes)),
+                    None => {}
+                }
             }
             Do::HangUp { cable } => drop((state.to_nodes.remove(&cable), state.strangers.remove(&cable))),
+            Do::ReportOverload => state.warn(ClassWarning::Overload, now_ms),
         }
     }
 
@@ -250,7 +284,7 @@ impl ClassBridge {
         self.with(|class, now_ms| match what {
             Relayed::Text(text) => class.hear(caller, text, now_ms),
             Relayed::Frame(frame) => class.carry(caller, frame, now_ms),
-            Relayed::Came | Relayed::Gone => {}
+            Relayed::Came | Relayed::Gone | Relayed::Notice(_) => {}
         });
     }
 
@@ -260,33 +294,29 @@ impl ClassBridge {
     }
 
     /// The end of a cable at one of the network's nodes.
-    async fn connect_cable(
-        self: Arc<ClassBridge>,
-        cable: u32,
-        address: Option<SocketAddr>,
-        mut bytes: UnboundedReceiver<Vec<u8>>,
-    ) {
+    async fn connect_cable(self: Arc<ClassBridge>, cable: u32, address: Option<SocketAddr>, mut queue: Queue) {
         let connecting = async { TcpStream::connect(address?).await.ok() };
         if let Ok(Some(stream)) = timeout(CONNECT_LIMIT, connecting).await {
             // If this fails, answers are only slower.
             let _ = stream.set_nodelay(true);
             let (mut from_node, mut to_node) = stream.into_split();
-            let mut buffer = vec![0; 16 << 10];
-            loop {
-                let is_busy = self.is_busy(cable);
-                tokio::select! {
-                    bytes = bytes.recv() => match bytes {
-                        Some(bytes) if to_node.write_all(&bytes).await.is_ok() => {}
-                        Some(_) => break,
-                        // The cable was removed.
-                        None => return,
-                    },
-                    read = from_node.read(&mut buffer), if !is_busy => match read {
-                        Ok(count @ 1..) => self.with(|class, now_ms| class.carry_from_node(cable, &buffer[..count], now_ms)),
-                        Ok(0) | Err(_) => break,
-                    },
-                    () = sleep(PAUSE), if is_busy => {}
+            let writing = async {
+                while let Some((_, Relayed::Frame(bytes))) = queue.next().await
+                    && is_written(to_node.write_all(&bytes)).await
+                {}
+            };
+            let reading = async {
+                let mut buffer = vec![0; 16 << 10];
+                while let Ok(count @ 1..) = from_node.read(&mut buffer).await {
+                    self.with(|class, now_ms| class.carry_from_node(cable, &buffer[..count], now_ms));
+                    while self.is_busy(cable) {
+                        sleep(PAUSE).await;
+                    }
                 }
+            };
+            tokio::select! {
+                () = writing => {}
+                () = reading => {}
             }
         }
         self.with(|class, _| class.node_hung_up(cable));
@@ -320,6 +350,7 @@ impl ClassBridge {
         let now_ms = self.hub.with(|_, now_ms| now_ms);
         let (news, report) = {
             let mut state = lock(&self.state);
+            state.end_warnings(now_ms);
             let news = state.class.take_news();
             let is_due = state.shown.0 != state.class.version && now_ms >= state.shown.1 + SHOW_MS;
             let report = is_due.then(|| {
@@ -388,6 +419,16 @@ impl State {
         }
     }
 
+    fn warn(&mut self, warning: ClassWarning, now_ms: u64) {
+        if self.warnings.insert(warning, now_ms + WARNING_MS).is_none() {
+            self.class.version += 1;
+        }
+    }
+
+    fn end_warnings(&mut self, now_ms: u64) {
+        self.class.version += self.warnings.extract_if(.., |_, until_ms| *until_ms <= now_ms).count() as u64;
+    }
+
     /// The place of an end on the stage. The network's own nodes are the first.
     fn place(&self, end: End, nodes: usize) -> Option<usize> {
         match end {
@@ -438,6 +479,8 @@ impl State {
         (view.awake, view.asleep) = (awake, seats.len() - awake);
         (view.locked, view.by_tapping) = (self.class.is_locked(), self.class.has_taps());
         (view.attackers, view.votes) = (self.class.attackers().len(), self.class.votes());
+        let full = (awake >= MAX_PHONES).then_some(ClassWarning::Full);
+        view.warnings = full.into_iter().chain(self.warnings.keys().copied()).collect();
         view.people = seats.iter().map(|seat| seat.name.clone()).collect();
         view.clone()
     }

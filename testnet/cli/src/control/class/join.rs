@@ -1,7 +1,6 @@
 //! The page that phones open, and what belongs to it. The control room serves it, and so does a relay.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::{Path, State};
@@ -183,11 +182,7 @@ async fn connect(State(bridge): State<Arc<ClassBridge>>, upgrade: WebSocketUpgra
     limited(upgrade).on_upgrade(|socket| async move {
         let (line, queue) = Line::new();
         let caller = bridge.came(line);
-        let hear = |what| {
-            bridge.hear(caller, &what);
-            Duration::ZERO
-        };
-        attend(socket, queue, hear).await;
+        attend(socket, queue, None, |what| bridge.hear(caller, &what)).await;
         bridge.gone(caller);
     })
 }

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::{SinkExt, StreamExt};
-use tally_class::frames::Relayed;
+use tally_class::frames::{MAX_FRAME_BYTES, MAX_TEXT_BYTES, Notice, Relayed};
 use tally_process::lines;
+use tally_stage::model::ClassWarning;
 use tally_tls::client::{Trust, configure, explain};
 use tally_tls::known::KnownServers;
 use tally_web::site::{SiteUrl, SiteUrlError};
@@ -21,7 +23,7 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{self, Message};
 
 use super::bridge::ClassBridge;
-use super::line::{Line, Queue};
+use super::line::{Line, OVERLOADED_BYTES, is_written};
 use super::relay::SECRET_HEADER;
 
 /// Before the next attempt to connect.
@@ -32,11 +34,14 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 /// Without phones, this keeps the connection alive.
 const KEEP_ALIVE: Duration = Duration::from_secs(20);
 
+/// A relay that says nothing for this long is gone, even if the system has not noticed.
+const SILENCE: Duration = Duration::from_secs(60);
+
 /// Connects to the relay again and again, as long as the class is open.
 pub async fn keep(bridge: Arc<ClassBridge>, relay: String) {
     loop {
         let why = match call(&bridge, &relay).await {
-            Ok(()) => "the relay has closed the connection".to_owned(),
+            Ok(()) => "the connection has ended".to_owned(),
             Err(error) => error,
         };
         bridge.relay_is(Some(why));
@@ -79,29 +84,51 @@ async fn call(bridge: &Arc<ClassBridge>, relay: &str) -> Result<(), String> {
         error => error.to_string(),
     })?;
     bridge.relay_is(None);
-    let (line, queue) = Line::new();
+    pass_on(bridge, socket).await;
+    Ok(())
+}
+
+/// Passes on what the phones and the class say, until the connection ends.
+async fn pass_on(bridge: &Arc<ClassBridge>, socket: tokio_tungstenite::WebSocketStream<Box<dyn Stream>>) {
+    let (line, mut queue) = Line::new();
     let (mut to_relay, mut from_relay) = socket.split();
+    let takes_long_texts = AtomicBool::new(false);
     let sending = async {
-        let mut queue: Queue = queue;
         loop {
-            let message = match timeout(KEEP_ALIVE, queue.next()).await {
+            let next = timeout(KEEP_ALIVE, queue.next()).await;
+            let longest = if takes_long_texts.load(Ordering::Relaxed) { MAX_TEXT_BYTES } else { MAX_FRAME_BYTES };
+            let message = match next {
+                // The relay would end the whole class.
+                Ok(Some((phone, packet))) if packet.size() > longest => {
+                    bridge.warn(ClassWarning::TooLong);
+                    Message::binary(Relayed::Gone.pack(phone))
+                }
                 Ok(Some((phone, packet))) => Message::binary(packet.pack(phone)),
                 Ok(None) => return,
                 Err(_) => Message::Ping(Vec::new().into()),
             };
-            if to_relay.send(message).await.is_err() {
+            if queue.waiting_bytes() > OVERLOADED_BYTES {
+                bridge.warn(ClassWarning::SlowRelay);
+            }
+            if !is_written(to_relay.send(message)).await {
                 return;
             }
         }
     };
     let mut callers = BTreeMap::new();
     let reading = async {
-        while let Some(Ok(message)) = from_relay.next().await {
+        while let Ok(Some(Ok(message))) = timeout(SILENCE, from_relay.next()).await {
             let Message::Binary(message) = message else { continue };
             let Some((phone, what)) = Relayed::unpack(&message) else { continue };
             match what {
                 Relayed::Came => drop(callers.insert(phone, bridge.came(line.to(phone)))),
-                Relayed::Gone => callers.remove(&phone).iter().for_each(|caller| bridge.gone(*caller)),
+                Relayed::Gone => {
+                    callers.remove(&phone).iter().for_each(|caller| bridge.gone(*caller));
+                    line.to(phone).discard();
+                }
+                Relayed::Notice(Notice::TakesLongTexts) => takes_long_texts.store(true, Ordering::Relaxed),
+                Relayed::Notice(Notice::Full) => bridge.warn(ClassWarning::RelayFull),
+                Relayed::Notice(Notice::Throttled) => bridge.warn(ClassWarning::SlowRelay),
                 what => {
                     if let Some(caller) = callers.get(&phone) {
                         bridge.hear(*caller, &what);
@@ -115,5 +142,4 @@ async fn call(bridge: &Arc<ClassBridge>, relay: &str) -> Result<(), String> {
         () = reading => {}
     }
     callers.into_values().for_each(|caller| bridge.gone(caller));
-    Ok(())
 }

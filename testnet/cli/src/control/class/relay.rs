@@ -6,14 +6,16 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use axum::extract::ws::WebSocketUpgrade;
+use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
 use clap::Args as ClapArgs;
-use tally_class::frames::{MAX_RELAYED_BYTES, Relayed};
+use futures_util::{SinkExt, StreamExt};
+use tally_class::frames::{MAX_RELAYED_BYTES, Notice, Relayed};
+use tally_class::words::{Refusal, ToPhone};
 use tally_process::listen::ListenAddress;
 use tally_process::system::raise_open_files;
 use tally_tls::server::ServerCertificate;
@@ -21,10 +23,12 @@ use tally_web::listener::Limited;
 use tally_web::security::{AllowedHosts, protect_site};
 use tally_web::server::{Encryption, Server};
 use tally_web::site::SiteUrl;
+use tokio::sync::Semaphore;
+use tokio::time::{sleep, timeout};
 
 use super::bridge::{code_of, find_program};
 use super::join::{PROGRAM, assets, code, limited, page, program, shared_assets};
-use super::line::{Line, attend};
+use super::line::{Line, Queue, attend, is_written};
 use crate::control::THIS_MACHINE;
 use crate::control::access::CertificateArgs;
 use crate::files::Error;
@@ -55,7 +59,7 @@ pub struct RelayArgs {
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..))]
     pub classes: u16,
     /// Phones of each class
-    #[arg(long, value_name = "N", default_value_t = 300, value_parser = clap::value_parser!(u16).range(1..=500))]
+    #[arg(long, value_name = "N", default_value_t = 500, value_parser = clap::value_parser!(u16).range(1..=500))]
     pub phones: u16,
     /// Kilobytes a second that each class may send, in both directions together
     #[arg(long, value_name = "KB", default_value_t = 4_000, value_parser = clap::value_parser!(u32).range(1..))]
@@ -74,21 +78,115 @@ struct Relay {
 struct Meeting {
     class: Line,
     phones: Mutex<BTreeMap<u32, Line>>,
+    /// One for each phone that may still come.
+    places: Semaphore,
     next_phone: AtomicU32,
     /// Until when the class has used up its rate.
     paid_until: Mutex<Instant>,
     nanos_a_byte: u64,
+    /// When the lecturer last heard of that.
+    warned: Mutex<Option<Instant>>,
 }
 
 impl Meeting {
-    /// Counts bytes, and returns how long to wait before reading more.
-    fn pace(&self, bytes: usize) -> Duration {
+    fn new(class: Line, args: &RelayArgs) -> Meeting {
+        let meeting = Meeting {
+            class,
+            phones: Mutex::default(),
+            places: Semaphore::new(args.phones.into()),
+            next_phone: AtomicU32::new(0),
+            paid_until: Mutex::new(Instant::now()),
+            nanos_a_byte: 1_000_000 / u64::from(args.rate),
+            warned: Mutex::default(),
+        };
+        meeting.tell(Notice::TakesLongTexts);
+        meeting
+    }
+
+    fn tell(&self, notice: Notice) {
+        // Notices have a share of their own.
+        self.class.to(u32::MAX).send(Relayed::Notice(notice));
+    }
+
+    /// Counts bytes on the lecturer's connection, and waits if the class has used up its rate. Each direction keeps half of it, so neither stops the other.
+    async fn pace(&self, bytes: usize) {
         /// A block may come faster.
         const AHEAD: Duration = Duration::from_secs(1);
-        let cost = Duration::from_nanos(self.nanos_a_byte.saturating_mul(bytes as u64));
-        let (mut paid_until, now) = (lock(&self.paid_until), Instant::now());
-        *paid_until = (*paid_until).max(now) + cost;
-        (*paid_until - now).saturating_sub(AHEAD)
+        const BETWEEN_WARNINGS: Duration = Duration::from_secs(5);
+        let (cost, now) = (Duration::from_nanos(self.nanos_a_byte.saturating_mul(bytes as u64)), Instant::now());
+        let debt = {
+            let mut paid_until = lock(&self.paid_until);
+            *paid_until = (*paid_until).max(now) + cost;
+            (*paid_until - now).saturating_sub(AHEAD)
+        };
+        if debt.is_zero() {
+            return;
+        }
+        if lock(&self.warned).is_none_or(|warned| warned.elapsed() > BETWEEN_WARNINGS) {
+            *lock(&self.warned) = Some(now);
+            self.tell(Notice::Throttled);
+        }
+        sleep(debt.min(2 * cost)).await;
+    }
+
+    /// Passes on what a phone says. One that sends faster than its share of the lecturer's connection has to wait.
+    async fn attend_phone(&self, socket: WebSocket) {
+        let Ok(_place) = self.places.try_acquire() else {
+            self.tell(Notice::Full);
+            return refuse(socket).await;
+        };
+        let number = self.next_phone.fetch_add(1, Ordering::Relaxed);
+        let ((line, queue), class) = (Line::new(), self.class.to(number));
+        lock(&self.phones).insert(number, line);
+        if class.send(Relayed::Came) {
+            attend(socket, queue, Some(&class), |what| _ = class.send(what)).await;
+        }
+        lock(&self.phones).remove(&number);
+        class.send(Relayed::Gone);
+        // The place is taken until then, so that no more shares wait than there are places.
+        class.flush().await;
+    }
+
+    /// Reads and writes until the lecturer's connection ends.
+    async fn attend_lecturer(&self, socket: WebSocket, mut queue: Queue) {
+        let (mut to_class, mut from_class) = socket.split();
+        let writing = async {
+            while let Some((number, what)) = queue.next().await
+                && is_written(to_class.send(Message::binary(what.pack(number)))).await
+            {
+                self.pace(what.size()).await;
+            }
+        };
+        let reading = async {
+            while let Some(Ok(message)) = from_class.next().await {
+                let Message::Binary(message) = message else { continue };
+                if let Some((number, what)) = Relayed::unpack(&message) {
+                    self.send_to_phone(number, what);
+                }
+                self.pace(message.len()).await;
+            }
+        };
+        tokio::select! {
+            () = writing => {}
+            () = reading => {}
+        }
+    }
+
+    fn send_to_phone(&self, number: u32, what: Relayed) {
+        let mut phones = lock(&self.phones);
+        if what == Relayed::Gone || phones.get(&number).is_some_and(|line| !line.send(what)) {
+            // The connection ends when its line is dropped.
+            phones.remove(&number);
+        }
+    }
+}
+
+/// Tells a phone that there is no room. A page cannot read why a WebSocket did not open, so this answers its hello, as the class would.
+async fn refuse(mut socket: WebSocket) {
+    const HELLO_LIMIT: Duration = Duration::from_secs(5);
+    let _ = timeout(HELLO_LIMIT, socket.recv()).await;
+    if let Ok(refusal) = serde_json::to_string(&ToPhone::Refused { reason: Refusal::Full }) {
+        is_written(socket.send(Message::text(refusal))).await;
     }
 }
 
@@ -152,26 +250,7 @@ async fn phone(State(relay): State<Arc<Relay>>, Path(class): Path<String>, upgra
     let Some(meeting) = lock(&relay.classes).get(&class).cloned() else {
         return NO_CLASS.into_response();
     };
-    if lock(&meeting.phones).len() >= relay.args.phones.into() {
-        return (StatusCode::SERVICE_UNAVAILABLE, "the class is full\n").into_response();
-    }
-    limited(upgrade).on_upgrade(|socket| async move {
-        let number = meeting.next_phone.fetch_add(1, Ordering::Relaxed);
-        let (line, queue) = Line::new();
-        lock(&meeting.phones).insert(number, line);
-        let class = meeting.class.to(0);
-        let send = |what: Relayed| class.send(Relayed::Frame(what.pack(number)));
-        if send(Relayed::Came) {
-            attend(socket, queue, |what| {
-                let pause = meeting.pace(what.size());
-                send(what);
-                pause
-            })
-            .await;
-        }
-        lock(&meeting.phones).remove(&number);
-        send(Relayed::Gone);
-    })
+    limited(upgrade).on_upgrade(|socket| async move { meeting.attend_phone(socket).await })
 }
 
 async fn lecturer(
@@ -192,30 +271,10 @@ async fn lecturer(
     let upgrade = upgrade.max_message_size(MAX_RELAYED_BYTES).max_frame_size(MAX_RELAYED_BYTES);
     upgrade.on_upgrade(|socket| async move {
         let (line, queue) = Line::new();
-        let meeting = Arc::new(Meeting {
-            class: line,
-            phones: Mutex::default(),
-            next_phone: AtomicU32::new(0),
-            paid_until: Mutex::new(Instant::now()),
-            nanos_a_byte: 1_000_000 / u64::from(relay.args.rate),
-        });
+        let meeting = Arc::new(Meeting::new(line, &relay.args));
         // An earlier connection of the same class ends with its phones, which call again.
         lock(&relay.classes).insert(class.clone(), Arc::clone(&meeting));
-        attend(socket, queue, |what| {
-            let pause = meeting.pace(what.size());
-            if let Relayed::Frame(frame) = what
-                && let Some((number, what)) = Relayed::unpack(&frame)
-            {
-                let mut phones = lock(&meeting.phones);
-                let is_over = what == Relayed::Gone || phones.get(&number).is_some_and(|line| !line.send(what));
-                if is_over {
-                    // The connection ends when its line is dropped.
-                    phones.remove(&number);
-                }
-            }
-            pause
-        })
-        .await;
+        meeting.attend_lecturer(socket, queue).await;
         let mut classes = lock(&relay.classes);
         if classes.get(&class).is_some_and(|known| Arc::ptr_eq(known, &meeting)) {
             classes.remove(&class);

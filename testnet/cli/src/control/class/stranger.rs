@@ -35,11 +35,11 @@ impl Stranger {
         Ok(Stranger { connection, encoder: None, payment, version })
     }
 
-    /// Answers as a node does, but for the payment.
-    pub fn hear(&mut self, bytes: &[u8]) -> Vec<u8> {
+    /// Answers as a node does, but for the payment. `None` if the phone makes no sense.
+    pub fn hear(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
         let mut answer = Vec::new();
         self.connection.push(bytes);
-        while let Ok(Some(event)) = self.connection.poll() {
+        while let Some(event) = self.connection.poll().ok()? {
             let said = match event {
                 Event::Write(bytes) => {
                     answer.extend(bytes);
@@ -60,6 +60,6 @@ impl Stranger {
             };
             answer.extend(self.encoder.as_mut().map(|encoder| encoder.encode(&said)).unwrap_or_default());
         }
-        answer
+        Some(answer)
     }
 }

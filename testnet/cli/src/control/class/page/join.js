@@ -94,7 +94,10 @@ function hear(said) {
     if (said.say === "mine") byId("tap").hidden = !said.taps;
     if (said.say === "lock") byId("lock").hidden = !said.locked;
     if (said.say === "refused") {
-        connection.end();
+        if (said.reason === "full") connection.isFull = true;
+        else connection.end();
+        // Otherwise the page would never ask for another name.
+        if (said.reason === "no_name") keepSeat({ ...seat, name: "" });
         setText(byId("problem"), say({ full: "join.full", no_name: "join.no-name" }[said.reason] ?? "join.old"));
     }
     if (!FOR_PAGE.has(said.say)) node?.postMessage({ question: { ask: "hear", said } });

@@ -8,6 +8,8 @@ const HERE_MS = 5000;
 const SILENT_MS = 12_000;
 /** A whole class wakes up at the same time, and should not call at the same time. */
 const SPREAD_MS = 2000;
+/** How much longer a phone waits after it has heard that the class is full. */
+const FULL_MS = 10_000;
 
 /**
  * What a phone keeps. `key` opens its seat, `entropy` is the secret of its wallet, and `purse`, a name that phones have stored, what the wallet has written down.
@@ -44,6 +46,7 @@ export class Connection {
         this.socket = null;
         this.heard = 0;
         this.isOver = false;
+        this.isFull = false;
         this.open();
         setInterval(() => this.look(), HERE_MS);
         // A phone that was in a pocket has often lost its connection without a word.
@@ -57,6 +60,7 @@ export class Connection {
         const socket = new WebSocket(this.address);
         socket.binaryType = "arraybuffer";
         this.socket = socket;
+        this.isFull = false;
         this.heard = Date.now();
         socket.addEventListener("open", () => this.say(this.hello()));
         socket.addEventListener("message", ({ data }) => {
@@ -80,7 +84,7 @@ export class Connection {
         this.socket = null;
         socket?.close();
         this.hear.lost();
-        setTimeout(() => this.open(), SPREAD_MS / 4 + Math.random() * SPREAD_MS);
+        setTimeout(() => this.open(), (this.isFull ? FULL_MS : 0) + SPREAD_MS / 4 + Math.random() * SPREAD_MS);
     }
 
     /** There is no way back, such as for a page that is too old. */
