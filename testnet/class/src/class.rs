@@ -82,6 +82,9 @@ const COLLECT_MS: u64 = 1_000;
 /// A phone that has said nothing for this long sleeps.
 const SILENT_MS: u64 = 15_000;
 
+/// Pages say `here` more often than this, and take a connection for dead that brings nothing for twice as long.
+const ANSWER_MS: u64 = 6_000;
+
 /// A connection that has not said hello after this time is closed.
 const HELLO_MS: u64 = 10_000;
 /// Connections that have not said hello. The class has one address, like a flood, so this is for all together.
@@ -97,6 +100,8 @@ pub struct Seat {
     /// The connection, while the phone is awake.
     caller: Option<Caller>,
     heard_ms: u64,
+    /// When the class last told the phone that it is there.
+    answered_ms: u64,
     /// When the phone last came or left.
     seen_ms: u64,
     /// Whether its node runs. Some phones can only vote.
@@ -314,7 +319,7 @@ impl Class {
         }
         match (serde_json::from_str::<Phone>(text), seat) {
             (Ok(Phone::Hello { version, key, name }), None) => self.admit(caller, version, key, &name, now_ms),
-            (Ok(Phone::Here {}), Some(_)) => self.say(caller, &ToPhone::Here {}),
+            (Ok(Phone::Here {}), Some(seat)) => self.say_here(caller, seat, now_ms),
             (Ok(Phone::Ready {}), Some(seat)) => {
                 self.seats[seat].has_node = true;
                 self.version += 1;
@@ -337,6 +342,11 @@ impl Class {
                 self.refuse(caller, Refusal::Misunderstood);
             }
         }
+    }
+
+    fn say_here(&mut self, caller: Caller, seat: usize, now_ms: u64) {
+        self.seats[seat].answered_ms = now_ms;
+        self.say(caller, &ToPhone::Here {});
     }
 
     fn learn(&mut self, seat: usize, mut state: SeatState) {
@@ -379,7 +389,7 @@ impl Class {
             self.gone(old);
             self.todo.push(Do::Leave { to: old });
         }
-        self.seats[seat].seen_ms = now_ms;
+        (self.seats[seat].seen_ms, self.seats[seat].answered_ms) = (now_ms, now_ms);
         if !self.seats[seat].is_muted {
             self.seats[seat].name = self.free_name(seat, &wanted);
             self.changed.insert(seat);
@@ -652,8 +662,11 @@ impl Class {
     pub fn carry(&mut self, caller: Caller, frame: &[u8], now_ms: u64) {
         let seat = self.callers.get(&caller).copied();
         if let Some((seat, (cable, bytes))) = seat.zip(frames::split(frame)) {
-            // Its `here` may wait behind many frames.
+            // Its `here` may wait behind many frames, so these count in its place.
             self.seats[seat].heard_ms = now_ms;
+            if now_ms >= self.seats[seat].answered_ms + ANSWER_MS {
+                self.say_here(caller, seat, now_ms);
+            }
             self.deliver(cable, End::Seat(seat), bytes, now_ms);
         }
     }

@@ -337,7 +337,10 @@ fn a_long_list_of_people_comes_in_batches() {
 #[test]
 fn a_phone_that_sends_frames_is_awake() {
     let mut class = class(&["Mia", "Ben"]);
-    class.carry(0, &frames::join(cable_between_phones(&class), b"a block"), SILENT_MS - 1);
+    let frame = frames::join(cable_between_phones(&class), b"a block");
+    class.take();
+    (1..15).for_each(|second| class.carry(0, &frame, 1_000 * second));
+    assert_eq!(heard(&class.take(), 0), vec![json!({ "say": "here" }); 2], "its page must not give up either");
     class.tick(SILENT_MS);
     assert_eq!(class.seats().iter().map(Seat::is_awake).collect::<Vec<_>>(), [true, false]);
 }

@@ -20,6 +20,10 @@ fn a_phone_votes_on_the_question_of_a_scene() {
     phone.open(&address);
     let worthless = phone.texts("#enter .faint").concat();
     assert!(worthless.contains("worth nothing"), "{worthless}");
+    phone.eval("(document.getElementById('name').value = '\u{3164}', document.querySelector('#enter button').click())");
+    room.sees("an invisible name is refused", || phone.texts("#problem").concat().contains("at least one letter"));
+    phone.open(&address);
+    room.sees("the page asks again", || phone.eval("document.getElementById('enter').hidden") == false);
     phone.eval("(document.getElementById('name').value = '<i>Mia', document.querySelector('#enter button').click())");
     room.sees("the phone is on the stage", || stage.texts("#class-people button") == ["<i>Mia"]);
 
