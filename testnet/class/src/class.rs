@@ -90,6 +90,9 @@ const HELLO_MS: u64 = 10_000;
 /// Connections that have not said hello. The class has one address, like a flood, so this is for all together.
 const MOST_STRANGERS: usize = 200;
 
+/// A node's identity, in hexadecimal digits.
+const IDENTITY_DIGITS: usize = 64;
+
 /// How many times as many hashes the phones of an attacking half make.
 const ATTACKERS_FACTOR: u64 = 4;
 
@@ -106,6 +109,8 @@ pub struct Seat {
     seen_ms: u64,
     /// Whether its node runs. Some phones can only vote.
     pub has_node: bool,
+    /// Of a computer's node, which others can call directly.
+    identity: Option<String>,
     pub state: SeatState,
     /// Whether the lecturer has replaced its name.
     pub is_muted: bool,
@@ -320,6 +325,9 @@ impl Class {
         match (serde_json::from_str::<Phone>(text), seat) {
             (Ok(Phone::Hello { version, key, name }), None) => self.admit(caller, version, key, &name, now_ms),
             (Ok(Phone::Here {}), Some(seat)) => self.say_here(caller, seat, now_ms),
+            (Ok(Phone::Identity { identity }), Some(seat)) => {
+                self.seats[seat].identity = Some(identity).filter(|identity| identity.len() == IDENTITY_DIGITS);
+            }
             (Ok(Phone::Ready {}), Some(seat)) => {
                 self.seats[seat].has_node = true;
                 self.version += 1;
@@ -395,7 +403,7 @@ impl Class {
             self.changed.insert(seat);
         }
         let it = &mut self.seats[seat];
-        (it.caller, it.has_node, it.heard_ms) = (Some(caller), false, now_ms);
+        (it.caller, it.has_node, it.identity, it.heard_ms) = (Some(caller), false, None, now_ms);
         self.strangers.remove(&caller);
         self.callers.insert(caller, seat);
         self.version += 1;
@@ -626,11 +634,19 @@ impl Class {
                 End::Seat(seat) => {
                     self.seats[seat].cables += 1;
                     if let Some(caller) = self.seats[seat].caller {
-                        self.say(caller, &ToPhone::Open { cable, peer: address_of(other), calls });
+                        let meeting = self.meeting(cable, seat, other).filter(|_| calls);
+                        self.say(caller, &meeting.unwrap_or(ToPhone::Open { cable, peer: address_of(other), calls }));
                     }
                 }
             }
         }
+    }
+
+    /// Two computers try to connect without the cable.
+    fn meeting(&self, cable: u32, seat: usize, other: End) -> Option<ToPhone> {
+        let End::Seat(other) = other else { return None };
+        let (_, identity) = self.seats[seat].identity.as_ref().zip(self.seats[other].identity.clone())?;
+        Some(ToPhone::Meet { cable, identity, name: self.seats[other].name.clone() })
     }
 
     /// `knows` is the end that has hung up, and need not be told.

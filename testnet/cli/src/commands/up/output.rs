@@ -87,6 +87,7 @@ impl Output {
         let took = self.started.elapsed().as_secs_f64();
         let mut lines =
             vec![self.colours.strong(&format!("{} nodes are in step after {took:.1} s.", report.nodes.len()))];
+        lines.extend(report.call_lines());
         lines.extend_from_slice(words);
         if let Some(page) = page {
             lines.extend([String::new(), "Watch and control it in a browser:".to_owned(), format!("  {page}")]);
@@ -117,6 +118,7 @@ impl Output {
             let picture = code.render::<Dense1x2>().build();
             picture.lines().for_each(|line| self.say(&format!("\u{1b}[30;107m{line}\u{1b}[0m")));
         }
+        self.say(&format!("Computers join with `testnet join {address} --name NAME`"));
         if !has_program {
             self.say("note: phones can only vote, because the program for their nodes is missing; in the source, testnet/phones builds it");
         }
