@@ -115,7 +115,7 @@ impl Student {
         say(&mut socket, &Phone::Hello { version: VERSION, key, name }).await?;
         let (name, network, date_ms) = match welcome(&mut socket).await? {
             ToPhone::Welcome { name, network, date_ms } => (one_line(&name), network, date_ms),
-            ToPhone::Refused { reason: Refusal::Full } => return Err(self.refused("it is full").into()),
+            ToPhone::Refused { reason: Refusal::Full } => return Err(Ended::Lost("it is full".to_owned())),
             ToPhone::Refused { reason: Refusal::NoName } => {
                 return Err(self.refused("give a nickname with --name").into());
             }
