@@ -41,7 +41,7 @@ Examples:
   testnet up --for 120 --json
   testnet up --from lesson.tar.gz            continue a network that `testnet save` saved, also on another machine
   testnet up --old-rules 2                   let two nodes lack the newest rules, to watch an upgrade
-  testnet up --routers cone,port,symmetric   put three nodes behind home routers, and watch who can call whom
+  testnet up --routers cone,port,symmetric   put three nodes behind home routers
   testnet up --open                          open the control room in a browser, too
   testnet up --web 8080                      serve the control room on a fixed port
   testnet up --web 0.0.0.0:8080 --closed     let others look, but only with a token; with --tls, nobody can listen
@@ -75,8 +75,10 @@ pub struct UpArgs {
     /// time, else 0]
     #[arg(long, value_name = "N")]
     pub old_rules: Option<u8>,
-    /// Start one public node, and one behind each of these home routers; needs Linux and root
-    #[arg(long, value_name = "KIND,…", value_delimiter = ',', conflicts_with_all = ["nodes", "from", "stratum_listen"])]
+    /// Start one public node, and one behind each of these home routers: none, cone, address, port or symmetric, from
+    /// open to strict; needs Linux and root
+    #[arg(long, value_name = "KIND,…", value_delimiter = ',', hide_possible_values = true)]
+    #[arg(conflicts_with_all = ["nodes", "from", "stratum_listen"])]
     pub routers: Vec<Router>,
     /// Let people join with their phones: serves the control room and a page for phones in the local network
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "Tallystick", conflicts_with = "no_web")]
