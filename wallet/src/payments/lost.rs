@@ -319,6 +319,11 @@ impl Wallet {
             let written = Written::earlier(payment.clone());
             checked.changes.merge(self.accepted(&written));
             checked.changes.news.push(self.arrived(&written));
+            // While nobody had this replacement, the owner may have spent the change of the old payment.
+            let sent = &self.file.state().sent;
+            for child in payment.replaces.iter().flat_map(|old| descendants(sent, *old)) {
+                self.report_replaced(&sent[&child], txid, Some(&payment.transaction), &mut checked.changes);
+            }
         }
     }
 

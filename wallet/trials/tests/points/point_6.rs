@@ -1,6 +1,7 @@
 //! No payment disappears without a report.
 
 use serde_json::Value;
+use tally_trials::border::{Break, Fault};
 use tally_trials::node::nobody;
 
 use crate::support::{assert_sound, entry, pay, world};
@@ -15,6 +16,20 @@ fn a_cancellation_by_another_copy_is_reported() {
     assert!(said.notices.iter().any(|notice| notice.starts_with("warning") && notice.contains(&sent)), "{said:?}");
     let ended = entry(&mut world, alice, &sent)["ended"].clone();
     assert_eq!((&ended["reason"], &ended["by"]), (&Value::from("replaced"), &Value::from(by)));
+    assert_sound(world);
+}
+
+#[test]
+fn a_late_replacement_reports_what_it_drops() {
+    let (mut world, alice, _, _) = world();
+    // Spends both coins, so that the next payment needs the change.
+    let parent = pay(&mut world, alice, &["send", &nobody(1).to_string(), "70"]);
+    let child = pay(&mut world, alice, &["send", &nobody(2).to_string(), "6"]);
+    world.fault = Some(Fault { how: Break::Before, call: None, stays_down: false, has_second: false });
+    assert_eq!(world.ok(alice, &["bump", &parent, "--yes"])["answer"], "unknown");
+    let said = world.run(alice, &["balance"]);
+    let is_warning = |notice: &String| notice.contains(&child) && notice.contains("6.00000000 TALLY will not arrive");
+    assert!(said.notices.iter().any(is_warning), "{said:?}");
     assert_sound(world);
 }
 
