@@ -202,11 +202,11 @@ fn run(args: &Args) -> Sums {
 /// Prints a sequence that breaks a rule, as short as possible.
 fn report(args: &Args, rule: &str, seed: u64, outcome: &Outcome) {
     let shortest = (!args.brief).then(|| Sequence::of(args, seed).shrink(rule).run());
+    // A run depends on the clock too, so the rule may hold in the next one.
+    let shortest = shortest.filter(|again| again.complaints.iter().any(|complaint| complaint.rule == rule));
     let outcome = shortest.as_ref().unwrap_or(outcome);
     for complaint in outcome.complaints.iter().filter(|complaint| complaint.rule == rule) {
         println!("  {}", complaint.what);
     }
-    if !args.brief {
-        println!("\n{}", outcome.script);
-    }
+    println!("\n{}", outcome.script);
 }
