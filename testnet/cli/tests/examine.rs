@@ -80,8 +80,10 @@ fn what_a_python_node_prints_is_reported() {
         return eprintln!("skipped: Python is missing");
     }
     let dir = tempfile::tempdir().expect("a directory");
-    let script = "exec python3 -c 'import time; print(\"I am slow\"); time.sleep(600)'";
-    assert_eq!(lines(&mistake(&mut examine(script, dir.path(), "2"))), ["I am slow"]);
+    // It hangs up after it has printed, and is killed before it could empty a buffer.
+    let script = "exec python3 -c 'import socket, time; print(\"I am slow\"); \
+        socket.create_server((\"127.0.0.1\", {port})).accept()[0].close(); time.sleep(600)'";
+    assert_eq!(lines(&mistake(&mut examine(script, dir.path(), "60"))), ["I am slow"]);
 }
 
 #[test]

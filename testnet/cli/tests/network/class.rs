@@ -98,8 +98,11 @@ fn take_part(class: &Class) {
     };
     class.control(&json!({ "action": "cheat", "forged": true }));
     finds("the class finds the bad signature", &|catch| catch.twice_by.is_none() && catch.text.contains("signature"));
+    // A block could take the first payment before a phone has heard of the second one.
+    class.control(&json!({ "action": "speed", "factor": 0 }));
     class.control(&json!({ "action": "cheat" }));
     finds("the class finds the double spend", &|catch| catch.twice_by.is_some());
+    class.control(&json!({ "action": "speed", "factor": 1 }));
 
     let before = height(mia);
     let mined = class.control(&json!({ "action": "mine", "node": "Ben" }));
