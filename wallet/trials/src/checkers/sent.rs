@@ -3,6 +3,7 @@
 use tally_primitives::hash::Txid;
 
 use super::{Complaint, End};
+use crate::program::Failure;
 use crate::world::{Done, World};
 
 const TOLD: &str = "the end of a payment is told";
@@ -51,6 +52,12 @@ pub fn check(world: &World, End { ledger, views }: &End) -> Vec<Complaint> {
 fn is_told(world: &World, place: usize, txid: &Txid) -> bool {
     let (txid, wallet) = (txid.to_string(), world.log[place].wallet);
     world.log[place + 1..].iter().filter(|done| done.wallet == wallet).any(|done| {
-        done.said.text("replaces") == Some(&txid) || done.said.notices.iter().any(|notice| notice.contains(&txid))
+        // A program that is killed after its last write has done what it was told, and prints nothing.
+        let was_killed = done.said.result == Err(Failure::KilledPaying);
+        let replaces = match done.arguments.as_slice() {
+            [command, old, ..] if was_killed && (command == "bump" || command == "cancel") => Some(old.as_str()),
+            _ => done.said.text("replaces"),
+        };
+        replaces == Some(&txid) || done.said.notices.iter().any(|notice| notice.contains(&txid))
     })
 }
