@@ -185,6 +185,8 @@ pub struct Class {
     delayed: BTreeMap<u32, Delayed>,
     question: Question,
     votes: BTreeMap<usize, usize>,
+    /// Seats whose node has refused a payment since a stranger called.
+    refusers: BTreeSet<usize>,
     taps: bool,
     /// The part of their hashes that all phones make, in thousandths. The lecturer pauses miners to explain something.
     speed: u64,
@@ -223,6 +225,7 @@ impl Class {
             delayed: BTreeMap::new(),
             question: Question::default(),
             votes: BTreeMap::new(),
+            refusers: BTreeSet::new(),
             taps: false,
             speed: 1_000,
             is_locked: false,
@@ -367,6 +370,9 @@ impl Class {
         if before.lock != state.lock {
             self.changed.insert(seat);
         }
+        if before.refusals < state.refusals {
+            self.refusers.insert(seat);
+        }
         if before.tip != state.tip {
             let from = state.from.and_then(|cable| self.other_end(cable, End::Seat(seat)));
             self.news.push(News { seat, tip: state.tip, height: state.height, from });
@@ -443,6 +449,7 @@ impl Class {
         let is_of_others = |(a, b): &(End, End)| *a != end && *b != end;
         self.by_key.remove(&std::mem::take(&mut self.seats[seat]).key);
         self.votes.remove(&seat);
+        self.refusers.remove(&seat);
         self.attackers.remove(&seat);
         self.cuts.retain(is_of_others);
         self.severed.retain(is_of_others);
@@ -722,9 +729,16 @@ impl Class {
 
     /// Lets a stranger call all phones. The owner sees it as one more of the lecturer's nodes, behind the others.
     pub fn let_stranger_call(&mut self) {
+        self.refusers.clear();
+        self.version += 1;
         for seat in (0..self.seats.len()).filter(|seat| self.seats[*seat].is_node()).collect::<Vec<_>>() {
             self.lay_cable(End::Node(self.nodes), End::Seat(seat));
         }
+    }
+
+    /// How many phones have refused a payment since then.
+    pub fn refusers(&self) -> usize {
+        self.refusers.len()
     }
 
     /// The phone at the end of a cable that leads to one of the lecturer's nodes.
@@ -745,18 +759,20 @@ impl Class {
 /// The decisions of the lecturer.
 impl Class {
     /// Asks everybody, in place of the last question. Without answers, nobody is asked any more.
-    pub fn ask(&mut self, text: &str, answers: &[String]) {
-        let number = self.question.number + 1;
-        let (text, answers) = (text.to_owned(), answers.to_vec());
-        self.question = Question { number, text, answers, right: None, is_over: false };
+    pub fn ask(&mut self, text: &str, answers: &[String], story: Option<&str>) {
+        let number = self.question.number.wrapping_add(1);
+        let (text, answers, story) = (text.to_owned(), answers.to_vec(), story.map(str::to_owned));
+        self.question = Question { number, text, story, answers, ..Question::default() };
         self.votes.clear();
         self.version += 1;
         self.say_to_all(&ToPhone::Question(self.question.clone()));
     }
 
     /// The result is there. It may be none of the answers.
-    pub fn answer(&mut self, right: Option<usize>) {
+    pub fn answer(&mut self, right: Option<usize>, reason: Option<&str>) {
+        let right = right.filter(|right| *right < self.question.answers.len());
         (self.question.right, self.question.is_over) = (right, true);
+        (self.question.votes, self.question.reason) = (self.votes(), reason.map(str::to_owned));
         self.version += 1;
         self.say_to_all(&ToPhone::Question(self.question.clone()));
     }
@@ -766,6 +782,11 @@ impl Class {
         let mut votes = vec![0; self.question.answers.len()];
         self.votes.values().for_each(|answer| votes[*answer] += 1);
         votes
+    }
+
+    /// Who has voted on the present question.
+    pub fn voters(&self) -> impl Iterator<Item = &Seat> {
+        self.votes.keys().map(|seat| &self.seats[*seat])
     }
 
     pub fn lock(&mut self, locked: bool) {
@@ -833,8 +854,23 @@ impl Class {
 
     /// Cuts all cables between one side and the others.
     pub fn part(&mut self, side: BTreeSet<End>) {
-        self.walls.push(side);
+        if !self.walls.contains(&side) {
+            self.walls.push(side);
+        }
         self.sever();
+    }
+
+    /// While the hall is split in two: the side that the lecturer named. The other one is blue.
+    pub fn orange_side(&self) -> Option<&BTreeSet<End>> {
+        self.walls.first().filter(|_| self.walls.len() == 1)
+    }
+
+    /// The name by which the stage knows an end.
+    pub fn name_of(&self, end: End) -> String {
+        match end {
+            End::Node(node) => format!("node-{}", node + 1),
+            End::Seat(seat) => self.seats[seat].name.clone(),
+        }
     }
 
     pub fn cut(&mut self, a: End, b: End) {

@@ -58,6 +58,9 @@ pub struct SeatState {
     /// Where the phone's wallet receives money.
     pub lock: Option<LockHash>,
     pub balance: Amount,
+    /// How many payments of others the node has refused since it started.
+    #[serde(default)]
+    pub refusals: u32,
 }
 
 /// What the class says.
@@ -72,7 +75,7 @@ pub enum ToPhone {
         /// What the network's clocks show, in milliseconds since 1970.
         date_ms: u64,
     },
-    /// The answer to `here`.
+    /// The answer to `here`. A phone that is silent gets it too, and answers: the timers of a hidden page may run only once a minute.
     Here {},
     /// The phone cannot take part.
     Refused {
@@ -133,8 +136,12 @@ pub struct Entry {
 /// What everybody is asked. Without answers there is no question any more.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Question {
+    /// Another one for each question, also after the class was opened again.
     pub number: u32,
     pub text: String,
+    /// What people must know before they can answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub story: Option<String>,
     pub answers: Vec<String>,
     /// The right answer, once it is known.
     #[serde(default)]
@@ -142,6 +149,11 @@ pub struct Question {
     /// Whether there is a result, which may name no answer. Nobody can vote then.
     #[serde(default)]
     pub is_over: bool,
+    /// With the result: how many have chosen each answer, and why the right one is right.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub votes: Vec<usize>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
 }
 
 /// A nickname as everybody may see it: one line without anything that misleads, and not too long. `None` if nothing is left.

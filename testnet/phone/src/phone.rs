@@ -546,6 +546,7 @@ impl Phone {
             peers: count(self.node.sync_progress().peers),
             lock: Some(self.wallet.lock()),
             balance: self.balance(),
+            refusals: count(self.catches.len()),
         };
         self.told_at = now;
         if self.told.as_ref() != Some(&state) {

@@ -121,12 +121,22 @@ pub enum Action<Who = String> {
         #[serde(skip_serializing_if = "Option::is_none")]
         by: Option<Who>,
     },
-    /// Asks the phones of the class a question, in place of the last one.
-    Ask { question: String, answers: Vec<String> },
-    /// Shows the phones which answer was right, counted from 0; none if the result is another one.
+    /// Asks the phones of the class a question, in place of the last one. Without answers, it closes the last one.
+    Ask {
+        #[serde(default)]
+        question: String,
+        answers: Vec<String>,
+        /// What people must know before they can answer.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        story: Option<String>,
+    },
+    /// Shows the phones the votes, and which answer was right, counted from 0; none if the result is another one.
     Answer {
         #[serde(skip_serializing_if = "Option::is_none")]
         right: Option<usize>,
+        /// Why that is so.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        reason: Option<String>,
     },
     /// Pays everybody in the class from Alice's wallet.
     Coins {

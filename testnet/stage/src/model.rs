@@ -130,6 +130,15 @@ pub struct ClassView {
     pub attackers: usize,
     /// The votes for each answer of the present question.
     pub votes: Vec<usize>,
+    /// The nicknames of those who have voted, in the order of `people`.
+    #[serde(default)]
+    pub answered: Vec<String>,
+    /// Phones whose node has refused a payment since the lecturer's last double spend or forgery.
+    #[serde(default)]
+    pub refused: usize,
+    /// While the hall is split in two: the nodes and phones of the orange side. All others are blue.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub orange: Vec<String>,
     /// The nicknames, in the order in which people came.
     pub people: Vec<String>,
 }

@@ -17,7 +17,7 @@ macro_rules! scripts {
     };
 }
 
-pub const SCRIPTS: [(&str, &str); 55] = scripts![
+pub const SCRIPTS: [(&str, &str); 56] = scripts![
     // Receives events and redraws what they change; switches between the views.
     "page.js" "views.js"
     // What the page knows; what the audience must have time to read; from the state to what is shown.
@@ -38,8 +38,8 @@ pub const SCRIPTS: [(&str, &str); 55] = scripts![
     "lecture.js" "plan.js" "plans.js" "notes.js" "clicker.js"
     // The details: facts and news, the tree of blocks, nodes, links, figures, payments, the attack, forms.
     "head.js" "branches.js" "tree.js" "nodes.js" "links.js" "meters.js" "payments.js" "race.js" "controls.js"
-    // Helpers for elements and text; what the browser remembers; all words, in each language.
-    "dom.js" "memory.js" "words.js" "en.js" "de.js"
+    // Helpers for elements and text; a person's circle; what the browser remembers; all words, in each language.
+    "dom.js" "face.js" "memory.js" "words.js" "en.js" "de.js"
 ];
 
 /// The styles, after those of all pages.

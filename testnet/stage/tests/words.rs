@@ -33,7 +33,7 @@ fn sources() -> Vec<(String, String)> {
 /// Only missions compute theirs.
 #[test]
 fn texts_and_their_uses_agree() {
-    let lines = FILES[0].1.lines();
+    let lines = FILES[0].1.lines().chain(include_str!("../../cli/src/control/class/page/en.js").lines());
     let texts: BTreeSet<&str> = lines.filter_map(|line| line.trim().strip_prefix('"')?.split('"').next()).collect();
     let groups: BTreeSet<&str> = texts.iter().filter_map(|key| key.split('.').next()).collect();
     let about = ["task", "hint", "missing", "done"];

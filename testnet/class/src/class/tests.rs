@@ -193,7 +193,7 @@ fn strangers_are_refused() {
 #[test]
 fn everybody_votes_once_while_the_question_is_open() {
     let mut class = class(&["Mia", "Ben", "Ada"]);
-    class.ask("Which one stays?", &["blue".to_owned(), "orange".to_owned()]);
+    class.ask("Which one stays?", &["blue".to_owned(), "orange".to_owned()], None);
     let vote = |class: &mut Class, caller, answer| {
         class.hear(caller, &json!({ "say": "vote", "question": 1, "answer": answer }).to_string(), 0);
     };
@@ -202,7 +202,7 @@ fn everybody_votes_once_while_the_question_is_open() {
     vote(&mut class, 1, 1);
     vote(&mut class, 2, 2);
     assert_eq!(class.votes(), [0, 2]);
-    class.answer(Some(1));
+    class.answer(Some(1), None);
     vote(&mut class, 2, 0);
     assert_eq!(class.votes(), [0, 2]);
     let said = heard(&class.take(), 2);
@@ -298,7 +298,7 @@ fn a_newcomer_gets_the_seat_that_slept_longest() {
 fn a_newcomer_inherits_nothing_with_a_seat() {
     let mut class = class(&["Mia", "Ben"]);
     class.limits.seats = 2;
-    class.ask("Which one stays?", &["blue".to_owned()]);
+    class.ask("Which one stays?", &["blue".to_owned()], None);
     class.hear(1, r#"{"say":"vote","question":1,"answer":0}"#, 0);
     class.mute(1);
     class.set_attackers(BTreeSet::from([1]));

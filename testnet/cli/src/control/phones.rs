@@ -49,8 +49,10 @@ impl Controls {
             Action::Partition { side } => {
                 side.iter().any(|name| phone(name).is_some()).then(|| self.part(bridge, side))
             }
-            Action::Ask { question, answers } => change(bridge, |class| class.ask(question, answers)),
-            Action::Answer { right } => change(bridge, |class| class.answer(*right)),
+            Action::Ask { question, answers, story } => {
+                change(bridge, |class| class.ask(question, answers, story.as_deref()))
+            }
+            Action::Answer { right, reason } => change(bridge, |class| class.answer(*right, reason.as_deref())),
             Action::Lock { locked } => change(bridge, |class| class.lock(*locked)),
             Action::Tap { taps } => change(bridge, |class| class.set_taps(*taps)),
             Action::Arm { side } => {

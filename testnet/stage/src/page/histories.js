@@ -64,7 +64,7 @@ function colour(room, leaves, common) {
     const colours = room.colours.filter((one) => taken.has(one));
     const fresh = leaves.filter((leaf) => !leaf.known).sort((a, b) => rootOf(room, a, common).seen_ms - rootOf(room, b, common).seen_ms);
     for (const leaf of fresh) {
-        const free = TONES.find((tone) => colours.every((one) => one.tone !== tone)) ?? TONES.at(-1);
+        const free = [...toneOfSide(room, leaf), ...TONES].find((tone) => colours.every((one) => one.tone !== tone)) ?? TONES.at(-1);
         const root = rootOf(room, leaf, common);
         const isHers = leaf.secret || (room.selfish && root.miner === room.selfish.miner);
         leaf.known = { root: root.hash, tone: isHers ? "red" : free };
@@ -72,6 +72,13 @@ function colour(room, leaves, common) {
     }
     // The attacker's chain stays below the others, also after it is published.
     return colours.sort((a, b) => Number(a.tone === "red") - Number(b.tone === "red"));
+}
+
+/** In a split hall, a history gets the colour that the phones of its side show. */
+function toneOfSide(room, leaf) {
+    const orange = new Set(room.class?.orange);
+    if (orange.size === 0) return [];
+    return [leaf.nodes.some((index) => orange.has(room.nodes.get(index).name)) ? "b" : "a"];
 }
 
 /** The competing histories, in the order of their lanes. */

@@ -479,6 +479,9 @@ impl State {
         (view.awake, view.asleep) = (awake, seats.len() - awake);
         (view.locked, view.by_tapping) = (self.class.is_locked(), self.class.has_taps());
         (view.attackers, view.votes) = (self.class.attackers().len(), self.class.votes());
+        view.answered = self.class.voters().map(|seat| seat.name.clone()).collect();
+        view.refused = self.class.refusers();
+        view.orange = self.class.orange_side().into_iter().flatten().map(|end| self.class.name_of(*end)).collect();
         let full = (awake >= MAX_PHONES).then_some(ClassWarning::Full);
         view.warnings = full.into_iter().chain(self.warnings.keys().copied()).collect();
         view.people = seats.iter().map(|seat| seat.name.clone()).collect();

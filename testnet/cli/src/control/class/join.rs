@@ -1,6 +1,6 @@
 //! The page that phones open, and what belongs to it. The control room serves it, and so does a relay.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::{Path, State};
@@ -14,6 +14,7 @@ use tally_primitives::hash::sha256;
 use tally_stage::languages::Language;
 use tally_stage::model::Reached;
 use tally_stage::page::SCRIPTS as STAGE_SCRIPTS;
+use tally_stage::scripts::{Script, join};
 use tally_web::page::{self, STYLESHEET};
 use tally_web::site::SiteUrl;
 
@@ -25,13 +26,22 @@ const STYLE: &str = "/join.css";
 /// Where the scripts look for the program of the phones' nodes.
 pub const PROGRAM: &str = "/phone.wasm";
 
-const SCRIPTS: [(&str, &str); 3] = [
-    (SCRIPT, include_str!("page/join.js")),
-    ("/seat.js", include_str!("page/seat.js")),
-    ("/board.js", include_str!("page/board.js")),
-];
-/// Scripts of the stage that the page uses too.
-const SHARED: [&str; 5] = ["words.js", "en.js", "de.js", "memory.js", "dom.js"];
+macro_rules! scripts {
+    ($($name:literal)+) => {
+        [$(($name, include_str!(concat!("page/", $name)))),+]
+    };
+}
+
+/// The page's own modules. They come before the stage's, so `words.js` gets the words of phones.
+const SCRIPTS: &[(&str, &str)] = &scripts!["join.js" "seat.js" "board.js" "en.js" "de.js"];
+
+/// All modules as one script, because each request takes long in a full hall. A test shows that they can be joined.
+static WHOLE_SCRIPT: LazyLock<String> = LazyLock::new(|| whole_script().unwrap_or_default());
+
+fn whole_script() -> Result<String, String> {
+    let script = |(name, text): &(&str, &str)| Script { name: (*name).to_owned(), text: (*text).to_owned() };
+    join(&SCRIPTS.iter().chain(&STAGE_SCRIPTS).map(script).collect::<Vec<_>>(), "join.js")
+}
 
 /// The page. `place` is the path below which its socket is.
 pub fn page(place: &str, program: Option<&[u8]>) -> Markup {
@@ -99,10 +109,10 @@ fn money() -> Markup {
         section #money hidden {
             h2 { span data-say="join.money" {} " " strong #balance {} }
             form #pay {
-                label { span data-say="pay.to" {} input #to name="to" list="people" required autocomplete="off"; }
+                label { span data-say="join.to" {} input #to name="to" list="people" required autocomplete="off"; }
                 datalist #people {}
                 label { "TALLY" input #amount name="amount" inputmode="decimal" value="1" required; }
-                button.primary data-say="bar.pay" {}
+                button.primary data-say="join.pay" {}
             }
             p #paid role="status" {}
             ul #lines {}
@@ -114,20 +124,15 @@ fn money() -> Markup {
 
 /// The files of the page that do not depend on a class.
 pub fn assets<S: Clone + Send + Sync + 'static>() -> Router<S> {
-    let router = Router::new()
+    Router::new()
+        .route(SCRIPT, get(|| async { page::javascript(WHOLE_SCRIPT.as_str()) }))
         .route("/node-of-phone.js", get(|| async { page::worker(include_str!("page/node.js")) }))
-        .route(STYLE, get(|| async { page::css(include_str!("page/join.css")) }));
-    SCRIPTS
-        .into_iter()
-        .fold(router, |router, (path, text)| router.route(path, get(move || async move { page::javascript(text) })))
+        .route(STYLE, get(|| async { page::css(include_str!("page/join.css")) }))
 }
 
 /// What the page shares with the stage, for a server without one.
 pub fn shared_assets<S: Clone + Send + Sync + 'static>() -> Router<S> {
-    let router = Router::new().route(STYLESHEET, get(page::stylesheet));
-    STAGE_SCRIPTS.into_iter().filter(|(name, _)| SHARED.contains(name)).fold(router, |router, (name, text)| {
-        router.route(&format!("/{name}"), get(move || async move { page::javascript(text) }))
-    })
+    Router::new().route(STYLESHEET, get(page::stylesheet))
 }
 
 /// The program for the phones' nodes.

@@ -1,6 +1,12 @@
 use axum::body::to_bytes;
 
-use super::{code, qr_path};
+use super::{code, qr_path, whole_script};
+
+#[test]
+fn a_phone_loads_only_its_own_words() {
+    let script = whole_script().expect("the modules can be joined");
+    assert!(script.contains("\"join.pay\":") && !script.contains("\"bar.pay\":"));
+}
 
 #[test]
 fn a_code_has_the_address_that_phones_use() {

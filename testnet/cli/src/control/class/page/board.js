@@ -38,7 +38,7 @@ export function drawNode(view) {
     const { height, peers, found } = view;
     setText(byId("progress"), view.is_syncing ? say("join.reads", { height }) : say("join.progress", { height, peers, found }));
     byId("blocks").replaceChildren(...view.blocks.map(({ height: at, miner, payments }) => {
-        const text = say("join.block", { height: at, miner: miner ?? say("payment.somebody"), payments });
+        const text = say("join.block", { height: at, miner: miner ?? say("join.somebody"), payments });
         return html("li", { class: miner === view.name ? "own" : null }, text);
     }));
     byId("catches").replaceChildren(...view.catches.map(({ twice_by: by, text }) => html("li", {}, by ? say("join.twice", { who: nameOf(by) }) : say("join.refused", { text }))));
@@ -55,8 +55,8 @@ function drawMoney(view) {
     byId("lines").replaceChildren(...view.lines.slice(0, LINES).map((line) => {
         const values = { amount: tally(line.amount), who: nameOf(line.other ?? "") };
         const what = !line.other ? say("join.reward", values) : line.is_income ? say("join.income", values) : say("join.expense", values);
-        const waits = line.trouble === "lost" ? say("join.is-lost") : line.trouble === "unsent" ? say("join.unsent") : say("payment.waits");
-        const where = line.height === null ? waits : say("payment.old", { height: line.height });
+        const waits = line.trouble === "lost" ? say("join.is-lost") : line.trouble === "unsent" ? say("join.unsent") : say("join.waits");
+        const where = line.height === null ? waits : say("join.in-block", { height: line.height });
         return html("li", { class: line.is_income ? "good" : null }, what, " ", html("small", {}, where));
     }));
 }
