@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::units::Height;
 
+use self::places::Halves;
 use crate::frames;
-use crate::words::{Entry, Phone, Question, Refusal, SeatState, ToPhone, VERSION, look, nickname};
+use crate::words::{Entry, Phone, Place, Question, Refusal, SeatState, ToPhone, VERSION, look, nickname};
 
 /// One connection, by the number that its owner gave it.
 pub type Caller = u64;
@@ -85,6 +86,9 @@ const SILENT_MS: u64 = 15_000;
 /// Pages say `here` more often than this, and take a connection for dead that brings nothing for twice as long.
 const ANSWER_MS: u64 = 6_000;
 
+/// A phone that has said nothing for this long is asked whether it is there.
+const ASK_MS: u64 = 7_000;
+
 /// A connection that has not said hello after this time is closed.
 const HELLO_MS: u64 = 10_000;
 /// Connections that have not said hello. The class has one address, like a flood, so this is for all together.
@@ -115,6 +119,8 @@ pub struct Seat {
     /// Whether the lecturer has replaced its name.
     pub is_muted: bool,
     cables: usize,
+    /// What the phone has last heard of it.
+    place: Place,
 }
 
 impl Seat {
@@ -177,6 +183,7 @@ pub struct Class {
     next_cable: u32,
     /// Each separates what is in it from everything else.
     walls: Vec<BTreeSet<End>>,
+    halves: Option<Halves>,
     cuts: BTreeSet<(End, End)>,
     /// Cables that were cut, and come back when all is healed.
     severed: BTreeSet<(End, End)>,
@@ -219,6 +226,7 @@ impl Class {
             cables: BTreeMap::new(),
             next_cable: 1,
             walls: Vec::new(),
+            halves: None,
             cuts: BTreeSet::new(),
             severed: BTreeSet::new(),
             slow: BTreeMap::new(),
@@ -246,6 +254,11 @@ impl Class {
             let state = SeatState { lock, ..SeatState::default() };
             self.seats.push(Seat { name, key, is_muted, state, seen_ms, ..Seat::default() });
         }
+    }
+
+    /// Phones remember their votes by the numbers of the questions, so each lesson needs other numbers.
+    pub fn count_questions_from(&mut self, number: u32) {
+        self.question.number = number;
     }
 
     /// Says who can be paid and has no phone here. A phone with the name of one of them gets another name.
@@ -419,12 +432,11 @@ impl Class {
         let everybody = [self.others.clone(), self.people(0..self.seats.len())].concat();
         in_batches(&everybody).iter().for_each(|people| self.say(caller, people));
         self.say(caller, &self.mining(seat));
-        if !self.question.answers.is_empty() {
-            self.say(caller, &ToPhone::Question(self.question.clone()));
-        }
-        if self.is_locked {
-            self.say(caller, &ToPhone::Lock { locked: true });
-        }
+        // Also if there is none: the page may still show one that ended while it was away.
+        self.say(caller, &ToPhone::Question(self.question.clone()));
+        self.say(caller, &ToPhone::Lock { locked: self.is_locked });
+        self.seats[seat].place = Place::default();
+        self.tell_place(seat, Vec::new());
     }
 
     /// Finds a seat for a newcomer. In a full class, that is the seat of the phone that has slept longest. Its money stays in its wallet.
@@ -454,7 +466,7 @@ impl Class {
         self.cuts.retain(is_of_others);
         self.severed.retain(is_of_others);
         self.slow.retain(|ends, _| is_of_others(ends));
-        for side in &mut self.walls {
+        for side in self.walls.iter_mut().chain(self.halves.iter_mut().map(|halves| &mut halves.orange)) {
             side.remove(&end);
         }
     }
@@ -535,6 +547,12 @@ impl Class {
             self.gone(caller);
             self.todo.push(Do::Leave { to: caller });
         }
+        for seat in 0..self.seats.len() {
+            let Seat { caller, heard_ms, answered_ms, .. } = self.seats[seat];
+            if let Some(caller) = caller.filter(|_| now_ms >= heard_ms.max(answered_ms) + ASK_MS) {
+                self.say_here(caller, seat, now_ms);
+            }
+        }
         let late = self.strangers.iter().filter(|(_, since)| now_ms.saturating_sub(**since) >= HELLO_MS);
         for caller in late.map(|(caller, _)| *caller).collect::<Vec<_>>() {
             self.strangers.remove(&caller);
@@ -551,6 +569,8 @@ impl Class {
                 self.lay_cables(seat);
             }
         }
+        self.look_for_agreement();
+        self.tell_places();
     }
 }
 
@@ -858,19 +878,7 @@ impl Class {
             self.walls.push(side);
         }
         self.sever();
-    }
-
-    /// While the hall is split in two: the side that the lecturer named. The other one is blue.
-    pub fn orange_side(&self) -> Option<&BTreeSet<End>> {
-        self.walls.first().filter(|_| self.walls.len() == 1)
-    }
-
-    /// The name by which the stage knows an end.
-    pub fn name_of(&self, end: End) -> String {
-        match end {
-            End::Node(node) => format!("node-{}", node + 1),
-            End::Seat(seat) => self.seats[seat].name.clone(),
-        }
+        self.follow_walls();
     }
 
     pub fn cut(&mut self, a: End, b: End) {
@@ -895,8 +903,9 @@ impl Class {
         }
     }
 
-    /// Heals what lies between two ends.
+    /// Heals what lies between two ends. One link is enough to end a split.
     pub fn heal(&mut self, a: End, b: End) {
+        self.walls.retain(|side| side.contains(&a) == side.contains(&b));
         self.cuts.remove(&pair(a, b));
         self.slow.remove(&pair(a, b));
         self.mend();
@@ -922,8 +931,10 @@ impl Class {
             }
         }
         self.version += 1;
+        self.follow_walls();
     }
 }
 
+mod places;
 #[cfg(test)]
 mod tests;

@@ -112,6 +112,8 @@ pub enum ToPhone {
         date_ms: u64,
     },
     Question(Question),
+    /// Whenever it has changed.
+    Place(Place),
     /// The lecturer explains something, and nobody should look at the phone.
     Lock {
         locked: bool,
@@ -154,6 +156,39 @@ pub struct Question {
     pub votes: Vec<usize>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+}
+
+/// Where a phone is in the hall.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Place {
+    pub neighbours: Vec<Neighbour>,
+    /// The last split of the hall in two.
+    pub split: Option<Split>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Neighbour {
+    pub name: String,
+    /// Missing while it is cut.
+    pub cable: Option<u32>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Split {
+    pub side: Side,
+    /// The last block before it.
+    pub since: Height,
+    pub is_healed: bool,
+    /// The height at which the phones of both sides had the same tip again.
+    pub agreed: Option<Height>,
+}
+
+/// The stage gives each side's history the same colour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Side {
+    Orange,
+    Blue,
 }
 
 /// A nickname as everybody may see it: one line without anything that misleads, and not too long. `None` if nothing is left.

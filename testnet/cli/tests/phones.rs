@@ -22,7 +22,16 @@ use support::{Net, testnet, until};
 use tempfile::TempDir;
 use webdriver::{Browser, Installed};
 
-const NAMES: [&str; 5] = ["Mia", "Ben", "Ada", "Max", "Eva"];
+/// A nickname, a language, and the size of a screen.
+type Person = (&'static str, &'static str, (u32, u32));
+
+const PEOPLE: [Person; 5] = [
+    ("Mia", "en", (390, 844)),
+    ("Ben", "de", (320, 568)),
+    ("Ada", "en", (320, 568)),
+    ("Wolfgang-Amadeus", "de", (390, 844)),
+    ("Eva", "de", (320, 568)),
+];
 
 /// Runs something in a network of its own, with all processes that it starts. `None`: in the usual one.
 fn inside<T: Send>(namespace: Option<&str>, act: impl FnOnce() -> T + Send) -> T {
@@ -48,7 +57,8 @@ struct Class<'a> {
 
 impl Class<'_> {
     fn open<'a>(dir: &TempDir, namespace: Option<&'a str>, more: &[&str]) -> Class<'a> {
-        let usual = ["--class", "Networks", "--web", "127.0.0.1:0", "--nodes", "4", "--spacing", "4"];
+        let usual =
+            ["--class", "Networks", "--web", "127.0.0.1:0", "--nodes", "4", "--spacing", "4", "--hashrate", "20k"];
         let net = inside(namespace, || Net::up(dir.path(), &[&usual, more].concat()));
         let file: Value = serde_json::from_slice(&std::fs::read(dir.path().join("control.json")).unwrap()).unwrap();
         let text = |key: &str| file[key].as_str().unwrap().to_owned();
@@ -61,126 +71,286 @@ impl Class<'_> {
         })
     }
 
-    fn control(&self, action: &Value) {
+    fn control(&self, action: &Value) -> Value {
         inside(self.namespace, || {
             let request = ureq::post(format!("{}/api/control", self.web)).header("x-tally-token", &self.token);
-            request.send_json(action).unwrap_or_else(|error| panic!("{action}: {error}"));
+            request
+                .send_json(action)
+                .unwrap_or_else(|error| panic!("{action}: {error}"))
+                .body_mut()
+                .read_json()
+                .unwrap()
+        })
+    }
+}
+
+/// Writes down each screen that the page shows, because some leave by themselves. It also notes buttons that are out of sight or too small for a finger, and
+/// anything that is wider than the phone.
+const WATCHER: &str = r#"
+    Object.assign(window, { seen: new Set(), faults: new Set() });
+    const look = () => {
+        const screen = document.querySelector(".screen");
+        if (!screen) return;
+        seen.add(`${screen.dataset.screen}: ${screen.textContent}`);
+        const body = screen.querySelector(".body");
+        if (body.scrollWidth > body.clientWidth) faults.add(`${screen.dataset.screen} is too wide`);
+        for (const button of screen.querySelectorAll("button, input, [role=button]")) {
+            const [box, around] = [button, button.closest(".faces, #answers, .body") ?? screen].map((one) => one.getBoundingClientRect());
+            const isIn = box.top > around.top - 1 && box.bottom < Math.min(around.bottom, innerHeight) + 1 && box.left > -1 && box.right < innerWidth + 1;
+            if (!isIn || Math.min(box.width, box.height) < 43.9) faults.add(`${screen.dataset.screen}: ${button.textContent} ${JSON.stringify(box)}`);
+        }
+    };
+    new MutationObserver(look).observe(document, { subtree: true, childList: true, characterData: true });
+"#;
+
+/// What ends a moment. A question stays.
+const DISMISS: &str = ".screen[data-do=dismiss], .screen:not([data-screen=question]) [data-do=dismiss]";
+
+/// A browser with a profile of its own.
+struct Tab {
+    browser: Browser,
+    name: &'static str,
+    page: String,
+    is_german: bool,
+}
+
+impl Tab {
+    /// `script` runs before the page's own.
+    fn open(installed: &Installed, page: &str, (name, language, (width, height)): Person, script: &str) -> Tab {
+        let browser = Browser::start(installed);
+        let size = json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": true });
+        browser.devtools("Emulation.setDeviceMetricsOverride", &size);
+        // Five browsers that draw movements would leave no time for the nodes.
+        let still = json!({ "features": [{ "name": "prefers-reduced-motion", "value": "reduce" }] });
+        browser.devtools("Emulation.setEmulatedMedia", &still);
+        browser.devtools("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": format!("{WATCHER}{script}") }));
+        let tab = Tab { browser, name, page: format!("{page}?language={language}"), is_german: language == "de" };
+        tab.browser.open(&tab.page);
+        assert_eq!(tab.browser.eval("document.documentElement.lang"), language);
+        tab.write("name", name);
+        tab.click("#enter button");
+        tab
+    }
+
+    fn text(&self, selector: &str) -> String {
+        self.browser.texts(selector).join(" ")
+    }
+
+    fn write(&self, id: &str, text: &str) {
+        self.browser.eval(&format!("document.getElementById('{id}').value = '{text}'"));
+    }
+
+    /// Clicks as soon as no news cover it.
+    #[track_caller]
+    fn click(&self, selector: &str) {
+        until(&format!("{} clicks {selector}", self.name), || {
+            self.browser.try_click(selector).map_err(|_| self.browser.try_click(DISMISS)).ok()
         });
     }
-}
 
-/// A browser with a tab for each person. They share nothing: each has a profile of its own.
-struct Tabs {
-    all: Vec<Browser>,
-}
-
-impl Tabs {
-    fn open(installed: &Installed, page: &str) -> Tabs {
-        let all = NAMES.map(|name| {
-            let browser = Browser::start(installed);
-            browser.open(page);
-            browser.eval(&format!(
-                "(document.getElementById('name').value = '{name}', document.querySelector('#enter button').click())"
-            ));
-            browser
+    /// Waits until this screen is there or has been there, with the words of the tab's language. Then it forgets what it has seen of it.
+    #[track_caller]
+    fn sees(&self, screen: &str, english: &str, german: &str) {
+        let words = json!(if self.is_german { german } else { english });
+        let script = format!(
+            "[...seen].filter((one) => one.startsWith('{screen}:') && one.includes({words}) && seen.delete(one)).length > 0"
+        );
+        until(&format!("{} sees {screen} with {words}", self.name), || {
+            (self.browser.eval(&script) == true).then_some(())
         });
-        Tabs { all: all.into() }
+        assert_eq!(self.browser.eval("[...faults]"), json!([]), "{}", self.name);
     }
 
-    fn text(&self, tab: usize, selector: &str) -> String {
-        self.all[tab].texts(selector).join(" ")
+    /// Goes back to the picture of the network, and returns the height of its newest block.
+    #[track_caller]
+    fn rest(&self) -> u64 {
+        let height = "Number([...document.querySelectorAll('[data-height]')].at(-1)?.dataset.height)";
+        until(&format!("{} is at rest", self.name), || {
+            self.browser.eval(height).as_u64().or_else(|| {
+                let _ = self.browser.try_click(&format!("{DISMISS}, [data-do=open][data-value=rest]"));
+                None
+            })
+        })
     }
 
-    /// The number in "Block 57, 4 peers".
-    fn height(&self, tab: usize) -> u32 {
-        let text = self.text(tab, "#progress");
-        text.split(|c: char| !c.is_ascii_digit()).find_map(|part| part.parse().ok()).unwrap_or(0)
-    }
-
-    fn click(&self, tab: usize, selector: &str) {
-        until(selector, || self.all[tab].try_click(selector).ok());
+    fn pay(&self, to: &str, amount: &str) {
+        self.rest();
+        self.click("[data-value=whom]");
+        self.click(&format!("#people [data-value='{to}']"));
+        self.click(&format!("[data-do=pay][data-value='{amount}']"));
     }
 }
 
-/// What a lesson with five people does.
+/// What a lesson with five people does. Until its end, blocks come only on demand.
 fn lesson(class: &Class, page: &str, namespace: Option<&str>, installed: &Installed) {
     inside(namespace, || {
-        let tabs = Tabs::open(installed, page);
-        let everybody = 0..NAMES.len();
-        until("every tab runs a node with peers", || {
-            everybody
-                .clone()
-                .all(|tab| tabs.height(tab) > 0 && !tabs.text(tab, "#progress").contains(" 0 peers"))
-                .then_some(())
-        });
-        until("the stage shows them", || {
-            let state = class.state();
-            let phones = state["nodes"].as_array().unwrap().iter().filter(|node| node["phone"] == true).count();
-            (phones == NAMES.len() && state["class"]["awake"] == NAMES.len()).then_some(())
-        });
-
-        class.control(&json!({ "action": "ask", "question": "Which one stays?", "answers": ["blue", "orange"] }));
-        everybody.clone().for_each(|tab| tabs.click(tab, &format!("#answers button:nth-child({})", 1 + tab % 2)));
-        until("all votes are counted", || (class.state()["class"]["votes"] == json!([3, 2])).then_some(()));
-        class.control(&json!({ "action": "answer", "right": 0 }));
-        until("Mia was right", || tabs.text(0, "#outcome").contains("right").then_some(()));
-
-        class.control(&json!({ "action": "coins", "amount": "3" }));
-        until("Mia has coins", || tabs.text(0, "#lines").contains("3 TALLY from alice in block").then_some(()));
-        until("everybody knows everybody", || {
-            // Alice, Bob and the miner can be paid, too.
-            everybody.clone().all(|tab| tabs.all[tab].count("#people option") == NAMES.len() + 2).then_some(())
-        });
-        for (from, to) in [(0, "Ben"), (1, "Mia")] {
-            tabs.all[from].eval(&format!(
-                "(document.getElementById('to').value = '{to}', document.getElementById('amount').value = '0.5')"
-            ));
-            tabs.click(from, "#pay button");
-        }
-        until("both are paid", || {
-            let is_paid = |tab, who| tabs.text(tab, "#lines").contains(&format!("0.5 TALLY from {who} in block"));
-            (is_paid(0, "Ben") && is_paid(1, "Mia")).then_some(())
-        });
-        class.control(&json!({ "action": "mine", "node": "Ada" }));
-        until("everybody sees Ada's block", || {
-            everybody.clone().all(|tab| tabs.text(tab, "#blocks").contains("by Ada")).then_some(())
-        });
-
-        part_and_sleep(class, page, &tabs);
+        class.control(&json!({ "action": "speed", "factor": 0 }));
+        class.control(&json!({ "action": "mine", "node": "node-1" }));
+        let tabs = PEOPLE.map(|person| Tab::open(installed, page, person, ""));
+        tabs.iter().for_each(|tab| tab.sees("rest", "node ", "Knoten "));
+        let loaded = "performance.getEntries().reduce((sum, one) => sum + (one.encodedBodySize ?? 0), 0)";
+        let loaded = tabs[0].browser.eval(loaded).as_u64().unwrap();
+        // testnet/phones allows 850 kB for the node.
+        assert!((10_000..150_000).contains(&loaded), "the page has {loaded} bytes");
+        mine(class, &tabs, "node-1");
+        vote(class, &tabs);
+        pay(class, &tabs);
+        cheat(class, &tabs);
+        split_and_heal(class, &tabs);
+        reload(&tabs[2]);
+        tap_and_sleep(class, &tabs);
         // The browser complains itself about the connections of pages that were left or frozen.
-        [0, 3, 4].into_iter().for_each(|tab| tabs.all[tab].no_complaints());
+        [0, 1, 3, 4].into_iter().for_each(|tab| tabs[tab].browser.no_complaints());
     });
 }
 
-/// The hall is split and healed, a page is loaded again, and a phone sleeps.
-fn part_and_sleep(class: &Class, page: &str, tabs: &Tabs) {
-    class.control(&json!({ "action": "partition", "side": ["node-1", "node-2", "Mia", "Ben"] }));
-    let before = tabs.height(0).max(tabs.height(4));
-    let tip = |name: &str| {
+/// Everybody gets the block, and is at rest.
+fn mine(class: &Class, tabs: &[Tab], miner: &str) {
+    let height = class.control(&json!({ "action": "mine", "node": miner }))["height"].as_u64().unwrap();
+    until("everybody has the block", || tabs.iter().all(|tab| tab.rest() >= height).then_some(()));
+    until("the class knows it", || {
         let state = class.state();
-        state["nodes"].as_array().unwrap().iter().find(|node| node["name"] == name).unwrap()["tip"].clone()
-    };
-    until("each half writes a history", || {
-        (tabs.height(0) > before && tabs.height(4) > before && tip("Mia") != tip("Eva")).then_some(())
+        let has = |tab: &Tab| {
+            state["nodes"].as_array().unwrap().iter().any(|it| it["name"] == tab.name && it["height"] == height)
+        };
+        tabs.iter().all(has).then_some(())
     });
-    class.control(&json!({ "action": "heal" }));
-    until("there is one history", || (tip("Mia") == tip("Eva")).then_some(()));
+}
 
-    // The page is loaded again, and continues without reading everything from others.
-    let (height, money) = (tabs.height(1), tabs.text(1, "#balance"));
-    tabs.all[1].open(page);
-    until("Ben continues", || (tabs.height(1) >= height && tabs.text(1, "#me") == "Ben").then_some(()));
-    until("he still has his money", || {
-        (!tabs.text(1, "#balance").starts_with("0 ") && !money.is_empty()).then_some(())
-    });
+fn vote(class: &Class, tabs: &[Tab; 5]) {
+    let story = "A block takes 10 seconds on average. You have waited for 10, and none has come.";
+    let answers = ["It must come now", "As long as always", "Twice as long"];
+    class.control(&json!({ "action": "ask", "question": "How much longer?", "story": story, "answers": answers }));
+    for (tab, answer) in tabs.iter().zip([1, 0, 1, 0, 0]) {
+        tab.sees("question", story, story);
+        tab.click(&format!("[data-do=vote][data-value='{answer}']"));
+    }
+    until("all votes are counted", || (class.state()["class"]["votes"] == json!([3, 2, 0])).then_some(()));
+    class.control(&json!({ "action": "answer", "right": 1, "reason": "Each try is a new lottery ticket." }));
+    tabs[0].sees("result", "That was right!", "");
+    tabs[1].sees("result", "", "2 andere dachten das auch");
+    tabs[2].sees("result", "lottery ticket", "");
+    class.control(&json!({ "action": "lock", "locked": true }));
+    tabs.iter().for_each(|tab| tab.sees("front", "Look to the front", "Schau nach vorn"));
+    class.control(&json!({ "action": "lock", "locked": false }));
+    tabs.iter().for_each(|tab| _ = tab.rest());
+}
+
+fn pay(class: &Class, tabs: &[Tab; 5]) {
+    let [mia, ben, _, wolfgang, _] = tabs;
+    class.control(&json!({ "action": "coins", "amount": "3" }));
+    tabs.iter().for_each(|tab| tab.sees("coin", "3 coins from Alice", "3 Münzen von Alice"));
+    mine(class, tabs, "node-1");
+    mia.pay(wolfgang.name, "1");
+    mia.sees("coin", "1 coin for Wolfgang-Amadeus", "");
+    wolfgang.sees("coin", "", "1 Münze von Mia");
+
+    ben.click("[data-value=whom]");
+    ben.click("[data-value=type]");
+    let attempts = [
+        ("Bobby", "1", "type", "Hier heißt niemand „Bobby“"),
+        ("Bob", "30", "type", "Münzen ausgeben, samt Gebühr"),
+        ("mia", "0,5", "coin", "0,5 Münzen für Mia"),
+    ];
+    for (to, amount, screen, answer) in attempts {
+        ben.write("to", to);
+        ben.write("amount", amount);
+        ben.click("[form=pay]");
+        ben.sees(screen, "", answer);
+    }
+    mia.sees("coin", "0.5 coins from Ben", "");
+    mine(class, tabs, "node-1");
+}
+
+fn cheat(class: &Class, tabs: &[Tab; 5]) {
+    class.control(&json!({ "action": "cheat", "forged": true }));
+    tabs.iter().for_each(|tab| tab.sees("refused", "Alice did not sign this.", "Alice hat das nicht signiert."));
+    until("the lecturer sees it", || (class.state()["class"]["refused"] == tabs.len()).then_some(()));
+    tabs.iter().for_each(|tab| _ = tab.rest());
+    class.control(&json!({ "action": "cheat" }));
+    // A phone refuses nothing if all its neighbours have heard of the same payment first.
+    let has_refused = |tab: &&Tab| tab.browser.count("[data-screen=refused]") == 1;
+    let first = until("a phone refuses one", || tabs.iter().find(has_refused));
+    first.sees("refused", "Alice spends one coin twice.", "Alice gibt eine Münze zweimal aus.");
+    mine(class, tabs, "node-1");
+}
+
+fn split_and_heal(class: &Class, tabs: &[Tab; 5]) {
+    let [mia, ben, ada, wolfgang, _] = tabs;
+    let (orange, blue) = tabs.split_at(2);
+    class.control(&json!({ "action": "partition", "side": ["node-1", "node-2", "Mia", "Ben"] }));
+    orange.iter().for_each(|tab| tab.sees("side", "Orange", "Orange"));
+    blue.iter().for_each(|tab| tab.sees("side", "Blue", "Blau"));
+    ben.pay("Mia", "1");
+    mia.sees("coin", "1 coin from Ben", "");
+    mine(class, orange, "Mia");
+    mia.sees("found", "You found block", "");
+    ben.sees("rest", "", "Orange Seite");
+    ["Ada", "node-4", wolfgang.name].into_iter().for_each(|miner| mine(class, blue, miner));
+    wolfgang.sees("found", "", "gefunden!");
+    class.control(&json!({ "action": "heal" }));
+    mia.sees("healed", "Your orange history is gone.The blue one had more work.Your block", "");
+    ben.sees("healed", "", "1 Münze für MiaWartet wieder auf einen Block");
+    blue.iter().for_each(|tab| tab.sees("healed", "Your blue history stays.", "Deine blaue Geschichte bleibt."));
+    assert_eq!(mia.rest(), ada.rest());
+}
+
+/// The page continues with what the browser has kept.
+fn reload(ada: &Tab) {
+    let (height, money) = (ada.rest(), ada.text("#balance"));
+    ada.browser.open(&ada.page);
+    ada.sees("result", "That was right!", "");
+    assert_eq!((ada.rest(), ada.text("#balance")), (height, money));
+    ada.click("#me");
+    ada.sees("me", "You have found 1 block of this chain.Right answers: 1 of 1", "");
+    for (door, words) in [("code", "camera"), ("words", "wallet"), ("blocks", ": you")] {
+        ada.click(&format!("[data-value={door}]"));
+        ada.sees(door, words, "");
+        ada.click("[data-value=me]");
+    }
+    ada.rest();
+}
+
+fn tap_and_sleep(class: &Class, tabs: &[Tab; 5]) {
+    let [mia, ben, ada, ..] = tabs;
+    ben.rest();
+    class.control(&json!({ "action": "tap", "taps": true }));
+    class.control(&json!({ "action": "speed", "factor": 1 }));
+    ben.click("#tap");
+    ben.sees("mine", "", "Der beste von");
 
     // A frozen tab says nothing, like a phone in a pocket.
-    tabs.all[2].devtools("Page.setWebLifecycleState", &json!({ "state": "frozen" }));
+    ada.browser.devtools("Page.setWebLifecycleState", &json!({ "state": "frozen" }));
     until("Ada sleeps", || (class.state()["class"]["asleep"] == 1).then_some(()));
-    let missed = tabs.height(0) + 2;
-    until("the others go on", || (tabs.height(0) >= missed).then_some(()));
-    tabs.all[2].devtools("Page.setWebLifecycleState", &json!({ "state": "active" }));
-    until("Ada catches up", || (tabs.height(2) >= missed && class.state()["class"]["asleep"] == 0).then_some(()));
+    let missed = mia.rest() + 2;
+    until("the others go on", || (mia.rest() >= missed).then_some(()));
+    ada.browser.devtools("Page.setWebLifecycleState", &json!({ "state": "active" }));
+    until("Ada catches up", || {
+        let state = class.state();
+        let ada = state["nodes"].as_array()?.iter().find(|node| node["name"] == ada.name)?;
+        (ada["height"].as_u64()? >= missed && state["class"]["asleep"] == 0).then_some(())
+    });
+}
+
+/// Browsers run the timers of a hidden page only once a minute.
+#[test]
+#[ignore = "waits longer than a silent phone may: .ci/run phones"]
+fn a_tab_without_timers_stays_and_votes() {
+    const HIDDEN: &str = r#"
+        Object.assign(window, { WebAssembly: undefined, setInterval: () => 0, sockets: 0, answers: 0 });
+        window.WebSocket = class extends WebSocket {
+            constructor(address) { super(address); sockets += 1; }
+            send(what) { answers += Number(what.includes("here")); super.send(what); }
+        };
+    "#;
+    let Some(installed) = Installed::find() else { return };
+    let dir = tempfile::tempdir().unwrap();
+    let class = Class::open(&dir, None, &[]);
+    let tab = Tab::open(&installed, &format!("{}/join", class.web), PEOPLE[1], HIDDEN);
+    tab.sees("votes", "", "Du stimmst ab.");
+    until("it has been asked three times", || (tab.browser.eval("answers").as_u64()? >= 3).then_some(()));
+    assert_eq!(tab.browser.eval("sockets"), 1);
+    drop(class.net);
 }
 
 #[test]

@@ -7,17 +7,23 @@
 //!
 //! | module | what |
 //! |---|---|
+//! | [`view`] | what the page gets to draw |
+//! | [`people`] | the names behind locks |
 //! | [`wallet`] | twelve words, the coins that they open, and payments |
 //! | [`miner`] | tries hashes, as many as the class allows |
+//! | [`diary`] | what has happened to this phone |
 //! | [`phone`] | [`Phone`], which drives the node |
 //! | [`questions`] | what the page can ask, as bytes |
 //! | `exports` | the functions that JavaScript calls; only in the module |
 
+pub mod diary;
 #[cfg(target_arch = "wasm32")]
 mod exports;
 pub mod miner;
+pub mod people;
 pub mod phone;
 pub mod questions;
+pub mod view;
 pub mod wallet;
 
 pub use phone::{Out, Phone, Start};

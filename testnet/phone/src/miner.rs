@@ -2,10 +2,12 @@
 
 use tally_node_core::node::Node;
 use tally_primitives::block::Block;
-use tally_primitives::hash::LockHash;
+use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::Target;
 use tally_primitives::units::Timestamp;
+
+use crate::view::Round;
 
 /// What was not done while the phone was busy or asleep is only made up for this long.
 const LONGEST_MS: u64 = 1_000;
@@ -17,6 +19,9 @@ const PREPARE_MS: u64 = 2_000;
 const TAP_MS: u64 = 1_000;
 /// Nobody taps faster than this with one finger.
 const TAPS_A_SECOND: u64 = 6;
+
+/// The page shows the best try of this time, or of a tap.
+const ROUND_MS: u64 = 1_000;
 
 /// Hashes at a time when a block is wanted now.
 const AT_ONCE: u64 = 20_000;
@@ -35,6 +40,12 @@ pub struct Miner {
     pub is_ordered: bool,
     nonce: u32,
     job: Option<Job>,
+    /// The lowest hash and the number of tries since the last round.
+    best: Option<BlockHash>,
+    tries: u64,
+    round_at: Timestamp,
+    /// The last one that has ended.
+    pub round: Option<Round>,
 }
 
 #[derive(Debug)]
@@ -82,14 +93,31 @@ impl Miner {
             self.job = Some(Job { block, target: template.target, prepared_at: now });
         }
         let Job { block, target, .. } = self.job.as_mut()?;
+        let (target, mut is_found) = (*target, false);
         for _ in 0..due {
             self.nonce = self.nonce.wrapping_add(1);
             block.header.nonce = self.nonce;
-            if target.is_met_by(&block.header.hash()) {
-                self.is_ordered = false;
-                return self.job.take().map(|job| job.block);
+            self.tries += 1;
+            let hash = block.header.hash();
+            // The last byte of a hash has its first digits.
+            if self.best.is_none_or(|best| hash.as_bytes().iter().rev().lt(best.as_bytes().iter().rev())) {
+                self.best = Some(hash);
+            }
+            if target.is_met_by(&hash) {
+                (is_found, self.is_ordered) = (true, false);
+                break;
             }
         }
-        None
+        if is_found || self.by_tapping || now.millis_since(self.round_at) >= ROUND_MS {
+            self.end_round(target, now);
+        }
+        self.job.take_if(|_| is_found).map(|job| job.block)
+    }
+
+    fn end_round(&mut self, target: Target, now: Timestamp) {
+        let number = self.round.as_ref().map_or(1, |last| last.number.wrapping_add(1));
+        let (tries, target) = (std::mem::take(&mut self.tries), hex::encode(target.to_be_bytes()));
+        self.round = self.best.take().map(|best| Round { number, tries, best, target });
+        self.round_at = now;
     }
 }

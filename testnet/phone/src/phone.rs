@@ -10,24 +10,28 @@ use tally_class::words::{self, SeatState, ToPhone};
 use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::event::Event;
 use tally_node_core::node::discovery::outbound::FindingConfig;
-use tally_node_core::node::peers::connection::DisconnectReason;
+use tally_node_core::node::peers::connection::{DisconnectReason, Violation};
 use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_node_core::node::{Node, NodeConfig, Output};
 use tally_primitives::address::Address;
 use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height, Timestamp};
 use tally_wallet_core::outbox::Answer;
+use tally_wallet_core::plan::PaymentError;
 use tally_wallet_core::policies::UnixTime;
+use tally_wallet_core::selection::SelectionError;
 use tally_wire::Message;
 use tally_wire::connection::{self, ConnectionError, Encoder, PeerConnection};
 use tally_wire::identity::NodeKey;
 
+use crate::diary::{BRANCH_SHOWN, Diary, LINES_KEPT, Line, describe, lines_of};
 use crate::miner::Miner;
+use crate::people::{People, payer_of};
+use crate::view::{BlockView, Catch, Fraud, LineView, Reorg, Trouble, View};
 use crate::wallet::{ENTROPY_BYTES, Wallet};
 
 /// What the page has to do.
@@ -66,9 +70,10 @@ const TELL_MS: u64 = 1_000;
 /// Calls of one turn. A node that always has something to do must not stop the page.
 const STEPS_AT_ONCE: usize = 100;
 
-const LINES_KEPT: usize = 40;
 const BLOCKS_SHOWN: u32 = 6;
-const CATCHES_KEPT: usize = 5;
+
+/// The rule that a wrong signature breaks.
+const SIGNATURE_RULE: &str = "IN-06";
 
 struct Cable {
     connection: PeerConnection,
@@ -76,18 +81,6 @@ struct Cable {
     encoder: Option<Encoder>,
     peer: SocketAddr,
     direction: Direction,
-}
-
-/// A payment from or to this phone.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Line {
-    /// The other one; `None` for the reward of a block.
-    other: Option<LockHash>,
-    is_income: bool,
-    amount: Amount,
-    /// `None` while it waits.
-    height: Option<Height>,
-    trouble: Option<Trouble>,
 }
 
 pub struct Phone {
@@ -98,79 +91,48 @@ pub struct Phone {
     pub wallet: Wallet,
     miner: Miner,
     name: String,
-    people: BTreeMap<String, LockHash>,
+    people: People,
     cables: BTreeMap<u32, Cable>,
     /// Peers that got much, and get more when the page has sent it.
     served: BTreeSet<PeerId>,
     /// The cable whose bytes the node reads now, and the one that brought the tip.
     reads: Option<u32>,
     tip_from: Option<u32>,
-    lines: Vec<Line>,
+    /// The payer of the payment that the node reads now.
+    offered_by: Option<String>,
+    diary: Diary,
     /// Whether payments may have to be sent again.
     has_moved: bool,
-    found: u32,
-    /// What others tried, and this node refused.
-    catches: Vec<Catch>,
+    last_found: Option<BlockView>,
     told: Option<SeatState>,
     told_at: Timestamp,
     out: Vec<Out>,
 }
 
-/// Something that this node has refused.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Catch {
-    /// Who wanted to spend a coin twice, if that was it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub twice_by: Option<String>,
-    pub text: String,
-}
-
-/// What the page shows.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct View {
-    pub name: String,
-    pub address: Address,
-    pub height: Height,
-    pub tip: BlockHash,
-    pub peers: usize,
-    pub waiting: usize,
-    pub balance: Amount,
-    /// Blocks that this phone has found since the page was loaded.
-    pub found: u32,
-    pub is_syncing: bool,
-    pub lines: Vec<LineView>,
-    /// The newest first.
-    pub blocks: Vec<BlockView>,
-    pub catches: Vec<Catch>,
-    pub people: Vec<String>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct LineView {
-    /// A nickname or an address; missing for the reward of a block.
-    pub other: Option<String>,
-    pub is_income: bool,
-    pub amount: Amount,
-    pub height: Option<Height>,
-    /// What keeps a payment of this phone from being confirmed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub trouble: Option<Trouble>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+/// Why a payment was not made. The page says it in the reader's language.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
-pub enum Trouble {
-    /// No other node has it yet. It is sent again.
-    Unsent,
-    /// Another payment has spent its coins.
-    Lost,
+pub enum NotPaid {
+    #[error("nobody in the class has this name, and it is not an address of this network")]
+    Nobody,
+    #[error("this is not an amount")]
+    NoAmount,
+    #[error("the wallet cannot spend that much and the fee")]
+    TooMuch,
+    #[error("the amount is too small to send")]
+    TooLittle,
+    #[error("{0}")]
+    Other(String),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct BlockView {
-    pub height: Height,
-    pub miner: Option<String>,
-    pub payments: usize,
+impl From<PaymentError> for NotPaid {
+    fn from(error: PaymentError) -> NotPaid {
+        match error {
+            PaymentError::Selection(SelectionError::NotEnough { .. }) => NotPaid::TooMuch,
+            PaymentError::Dust { .. } | PaymentError::FeeAboveAmount { .. } => NotPaid::TooLittle,
+            error => NotPaid::Other(error.to_string()),
+        }
+    }
 }
 
 impl Phone {
@@ -196,15 +158,15 @@ impl Phone {
             params,
             miner: Miner::default(),
             name: String::new(),
-            people: BTreeMap::new(),
+            people: People::default(),
             cables: BTreeMap::new(),
             served: BTreeSet::new(),
             reads: None,
             tip_from: None,
-            lines: Vec::new(),
+            offered_by: None,
+            diary: Diary::default(),
             has_moved: true,
-            found: 0,
-            catches: Vec::new(),
+            last_found: None,
             told: None,
             told_at: now,
             out: Vec::new(),
@@ -267,9 +229,7 @@ impl Phone {
                     if entry.lock == self.wallet.lock() {
                         self.name.clone_from(&entry.name);
                     }
-                    // Somebody may have another name than before.
-                    self.people.retain(|_, lock| *lock != entry.lock);
-                    self.people.insert(entry.name, entry.lock);
+                    self.people.add(entry.name, entry.lock);
                 }
             }
             ToPhone::Mine { rate, taps } => self.miner.set(rate, taps),
@@ -278,7 +238,11 @@ impl Phone {
             // A phone names no identity.
             ToPhone::Meet { .. } => {}
             // The page shows these.
-            ToPhone::Here {} | ToPhone::Refused { .. } | ToPhone::Question(_) | ToPhone::Lock { .. } => {}
+            ToPhone::Here {}
+            | ToPhone::Refused { .. }
+            | ToPhone::Question(_)
+            | ToPhone::Place(_)
+            | ToPhone::Lock { .. } => {}
         }
         self.settle(now);
     }
@@ -317,10 +281,8 @@ impl Phone {
                     cable.encoder = Some(encoder);
                     self.node.handle_peer_connected(now, id, cable.peer, cable.direction);
                 }
-                Ok(Some(connection::Event::Message(message))) => {
-                    self.look_for_double_spend(&message);
-                    self.node.handle_message(now, id, message);
-                }
+                Ok(Some(connection::Event::Message(Message::Transaction(payment)))) => self.offer(&payment, id, now),
+                Ok(Some(connection::Event::Message(message))) => self.node.handle_message(now, id, message),
                 Ok(Some(connection::Event::Unknown(error))) => self.node.handle_bad_frame(now, id, error),
                 Err(error) => {
                     match error {
@@ -344,11 +306,12 @@ impl Phone {
                 self.node.handle_send_queue(now, peer, 0);
             }
         }
-        if let Some(block) = self.miner.work(&self.node, now, self.wallet.lock(), &self.name)
-            && self.node.stage_block(now, Arc::new(block)).is_ok()
-        {
-            self.found += 1;
-            self.node.tick(now);
+        if let Some(block) = self.miner.work(&self.node, now, self.wallet.lock(), &self.name) {
+            let found = describe(&self.wallet, &block, self.node.chain().tip().height.next());
+            if self.node.stage_block(now, Arc::new(block)).is_ok() {
+                self.last_found = Some(found);
+                self.node.tick(now);
+            }
         }
         self.settle(now);
         if std::mem::take(&mut self.has_moved) {
@@ -385,13 +348,13 @@ impl Phone {
     }
 
     /// Pays somebody by a nickname or an address.
-    pub fn pay(&mut self, to: &str, amount: Amount, now_ms: u64) -> Result<Txid, String> {
+    pub fn pay(&mut self, to: &str, amount: Amount, now_ms: u64) -> Result<Txid, NotPaid> {
         let now = Timestamp::from_millis(now_ms);
-        let to = match self.people.get(to.trim()) {
-            Some(lock) => *lock,
-            None => Address::parse_for(to.trim(), &self.params).map_err(|error| error.to_string())?.lock,
+        let to = match self.people.find(to.trim()) {
+            Some(lock) => lock,
+            None => Address::parse_for(to.trim(), &self.params).map_err(|_| NotPaid::Nobody)?.lock,
         };
-        let payment = self.wallet.sign(&self.node, &self.store, now, to, amount).map_err(|error| error.to_string())?;
+        let payment = self.wallet.sign(&self.node, &self.store, now, to, amount)?;
         let date = self.node.chain().date(now).as_millis() / 1_000;
         let written = self.wallet.write_down(payment, UnixTime(u32::try_from(date).unwrap_or(u32::MAX)));
         self.remember();
@@ -403,7 +366,7 @@ impl Phone {
         }
         self.settle(now);
         self.tell(now);
-        sent.map(|_| txid).map_err(|error| error.to_string())
+        sent.map(|_| txid).map_err(|error| NotPaid::Other(error.to_string()))
     }
 
     fn write(&mut self, cable: u32, bytes: &[u8]) {
@@ -446,8 +409,8 @@ impl Phone {
                 }
             }
             Output::Disconnect { peer, reason, .. } => {
-                if matches!(reason, DisconnectReason::Violation { .. }) {
-                    self.catch(Catch { twice_by: None, text: reason.to_string() });
+                if let DisconnectReason::Violation { violation } = &reason {
+                    self.blame(violation);
                 }
                 if let Ok(cable) = u32::try_from(peer.0) {
                     self.hang_up(cable);
@@ -462,7 +425,7 @@ impl Phone {
             }
             Output::Emit(event) => self.notice(&event),
             Output::Dial { address } => self.node.handle_dial_failed(now, address),
-            Output::Halt { reason, .. } => self.catch(Catch { twice_by: None, text: reason }),
+            Output::Halt { reason, .. } => self.catch(Fraud::Other, reason),
             Output::ResolveSeeds { .. } | Output::KeepAddresses { .. } => {}
         }
     }
@@ -473,61 +436,71 @@ impl Phone {
                 self.has_moved = true;
                 if let Ok(Some(block)) = self.node.chain().block(hash) {
                     self.wallet.connect(&block, *height);
-                    let new = block.transactions.iter().flat_map(|one| self.lines_of(one, Some(*height)));
-                    let new: Vec<Line> = new.collect();
-                    self.lines.extend(new);
-                    let surplus = self.lines.len().saturating_sub(LINES_KEPT);
-                    self.lines.drain(..surplus);
+                    self.diary.connect(&self.wallet, &block, *height);
+                    block.transactions.iter().for_each(|payment| self.people.watch(payment));
                 }
             }
-            Event::BlockDisconnected { height, .. } => {
+            Event::BlockDisconnected { hash, height } => {
                 self.has_moved = true;
                 self.wallet.disconnect(*height);
-                self.lines.retain(|line| line.height != Some(*height));
+                if let Ok(Some(block)) = self.node.chain().block(hash) {
+                    self.diary.disconnect(&self.wallet, &block, *height);
+                }
             }
-            Event::TransactionAccepted { .. } | Event::TransactionRemoved { .. } => self.wallet.forget_holdings(false),
-            Event::TipChanged { .. } => self.tip_from = self.reads,
-            Event::BlockRejected { reason, .. } => self.catch(Catch { twice_by: None, text: reason.clone() }),
+            Event::TransactionAccepted { txid, .. } => {
+                self.wallet.forget_holdings(false);
+                if let Some(entry) = self.node.mempool().get(txid) {
+                    self.people.watch(&entry.transaction);
+                    self.diary.expect(&self.wallet, &entry.transaction, self.node.chain().tip().height);
+                }
+            }
+            Event::TransactionRemoved { .. } => self.wallet.forget_holdings(false),
+            Event::TipChanged { .. } => {
+                self.tip_from = self.reads;
+                self.diary.finish_reorg();
+            }
+            Event::BlockRejected { reason, .. } => self.catch(Fraud::Block, reason.clone()),
             _ => {}
         }
     }
 
-    fn catch(&mut self, catch: Catch) {
-        if self.catches.last() != Some(&catch) {
-            self.catches.push(catch);
-            let surplus = self.catches.len().saturating_sub(CATCHES_KEPT);
-            self.catches.drain(..surplus);
+    fn catch(&mut self, fraud: Fraud, text: String) {
+        self.diary.catch(Catch { fraud, twice_by: None, text });
+    }
+
+    /// Gives the node a payment, and sees what it makes of it. It refuses a second one with the same coin without a word, but the class should find that.
+    fn offer(&mut self, payment: &Arc<Transaction>, peer: PeerId, now: Timestamp) {
+        let (txid, caught) = (payment.txid(), self.diary.caught);
+        self.offered_by = self.people.payer(payment).map(str::to_owned);
+        self.node.handle_message(now, peer, Message::Transaction(Arc::clone(payment)));
+        self.settle(now);
+        let (payer, mempool) = (self.offered_by.take(), self.node.mempool());
+        let mut spenders = payment.inputs.iter().filter_map(|input| mempool.spender(&input.outpoint));
+        let rival = spenders.find(|spender| *spender != txid).and_then(|rival| mempool.get(&rival));
+        if let Some(rival) = rival.filter(|_| caught == self.diary.caught) {
+            let [kept, refused] = [&rival.transaction, payment].map(|one| self.people.receiver(one).map(str::to_owned));
+            let twice_by = payer_of(payment).map(|lock| self.name_of(lock));
+            let fraud = Fraud::Twice { payer, kept, refused };
+            self.diary.catch(Catch { fraud, twice_by, text: rival.txid.to_string() });
         }
     }
 
-    /// The node refuses a second payment with the same coin without a word, but the class should find it.
-    fn look_for_double_spend(&mut self, message: &Message) {
-        let Message::Transaction(payment) = message else { return };
-        let txid = payment.txid();
-        let other = |spender: &Txid| *spender != txid;
-        let coins = payment.inputs.iter().map(|input| &input.outpoint);
-        let rival = coins.filter_map(|coin| self.node.mempool().spender(coin)).find(other);
-        if let Some(rival) = rival {
-            let payer = payment.inputs.first().map(|input| self.name_of(&input.witness.policy.hash()));
-            self.catch(Catch { twice_by: payer, text: rival.to_string() });
-        }
-    }
-
-    fn name_of(&self, lock: &LockHash) -> String {
-        let known = self.people.iter().find(|(_, other)| *other == lock).map(|(name, _)| name.clone());
-        known.unwrap_or_else(|| Address::new(self.params.address_prefix.clone(), *lock).to_string())
-    }
-
-    /// What a transaction means for this phone.
-    fn lines_of(&self, transaction: &Transaction, height: Option<Height>) -> Vec<Line> {
-        let payer = transaction.inputs.first().map(|input| input.witness.policy.hash());
-        let is_income = payer.is_none_or(|payer| !self.wallet.is_own(&payer));
-        let outputs = transaction.outputs.iter().filter(|output| self.wallet.is_own(&output.lock) == is_income);
-        let line = |(lock, amount)| {
-            let other = if is_income { payer } else { Some(lock) };
-            Line { other, is_income, amount, height, trouble: None }
+    /// A peer has broken a rule.
+    fn blame(&mut self, violation: &Violation) {
+        let fraud = match violation {
+            Violation::Transaction { error, .. } => match error.rule_id().code() {
+                SIGNATURE_RULE => Fraud::Forged { payer: self.offered_by.clone() },
+                rule => Fraud::Payment { rule },
+            },
+            Violation::Header { .. } | Violation::Block { .. } => Fraud::Block,
+            _ => Fraud::Other,
         };
-        outputs.map(|output| line((output.lock, output.value))).collect()
+        self.catch(fraud, violation.to_string());
+    }
+
+    fn name_of(&self, lock: LockHash) -> String {
+        let address = || Address::new(self.params.address_prefix.clone(), lock).to_string();
+        self.people.owner(lock).map_or_else(address, str::to_owned)
     }
 
     /// Tells the class how the node is, if that has changed.
@@ -546,7 +519,7 @@ impl Phone {
             peers: count(self.node.sync_progress().peers),
             lock: Some(self.wallet.lock()),
             balance: self.balance(),
-            refusals: count(self.catches.len()),
+            refusals: self.diary.refused_payments,
         };
         self.told_at = now;
         if self.told.as_ref() != Some(&state) {
@@ -563,50 +536,71 @@ impl Phone {
         &self.node
     }
 
-    pub fn view(&self) -> View {
-        let (chain, progress) = (self.node.chain(), self.node.sync_progress());
-        let tip = chain.tip();
-        let missing = self.wallet.missing(&self.node).into_iter().flat_map(|(payment, is_lost)| {
-            let trouble = if is_lost { Trouble::Lost } else { Trouble::Unsent };
-            self.lines_of(payment, None).into_iter().map(move |line| Line { trouble: Some(trouble), ..line })
-        });
-        let waiting = self.wallet.waiting(&self.node, &self.store).iter().flat_map(|(txid, payment)| {
-            let trouble = self.wallet.is_unsent(txid).then_some(Trouble::Unsent);
-            self.lines_of(payment, None).into_iter().map(move |line| Line { trouble, ..line })
-        });
-        let line = |line: Line| LineView {
-            other: line.other.map(|lock| self.name_of(&lock)),
+    /// The last blocks of the chain, the newest first.
+    pub fn blocks(&self, count: u32) -> Vec<BlockView> {
+        let newest = self.node.chain().tip().height.get();
+        (newest.saturating_sub(count) + 1..=newest).rev().filter_map(|height| self.block(height)).collect()
+    }
+
+    fn block(&self, height: u32) -> Option<BlockView> {
+        let (chain, height) = (self.node.chain(), Height::new(height));
+        let block = chain.block(&chain.block_at(height)?).ok()??;
+        Some(describe(&self.wallet, &block, height))
+    }
+
+    /// What is in no block comes first, and then the newest.
+    fn lines(&self) -> Vec<LineView> {
+        let mut lines = Vec::new();
+        let mut add = |payment: &Transaction, trouble| {
+            lines.extend(lines_of(&self.wallet, payment, None).into_iter().map(|line| Line { trouble, ..line }));
+        };
+        for (payment, is_lost) in self.wallet.missing(&self.node) {
+            add(payment, Some(if is_lost { Trouble::Lost } else { Trouble::Unsent }));
+        }
+        for (txid, payment) in self.wallet.waiting(&self.node, &self.store) {
+            add(payment, self.wallet.is_unsent(txid).then_some(Trouble::Unsent));
+        }
+        lines.extend(self.diary.lost(|txid| self.node.mempool().contains(txid)));
+        let view = |line: &Line| LineView {
+            txid: line.txid,
+            other: line.other.map(|lock| self.name_of(lock)),
             is_income: line.is_income,
             amount: line.amount,
             height: line.height,
             trouble: line.trouble,
         };
-        let block = |height: u32| {
-            let block = chain.block(&chain.block_at(Height::new(height))?).ok()??;
-            let miner = block.transactions.first().and_then(MinerName::of_coinbase);
-            let payments = block.transactions.len().saturating_sub(1);
-            Some(BlockView { height: Height::new(height), miner: miner.map(|name| name.to_string()), payments })
+        lines.iter().chain(self.diary.lines.iter().rev()).take(LINES_KEPT).map(view).collect()
+    }
+
+    pub fn view(&self) -> View {
+        let (tip, progress) = (self.node.chain().tip(), self.node.sync_progress());
+        let (spendable, matures_in) = self.wallet.spendable(&self.node, &self.store);
+        let with_adopted = |reorg: &Reorg| {
+            let adopted = (1..=BRANCH_SHOWN).filter_map(|step| self.block(reorg.fork.get() + step)).collect();
+            Reorg { adopted, ..reorg.clone() }
         };
-        let newest = tip.height.get();
         View {
             name: self.name.clone(),
             address: self.wallet.address.clone(),
             height: tip.height,
+            headers: progress.headers,
             tip: tip.hash,
+            from: self.tip_from,
             peers: progress.peers,
             waiting: self.node.mempool().len(),
             balance: self.balance(),
-            found: self.found,
+            spendable,
+            matures_in,
+            found: self.diary.found,
+            last_found: self.last_found.clone(),
+            round: self.miner.round.clone(),
             is_syncing: progress.initial_sync,
-            lines: missing.chain(waiting).chain(self.lines.iter().rev().cloned()).take(LINES_KEPT).map(line).collect(),
-            blocks: (newest.saturating_sub(BLOCKS_SHOWN - 1).max(1)..=newest).rev().filter_map(block).collect(),
-            catches: self.catches.clone(),
-            people: self
-                .people
-                .iter()
-                .filter(|(_, lock)| **lock != self.wallet.lock())
-                .map(|(name, _)| name.clone())
-                .collect(),
+            lines: self.lines(),
+            blocks: self.blocks(BLOCKS_SHOWN),
+            catches: self.diary.catches.clone(),
+            caught: self.diary.caught,
+            reorg: self.diary.reorg.as_ref().map(with_adopted),
+            people: self.people.besides(self.wallet.lock()),
         }
     }
 }

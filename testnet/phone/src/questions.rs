@@ -7,7 +7,7 @@ use tally_class::words::ToPhone;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Amount;
 
-use crate::phone::{Out, Phone, Start};
+use crate::phone::{NotPaid, Out, Phone, Start};
 
 /// Kinds of questions.
 pub const ASK: u8 = 0;
@@ -48,13 +48,17 @@ pub enum Question {
         buffered: usize,
     },
     Tap {},
-    /// The receiver is a nickname or an address, and the amount is in TALLY. The answer says whether the payment waits for a connection.
+    /// The receiver is a nickname or an address, and the amount is in TALLY. The answer says whether the payment waits for a connection, or `why` there is none.
     Pay {
         to: String,
         amount: String,
     },
     Words {},
+    /// More of them than the view has.
+    Blocks {},
 }
+
+const BLOCKS_LISTED: u32 = 100;
 
 /// Answers a question. `now_ms` only moves forward.
 pub fn answer(phone: &mut Option<Phone>, question: &[u8], now_ms: u64) -> Vec<u8> {
@@ -109,11 +113,14 @@ fn ask(phone: &mut Option<Phone>, json: &[u8], now_ms: u64) -> Result<Value, Str
         }
         Question::Tap {} => phone.tap(now_ms),
         Question::Pay { to, amount } => {
-            let amount = amount.parse::<Amount>().map_err(|error| error.to_string())?;
-            let txid = phone.pay(&to, amount, now_ms)?;
-            return Ok(json!({ "txid": txid, "is_alone": phone.node().sync_progress().peers == 0 }));
+            let amount = amount.parse::<Amount>().map_err(|_| NotPaid::NoAmount);
+            return Ok(match amount.and_then(|amount| phone.pay(&to, amount, now_ms)) {
+                Ok(txid) => json!({ "txid": txid, "is_alone": phone.node().sync_progress().peers == 0 }),
+                Err(why) => json!({ "error": why.to_string(), "why": why }),
+            });
         }
         Question::Words {} => return Ok(json!({ "words": phone.wallet.words() })),
+        Question::Blocks {} => return Ok(json!({ "blocks": phone.blocks(BLOCKS_LISTED) })),
         Question::Start { .. } => {}
     }
     Ok(json!({}))

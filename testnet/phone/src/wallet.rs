@@ -16,7 +16,7 @@ use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::{Input, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tally_wallet_core::keys::{Account, Addresses, CoinType, KeyPath, Keychain, KeysError, Words};
-use tally_wallet_core::ledger::{ChangeSet, OwnedCoin, SentTransaction, State, parents_first};
+use tally_wallet_core::ledger::{ChangeSet, CoinStatus, OwnedCoin, SentTransaction, State, parents_first};
 use tally_wallet_core::outbox::{Answer, Outgoing, Written};
 use tally_wallet_core::plan::{FeeLimit, Order, Parents, PaymentError, Recipient, SendAmount, key_input, plan};
 use tally_wallet_core::policies::UnixTime;
@@ -200,6 +200,18 @@ impl Wallet {
 
     pub fn balance(&self, node: &Node, store: &MemoryStore) -> Amount {
         Amount::checked_sum(self.holdings(node, store).coins.iter().map(|coin| coin.value)).unwrap_or_default()
+    }
+
+    /// What can be spent now, and how many blocks must come until that is more. Rewards must mature.
+    pub fn spendable(&self, node: &Node, store: &MemoryStore) -> (Amount, Option<u32>) {
+        let (tip, maturity) = (node.chain().tip().height, node.chain().params().coinbase_maturity);
+        let wait = |coin: &OwnedCoin| match coin.status(tip, maturity) {
+            CoinStatus::Immature { matures_at } => Some(matures_at.get().saturating_sub(tip.next().get())),
+            _ => None,
+        };
+        let coins = &self.holdings(node, store).coins;
+        let ready = coins.iter().filter(|coin| wait(coin).is_none()).map(|coin| coin.value);
+        (Amount::checked_sum(ready).unwrap_or_default(), coins.iter().filter_map(wait).min())
     }
 
     /// Payments from and to this phone that wait for a block, the newest first.

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tally_class::words::{self, Entry, VERSION};
 use tally_class::{Class, Do, End, Limits};
-use tally_phone::phone::{LineView, Trouble};
+use tally_phone::phone::NotPaid;
+use tally_phone::view::{Fraud, LineView, Trouble, View};
 use tally_phone::{Out, Phone, Start};
-use tally_primitives::hash::{BlockHash, LockHash};
+use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::pow::Target;
 use tally_primitives::units::Amount;
@@ -294,4 +295,125 @@ fn a_phone_learns_its_new_name() {
     lesson.class.set_others(vec![person]);
     lesson.until("the name belongs to somebody else", |lesson| lesson.tabs[&0].phone.view().name == "phone 0 2");
     assert_eq!(lesson.tabs[&1].phone.view().people, ["phone 0", "phone 0 2"]);
+}
+
+impl Lesson {
+    /// A class whose miners have paused, and in which phone 0 can spend money.
+    fn paused(phones: u64) -> Lesson {
+        let mut lesson = Lesson::new(phones);
+        lesson.class.set_speed(0);
+        lesson.exchange();
+        (0..4).for_each(|_| lesson.mine(0));
+        lesson.until("they agree, and know each other", |lesson| {
+            let knows_all = |tab: &Tab| tab.phone.view().people.len() + 1 == lesson.tabs.len();
+            lesson.tips(0..phones).len() == 1 && lesson.tabs.values().all(knows_all)
+        });
+        lesson
+    }
+
+    fn mine(&mut self, number: u8) {
+        let height = self.height(number.into());
+        assert!(self.class.mine_now(number.into()));
+        self.until("the block is there", |lesson| lesson.height(number.into()) > height);
+    }
+
+    fn pay(&mut self, number: u64, to: &str, amount: Amount) -> Result<Txid, NotPaid> {
+        let now_ms = self.now_ms;
+        self.tab(number).phone.pay(to, amount, now_ms)
+    }
+
+    fn view(&self, number: u64) -> View {
+        self.tabs[&number].phone.view()
+    }
+}
+
+#[test]
+fn a_payment_says_why_it_fails() {
+    let mut lesson = Lesson::paused(2);
+    let view = lesson.view(0);
+    assert_eq!((view.balance.checked_sub(view.spendable), view.matures_in), (Some(tally(50)), Some(1)));
+    assert_eq!(lesson.pay(0, "phone 2", tally(1)), Err(NotPaid::Nobody));
+    assert_eq!(lesson.pay(0, "phone 1", view.spendable), Err(NotPaid::TooMuch));
+    assert_eq!(lesson.pay(0, "phone 1", "0.00000001".parse().expect("an amount")), Err(NotPaid::TooLittle));
+    lesson.pay(0, " Phone 1", tally(1)).expect("capitals make no difference");
+}
+
+#[test]
+fn a_reorg_says_what_it_has_cost() {
+    let mut lesson = Lesson::paused(2);
+    let before = lesson.view(0);
+    lesson.class.part(BTreeSet::from([End::Seat(0)]));
+    lesson.exchange();
+    let txid = lesson.pay(0, "phone 1", tally(7)).expect("it has money");
+    [0, 1, 1].into_iter().for_each(|number| lesson.mine(number));
+    let own = lesson.view(0).last_found.expect("its block");
+    assert_eq!((own.payments, lesson.view(0).found), (1, before.found + 1));
+    lesson.class.heal_all();
+    lesson.until("the payment reaches the other side", |lesson| lesson.view(1).waiting == 1);
+
+    let view = lesson.view(0);
+    let reorg = view.reorg.expect("its history had less work");
+    assert_eq!(
+        (reorg.fork, reorg.depth, reorg.own, Some(reorg.rewards)),
+        (before.height, 1, vec![own.height], own.reward)
+    );
+    assert_eq!((reorg.dropped, reorg.adopted.len(), reorg.payments), (vec![own], 2, vec![txid]));
+    assert_eq!((view.lines[0].txid, view.lines[0].height, view.found), (txid, None, before.found));
+    let browser = lesson.close(0);
+    lesson.load(0, browser);
+    assert_eq!(lesson.view(0).found, before.found, "the page was loaded again");
+}
+
+#[test]
+fn a_double_spend_names_both_receivers() {
+    let mut lesson = Lesson::paused(3);
+    let without_payment = lesson.tabs[&0].browser.clone();
+    lesson.pay(0, "phone 1", tally(7)).expect("it has money");
+    lesson.until("it waits everywhere", |lesson| (0..3).all(|number| lesson.view(number).waiting == 1));
+    lesson.close(0);
+    lesson.load(0, without_payment);
+    let address = lesson.view(2).address.to_string();
+    lesson.pay(0, &address, tally(7)).expect("it has forgotten the first one");
+    lesson.connect(0);
+    lesson.until("it is refused", |lesson| lesson.view(1).caught > 0 && lesson.class.refusers() > 0);
+    let [payer, kept, refused] = ["phone 0", "phone 1", "phone 2"].map(|name| Some(name.to_owned()));
+    assert_eq!(lesson.view(1).catches[0].fraud, Fraud::Twice { payer, kept, refused });
+
+    lesson.mine(0);
+    lesson.until("the other one is in a block", |lesson| lesson.tips(0..3).len() == 1);
+    let line = lesson.view(1).lines.remove(0);
+    assert_eq!((line.amount, line.is_income, line.trouble), (tally(7), true, Some(Trouble::Lost)));
+}
+
+#[test]
+fn each_tap_shows_its_best_try() {
+    let mut lesson = Lesson::paused(2);
+    lesson.class.set_taps(true);
+    lesson.class.set_speed(1_000);
+    lesson.exchange();
+    for _ in 0..20 {
+        let (before, now_ms) = (lesson.view(0), lesson.now_ms);
+        lesson.tab(0).phone.tap(now_ms);
+        (0..10).for_each(|_| lesson.pass());
+        let view = lesson.view(0);
+        let round = view.round.expect("it has tried");
+        assert_eq!(Some(round.number), before.round.map(|last| last.number + 1));
+        let is_found = view.height > before.height;
+        assert_eq!(round.best.to_string() <= round.target, is_found, "{round:?}");
+        assert!(if is_found { round.best == view.tip } else { round.tries == 250 }, "{round:?}");
+    }
+}
+
+/// The fields that the page of a released version reads.
+#[test]
+fn an_open_page_can_read_a_newer_view() {
+    let view = serde_json::to_value(Lesson::paused(2).view(0)).expect("JSON");
+    let fields = [
+        "/height /peers /found /is_syncing /name /balance /catches /people/0",
+        "/blocks/0/height /blocks/0/miner /blocks/0/payments",
+        "/lines/0/other /lines/0/is_income /lines/0/amount /lines/0/height",
+    ];
+    for field in fields.iter().flat_map(|line| line.split(' ')) {
+        assert!(view.pointer(field).is_some(), "{field}");
+    }
 }

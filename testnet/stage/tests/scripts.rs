@@ -1,12 +1,14 @@
-//! Runs the tests of the page's scripts, which need Node.js but no browser.
+//! Runs the tests of the scripts of the stage and the phones, which need Node.js but no browser.
 
 use std::io::{ErrorKind, Write};
+use std::path::Path;
 use std::process::Command;
 
 #[test]
 fn the_scripts_pass_their_tests() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/src/page/tests");
-    let files = std::fs::read_dir(folder).expect("the tests").map(|entry| entry.expect("a file").path());
+    let folders = ["src/page/tests", "../cli/src/control/class/page/tests"];
+    let entries = |folder| std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).expect("the tests");
+    let files = folders.into_iter().flat_map(entries).map(|entry| entry.expect("a file").path());
     let tests: Vec<_> = files.filter(|path| path.to_string_lossy().ends_with(".test.js")).collect();
     assert!(!tests.is_empty());
     let output = match Command::new("node").arg("--test").args(&tests).output() {

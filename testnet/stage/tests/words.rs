@@ -112,6 +112,12 @@ fn strings(script: &str) -> Vec<String> {
     found
 }
 
+/// The phones' scripts pass classes as arguments.
+fn are_classes_of_phones(string: &str) -> bool {
+    let styles = include_str!("../../cli/src/control/class/page/join.css");
+    string.split(' ').all(|word| styles.contains(&format!(".{word}")))
+}
+
 #[test]
 fn scripts_have_no_words_of_their_own() {
     let mut left = BTreeSet::new();
@@ -119,7 +125,7 @@ fn scripts_have_no_words_of_their_own() {
         for string in strings(&script) {
             let letters: Vec<char> = string.chars().collect();
             let has_words = letters.windows(3).any(|at| at[0].is_alphabetic() && at[1] == ' ' && at[2].is_alphabetic());
-            if has_words && !ALSO_NOT_READ.contains(&&*string) {
+            if has_words && !are_classes_of_phones(&string) && !ALSO_NOT_READ.contains(&&*string) {
                 left.insert(format!("{name}: {string}"));
             }
         }

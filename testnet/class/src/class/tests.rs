@@ -391,3 +391,91 @@ fn only_two_computers_call_by_identity() {
     };
     assert_eq!([0, 1, 2].map(meetings), [vec![], vec![], vec![json!(["Mia", "a".repeat(64)])]]);
 }
+
+/// The last place that a phone has heard of.
+fn place(todo: &[Do], by: Caller) -> Option<Value> {
+    heard(todo, by).into_iter().rfind(|said| said["say"] == "place")
+}
+
+fn report(class: &mut Class, caller: Caller, height: u32, tip: u8, refusals: u32) {
+    let (height, tip) = (Height::new(height), BlockHash::from_bytes([tip; 32]));
+    let state = Phone::State(SeatState { height, tip, refusals, ..SeatState::default() });
+    class.hear(caller, &serde_json::to_string(&state).expect("JSON"), 0);
+}
+
+#[test]
+fn only_neighbours_hear_of_a_new_name() {
+    let names: Vec<String> = (0..20).map(|number| format!("phone {number}")).collect();
+    let mut class = class(&names.iter().map(String::as_str).collect::<Vec<_>>());
+    class.tick(1_000);
+    class.take();
+    class.tick(2_000);
+    assert_eq!(class.take(), [], "nothing has changed");
+    class.mute(7);
+    class.tick(3_000);
+    let todo = class.take();
+    let told: Vec<Value> = (0..20).filter_map(|caller| place(&todo, caller)).collect();
+    assert_eq!(told.len(), class.seats()[7].cables - 1, "one cable leads to a node");
+    assert!(told.iter().all(|place| place.to_string().contains("seat 8")));
+}
+
+#[test]
+fn phones_hear_their_side_and_when_the_sides_agree() {
+    let mut class = class(&["Mia", "Ben"]);
+    (0..2).for_each(|caller| report(&mut class, caller, 5, 1, 0));
+    class.part(BTreeSet::from([End::Node(0), End::Seat(0)]));
+    let todo = class.take();
+    let mia = place(&todo, 0).expect("at once");
+    assert_eq!(mia["split"], json!({ "side": "orange", "since": 5, "is_healed": false, "agreed": null }));
+    assert_eq!(mia["neighbours"], json!([{ "name": "node-1", "cable": 1 }, { "name": "Ben", "cable": null }]));
+    assert_eq!(place(&todo, 1).expect("at once")["split"]["side"], "blue");
+
+    report(&mut class, 0, 6, 2, 0);
+    report(&mut class, 1, 6, 3, 0);
+    class.heal(End::Node(0), End::Node(1));
+    assert_eq!(class.orange_side(), None);
+    class.tick(1_000);
+    let split = |class: &mut Class| place(&class.take(), 0).expect("news")["split"].clone();
+    assert_eq!(split(&mut class), json!({ "side": "orange", "since": 5, "is_healed": true, "agreed": null }));
+    (0..2).for_each(|caller| report(&mut class, caller, 7, 4, 0));
+    class.tick(2_000);
+    assert_eq!(split(&mut class)["agreed"], 7);
+}
+
+#[test]
+fn a_silent_phone_is_asked_before_it_sleeps() {
+    let mut class = class(&["Mia"]);
+    let mut asked = 0;
+    for now_ms in (1..=60).map(|second| 1_000 * second) {
+        class.tick(now_ms);
+        if heard(&class.take(), 0).contains(&json!({ "say": "here" })) {
+            asked += 1;
+            class.hear(0, r#"{"say":"here"}"#, now_ms);
+            class.take();
+        }
+    }
+    assert_eq!((class.seats()[0].is_awake(), asked), (true, 8));
+}
+
+#[test]
+fn a_phone_that_returns_hears_that_the_question_is_closed() {
+    let mut class = class(&["Mia"]);
+    class.ask("Which one stays?", &["blue".to_owned()], None);
+    class.gone(0);
+    class.ask("", &[], None);
+    hello(&mut class, 1, &format!("{KEY}0"), "Mia");
+    let question = heard(&class.take(), 1).into_iter().find(|said| said["say"] == "question");
+    assert_eq!(question.expect("it is told")["answers"], json!([]));
+}
+
+#[test]
+fn each_fraud_counts_its_own_refusals() {
+    let mut class = class(&["Mia", "Ben"]);
+    class.let_stranger_call();
+    [(0, 1), (0, 2), (1, 1)].into_iter().for_each(|(caller, refusals)| report(&mut class, caller, 0, 0, refusals));
+    assert_eq!(class.refusers(), 2);
+    class.let_stranger_call();
+    // Ben has loaded his page again.
+    [(0, 3), (1, 0)].into_iter().for_each(|(caller, refusals)| report(&mut class, caller, 0, 0, refusals));
+    assert_eq!(class.refusers(), 1);
+}

@@ -39,16 +39,18 @@ impl Controls {
                 let delay_ms = u64::try_from(delay(*seconds)?.as_millis()).unwrap_or(u64::MAX);
                 self.between(bridge, &a, &b, |bridge, a, b| bridge.with(|class, _| class.slow(a, b, delay_ms)))
             }),
-            Action::Heal { a: Some(a), b: Some(b) } => pair(a, b)
-                .map(|(a, b)| self.between(bridge, &a, &b, |bridge, a, b| bridge.with(|class, _| class.heal(a, b)))),
+            Action::Heal { a: Some(a), b: Some(b) } => {
+                let healed = self.between(bridge, a, b, |bridge, a, b| bridge.with(|class, _| class.heal(a, b)));
+                // A link between two of the network's nodes is healed as usual, too.
+                pair(a, b).map(|_| healed)
+            }
             Action::Heal { a: None, b: None } => {
                 bridge.with(|class, _| class.heal_all());
                 // The network's own links are healed as usual.
                 None
             }
-            Action::Partition { side } => {
-                side.iter().any(|name| phone(name).is_some()).then(|| self.part(bridge, side))
-            }
+            // Also if it names no phone, because phones would carry blocks from one side to the other.
+            Action::Partition { side } => Some(self.part(bridge, side)),
             Action::Ask { question, answers, story } => {
                 change(bridge, |class| class.ask(question, answers, story.as_deref()))
             }
@@ -122,6 +124,9 @@ impl Controls {
         let all = self.supervisor().links();
         let is_between = |link: &Link| ends.contains(&End::Node(link.from)) != ends.contains(&End::Node(link.to));
         let between: Vec<Link> = all.into_iter().filter(is_between).collect();
+        if between.is_empty() && ends.iter().all(|end| seat(*end).is_none()) {
+            return Err(Refusal::plain("refusal.one-side").into());
+        }
         let answer = self.set_cut(&between, true);
         bridge.with(|class, _| class.part(ends));
         Ok(answer)

@@ -44,7 +44,7 @@ fn a_phone_votes_on_the_question_of_a_scene() {
         phone.texts("#outcome").concat().contains("was right")
     });
     room.control(&serde_json::json!({ "action": "lock", "locked": true }));
-    room.sees("the phone is locked", || phone.eval("document.getElementById('lock').hidden") == false);
+    room.sees("the phone is locked", || phone.count("#lock") == 1);
     phone.no_complaints();
     stage.no_complaints();
 }

@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
 use tally_class::frames::{self, MAX_PIECE_BYTES, Relayed};
-use tally_phone::phone::Catch;
+use tally_phone::view::{Catch, Fraud};
 use tally_primitives::params::{Allocation, Params};
 use tally_primitives::units::Amount;
 use tally_tls::certificate::CertificateFiles;
@@ -79,8 +79,10 @@ fn take_part(class: &Class) {
     until("all are asked", || tabs.iter().all(|tab| tab.question().answers.len() == 2).then_some(()));
     [(mia, 1), (ben, 1), (ada, 0)].into_iter().for_each(|(tab, answer)| tab.vote(answer));
     until("all votes are there", || (class.state()["class"]["votes"] == json!([1, 2])).then_some(()));
-    class.control(&json!({ "action": "answer", "right": 1 }));
-    until("they learn the answer", || (mia.question().right == Some(1)).then_some(()));
+    assert_eq!(class.state()["class"]["answered"].as_array().map(Vec::len), Some(3));
+    class.control(&json!({ "action": "answer", "right": 1, "reason": "More work." }));
+    let result = until("they learn the answer", || Some(mia.question()).filter(|question| question.right == Some(1)));
+    assert_eq!((result.votes, result.reason.as_deref()), (vec![1, 2], Some("More work.")));
 
     class.control(&json!({ "action": "coins", "amount": "3" }));
     let has_line = |tab: &Tab, who: &str| {
@@ -97,7 +99,11 @@ fn take_part(class: &Class) {
         until(what, || catches().iter().any(is_it).then_some(()));
     };
     class.control(&json!({ "action": "cheat", "forged": true }));
-    finds("the class finds the bad signature", &|catch| catch.twice_by.is_none() && catch.text.contains("signature"));
+    finds("the class finds the bad signature", &|catch| {
+        // She pays with her change, which is at another address than her name.
+        catch.fraud == Fraud::Forged { payer: Some("alice".to_owned()) } && catch.text.contains("signature")
+    });
+    until("the lecturer hears of it", || (class.state()["class"]["refused"].as_u64()? > 0).then_some(()));
     class.control(&json!({ "action": "cheat" }));
     finds("the class finds the double spend", &|catch| catch.twice_by.is_some());
 
@@ -110,6 +116,8 @@ fn take_part(class: &Class) {
     });
 
     class.control(&json!({ "action": "partition", "side": ["node-1", "node-2", "Mia"] }));
+    let orange = json!(["node-1", "node-2", "Mia"]);
+    until("the stage knows the colours", || (class.state()["class"]["orange"] == orange).then_some(()));
     let before = height(mia).max(height(ben));
     let tip = |tab: &Tab| tab.view().map(|view| view.tip);
     until("each side writes its own history", || {
@@ -483,4 +491,35 @@ fn reset_frees_the_seats_and_keeps_the_address() {
     }
     std::fs::remove_file(&file).expect("removed");
     assert_eq!(Bare::call(&Class::quiet(dir.path(), &[]).page, "Mia").1["name"], "Mia");
+}
+
+/// The file and the messages are those of the released version, and so are the fields that its page reads.
+#[test]
+fn a_released_page_finds_its_saved_seat() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let lock = "07".repeat(32);
+    let ask = json!({ "action": "ask", "question": "Which one stays?", "answers": ["blue", "orange"] });
+    let class = Class::quiet(dir.path(), &[]);
+    class.control(&ask);
+    let earlier = Bare::call(&class.page, "Ben").0.hear(|said| said["say"] == "question");
+    let file = class.net.layout.class();
+    drop(class);
+    let seat = json!({ "name": "seat 1", "key": "the long secret of Mia", "is_muted": true, "lock": lock });
+    std::fs::write(file, json!({ "secret": "5".repeat(32), "seats": [seat] }).to_string()).expect("written");
+
+    let class = Class::quiet(dir.path(), &[]);
+    let (mut mia, welcome) = Bare::call(&class.page, "Mia");
+    assert!(welcome["name"] == "seat 1" && welcome["network"].is_string() && welcome["date_ms"].is_u64(), "{welcome}");
+    mia.cable_to("10.78.");
+    let tip = &class.state()["network"]["genesis"];
+    mia.say(&json!({ "say": "state", "height": 0, "tip": tip, "from": null, "mempool": 3, "peers": 1, "lock": lock, "balance": 0 }));
+    until("its node is on the stage", || (class.state()["nodes"][1]["mempool"] == 3).then_some(()));
+    class.control(&ask);
+    let asked = mia.hear(|said| said["answers"] == ask["answers"]);
+    assert_ne!(asked["number"], earlier["number"], "the page would show its old vote");
+    mia.say(&json!({ "say": "vote", "question": asked["number"], "answer": 1 }));
+    until("its vote counts", || (class.state()["class"]["answered"] == json!(["seat 1"])).then_some(()));
+    class.control(&json!({ "action": "answer", "right": 1 }));
+    let result = mia.hear(|said| said["is_over"] == true);
+    assert_eq!([&result["number"], &result["text"], &result["right"]], [&asked["number"], &ask["question"], &json!(1)]);
 }

@@ -8,7 +8,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use tally_class::words::{self, Question, ToPhone, VERSION};
-use tally_phone::phone::View;
+use tally_phone::view::View;
 use tally_phone::{Out, Phone, Start};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Amount;
@@ -83,7 +83,8 @@ impl Tab {
 
     pub fn pay(&self, to: &str, amount: &str) -> Result<(), String> {
         let amount: Amount = amount.parse().expect("an amount");
-        lock(&self.state).phone.as_mut().ok_or("its node does not run")?.pay(to, amount, now_ms()).map(drop)
+        let paid = lock(&self.state).phone.as_mut().ok_or("its node does not run")?.pay(to, amount, now_ms());
+        paid.map(drop).map_err(|error| error.to_string())
     }
 
     /// When the phone had joined: its node has peers, and follows their chain.

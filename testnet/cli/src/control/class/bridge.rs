@@ -125,6 +125,8 @@ impl ClassBridge {
         }
         let on_stage = (0..seats.len()).filter(|seat| seats[*seat].lock.is_some()).collect();
         class.restore(seats);
+        let now_ms = hub.with(|_, now_ms| now_ms);
+        class.count_questions_from(u32::try_from(now_ms % u64::from(u32::MAX)).unwrap_or_default());
         class.set_others(entries(&plan.people));
         let program = find_program();
         let view = ClassView { name: plan.name.clone(), has_program: program.is_some(), ..ClassView::default() };

@@ -15,7 +15,7 @@ use tally_stage::languages::Language;
 use tally_stage::model::Reached;
 use tally_stage::page::SCRIPTS as STAGE_SCRIPTS;
 use tally_stage::scripts::{Script, join};
-use tally_web::page::{self, STYLESHEET};
+use tally_web::page;
 use tally_web::site::SiteUrl;
 
 use super::bridge::{ClassBridge, qr_path};
@@ -33,7 +33,8 @@ macro_rules! scripts {
 }
 
 /// The page's own modules. They come before the stage's, so `words.js` gets the words of phones.
-const SCRIPTS: &[(&str, &str)] = &scripts!["join.js" "seat.js" "board.js" "en.js" "de.js"];
+const SCRIPTS: &[(&str, &str)] =
+    &scripts!["join.js" "seat.js" "phone.js" "screens.js" "pictures.js" "redraw.js" "en.js" "de.js"];
 
 /// All modules as one script, because each request takes long in a full hall. A test shows that they can be joined.
 static WHOLE_SCRIPT: LazyLock<String> = LazyLock::new(|| whole_script().unwrap_or_default());
@@ -52,72 +53,31 @@ pub fn page(place: &str, program: Option<&[u8]>) -> Markup {
         html lang="en" {
             head {
                 meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
+                meta name="viewport" content="width=device-width, initial-scale=1, interactive-widget=resizes-content";
                 meta name="color-scheme" content="light dark";
                 title { "Tallystick" }
                 link rel="icon" href="data:,";
-                link rel="stylesheet" href=(STYLESHEET);
                 link rel="stylesheet" href=(STYLE);
                 script type="module" src=(SCRIPT) {}
             }
             body data-place=(place) data-program=[program] {
                 noscript { @for language in Language::all() { p.bad lang=(language.code) { (language.say("page.script", &serde_json::Value::Null)) } } }
-                header { strong #me {} span #state role="status" data-say="join.connecting" {} }
-                main { (enter()) (question()) (node()) (money()) }
-                p #lock hidden data-say="join.look" {}
+                main #phone { (waiting()) }
+                p #news role="status" {}
             }
         }
     }
 }
 
-fn enter() -> Markup {
+/// A circle that looks around until the script is there.
+fn waiting() -> Markup {
     html! {
-        form #enter hidden {
-            h1 data-say="join.title" {}
-            label { span data-say="join.name" {} input #name name="name" maxlength="16" required autocomplete="off"; }
-            button.primary data-say="join.enter" {}
-            p.faint data-say="join.worthless" {}
-        }
-        p #problem .bad role="alert" {}
-    }
-}
-
-fn question() -> Markup {
-    html! {
-        section #question hidden {
-            h2 #asked {}
-            div #answers {}
-            p #outcome role="status" {}
-        }
-    }
-}
-
-fn node() -> Markup {
-    html! {
-        section #node hidden {
-            h2 data-say="join.node" {}
-            p #progress {}
-            button #tap .primary type="button" data-say="join.tap" hidden {}
-            ol #blocks {}
-            ul #catches {}
-        }
-    }
-}
-
-fn money() -> Markup {
-    html! {
-        section #money hidden {
-            h2 { span data-say="join.money" {} " " strong #balance {} }
-            form #pay {
-                label { span data-say="join.to" {} input #to name="to" list="people" required autocomplete="off"; }
-                datalist #people {}
-                label { "TALLY" input #amount name="amount" inputmode="decimal" value="1" required; }
-                button.primary data-say="join.pay" {}
+        svg.waiting.looks viewBox="-110 -110 220 220" aria-hidden="true" {
+            circle r="100" {}
+            @for x in [-36, 36] {
+                circle cx=(x) cy="-10" r="28" fill="#fff" {}
+                circle.pupil cx=(x) cy="-10" r="13" fill="#10141f" {}
             }
-            p #paid role="status" {}
-            ul #lines {}
-            details { summary data-say="join.be-paid" {} img #code alt=""; p.faint data-say="join.scan" {} }
-            details #secret { summary data-say="join.words" {} p #words {} p.faint data-say="join.words.about" {} }
         }
     }
 }
@@ -128,11 +88,6 @@ pub fn assets<S: Clone + Send + Sync + 'static>() -> Router<S> {
         .route(SCRIPT, get(|| async { page::javascript(WHOLE_SCRIPT.as_str()) }))
         .route("/node-of-phone.js", get(|| async { page::worker(include_str!("page/node.js")) }))
         .route(STYLE, get(|| async { page::css(include_str!("page/join.css")) }))
-}
-
-/// What the page shares with the stage, for a server without one.
-pub fn shared_assets<S: Clone + Send + Sync + 'static>() -> Router<S> {
-    Router::new().route(STYLESHEET, get(page::stylesheet))
 }
 
 /// The program for the phones' nodes.

@@ -31,7 +31,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
 use super::bridge::{code_of, find_program};
-use super::join::{PROGRAM, assets, code, limited, page, program, shared_assets};
+use super::join::{PROGRAM, assets, code, limited, page, program};
 use super::line::{Line, Queue, attend, is_written};
 use crate::control::THIS_MACHINE;
 use crate::control::access::CertificateArgs;
@@ -249,7 +249,6 @@ fn routes(relay: Relay) -> Router {
         .route("/{class}/code/{name}", get(picture))
         .route(PROGRAM, get(|State(relay): State<Arc<Relay>>| async move { program(relay.program.as_ref()) }))
         .merge(assets())
-        .merge(shared_assets())
         .with_state(Arc::new(relay))
 }
 

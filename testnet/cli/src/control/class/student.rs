@@ -232,7 +232,7 @@ impl Visit<'_> {
             ToPhone::MineNow {} => self.computer.mine_now(),
             ToPhone::Date { date_ms } => self.computer.set_date(Duration::from_millis(date_ms)),
             // People vote with their phones.
-            ToPhone::Question(_) | ToPhone::Lock { .. } => {}
+            ToPhone::Question(_) | ToPhone::Place(_) | ToPhone::Lock { .. } => {}
             ToPhone::Welcome { .. } | ToPhone::Here {} | ToPhone::Refused { .. } => {}
         }
         Ok(())

@@ -92,13 +92,21 @@ async function keep(part) {
     database?.transaction("blocks", "readwrite").objectStore("blocks").add(block);
 }
 
+/** The program, which may load before the node starts. @type {Promise<ArrayBuffer> | null} */
+let loading = null;
+
+async function load(program) {
+    const response = await fetch(program);
+    if (!response.ok) throw new Error(`${response.status} ${response.statusText}`);
+    return response.arrayBuffer();
+}
+
 async function start({ program, network, date_ms: date, entropy, remembered }) {
     try {
         const random = (address, length) => crypto.getRandomValues(new Uint8Array(machine.memory.buffer, address, length));
-        const response = await fetch(program);
-        if (!response.ok) throw new Error(`${response.status} ${response.statusText}`);
-        const { instance } = await WebAssembly.instantiate(await response.arrayBuffer(), { page: { fill_random: random } });
+        const { instance } = await WebAssembly.instantiate((await loading) ?? (await load(program)), { page: { fill_random: random } });
         machine = instance.exports;
+        loading = null;
         shelf = openShelf();
         const blocks = await keptBlocks(network);
         const [seed] = crypto.getRandomValues(new Uint32Array(1));
@@ -115,13 +123,15 @@ async function start({ program, network, date_ms: date, entropy, remembered }) {
 function tick() {
     if (!machine) return;
     const view = JSON.stringify(ask(ASK, bytesOf({ ask: "tick", buffered })));
-    if (view !== shown) self.postMessage({ view: JSON.parse(view) });
+    if (machine && view !== shown) self.postMessage({ view: JSON.parse(view) });
     shown = view;
 }
 
 /** What comes before the node runs waits for it. @type {Promise<void>} */
 let ready = Promise.resolve();
 self.addEventListener("message", ({ data }) => {
+    // If this fails, the start tries again.
+    if (data.load) loading = load(data.load).catch(() => null);
     if (data.start) ready = start(data.start);
     ready.then(() => {
         if (!machine) return;
@@ -129,7 +139,10 @@ self.addEventListener("message", ({ data }) => {
         if (data.waiting !== undefined) buffered = data.waiting;
         if (data.question) {
             const answer = ask(ASK, bytesOf(data.question));
-            if (data.id) self.postMessage({ id: data.id, answer });
+            if (!data.id) return;
+            // The page sees a payment before it hears that it is made.
+            tick();
+            self.postMessage({ id: data.id, answer });
         }
     });
 });

@@ -13,7 +13,7 @@ const FULL_MS = 10_000;
 
 /**
  * What a phone keeps. `key` opens its seat, `entropy` is the secret of its wallet, and `purse`, a name that phones have stored, what the wallet has written down.
- * @typedef {{ name: string, key: string, entropy: string, purse?: string }} Seat
+ * @typedef {{ name: string, key: string, entropy: string, purse?: string, votes?: import("./phone.js").Vote[] }} Seat
  */
 
 const secret = () => [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
@@ -45,6 +45,7 @@ export class Connection {
         /** @type {WebSocket | null} */
         this.socket = null;
         this.heard = 0;
+        this.spoke = 0;
         this.isOver = false;
         this.isFull = false;
         this.open();
@@ -68,6 +69,8 @@ export class Connection {
             this.heard = Date.now();
             if (typeof data === "string") this.hear.said(JSON.parse(data));
             else this.hear.frame(data);
+            // The timers of a hidden page may run only once a minute, but messages arrive. The class sends one before it gives up.
+            if (this.heard - this.spoke > HERE_MS) this.say({ say: "here" });
         });
         socket.addEventListener("close", () => {
             if (socket === this.socket) this.lose();
@@ -90,11 +93,14 @@ export class Connection {
     /** There is no way back, such as for a page that is too old. */
     end() {
         this.isOver = true;
+        this.socket?.close();
+        this.socket = null;
     }
 
     /** @param {object | ArrayBuffer} what */
     say(what) {
         if (this.socket?.readyState !== WebSocket.OPEN) return;
+        this.spoke = Date.now();
         this.socket.send(what instanceof ArrayBuffer ? what : JSON.stringify(what));
     }
 
