@@ -373,7 +373,8 @@ fn a_healed_cable_keeps_the_order() {
     class.carry(0, &frames::join(cable, b"second"), 1);
     class.tick(500);
     let sent = |bytes| Do::Send { to: 1, frame: frames::join(cable, bytes) };
-    assert_eq!(class.take()[..2], [sent(b"first"), sent(b"second")]);
+    let frames: Vec<Do> = class.take().into_iter().filter(|one| matches!(one, Do::Send { .. })).collect();
+    assert_eq!(frames, [sent(b"first"), sent(b"second")]);
 }
 
 #[test]
