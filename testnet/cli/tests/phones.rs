@@ -335,7 +335,7 @@ fn tap_and_sleep(class: &Class, tabs: &[Tab; 5]) {
 /// Browsers run the timers of a hidden page only once a minute.
 #[test]
 #[ignore = "waits longer than a silent phone may: .ci/run phones"]
-fn a_tab_without_timers_stays_and_votes() {
+fn a_tab_without_timers_keeps_its_seat() {
     const HIDDEN: &str = r#"
         Object.assign(window, { WebAssembly: undefined, setInterval: () => 0, sockets: 0, answers: 0 });
         window.WebSocket = class extends WebSocket {
