@@ -154,6 +154,7 @@ function notPaid(view, { why, to }) {
     return why ? known[why] ?? say("join.not-paid.other") : "";
 }
 
+/** @param {Record<string, any>} view */
 const maturing = ({ matures_in: n }) => (n === null ? "" : say("join.matures", { n }));
 
 /** @type {Draw} */
