@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::units::Height;
 
+use self::places::Halves;
 use crate::frames;
-use crate::words::{Entry, Phone, Question, Refusal, SeatState, ToPhone, VERSION, look, nickname};
+use crate::words::{Entry, Phone, Place, Question, Refusal, SeatState, ToPhone, VERSION, look, nickname};
 
 /// One connection, by the number that its owner gave it.
 pub type Caller = u64;
@@ -85,6 +86,9 @@ const SILENT_MS: u64 = 15_000;
 /// Pages say `here` more often than this, and take a connection for dead that brings nothing for twice as long.
 const ANSWER_MS: u64 = 6_000;
 
+/// A phone that has said nothing for this long is asked whether it is there.
+const ASK_MS: u64 = 7_000;
+
 /// A connection that has not said hello after this time is closed.
 const HELLO_MS: u64 = 10_000;
 /// Connections that have not said hello. The class has one address, like a flood, so this is for all together.
@@ -115,6 +119,8 @@ pub struct Seat {
     /// Whether the lecturer has replaced its name.
     pub is_muted: bool,
     cables: usize,
+    /// What the phone has last heard of it.
+    place: Place,
 }
 
 impl Seat {
@@ -177,6 +183,7 @@ pub struct Class {
     next_cable: u32,
     /// Each separates what is in it from everything else.
     walls: Vec<BTreeSet<End>>,
+    halves: Option<Halves>,
     cuts: BTreeSet<(End, End)>,
     /// Cables that were cut, and come back when all is healed.
     severed: BTreeSet<(End, End)>,
@@ -185,6 +192,8 @@ pub struct Class {
     delayed: BTreeMap<u32, Delayed>,
     question: Question,
     votes: BTreeMap<usize, usize>,
+    /// Seats whose node has refused a payment since a stranger called.
+    refusers: BTreeSet<usize>,
     taps: bool,
     /// The part of their hashes that all phones make, in thousandths. The lecturer pauses miners to explain something.
     speed: u64,
@@ -217,12 +226,14 @@ impl Class {
             cables: BTreeMap::new(),
             next_cable: 1,
             walls: Vec::new(),
+            halves: None,
             cuts: BTreeSet::new(),
             severed: BTreeSet::new(),
             slow: BTreeMap::new(),
             delayed: BTreeMap::new(),
             question: Question::default(),
             votes: BTreeMap::new(),
+            refusers: BTreeSet::new(),
             taps: false,
             speed: 1_000,
             is_locked: false,
@@ -243,6 +254,11 @@ impl Class {
             let state = SeatState { lock, ..SeatState::default() };
             self.seats.push(Seat { name, key, is_muted, state, seen_ms, ..Seat::default() });
         }
+    }
+
+    /// Phones remember their votes by the numbers of the questions, so each lesson needs other numbers.
+    pub fn count_questions_from(&mut self, number: u32) {
+        self.question.number = number;
     }
 
     /// Says who can be paid and has no phone here. A phone with the name of one of them gets another name.
@@ -367,6 +383,9 @@ impl Class {
         if before.lock != state.lock {
             self.changed.insert(seat);
         }
+        if before.refusals < state.refusals {
+            self.refusers.insert(seat);
+        }
         if before.tip != state.tip {
             let from = state.from.and_then(|cable| self.other_end(cable, End::Seat(seat)));
             self.news.push(News { seat, tip: state.tip, height: state.height, from });
@@ -413,12 +432,11 @@ impl Class {
         let everybody = [self.others.clone(), self.people(0..self.seats.len())].concat();
         in_batches(&everybody).iter().for_each(|people| self.say(caller, people));
         self.say(caller, &self.mining(seat));
-        if !self.question.answers.is_empty() {
-            self.say(caller, &ToPhone::Question(self.question.clone()));
-        }
-        if self.is_locked {
-            self.say(caller, &ToPhone::Lock { locked: true });
-        }
+        // Also if there is none: the page may still show one that ended while it was away.
+        self.say(caller, &ToPhone::Question(self.question.clone()));
+        self.say(caller, &ToPhone::Lock { locked: self.is_locked });
+        self.seats[seat].place = Place::default();
+        self.tell_place(seat, Vec::new());
     }
 
     /// Finds a seat for a newcomer. In a full class, that is the seat of the phone that has slept longest. Its money stays in its wallet.
@@ -443,11 +461,12 @@ impl Class {
         let is_of_others = |(a, b): &(End, End)| *a != end && *b != end;
         self.by_key.remove(&std::mem::take(&mut self.seats[seat]).key);
         self.votes.remove(&seat);
+        self.refusers.remove(&seat);
         self.attackers.remove(&seat);
         self.cuts.retain(is_of_others);
         self.severed.retain(is_of_others);
         self.slow.retain(|ends, _| is_of_others(ends));
-        for side in &mut self.walls {
+        for side in self.walls.iter_mut().chain(self.halves.iter_mut().map(|halves| &mut halves.orange)) {
             side.remove(&end);
         }
     }
@@ -528,6 +547,12 @@ impl Class {
             self.gone(caller);
             self.todo.push(Do::Leave { to: caller });
         }
+        for seat in 0..self.seats.len() {
+            let Seat { caller, heard_ms, answered_ms, .. } = self.seats[seat];
+            if let Some(caller) = caller.filter(|_| now_ms >= heard_ms.max(answered_ms) + ASK_MS) {
+                self.say_here(caller, seat, now_ms);
+            }
+        }
         let late = self.strangers.iter().filter(|(_, since)| now_ms.saturating_sub(**since) >= HELLO_MS);
         for caller in late.map(|(caller, _)| *caller).collect::<Vec<_>>() {
             self.strangers.remove(&caller);
@@ -544,6 +569,8 @@ impl Class {
                 self.lay_cables(seat);
             }
         }
+        self.look_for_agreement();
+        self.tell_places();
     }
 }
 
@@ -722,9 +749,16 @@ impl Class {
 
     /// Lets a stranger call all phones. The owner sees it as one more of the lecturer's nodes, behind the others.
     pub fn let_stranger_call(&mut self) {
+        self.refusers.clear();
+        self.version += 1;
         for seat in (0..self.seats.len()).filter(|seat| self.seats[*seat].is_node()).collect::<Vec<_>>() {
             self.lay_cable(End::Node(self.nodes), End::Seat(seat));
         }
+    }
+
+    /// How many phones have refused a payment since then.
+    pub fn refusers(&self) -> usize {
+        self.refusers.len()
     }
 
     /// The phone at the end of a cable that leads to one of the lecturer's nodes.
@@ -745,18 +779,20 @@ impl Class {
 /// The decisions of the lecturer.
 impl Class {
     /// Asks everybody, in place of the last question. Without answers, nobody is asked any more.
-    pub fn ask(&mut self, text: &str, answers: &[String]) {
-        let number = self.question.number + 1;
-        let (text, answers) = (text.to_owned(), answers.to_vec());
-        self.question = Question { number, text, answers, right: None, is_over: false };
+    pub fn ask(&mut self, text: &str, answers: &[String], story: Option<&str>) {
+        let number = self.question.number.wrapping_add(1);
+        let (text, answers, story) = (text.to_owned(), answers.to_vec(), story.map(str::to_owned));
+        self.question = Question { number, text, story, answers, ..Question::default() };
         self.votes.clear();
         self.version += 1;
         self.say_to_all(&ToPhone::Question(self.question.clone()));
     }
 
     /// The result is there. It may be none of the answers.
-    pub fn answer(&mut self, right: Option<usize>) {
+    pub fn answer(&mut self, right: Option<usize>, reason: Option<&str>) {
+        let right = right.filter(|right| *right < self.question.answers.len());
         (self.question.right, self.question.is_over) = (right, true);
+        (self.question.votes, self.question.reason) = (self.votes(), reason.map(str::to_owned));
         self.version += 1;
         self.say_to_all(&ToPhone::Question(self.question.clone()));
     }
@@ -766,6 +802,11 @@ impl Class {
         let mut votes = vec![0; self.question.answers.len()];
         self.votes.values().for_each(|answer| votes[*answer] += 1);
         votes
+    }
+
+    /// Who has voted on the present question.
+    pub fn voters(&self) -> impl Iterator<Item = &Seat> {
+        self.votes.keys().map(|seat| &self.seats[*seat])
     }
 
     pub fn lock(&mut self, locked: bool) {
@@ -833,8 +874,11 @@ impl Class {
 
     /// Cuts all cables between one side and the others.
     pub fn part(&mut self, side: BTreeSet<End>) {
-        self.walls.push(side);
+        if !self.walls.contains(&side) {
+            self.walls.push(side);
+        }
         self.sever();
+        self.follow_walls();
     }
 
     pub fn cut(&mut self, a: End, b: End) {
@@ -859,8 +903,9 @@ impl Class {
         }
     }
 
-    /// Heals what lies between two ends.
+    /// Heals what lies between two ends. One link is enough to end a split.
     pub fn heal(&mut self, a: End, b: End) {
+        self.walls.retain(|side| side.contains(&a) == side.contains(&b));
         self.cuts.remove(&pair(a, b));
         self.slow.remove(&pair(a, b));
         self.mend();
@@ -886,8 +931,10 @@ impl Class {
             }
         }
         self.version += 1;
+        self.follow_walls();
     }
 }
 
+mod places;
 #[cfg(test)]
 mod tests;

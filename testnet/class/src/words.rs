@@ -58,6 +58,9 @@ pub struct SeatState {
     /// Where the phone's wallet receives money.
     pub lock: Option<LockHash>,
     pub balance: Amount,
+    /// How many payments of others the node has refused since it started.
+    #[serde(default)]
+    pub refusals: u32,
 }
 
 /// What the class says.
@@ -72,7 +75,7 @@ pub enum ToPhone {
         /// What the network's clocks show, in milliseconds since 1970.
         date_ms: u64,
     },
-    /// The answer to `here`.
+    /// The answer to `here`. A phone that is silent gets it too, and answers: the timers of a hidden page may run only once a minute.
     Here {},
     /// The phone cannot take part.
     Refused {
@@ -109,6 +112,8 @@ pub enum ToPhone {
         date_ms: u64,
     },
     Question(Question),
+    /// Whenever it has changed.
+    Place(Place),
     /// The lecturer explains something, and nobody should look at the phone.
     Lock {
         locked: bool,
@@ -133,8 +138,12 @@ pub struct Entry {
 /// What everybody is asked. Without answers there is no question any more.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Question {
+    /// Another one for each question, also after the class was opened again.
     pub number: u32,
     pub text: String,
+    /// What people must know before they can answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub story: Option<String>,
     pub answers: Vec<String>,
     /// The right answer, once it is known.
     #[serde(default)]
@@ -142,6 +151,44 @@ pub struct Question {
     /// Whether there is a result, which may name no answer. Nobody can vote then.
     #[serde(default)]
     pub is_over: bool,
+    /// With the result: how many have chosen each answer, and why the right one is right.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub votes: Vec<usize>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// Where a phone is in the hall.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Place {
+    pub neighbours: Vec<Neighbour>,
+    /// The last split of the hall in two.
+    pub split: Option<Split>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Neighbour {
+    pub name: String,
+    /// Missing while it is cut.
+    pub cable: Option<u32>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Split {
+    pub side: Side,
+    /// The last block before it.
+    pub since: Height,
+    pub is_healed: bool,
+    /// The height at which the phones of both sides had the same tip again.
+    pub agreed: Option<Height>,
+}
+
+/// The stage gives each side's history the same colour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Side {
+    Orange,
+    Blue,
 }
 
 /// A nickname as everybody may see it: one line without anything that misleads, and not too long. `None` if nothing is left.

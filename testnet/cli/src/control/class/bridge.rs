@@ -125,6 +125,8 @@ impl ClassBridge {
         }
         let on_stage = (0..seats.len()).filter(|seat| seats[*seat].lock.is_some()).collect();
         class.restore(seats);
+        let now_ms = hub.with(|_, now_ms| now_ms);
+        class.count_questions_from(u32::try_from(now_ms % u64::from(u32::MAX)).unwrap_or_default());
         class.set_others(entries(&plan.people));
         let program = find_program();
         let view = ClassView { name: plan.name.clone(), has_program: program.is_some(), ..ClassView::default() };
@@ -479,6 +481,9 @@ impl State {
         (view.awake, view.asleep) = (awake, seats.len() - awake);
         (view.locked, view.by_tapping) = (self.class.is_locked(), self.class.has_taps());
         (view.attackers, view.votes) = (self.class.attackers().len(), self.class.votes());
+        view.answered = self.class.voters().map(|seat| seat.name.clone()).collect();
+        view.refused = self.class.refusers();
+        view.orange = self.class.orange_side().into_iter().flatten().map(|end| self.class.name_of(*end)).collect();
         let full = (awake >= MAX_PHONES).then_some(ClassWarning::Full);
         view.warnings = full.into_iter().chain(self.warnings.keys().copied()).collect();
         view.people = seats.iter().map(|seat| seat.name.clone()).collect();
