@@ -69,7 +69,7 @@ class Page:
 
 
 def find_button(text: str) -> tuple[str, str]:
-    return "xpath", f"//*[@id='stage']//button[.='{text}']"
+    return "xpath", f"//*[@id='stage' or @id='foot']//button[.='{text}']"
 
 
 @contextmanager
@@ -93,6 +93,8 @@ def control_room() -> Iterator[Page]:
             browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", SCREEN)
             browser.get(f"{room['web']}/#token={room['token']}")
             page = Page(browser)
+            page.wait.until(lambda _: page.count(".cube") > 0)
+            browser.execute_script("location.hash = ''")
             page.wait.until(lambda _: page.count(".cube") > 8)
             yield page
 
@@ -114,7 +116,7 @@ def save_film(name: str, *parts: tuple[list[bytes], float]) -> None:
 def split() -> None:
     with control_room() as page:
         page.press("Split and heal", "Cut the links between them")
-        save_still(page.film("Heal the links")[-1], "control-room.png")
+        save_still(page.film("To the question")[-1], "control-room.png")
 
 
 def attack() -> bool:
@@ -129,10 +131,9 @@ def attack() -> bool:
         save_still(race[-1], "control-room-attack.png")
         page.press("Bob hands over the goods")
         page.read("What if she shows it?")
-        # New blocks would distract from the result.
-        page.press("Pause", "Alice shows her history")
+        page.press("Alice shows her history")
         page.read("Everybody follows")
-        result = page.film("Again")
+        result = page.film("Show the answer")
         save_film("attack.webp", (race, 4), (race[-1:], 3), (result, 1.5), (result[-1:], 4))
         return True
 

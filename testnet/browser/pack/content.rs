@@ -56,13 +56,13 @@ fn time() -> Markup {
     }
 }
 
-/// For the bar of the stage.
+/// For the list of all views, and for the bar of the stage.
 fn buttons() -> Markup {
     html! {
+        a #to-labs href="#lab=double-spend" data-say="lab.title" hidden {}
         span #own-buttons .more hidden {
             button #do-world type="button" data-say="world.new" {}
             button #do-share type="button" data-say="share.link" {}
-            a #to-labs href="#lab=double-spend" data-say="lab.title" {}
             span #endings .more {}
             button #fork .turn type="button" data-say="time.fork" data-say-title="time.fork-hint" hidden {}
             button #to-end .turn type="button" data-say="time.to-end" hidden {}

@@ -14,6 +14,7 @@ use tally_sim::world::host::address_of;
 use tally_sim::world::news::{Item, News, What};
 use tally_stage::languages::Said;
 use tally_stage::model::{Event, NetworkView, PulseKind, WalletView};
+use tally_stage::refusal::Refusal;
 use tally_stage::room::{Ask, Parties, Report, Room, Setup};
 use tally_stage::topology::Link;
 
@@ -68,6 +69,10 @@ impl Stage {
     /// What happens until this date does not count for missions: the link that was opened has caused it.
     pub fn missions_begin_after(&mut self, ms: u64) {
         self.room.missions_begin_after(ms);
+    }
+
+    pub fn reopen_missions(&mut self, play: &Play, names: &[String]) -> Result<(), Refusal> {
+        self.room.reopen_missions(names, play.date_ms(play.now_ms()))
     }
 
     /// Call this when the user has done something, with the answer.

@@ -93,6 +93,10 @@ impl Game {
             let change = |block| model::change_block(block, header, coinbase, payments);
             return Ok(control.with_sentence(self.drafts.offer(&self.play, block, change)?));
         }
+        if let Action::Reopen { missions } = &control {
+            self.stage.reopen_missions(&self.play, missions)?;
+            return Ok(control.with_sentence(json!({ "ok": true })));
+        }
         let mut answer = controls::carry_out(&mut self.play, &control)?;
         self.stage.user_acted(&self.play, &answer);
         self.stage.follow(&mut self.play);

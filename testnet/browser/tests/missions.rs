@@ -283,3 +283,15 @@ fn what_a_link_repeats_does_not_count() {
     game.pay("alice", "bob", "node-1");
     game.wins("pay");
 }
+
+#[test]
+fn a_reopened_mission_needs_a_new_deed() {
+    let mut game = Game::new(1);
+    game.pay("alice", "bob", "node-1");
+    game.wins("pay");
+    game.act(json!({ "action": "reopen", "missions": ["pay"] }));
+    game.run(10);
+    assert!(!game.is_done("pay"));
+    game.pay("alice", "carol", "node-1");
+    assert_eq!(game.wins("pay")["to"], "Carol");
+}

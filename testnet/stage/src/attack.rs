@@ -36,7 +36,7 @@ pub struct Standing {
     pub confirmations_seen: u32,
     pub honest_blocks: u32,
     pub attacker_blocks: u32,
-    /// The attacker's blocks.
+    /// The blocks that the attacker has found before the others followed her.
     pub blocks: Vec<PrivateBlock>,
     pub node: Option<AttackersNode>,
     /// A line for each phase, for people.
@@ -162,7 +162,9 @@ impl Standing {
         if *published == Some(false) {
             self.honest_blocks = height.get().saturating_sub(self.fork_height.unwrap_or_default().get());
         }
-        if self.phase < Phase::Publishing || blocks.first() == self.blocks.first() {
+        // From then on, honest miners build on her chain too, and her node has their blocks.
+        let is_hers = *published == Some(false) && blocks.first() == self.blocks.first();
+        if self.phase < Phase::Publishing || is_hers {
             self.blocks.clone_from(blocks);
             self.attacker_blocks = u32::try_from(blocks.len()).unwrap_or(u32::MAX);
         }

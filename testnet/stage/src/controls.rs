@@ -168,6 +168,8 @@ pub enum Action<Who = String> {
         /// The new amount, in TALLY.
         amount: String,
     },
+    /// Lets people solve these missions again. What has happened so far counts for no mission any more.
+    Reopen { missions: Vec<String> },
     /// Sets the hash rate of a simulated node, as a number without a unit. 100 is usual.
     Share { node: Who, share: u32 },
     /// Starts a simulated pool that withholds blocks, with this share of the whole hash rate, between 0 and 1.

@@ -4,7 +4,12 @@
 //! scripts fill in the data from events, and insert text only with `textContent`, so no text can become HTML. They are modules. `page.js` accepts events from any source: who owns the network adds a script that connects the two.
 
 mod class;
+mod first;
+mod lecture;
 mod missions;
+mod question;
+mod tales;
+mod welcome;
 
 use maud::{Markup, html};
 use serde_json::Value;
@@ -17,25 +22,29 @@ macro_rules! scripts {
     };
 }
 
-pub const SCRIPTS: [(&str, &str); 56] = scripts![
-    // Receives events and redraws what they change; switches between the views.
-    "page.js" "views.js"
+pub const SCRIPTS: [(&str, &str); 63] = scripts![
+    // Receives events and redraws what they change; switches between the views; the first screen.
+    "page.js" "views.js" "welcome.js"
     // What the page knows; what the audience must have time to read; from the state to what is shown.
     "state.js" "moments.js" "show.js"
     // Competing branches; what happens, and where each payment is, in words.
     "histories.js" "sentence.js" "money.js"
-    // The stage: blocks and nodes; where the nodes are, hundreds of them, a chosen one, cutting links, the attacker; what moves between nodes, people.
-    "chain.js" "network.js" "places.js" "dots.js" "chosen.js" "knife.js" "attacker.js" "pulses.js" "story.js"
-    // Guided scenes with questions, those that need a simulated network, two figures; buttons, a block's content.
+    // The stage: blocks and nodes; where the nodes are, hundreds of them, a chosen one, cutting links, the attacker.
+    "chain.js" "network.js" "places.js" "dots.js" "chosen.js" "knife.js" "attacker.js"
+    // What moves between nodes, and when it arrives; people in the network, and their money.
+    "pulses.js" "arrivals.js" "people.js" "story.js"
+    // Guided scenes, those that need a simulated network, two figures; buttons, a block's content.
     "card.js" "play.js" "scenes.js" "lessons.js" "spread.js" "signals.js" "bar.js" "opened.js"
-    // The first steps: a hash, a signature, a chain that breaks; a question for the audience, a node's reasons, the bytes of a block, SHA-256.
+    // A question for the hall, its votes and its pictures; the button that goes on.
+    "question.js" "votes.js" "sketch.js" "foot.js"
+    // The first steps: a hash, a signature, a chain that breaks; their questions, a node's reasons, the bytes of a block, SHA-256.
     "hashing.js" "signing.js" "breaking.js" "guess.js" "refusals.js" "rawblock.js" "sha256.js"
     // How nodes at home call each other, and how a block overtakes others.
     "tales.js"
-    // Tasks for people who try things out; the phones of a class, and what they vote.
-    "missions.js" "class.js" "votes.js"
-    // A lecture: its plan, the choice of one, the lecturer's window, the keys.
-    "lecture.js" "plan.js" "plans.js" "notes.js" "clicker.js"
+    // Tasks for people who try things out; the phones of a class.
+    "missions.js" "class.js"
+    // A lecture: its plan, the choice of one, the lecturer's window and this page's end of the line to it, the keys.
+    "lecture.js" "plan.js" "plans.js" "notes.js" "desk.js" "clicker.js"
     // The details: facts and news, the tree of blocks, nodes, links, figures, payments, the attack, forms.
     "head.js" "branches.js" "tree.js" "nodes.js" "links.js" "meters.js" "payments.js" "race.js" "controls.js"
     // Helpers for elements and text; a person's circle; what the browser remembers; all words, in each language.
@@ -46,6 +55,8 @@ pub const SCRIPTS: [(&str, &str); 56] = scripts![
 pub const STYLES: &str = concat!(
     include_str!("page/details.css"),
     include_str!("page/stage.css"),
+    include_str!("page/question.css"),
+    include_str!("page/welcome.css"),
     include_str!("page/first.css"),
     include_str!("page/tales.css"),
     include_str!("page/missions.css"),
@@ -57,7 +68,9 @@ pub fn content() -> Markup {
     html! {
         noscript { @for language in Language::all() { p.bad lang=(language.code) { (language.say("page.script", &Value::Null)) } } }
         p #watching .panel data-say="page.watching" hidden {}
+        (question::content())
         (stage())
+        (welcome::views())
         (details())
         (first::views())
         (tales::views())
@@ -71,7 +84,6 @@ fn stage() -> Markup {
     html! {
         div #stage {
             h1 #sentence aria-live="polite" data-say="sentence.looking" {}
-            section #chain .chain data-say-label="stage.chain" {}
             section #network .network data-say-label="stage.network" {
                 canvas #pulses aria-hidden="true" {}
                 p #chosen-node .hidden role="status" {}
@@ -107,6 +119,8 @@ fn stage() -> Markup {
             }
             div #more-row .row { (missions::chosen()) }
             (bar())
+            // It is at the top of the screen. But each block takes a press of Tab, so a keyboard reaches them last.
+            section #chain .chain data-say-label="stage.chain" {}
         }
     }
 }
@@ -127,11 +141,9 @@ fn bar() -> Markup {
                 button type="button" value="0.25" aria-pressed="false" { "¼×" }
                 button type="button" value="1" aria-pressed="true" { "1×" }
             }
-            a #to-class href="#class" hidden {}
             a #to-missions href="#missions" data-say="mission.title" hidden {}
-            a #to-break href="#break" data-control="offer" data-say="bar.break" {}
             a #to-details href="#details" data-say="details.title" {}
-            a #to-lecture href="#lecture" data-say="lecture.title" {}
+            a #to-more href="#more" data-say="more.title" {}
         }
     }
 }
@@ -304,8 +316,5 @@ fn news() -> Markup {
     }
 }
 
-mod first;
-mod lecture;
-mod tales;
 #[cfg(test)]
 mod tests;

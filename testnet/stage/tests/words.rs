@@ -68,7 +68,7 @@ fn texts_and_their_uses_agree() {
 const NOT_READ: [&str; 5] = ["class: ", "\"class\", ", "querySelector(", "querySelectorAll(", "closest("];
 
 /// Classes in other places, and errors that only a script sees.
-const ALSO_NOT_READ: [&str; 9] = [
+const ALSO_NOT_READ: [&str; 8] = [
     "allocation size overflow",
     "attacker hidden-chain",
     "fork b-B",
@@ -76,7 +76,6 @@ const ALSO_NOT_READ: [&str; 9] = [
     "mission done",
     "next still",
     "out of memory",
-    "poll told",
     "the scene is over",
 ];
 

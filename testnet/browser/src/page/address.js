@@ -1,7 +1,7 @@
 // What an address of this page means.
 
 /** Parts of addresses that are no links to a network. */
-const VIEWS = ["", "details", "hash", "signature", "break", "doors", "overtake", "missions", "lecture", "notes"];
+const VIEWS = ["", "start", "more", "class", "details", "hash", "signature", "break", "doors", "overtake", "missions", "lecture", "notes"];
 /** A lecture, and the network in which it began. */
 const LECTURE = /^(lecture=[\w-]+(?:&step=\d+)?)(?:&(v\d.*))?$/;
 

@@ -4,8 +4,8 @@ import { refuse } from "./machine.js";
 
 const ANOTHER_WORLD = refuse("trouble.other-network");
 
-/** Controls that only ask the nodes something. */
-const HARMLESS = new Set(["offer", "sign", "check"]);
+/** Controls that change nothing in the network. */
+const HARMLESS = new Set(["offer", "sign", "check", "reopen"]);
 
 /**
  * Questions for the engine, in addition to those of machine.js:

@@ -30,6 +30,8 @@ class Playground {
         this.simulation = simulation;
         this.page = page;
         this.place();
+        // A chapter of the book has said already what this is.
+        if (!isEmbedded) page.greet();
         this.time = new Time(simulation, page.room);
         this.inside = new Inside(simulation, page);
         this.labs = new Labs(parts);
@@ -48,7 +50,7 @@ class Playground {
             this.look();
             this.follow();
         });
-        byId("scene").addEventListener("click", (event) => this.resume(event));
+        for (const id of ["scene", "again"]) byId(id).addEventListener("click", (event) => this.resume(event));
         document.addEventListener("visibilitychange", () => this.rest());
         // In the book, the reader scrolls past the playground.
         new IntersectionObserver(([entry]) => {
@@ -62,9 +64,9 @@ class Playground {
         this.page.add("row", byId("time"));
         this.page.add("beside", byId("inside"));
         this.page.add("bar", byId("own-buttons"));
+        this.page.add("inside", byId("to-labs"));
         this.page.addView("lab", byId("view-labs"));
-        byId("time").hidden = false;
-        byId("own-buttons").hidden = false;
+        for (const id of ["time", "own-buttons", "to-labs"]) byId(id).hidden = false;
         document.body.classList.toggle("embedded", isEmbedded);
     }
 
@@ -113,8 +115,7 @@ class Playground {
 
     /** Scenes need a network that runs. */
     resume(event) {
-        const button = event.target.closest("button");
-        if (button && button.id !== "close-scene" && this.simulation.batch.paused) this.simulation.ask({ pace: { paused: false } });
+        if (event.target.closest("button") && this.simulation.batch.paused) this.simulation.ask({ pace: { paused: false } });
     }
 
     /** Pauses the network while it is not visible. */

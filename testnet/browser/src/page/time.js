@@ -77,7 +77,7 @@ export class Time {
 
     press(event) {
         const { batch } = this.simulation;
-        const isOther = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || byId("stage").hidden;
+        const isOther = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || !byId("question").hidden || byId("stage").hidden;
         if (isOther || event.target.closest?.(USES_KEYS) || (event.key === " " && event.target.closest?.(USES_SPACE))) return;
         const step = event.shiftKey ? KEY_MS / 10 : KEY_MS;
         const acts = {

@@ -25,6 +25,6 @@ fn a_chapter_runs_its_scene_on_request() {
     assert_eq!(page.browser.count("iframe"), 0, "2 MB must not load by themselves");
     page.click(".player .start");
     page.browser.enter(".player iframe");
-    page.sees("the question of the scene", || page.browser.texts("#scene").concat().contains("Which one stays?"));
+    page.sees("the button of the scene", || page.browser.texts("#go") == ["Both find one"]);
     page.browser.no_complaints();
 }

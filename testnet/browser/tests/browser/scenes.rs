@@ -22,7 +22,12 @@ pub fn play_all(page: &Page) {
 
 fn scenes(page: &Page) -> Vec<String> {
     page.open("");
+    everything_is_in_sight(&page.browser, &SIZES[..3], "the first screen");
+    page.click("#view-start a");
+    everything_is_in_sight(&page.browser, &SIZES[..3], "more");
+    page.click("#view-more a[href='#']");
     page.click("#do-scenes");
+    everything_is_in_sight(&page.browser, &SIZES[..3], "the choice of scenes");
     let names =
         page.browser.eval("[...document.querySelectorAll('#scene [data-scene]')].map((one) => one.dataset.scene)");
     let names: Vec<String> = serde_json::from_value(names).expect("names");
@@ -33,11 +38,11 @@ fn scenes(page: &Page) -> Vec<String> {
 /// Presses the scene's button whenever that is possible, until its end.
 pub fn play(page: &Page, name: &str) {
     page.open(&format!("scene={name}"));
-    page.sees(name, || page.browser.count("#said") == 1);
+    page.sees(name, || page.browser.eval("document.body.dataset.scene") == name);
     page.sees_within(LIMIT, &format!("the end of the scene {name}"), || {
         // Some scenes choose how fast time passes. In the others, what they wait for comes sooner like this.
         page.browser.eval(
-            "(() => { const [go, usual, fast] = ['#go:not([hidden]):not([disabled])', \
+            "(() => { const [go, usual, fast] = ['#again[hidden] ~ #go:not([hidden])', \
              \"#paces [value='1'][aria-pressed='true']\", \"#paces [value='60']\"].map((one) => document.querySelector(one)); \
              if (go) go.click(); else if (usual) fast.click(); })()",
         );
@@ -55,7 +60,7 @@ fn scenes_are_in_sight_on_every_screen() {
         page.open_in("de", &format!("scene={name}"));
         let mut is_over = false;
         while !is_over {
-            page.sees_within(LIMIT, &name, || page.browser.count("#go:not([hidden]), #again:not([hidden])") == 1);
+            page.sees_within(LIMIT, &name, || page.browser.count("#go:not([hidden])") == 1);
             let when = format!("{name}: {}", page.text("#said"));
             everything_is_in_sight(&page.browser, &SIZES, &when);
             is_over = page.browser.count("#again:not([hidden])") == 1;
@@ -72,7 +77,8 @@ fn a_fork_begins_with_one_history() {
     let Some(page) = Page::start() else { return };
     page.open("v1&do=5:mine-3&at=5.1");
     page.click("[data-scene='fork']");
-    for _ in 0..2 {
+    for text in ["Both find one", "To the question", "Let the miners work", "Show the answer"] {
+        page.sees_within(LIMIT, text, || page.browser.texts("#go:not([hidden])") == [text]);
         page.click("#go");
     }
     page.sees_within(LIMIT, "the end", || page.browser.count("#again:not([hidden])") == 1);

@@ -57,7 +57,10 @@ pub fn run(setting: Setting<'_>) -> Result<Outcome, Error> {
     let mut record = Record::new(setting.layout, setting.terms);
     let result = Race::prepare(setting, dir, &mut record).and_then(Race::run);
     if let Err(error) = &result {
-        record.now.end_early(json!(error.to_string()));
+        record.now.end_early(match error {
+            Error::Interrupted => json!(Said::plain("story.stopped")),
+            other => json!(other.to_string()),
+        });
         // The first error matters more than one about the record.
         let _ = record.save();
     }

@@ -112,6 +112,10 @@ impl Controls {
                 offer_block(&self.hub.clients(), *block, change)
             }
             Action::Sign { from, to, amount, by } => self.sign(from, to, amount, by.as_deref().unwrap_or(from)),
+            Action::Reopen { missions } => {
+                self.hub.with(|room, now_ms| room.reopen_missions(missions, now_ms))?;
+                Ok(json!({}))
+            }
             Action::Ask { .. }
             | Action::Answer { .. }
             | Action::Coins { .. }

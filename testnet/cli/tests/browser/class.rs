@@ -25,22 +25,22 @@ fn a_phone_votes_on_the_question_of_a_scene() {
     phone.open(&address);
     room.sees("the page asks again", || phone.eval("document.getElementById('enter').hidden") == false);
     phone.eval("(document.getElementById('name').value = '<i>Mia', document.querySelector('#enter button').click())");
-    room.sees("the phone is on the stage", || stage.texts("#class-people button") == ["<i>Mia"]);
+    room.sees("the phone is on the stage", || stage.texts("#class-people title") == ["<i>Mia"]);
 
     room.show("");
     room.click("[data-scene='payment']");
     room.sees("the phone is asked", || {
-        let question = stage.texts(".poll legend").concat();
+        let question = stage.texts("#question-asked").concat();
         !question.is_empty() && phone.texts("#asked").concat() == question
     });
     room.sees("a vote", || phone.try_click("#answers button:nth-child(2)").is_ok());
-    room.sees("the stage counts it", || stage.texts(".votes").concat().starts_with("1 answer"));
-    assert_eq!(stage.count(".answers meter"), 0, "nobody sees yet what others think");
+    room.sees("the stage counts it", || stage.texts("#voted") == ["1 of 1 answered"]);
+    assert_eq!(stage.texts(".tally b"), ["", "", ""], "nobody sees yet what others think");
     room.click("#go");
-    room.sees("the votes as bars", || stage.texts(".answers b") == ["0", "1", "0"]);
+    room.sees("the votes as bars", || stage.texts(".tally b") == ["0", "1", "0"]);
     room.sees("the outcome on the phone", || {
-        // The scene waits for its audience once more.
-        let _ = stage.try_click("#go");
+        // The scene waits for its audience some more times. After its end, the button would take the outcome away.
+        stage.eval("document.querySelector('#again[hidden] ~ #go:not([hidden])')?.click()");
         phone.texts("#outcome").concat().contains("was right")
     });
     room.control(&serde_json::json!({ "action": "lock", "locked": true }));

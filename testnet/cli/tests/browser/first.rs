@@ -23,7 +23,7 @@ fn forward(room: &RoomPage) -> bool {
         room.browser.devtools("Runtime.queryObjects", &json!({ "prototypeObjectId": evaluated["result"]["objectId"] }));
     let step = json!({
         "objectId": pages["objects"]["objectId"],
-        "functionDeclaration": "function () { const [page] = this; return page.steps[page.view].forward(); }",
+        "functionDeclaration": "function () { const [page] = this; return page.forward(); }",
         "returnByValue": true,
     });
     let answer = room.browser.devtools("Runtime.callFunctionOn", &step);
@@ -35,6 +35,14 @@ fn forward(room: &RoomPage) -> bool {
 fn step(room: &RoomPage, what: &str, look: impl FnMut() -> bool) {
     assert!(forward(room), "there is no step for: {what}");
     room.sees(what, look);
+}
+
+/// The next step shows a question or its answer with this headline, and the one after that leads back.
+#[track_caller]
+fn covered_by(room: &RoomPage, headline: &str, button: &str) {
+    step(room, headline, || room.browser.texts("#question:not([hidden]) h1") == [headline]);
+    room.offers(button);
+    step(room, "the view again", || room.browser.count("#question[hidden]") == 1);
 }
 
 fn text(room: &RoomPage, selector: &str) -> String {
@@ -149,7 +157,9 @@ fn a_changed_payment_breaks_the_chain() {
         verdict() == "All 2 nodes refuse block 2: its hash has too few zeros (rule HDR-01)."
     });
     assert_eq!(place(), before, "nothing moves");
-    room.click("#break-guess label:nth-child(1) input");
+    room.click("#break-guess button");
+    room.click("#question li:nth-child(1) button");
+    room.click("#go");
     for (block, after) in [
         (2, ["whole", "changed", "broken", "broken"]),
         (3, ["whole", "changed", "changed", "broken"]),
@@ -159,7 +169,11 @@ fn a_changed_payment_breaks_the_chain() {
         room.click(&format!(".drafts li:nth-child({block}) button"));
         room.sees("it has work again", || classes() == json!(after));
     }
-    assert!(text(&room, "#break-guess .say").starts_with("The guess: 1. 3 blocks, from 2 to 4: each contains"));
+    assert_eq!(text(&room, ".drafts li:nth-child(2) .state"), "Enough zeros, but Alice has not signed this amount.");
+    room.click("#break-guess button");
+    assert_eq!(room.browser.texts("#question-asked, #voted"), ["✓ 3 blocks", "Your guess was A."]);
+    room.click("#go");
+    assert!(text(&room, "#break-guess .say").starts_with("3 blocks, from 2 to 4: each contains"));
     room.click("#offer");
     room.sees("the nodes keep theirs", || verdict().starts_with("The work is valid, but no node follows this history"));
     assert_eq!(room.net.client(0).block_count().expect("a height").get(), 4);
@@ -180,7 +194,11 @@ fn a_clicker_leads_through_all_steps() {
     for zeros in 1..=3 {
         let next = format!("Let the computer find {} zeros", zeros + 1);
         step(&room, &next, || text(&room, "#find-zeros") == next);
+        if zeros == 1 {
+            covered_by(&room, "How many tries does one more zero take?", "Try it");
+        }
     }
+    covered_by(&room, "✓ 16 times as many", "Go on");
     assert!(!forward(&room));
 
     room.show("signature");
@@ -196,13 +214,20 @@ fn a_clicker_leads_through_all_steps() {
 
     room.show("break");
     room.sees("the blocks", || room.browser.count(".drafts .whole") == 3);
+    covered_by(&room, "How many blocks must be mined again?", "Try it");
     step(&room, "an amount changes", || room.browser.count(".drafts .broken") == 2);
+    let reward = ".drafts li:nth-child(2) input";
+    assert_eq!(room.browser.eval(&format!("document.querySelector('{reward}').value")), "5.00", "no rule forbids less");
     step(&room, "the nodes refuse it", || text(&room, "#verdict-of-nodes").contains("HDR-01"));
     for changed in 1..=2 {
         step(&room, "a block is mined again", || room.browser.count(".drafts .changed") == changed);
     }
+    covered_by(&room, "✓ 2 blocks", "Go on");
     step(&room, "the nodes keep theirs", || text(&room, "#verdict-of-nodes").starts_with("The work is valid"));
     assert!(!forward(&room));
+    write(&room, reward, "150");
+    room.click(".drafts li:nth-child(2) button");
+    room.sees("work does not mend that", || text(&room, ".drafts li:nth-child(2) .state").contains("BLK-06"));
     room.browser.no_complaints();
 }
 

@@ -32,6 +32,14 @@ fn a_german_page_has_no_english_words() {
 
     room.mine(0);
     room.click("#do-pay");
+    let amount =
+        |text: &str| room.browser.eval(&format!("document.querySelector('#pay [name=amount]').value = '{text}'"));
+    amount("20000000");
+    room.click("#pay button");
+    room.sees("why not", || {
+        room.browser.texts("#pay-answer.bad").concat().starts_with("So viel hat die Wallet nicht.")
+    });
+    amount("2,5");
     room.click("#pay button");
     room.answered("#pay-answer");
     room.sees("the payment", || room.browser.count("#transfers li") == 1);

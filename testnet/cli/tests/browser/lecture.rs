@@ -31,19 +31,9 @@ fn is_visible(room: &RoomPage, selector: &str) -> bool {
     room.browser.eval(&format!("document.querySelector({}).getClientRects().length > 0", json!(selector))) == true
 }
 
-/// Loads the page again, as F5 does.
-fn reload(room: &RoomPage) {
-    room.browser.eval("void (document.body.dataset.old = '')");
-    room.browser.eval("void location.reload()");
-    room.sees("the new page", || {
-        room.browser.eval("document.body?.dataset.old === undefined && document.body?.dataset.connection === 'live'")
-            == true
-    });
-}
-
 /// Presses the key as soon as the scene waits for it with this text on its button.
 fn go(room: &RoomPage, text: &str) {
-    room.sees(text, || room.browser.texts("#go:not([hidden])") == [text]);
+    room.offers(text);
     room.browser.press(FORWARD);
 }
 
@@ -52,13 +42,14 @@ fn press_until(room: &RoomPage, place: &str) {
     let mut said = None;
     room.sees(&format!("the result before {place}"), || {
         said = result(room);
-        if said.is_none() && room.browser.count("#go:not([hidden])") == 1 {
+        // One look for both, because the scene may end between two.
+        if room.browser.count("#again[hidden] ~ #go:not([hidden])") == 1 {
             room.browser.press(FORWARD);
         }
         said.is_some()
     });
     assert_ne!(said.as_deref(), Some(""), "the scene before {place} says nothing");
-    room.browser.press(FORWARD);
+    go(room, "Go on");
     waits_for(room, place);
 }
 
@@ -77,10 +68,18 @@ fn a_clicker_is_enough_for_a_whole_plan() {
     go(&room, "Start");
     room.sees("the attacker's node", || room.browser.texts("#go:not([hidden])") == ["Alice pays Bob"]);
     room.leave_mining_to_the_attacker();
+    // The attack goes on, and its question still gets an answer.
+    room.reload();
+    room.offers("Alice pays Bob");
     room.browser.press(FORWARD);
     room.sees("the payment", || room.browser.texts("#transfers li[data-state='waits']").len() == 1);
     room.confirm_twice();
     press_until(&room, "5 / 5");
+    assert_eq!(room.browser.texts("#question-asked"), ["✓ Usually"]);
+    room.sees("the lecture has solved no mission", || {
+        let done = "fetch('/api/state').then((answer) => answer.json()).then(({ missions }) => missions.filter((one) => one.done_ms))";
+        room.browser.eval(done).as_array().expect("missions").iter().all(|mission| mission["name"] == "fork")
+    });
     room.browser.press(FORWARD);
     room.browser.press(BACK);
     waits_for(&room, "4 / 5");
@@ -101,7 +100,7 @@ fn the_same_step_comes_back_after_a_reload() {
     waits_for(&room, "2 / 5");
     let has_scene = || room.browser.eval("document.body.dataset.scene") == "payment";
     room.sees("the scene", has_scene);
-    reload(&room);
+    room.reload();
     waits_for(&room, "2 / 5");
     room.sees("the scene again", has_scene);
     room.browser.press(BACK);
@@ -128,12 +127,12 @@ fn the_notes_follow_in_a_window_of_their_own() {
     room.browser.look_at(&stage);
     go_to(&room, "lecture=45&step=4");
     shows("A payment");
-    assert_eq!(room.browser.texts("#notes-next"), ["Then: Luck (4 min)"]);
+    assert_eq!(room.browser.texts("#notes-next"), ["Next step: Luck (4 min)"]);
     // The lecturer may also look at this window while pressing the keys, and load the other one again.
     room.browser.press(BACK);
     room.browser.look_at(&stage);
     waits_for(&room, "3 / 9");
-    reload(&room);
+    room.reload();
     shows("Break a chain");
     room.click("[value='skip']");
     shows("A payment");
@@ -164,7 +163,7 @@ fn a_lecturer_edits_a_plan() {
     room.browser.press(FORWARD);
     waits_for(&room, "1 / 2");
     assert_eq!(room.browser.texts("#lecture-said"), ["Why?"]);
-    reload(&room);
+    room.reload();
     waits_for(&room, "1 / 2");
     room.browser.press(FORWARD);
     waits_for(&room, "2 / 2");

@@ -15,6 +15,7 @@ mod payments;
 mod room;
 mod rules;
 mod scenes;
+mod screens;
 mod sight;
 mod stage;
 mod tabs;

@@ -42,9 +42,18 @@ impl RoomPage {
         Some(RoomPage { web: text("web"), token: text("token"), browser, net, _dir: dir })
     }
 
-    /// Opens the page and waits until it has all nodes.
+    /// Opens the page, and goes past the first screen.
     #[track_caller]
     pub fn visit(&self, url: &str) {
+        self.arrive(url);
+        if self.browser.count("body[data-view='start'], body[data-view='class']") == 1 {
+            self.show("");
+        }
+    }
+
+    /// Opens the page and waits until it has all nodes.
+    #[track_caller]
+    pub fn arrive(&self, url: &str) {
         self.browser.open(url);
         let count = nodes(&self.net.report).len();
         self.sees("the page is live and shows all nodes", || {
@@ -59,6 +68,20 @@ impl RoomPage {
         self.browser.eval(&format!("location.hash = '{view}'"));
         let shown = if view.is_empty() { "stage" } else { view };
         self.sees(&format!("the view {shown}"), || self.browser.eval("document.body.dataset.view") == shown);
+    }
+
+    /// Loads the page again, as F5 does.
+    #[track_caller]
+    pub fn reload(&self) {
+        self.browser.eval("void (document.body.dataset.old = '')");
+        self.browser.eval("void location.reload()");
+        self.sees("the new page", || self.browser.count("body[data-height]:not([data-old])") == 1);
+    }
+
+    /// Waits until the dark button has this text.
+    #[track_caller]
+    pub fn offers(&self, text: &str) {
+        self.sees(&format!("the button {text}"), || self.browser.texts("#go:not([hidden])") == [text]);
     }
 
     /// Waits until the page shows something.

@@ -3,13 +3,14 @@
 use serde_json::Value;
 
 use super::room::RoomPage;
+use super::sight::everything_is_in_sight;
 use crate::network::support::{Net, until};
 
 /// The number of controls that can be used, without those that only change what the page shows.
 fn usable(room: &RoomPage) -> usize {
     let only_shows = ".looks *, #payments *, #transfers *, #do-scenes, #close-block, #fresh-chain, \
         #whole-hashes, .guess *, #view-hash *, #signed *, \
-        #again, #close-scene, #go, #mission *, #view-missions *, #view-lecture *, #view-notes *";
+        #foot *, #view-more *, #view-class *, #latecomers, #mission *, #view-missions *, #view-lecture *, #view-notes *";
     room.browser.count(&format!("main :is(button, select, input):not(:disabled):not({only_shows})"))
 }
 
@@ -20,6 +21,9 @@ fn without_the_token_nothing_can_be_controlled() {
     assert_eq!(usable(&room), 0);
     assert_eq!(room.browser.eval("document.getElementById('watching').hidden"), false);
     assert!(room.browser.texts("#watching")[0].starts_with("You are watching."));
+    everything_is_in_sight(&room.browser, &[(1280, 720)], "watching");
+    let is_whole = "((one) => one.scrollHeight <= one.clientHeight)(document.getElementById('network-answer'))";
+    assert_eq!(room.browser.eval(is_whole), true, "the advice is cut off");
     // The server refuses controls, too.
     let before = room.tip(0);
     for token in ["", &"0".repeat(room.token.len())] {

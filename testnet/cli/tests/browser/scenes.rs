@@ -15,23 +15,20 @@ fn play(room: &RoomPage, scene: &str) {
 
 /// Waits until the scene's button has this text, and clicks it.
 fn go(room: &RoomPage, text: &str) {
-    room.sees(&format!("the button {text}"), || {
-        room.browser.eval("!document.getElementById('go').hidden") == true && room.browser.texts("#go") == [text]
-    });
+    room.offers(text);
     everything_is_in_sight(&room.browser, &[(1280, 720), (390, 844)], text);
     room.click("#go");
 }
 
-/// Waits for the result of a scene, and returns it.
+/// Waits for the answer to a scene's question, and returns it with its reason.
 fn result(room: &RoomPage) -> String {
-    room.sees("the result", || room.browser.eval("document.getElementById('again')?.hidden") == false);
-    everything_is_in_sight(&room.browser, &[(1280, 720), (390, 844)], "the result");
-    room.browser.texts("#said").remove(0)
+    room.sees("the answer", || room.browser.count("[data-question='told']") == 1);
+    room.browser.texts("#question-asked, #question-reason").join(". ")
 }
 
 /// Ends a scene. All links are healed, and the page shows the choice of scenes.
 fn end(room: &RoomPage) {
-    room.click("#close-scene");
+    go(room, "Go on");
     room.sees("the choice of scenes", || {
         room.browser.count("#scene [data-scene]") == 6 && room.browser.count("#again[hidden]") == 1
     });
@@ -64,7 +61,7 @@ fn a_payment_and_luck() {
     let Some(room) = RoomPage::open(&ON_DEMAND) else { return };
     room.mine(3);
     play(&room, "payment");
-    room.click(".answers label:nth-child(2)");
+    room.click("#question li:nth-child(2) button");
     go(&room, "Pay");
     room.sees("it waits for the audience", || {
         payment(&room) == "waits" && sentence(&room) == "Alice pays Bob: every node hears of it, but no miner works."
@@ -73,9 +70,7 @@ fn a_payment_and_luck() {
     room.sees("the button", || room.browser.texts("#go:not([hidden])") == ["Let the miners work"]);
     room.browser.press("\u{E00F}");
     let hash = room.mine(3);
-    let said = result(&room);
-    assert!(said.starts_with("Block 2 has it"), "{said}");
-    assert_eq!(room.browser.texts(".poll .right"), ["With the next blockyour guess was right"]);
+    room.offers("Show the answer");
     room.sees("the money has moved", || room.browser.texts(".people .sum") == ["997.50", "1,002.50"]);
 
     // A click shows the content of the block.
@@ -95,12 +90,16 @@ fn a_payment_and_luck() {
         room.browser.texts("#opened-title") == ["Node 3"] && room.browser.texts("#block-facts dd")[5] == "Bob"
     });
     room.click("#close-block");
+    go(&room, "Show the answer");
+    let said = result(&room);
+    assert!(said.starts_with("✓ With the next block. Block 2 has it"), "{said}");
+    assert_eq!(room.browser.texts("#voted"), ["Your guess was right."]);
     end(&room);
 
     play(&room, "luck");
     go(&room, "Look at real blocks");
-    assert!(result(&room).starts_with("As long as always"));
-    assert_eq!(room.browser.eval("document.querySelector('.card .histogram').hasAttribute('hidden')"), false);
+    assert!(result(&room).starts_with("✓ As long as always. Each try is a new lottery ticket."));
+    assert_eq!(room.browser.count("#question-figure svg:not([hidden])"), 1);
     end(&room);
 
     let (code, _, stderr) = outcome(testnet(["person", "carol", "--with", "50", "--dir"]).arg(room.dir()));
@@ -113,7 +112,7 @@ fn a_payment_and_luck() {
     // A scene shows only its own payments. Then all come back at once.
     play(&room, "luck");
     room.sees("no payments", || room.browser.count("#transfers li") == 0);
-    end(&room);
+    room.click("#close-scene");
     room.sees("the same order", newest_first);
     room.browser.no_complaints();
 }
@@ -127,18 +126,33 @@ fn a_fork_is_decided_by_the_next_block() {
     room.mine(2);
     room.control(&json!({ "action": "heal" }));
     play(&room, "fork");
+    room.offers("Both find one");
+    room.sees("whole links", || room.browser.count("#network .link.up") == 5);
+    let note_cuts = "new MutationObserver(() => { window.wasCut ||= document.querySelector('.link.cut') !== null; })\
+        .observe(document.getElementById('network'), { subtree: true, attributeFilter: ['class'] })";
+    room.browser.eval(note_cuts);
+    note_sentences(&room);
     go(&room, "Both find one");
     room.sees("two histories", || room.browser.count(".labels [data-label]") == 2);
     room.sees("the sentence", || sentence(&room) == "Two blocks at once: the next block decides which one stays.");
+    assert_eq!(room.browser.texts(".labels .work"), ["1 block", "1 block"]);
+    go(&room, "To the question");
+    let tells_of_cuts = "window.wasCut || window.sentences.some((one) => one.includes('cannot hear'))";
+    assert_eq!(room.browser.eval(tells_of_cuts), false, "that is another story");
     go(&room, "Let the miners work");
     let hash = room.mine(3);
-    let said = result(&room);
-    assert!(said.starts_with("The next block was built on "), "{said}");
+    room.offers("Show the answer");
     room.sees("two blocks are grey", || room.browser.count("[data-tone='lost']") == 2);
+    let heights = room.browser.eval("[...document.querySelectorAll('[data-block]')].map((one) => one.dataset.height)");
+    assert_eq!(heights, json!(["0", "1", "1", "2", "3", "3", "4"]), "the order for screen readers");
     // The winner keeps its colour until people have read about it.
     let plain = format!("[data-block='{hash}'][data-tone='plain']");
-    room.sees("the colours are over", || room.browser.count(&plain) == 1);
+    assert_eq!(room.browser.count(&plain), 0);
+    go(&room, "Show the answer");
+    let said = result(&room);
+    assert!(said.contains(". The next block was built on "), "{said}");
     end(&room);
+    room.sees("the colours are over", || room.browser.count(&plain) == 1);
     room.browser.no_complaints();
 }
 
@@ -160,14 +174,20 @@ fn a_payment_on_a_losing_branch() {
     room.sees("the miners wait for the audience", || sentence(&room) == parted);
     room.sees("who has what", || room.browser.texts(".people .sum") == ["997.50", "1,000.00"]);
     note_sentences(&room);
+    go(&room, "To the question");
     go(&room, "Heal the links");
-    assert!(result(&room).starts_with("The history with the payment has less work"));
-    assert_eq!(room.browser.texts(".poll .right"), ["Alice's, as before"]);
     let dropped = "Connected again: the history with less work is dropped, and Alice's payment with it.";
     room.sees(dropped, || room.browser.eval(&format!("window.sentences.includes({})", json!(dropped))) == true);
     room.sees("the payment waits again", || payment(&room) == "back");
+    go(&room, "Show the answer");
+    assert!(result(&room).starts_with("✓ Alice's, as before. The history with the payment has less work"));
+    // No block can make the answer wrong while it is on the screen.
+    assert_eq!(room.browser.count("#speeds [value='0'][aria-pressed='true']"), 1);
+    go(&room, "Let the miners work");
+    assert_eq!(room.browser.count("#question[hidden]"), 1);
     room.mine(0);
     room.sees("a later block has it", || payment(&room) == "in");
+    room.sees("the scene says so", || room.browser.texts("#said").concat().ends_with("Only now the money is Bob's."));
     end(&room);
     room.browser.no_complaints();
 }
@@ -189,13 +209,15 @@ fn the_attack_step_by_step() {
     go(&room, "Alice pays Bob");
     room.sees("the payment", || payment(&room) == "waits");
     room.confirm_twice();
+    assert_eq!(room.browser.count("#network [data-person='alice']"), 1, "Alice is in two places");
+    assert_eq!(room.browser.count(".goods[data-holder='bob']"), 1);
     go(&room, "Bob hands over the goods");
+    room.sees("she has them", || room.browser.count(".goods[data-holder='alice']") == 1);
     room.sees("she is ahead", || room.browser.texts("#go:not([hidden])") == ["Alice shows her history"]);
     // The news of the attack stays as long as the miners are paused. The page cannot tell this pause from that of the attack, but the answer can.
     room.control(&json!({ "action": "speed", "factor": 0 }));
     go(&room, "Alice shows her history");
-    let said = result(&room);
-    assert!(said.starts_with("This time she did: "), "{said}");
+    room.offers("Show the answer");
     let lost = "Everybody follows Alice's history: the payment is gone, and so are Bob's goods.";
     room.sees("the sentence", || sentence(&room) == lost);
     room.sees("the payment is lost", || payment(&room) == "lost");
@@ -211,5 +233,8 @@ fn the_attack_step_by_step() {
         let shown: Vec<(Value, bool)> = serde_json::from_value(room.browser.eval(shown)).expect("blocks");
         shown.iter().any(|(_, is_red)| *is_red) && shown.iter().all(|(hash, is_red)| hers.contains(&hash) == *is_red)
     });
+    go(&room, "Show the answer");
+    let said = result(&room);
+    assert!(said.starts_with(&format!("✓ Usually. This time she did: her {} secret blocks", hers.len())), "{said}");
     room.browser.no_complaints();
 }

@@ -33,7 +33,8 @@ fn each_step(
 #[test]
 fn tales_show_what_passes_and_what_waits() {
     let Some(room) = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
-    room.click("#to-tales");
+    room.click("#to-more");
+    room.click("#view-more a[href='#doors']");
     let packets = || json!([".flight:not(.dropped)", ".flight.dropped"].map(|kind| room.browser.count(kind)));
     let passed_and_dropped = json!([[0, 0], [0, 1], [4, 0], [4, 0], [2, 0], [2, 0], [2, 2], [2, 0]]);
     assert_eq!(each_step(&room, "doors", (1280, 720), 8, packets), passed_and_dropped);

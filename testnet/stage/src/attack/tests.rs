@@ -59,7 +59,8 @@ fn she_publishes_after_the_goods_are_shipped() {
     assert_eq!(step(&mut attack, Chains { published: Some(true), ..chains(5, 4) }), Step::Judge);
     attack.conclude("node-1", Some(2), 1.0);
     let verdict = attack.verdict.as_ref().expect("it is over");
-    assert_eq!((verdict.double_spent, verdict.honest_blocks, verdict.attacker_blocks), (true, 2, 4));
+    assert_eq!((verdict.double_spent, verdict.honest_blocks, verdict.attacker_blocks), (true, 2, 3));
+    assert_eq!(attack.blocks.len(), 3, "anybody may have found the fourth block");
     assert_eq!((attack.phase, attack.story.len()), (Phase::Done, 5), "a line for each phase after the first");
 }
 

@@ -1,16 +1,22 @@
-// The attacker on the stage: a red node beside the others, with a wall between them while nobody hears of its blocks. An eclipse surrounds its victim.
+// The attacker on the stage: a red node beside the others, with a wall between them while nobody hears of its blocks. Alice stands at it,
+// and gets the goods from Bob. An eclipse surrounds its victim.
 
 import { setAttribute, svg } from "./dom.js";
+import { parcel, personAt, standing } from "./people.js";
 import { say } from "./words.js";
 
 /** The attacker's node must be large enough for its text. */
 const LEAST_RADIUS = 64;
 /** The key of the attacker's place. */
 export const ATTACKER = "attacker";
+/** The people of a double spend. */
+export const [THIEF, MERCHANT] = ["alice", "bob"];
 
 /**
  * @typedef {object} Enemy
- * @property {string} letter
+ * @property {string} sign
+ * @property {string} [owner] The person who stands at it.
+ * @property {string} [goods] Who has the goods.
  * @property {string} text
  * @property {boolean} isOpen Whether it is connected to the others.
  */
@@ -21,8 +27,8 @@ export const ATTACKER = "attacker";
  * @returns {Enemy | null}
  */
 export function attackerOf({ attack, selfish, moments }) {
-    if (attack && attack.phase !== "done") return stateOf(attack);
-    if (moments.attack?.attack.verdict?.double_spent) return { letter: "A", isOpen: true, text: say("attacker.shown") };
+    if (attack && attack.phase !== "done") return { ...stateOf(attack), sign: "!", owner: THIEF, goods: ["shipped", "publishing"].includes(attack.phase) ? THIEF : MERCHANT };
+    if (moments.attack?.attack.verdict?.double_spent) return { sign: "!", owner: THIEF, goods: THIEF, isOpen: true, text: say("attacker.shown") };
     return selfish ? stateOfPool(selfish) : null;
 }
 
@@ -32,6 +38,7 @@ export class Attacker {
         this.network = network;
         this.root = svg("g", {});
         this.siege = svg("circle", { class: "siege", hidden: "" });
+        this.goods = svg("g", { class: "goods", hidden: "" }, parcel(22), svg("title", {}, say("attacker.goods")));
     }
 
     get radius() {
@@ -40,7 +47,7 @@ export class Attacker {
 
     /** The space that it takes from the others. */
     static get width() {
-        return 3.4 * LEAST_RADIUS;
+        return 3.7 * LEAST_RADIUS;
     }
 
     placeIn({ width, height }) {
@@ -50,6 +57,7 @@ export class Attacker {
     /** Draws what changed. */
     draw() {
         this.surround();
+        this.carry();
         const { enemy: state, view } = this.network;
         setAttribute(this.root, "hidden", state ? null : "");
         if (!state) return;
@@ -58,9 +66,23 @@ export class Attacker {
         this.root.dataset.key = key;
         const { x, y } = this.network.place(ATTACKER);
         const text = (content, at, size) => svg("text", { "font-size": size, y: at, class: size > 24 ? "number" : "height" }, content);
-        const body = svg("g", { transform: `translate(${x} ${y})` }, svg("circle", { class: "body", r: this.radius }), text(state.letter, 2, 44), text(state.text, 32, 24));
+        const body = svg("g", { transform: `translate(${x} ${y})` }, svg("circle", { class: "body", r: this.radius }), text(state.sign, 2, 44), text(state.text, 32, 24));
+        if (state.owner) body.append(personAt(state.owner, this.radius, true, 0));
         setAttribute(this.root, "class", `enemy t-red ${state.isOpen ? "open" : ""}`);
         this.root.replaceChildren(...(state.isOpen ? this.wires(x, y) : this.wall(x)), body);
+    }
+
+    /** Puts the goods beside whoever has them. The stylesheet moves them there. */
+    carry() {
+        const { network } = this;
+        const holder = network.enemy?.goods;
+        const home = holder === THIEF ? ATTACKER : network.room.wallets.find(({ name }) => name === holder)?.node;
+        setAttribute(this.goods, "hidden", home === undefined ? "" : null);
+        setAttribute(this.goods, "data-holder", holder ?? null);
+        if (home === undefined) return;
+        const node = network.place(home);
+        const { size, x, y } = home === ATTACKER ? standing(this.radius, true, 0) : standing(network.size.isCrowd ? 0 : network.size.radius, network.isLow(home), 0);
+        this.goods.style.transform = `translate(${Math.max(24, node.x + x - size - 16)}px, ${node.y + y + 10}px)`;
     }
 
     /** Lines to all nodes, unless there are too many. */
@@ -71,7 +93,7 @@ export class Attacker {
     }
 
     wall(x) {
-        const at = x - (this.network.size.isCrowd ? 1.35 * this.radius : 1.75 * this.network.size.radius);
+        const at = x - (2.3 * this.radius);
         return [svg("line", { class: "wall", x1: at, x2: at, y1: 20, y2: this.network.view.height - 20 })];
     }
 
@@ -88,12 +110,12 @@ export class Attacker {
 /** At first the attacker's node copies the chain of the others, like every node. It has no links until it publishes its own. */
 function stateOf(attack) {
     const isCopying = attack.phase === "preparing" && !attack.waits_for && attack.allowed !== "paying";
-    if (isCopying) return { letter: "A", isOpen: true, text: say("attacker.copies") };
-    if (attack.phase === "publishing") return { letter: "A", isOpen: true, text: say("attacker.shown") };
+    if (isCopying) return { isOpen: true, text: say("attacker.copies") };
+    if (attack.phase === "publishing") return { isOpen: true, text: say("attacker.shown") };
     const count = attack.attacker_blocks ?? 0;
-    return { letter: "A", isOpen: false, text: count === 0 ? say("attacker.cut") : say("attacker.secret", { n: count }) };
+    return { isOpen: false, text: count === 0 ? say("attacker.cut") : say("attacker.secret", { n: count }) };
 }
 
 function stateOfPool({ blocks }) {
-    return { letter: "S", isOpen: blocks.length === 0, text: blocks.length === 0 ? say("attacker.mines") : say("attacker.secret", { n: blocks.length }) };
+    return { sign: "!", isOpen: blocks.length === 0, text: blocks.length === 0 ? say("attacker.mines") : say("attacker.secret", { n: blocks.length }) };
 }

@@ -7,6 +7,7 @@ import { person } from "./money.js";
 import { Draft } from "./rawblock.js";
 import { whyRefused } from "./refusals.js";
 import { search } from "./sha256.js";
+import { changeSketch } from "./sketch.js";
 import { figure, refusal, say } from "./words.js";
 
 const BLOCKS = 4;
@@ -33,12 +34,13 @@ export class Breaking {
     /**
      * @param {import("./state.js").Room} room
      * @param {import("./page.js").Source} source
+     * @param {import("./question.js").Question} question
      */
-    constructor(room, source) {
+    constructor(room, source, question) {
         this.room = room;
         this.source = source;
         this.list = byId("links-of-chain");
-        this.guess = new Guess(byId("break-guess"));
+        this.guess = new Guess(byId("break-guess"), question, "break");
         this.cells = [];
         this.isLoaded = false;
         this.mining = null;
@@ -101,7 +103,7 @@ export class Breaking {
         const rest = html("p", { class: "rest" }, more > 0 ? say("break.more", { more }) : "");
         const title = html("h2", {}, say("break.block", { height: block.height }));
         const root = html("li", { "data-draft": block.height }, title, payments, rest, facts, state, mine);
-        const cell = { draft, root, input, prev, hash, nonce, state, mine };
+        const cell = { draft, from, root, input, prev, hash, nonce, state, mine };
         input.addEventListener("input", () => {
             const amount = readAmount(input.value);
             setAttribute(input, "aria-invalid", amount === null ? "true" : null);
@@ -118,7 +120,7 @@ export class Breaking {
         return this.cells.filter(({ draft }) => draft.hash !== draft.original);
     }
 
-    /** A block is valid if its hash has enough zeros, if it contains the hash of the block before it, and if that block is valid. */
+    /** A block holds if its hash has enough zeros, if it contains the hash of the block before it, and if that block holds. Mining mends only this. */
     draw() {
         let before = null;
         let isValid = true;
@@ -132,7 +134,7 @@ export class Breaking {
             cell.hash.replaceChildren(digits(draft.hash));
             setText(cell.nonce, figure(draft.nonce));
             const isChanged = draft.hash !== draft.original;
-            setText(cell.state, why || (isChanged ? say("break.mended") : say("break.same")));
+            setText(cell.state, why || (isChanged ? withWorkAgain(cell) : say("break.same")));
             setAttribute(cell.root, "class", isValid ? (isChanged ? "changed" : "whole") : "broken");
             setAttribute(cell.prev, "class", isLinked ? null : "cut");
             cell.mine.disabled = isValid || this.mining !== null;
@@ -150,8 +152,11 @@ export class Breaking {
         if (!first) return;
         const { height } = first.draft;
         const last = this.cells.at(-1).draft.height;
-        this.guess.ask(say("break.question", { height }), this.cells.map((_, index) => String(index + 1)));
-        this.guess.answer(isDone ? say("break.answer", { count: last - height + 1, height, last }) : null);
+        const [story, question] = [say("break.story", { height, last }), say("break.question")];
+        const answers = this.cells.map((_, index) => say("chain.length", { n: index + 1 }));
+        const sketch = changeSketch(this.cells.map(({ draft }) => draft.height), height);
+        this.guess.pose({ story, question, answers, figure: sketch }, `${story} ${question}`);
+        this.guess.answer(isDone ? { right: last - height, reason: say("break.answer", { count: last - height + 1, height, last }) } : null);
     }
 
     /** Puts the hash of the block before it into a block, and searches for a nonce. */
@@ -212,21 +217,29 @@ export class Breaking {
         return this.cells.map(({ draft }) => draft.hash).join();
     }
 
-    /** The next step for a clicker: change an amount, ask the nodes, mine the blocks again, ask once more. Returns false after the last one. */
+    /** The next step for a clicker: ask the hall, change an amount, ask the nodes, mine the blocks again, answer, ask the nodes once more. Returns false after the last one. */
     forward() {
         const { cells } = this;
         if (cells.length === 0) return false;
         if (this.mining || this.isAsking) return true;
         const broken = cells.findIndex(({ root }) => root.classList.contains("broken"));
+        if (this.guess.askOnce() || this.guess.reveal()) return true;
         if (this.changed.length === 0) {
-            const { input } = cells[Math.min(1, cells.length - 1)];
-            input.value = `1${input.value}`;
+            const { input, draft } = cells[Math.min(1, cells.length - 1)];
+            // A miner may take less than the reward, but never more.
+            input.value = draft.position > 0 ? `1${input.value}` : writeAmount(draft.amount / 10n);
             input.dispatchEvent(new Event("input"));
         } else if (this.source.allowed && (this.asked === "" || (broken < 0 && this.asked !== this.state))) this.offer();
         else if (broken >= 0) this.mine(broken);
         else return false;
         return true;
     }
+}
+
+/** What is still wrong with a block that was mined again. Nodes would find it as soon as they followed that history. */
+function withWorkAgain({ draft, from }) {
+    if (draft.position === 0) return draft.amount > draft.first ? say("break.stillGreedy") : say("break.mended");
+    return draft.amount === draft.first ? say("break.mended") : say("break.unsigned", { from });
 }
 
 /** The list shows the ends of a hash, or all of it. */

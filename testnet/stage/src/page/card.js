@@ -1,44 +1,54 @@
-// The card beside the people. It shows the choice of scenes, the question of a scene with its answers, or the form for a payment.
+// The card beside the people. It shows the choice of scenes, what a scene tells, or the form for a payment. It also starts and ends the scenes.
 
-import { byId, html, setAttribute, setText } from "./dom.js";
-import { choicesFrom } from "./guess.js";
+import { byId, html, onceAFrame, setAttribute, setText, shrink } from "./dom.js";
 import { Histogram } from "./meters.js";
 import { Play, repair } from "./play.js";
+import { Question } from "./question.js";
 import { scenesFor } from "./scenes.js";
 import { Signals } from "./signals.js";
 import { Spread } from "./spread.js";
-import { Votes } from "./votes.js";
 import { refusal, say } from "./words.js";
 
 /** The scene that continues an attack which was started elsewhere. */
 const ATTACK = "attack";
-/** The smallest size of the text in the stylesheet. */
-const SMALLEST = 5;
+/** The figures of scenes, by the part of the state that they show. */
+const CHARTS = { intervals: Histogram, spread: Spread, newRules: Signals };
+
+/** @typedef {keyof typeof CHARTS} Chart */
+
+/** The scene that an address names, such as #scene=fork. */
+const sceneIn = (address) => /^#scene=([\w-]+)$/.exec(address)?.[1];
 
 export class Card {
     /**
      * @param {import("./state.js").Room} room
-     * @param {import("./page.js").Source} source
+     * @param {Question} question
      * @param {(action: string) => boolean} can The controls that can be used.
      * @param {() => boolean} isStill Whether nothing moves on the stage.
      */
-    constructor(room, source, can, isStill) {
+    constructor(room, question, can, isStill) {
         this.isStill = isStill;
         this.room = room;
-        this.source = source;
+        this.source = room.source;
+        this.question = question;
         this.box = byId("scene");
         /** The scene that plays. @type {import("./scenes.js").Scene | null} */
         this.scene = null;
         /** @type {Play | null} */
         this.play = null;
+        /** Whether the scene has told everything. */
+        this.isOver = false;
+        /** The text of the button for which the scene waits. @type {string | null} */
+        this.label = null;
         /** Whether the scene itself starts another network, which ends other scenes. */
         this.isMoving = false;
-        this.scenes = scenesFor(source, can);
-        this.charts = { intervals: new Histogram(), spread: new Spread(), newRules: new Signals() };
+        this.scenes = scenesFor(this.source, can);
+        this.charts = Object.fromEntries(Object.entries(CHARTS).map(([name, Kind]) => [name, new Kind()]));
         this.text = () => "";
-        /** @type {"intervals" | "spread" | "newRules" | null} */
+        /** @type {Chart | null} */
         this.chart = null;
-        this.votes = new Votes(room, source);
+        /** Called when the button that goes on may have another text. */
+        this.onChange = () => {};
         this.build();
         this.menu();
     }
@@ -47,29 +57,31 @@ export class Card {
     build() {
         this.title = html("h2", { tabindex: -1 });
         this.said = html("p", { id: "said", role: "status" });
-        this.question = html("legend", {});
-        this.answers = html("div", { class: "answers" });
-        this.poll = html("fieldset", { class: "poll", "aria-live": "polite" }, this.question, this.answers, this.votes.line);
         this.problem = html("p", { class: "bad", role: "alert" });
-        this.go = /** @type {HTMLButtonElement} */ (html("button", { type: "button", class: "primary", id: "go", "aria-keyshortcuts": "PageDown" }));
-        this.again = /** @type {HTMLButtonElement} */ (html("button", { type: "button", id: "again" }, say("scene.again")));
-        this.again.disabled = !this.source.allowed;
-        this.close = html("button", { type: "button", id: "close-scene" }, say("scene.end"));
-        this.list = html("div", { class: "menu" });
-        const charts = Object.values(this.charts).map((chart) => chart.drawing);
-        const head = html("div", { class: "title" }, this.title, html("a", { id: "to-tales", href: "#doors" }, say("tale.link")), this.again, this.close);
-        this.box.replaceChildren(head, this.list, this.said, ...charts, this.poll, this.problem, this.go);
-        this.go.addEventListener("click", () => this.forward());
-        this.again.addEventListener("click", () => this.start(this.scene.id));
-        this.close.addEventListener("click", () => this.end());
         const buttons = this.scenes.map((scene) => {
             const button = /** @type {HTMLButtonElement} */ (html("button", { type: "button", "data-scene": scene.id }, scene.title));
             button.disabled = !this.source.allowed;
             button.addEventListener("click", () => this.start(scene.id));
             return button;
         });
-        this.list.replaceChildren(...buttons);
-        new ResizeObserver(() => this.fit()).observe(this.box.closest(".money"));
+        this.list = html("div", { class: "menu" }, ...buttons);
+        const charts = Object.values(this.charts).map((chart) => chart.drawing);
+        this.box.replaceChildren(this.title, this.list, this.said, ...charts, this.problem);
+        this.keepInSight(this.box.closest(".money"));
+    }
+
+    /** Payments and people give way to the card, and then its text gets smaller. */
+    keepInSight(column) {
+        const fit = () => shrink(column, [this.box.parentElement]);
+        new ResizeObserver(fit).observe(column);
+        let before = "";
+        const follow = onceAFrame(() => {
+            // Amounts and heights change all the time, and need the same space.
+            const now = `${this.box.hidden}${column.textContent.replace(/\d/g, "0")}`;
+            if (now !== before) fit();
+            before = now;
+        });
+        new MutationObserver(follow).observe(column, { subtree: true, childList: true, attributeFilter: ["hidden"] });
     }
 
     /** Shows the scene, or the form for a payment. */
@@ -80,18 +92,24 @@ export class Card {
 
     menu() {
         this.leave();
-        this.scene = null;
-        setText(this.title, say("scene.title"));
-        for (const one of [this.again, this.close, this.poll, this.go]) one.hidden = true;
-        this.list.hidden = false;
-        this.tell("", null);
-        this.said.hidden = true;
+        this.enter(null);
+    }
+
+    /** @param {import("./scenes.js").Scene | null} scene */
+    enter(scene) {
+        this.scene = scene;
+        this.isOver = false;
+        setText(this.title, scene?.title ?? say("scene.title"));
         setText(this.problem, "");
+        this.list.hidden = scene !== null;
+        this.tell(scene ? say("scene.starts") : "", null);
         this.show("scene");
-        document.body.removeAttribute("data-scene");
+        setAttribute(document.body, "data-scene", scene?.id ?? null);
+        this.offer(null);
     }
 
     leave() {
+        if (this.play) this.question.close();
         this.play?.leave();
         this.play = null;
         this.room.setScene(false);
@@ -100,36 +118,31 @@ export class Card {
     /**
      * Starts a scene.
      * @param {string} id
-     * @param {boolean} [isJoined] Whether its attack runs already.
+     * @param {"asking" | "showing" | "joining"} [how] Showing asks no question. Joining continues an attack that runs.
      */
-    async start(id, isJoined = false) {
+    async start(id, how = "asking") {
+        const isJoined = how === "joining";
         this.leave();
+        if (!isJoined) this.left = this.room.attack?.started_ms;
         const scene = this.scenes.find((one) => one.id === id);
         const play = new Play(this, this.room, this.source);
-        this.scene = scene;
+        play.asks = how === "asking";
         this.play = play;
-        setText(this.title, scene.title);
-        setText(this.problem, "");
-        this.answers.replaceChildren();
-        for (const one of [this.again, this.poll, this.go, this.list]) one.hidden = true;
-        this.said.hidden = false;
-        this.close.hidden = false;
-        this.tell(say("scene.starts"), null);
-        this.show("scene");
-        document.body.setAttribute("data-scene", id);
+        this.enter(scene);
         this.title.focus({ preventScroll: true });
         const problem = await play.run(async () => {
             if (scene.world) await this.move(scene.world, play);
             if (!isJoined) await repair(this.room, this.source);
             play.check();
-            this.room.setScene(true);
+            this.room.setScene(true, isJoined);
             this.room.question = scene.title;
             await scene.play(play, isJoined);
         });
         if (play !== this.play) return;
+        if (problem) this.question.close();
         setText(this.problem, problem ?? "");
-        this.go.hidden = true;
-        this.again.hidden = false;
+        this.isOver = true;
+        this.offer(say("scene.next"));
     }
 
     /** Starts another network for the scene. */
@@ -142,12 +155,24 @@ export class Card {
         if (!answer.ok) throw new Error(refusal(answer));
     }
 
-    /** Opens the scene that an address names, such as #scene=fork. */
-    follow(address = location.hash) {
-        const name = /^#scene=([\w-]+)$/.exec(address)?.[1];
+    /** Opens the scene that an address names. */
+    follow(address) {
+        const name = sceneIn(address);
         if (!name || !this.source.allowed) return;
         if (this.scenes.some((scene) => scene.id === name)) this.start(name);
         else setText(this.problem, say("scene.unknown", { name }));
+    }
+
+    /** Call this for the first picture. If the page was loaded again during an attack, its scene goes on, and the phones keep their question. */
+    resume(address) {
+        const { left } = Question;
+        const { attack } = this.room;
+        const scene = this.scenes.find(({ id }) => id === (sceneIn(address) ?? left?.scene));
+        const goesOn = this.source.allowed && attack && attack.phase !== "done" && scene?.needs.includes("go_on");
+        if (goesOn) this.start(scene.id, "joining");
+        if (left) this.question.adopt(left);
+        if (!goesOn || left?.scene !== scene.id) this.question.close();
+        if (!goesOn) this.follow(address);
     }
 
     /** Ends the scene without repairs. Call this after a jump in time: what the scene is about may not have happened yet. */
@@ -167,18 +192,22 @@ export class Card {
 
     /** Does what the scene waits for. Returns false if no scene plays, or if it is at its end. */
     forward() {
-        if (!this.play || !this.again.hidden) return false;
-        if (this.go.hidden) return true;
-        // The network may stand still, because somebody has paused it.
-        this.source.pace?.(this.play.times);
-        // Until there is a result, only the text counts, and what the class has voted.
-        this.poll.hidden = !this.votes.isOpen;
-        this.votes.isCounted = true;
-        this.play.proceed();
+        if (!this.play || this.isOver) return false;
+        if (this.label !== null && this.source.allowed) this.proceed();
         return true;
     }
 
-    /** Writes a text, which may change with the network. */
+    proceed() {
+        // The network may stand still, because somebody has paused it.
+        this.source.pace?.(this.play.times);
+        this.play.proceed();
+    }
+
+    /**
+     * Writes a text, which may change with the network.
+     * @param {string | (() => string)} text
+     * @param {Chart | null} chart
+     */
     tell(text, chart) {
         this.text = typeof text === "string" ? () => text : text;
         this.chart = chart;
@@ -187,67 +216,46 @@ export class Card {
     }
 
     write() {
-        const text = this.text();
         if (this.chart) this.charts[this.chart].draw(this.room[this.chart]);
-        if (this.said.textContent === text) return;
-        setText(this.said, text);
-        this.fit();
+        setText(this.said, this.text());
     }
 
-    /** Shows a question. The audience's guess is marked until the next question. */
-    ask(question, answers) {
-        setText(this.question, question);
-        this.room.question = question;
+    /** Whether the hall waits for an answer. */
+    get isAsking() {
+        return this.question.asked?.scene === this.scene.id;
+    }
+
+    /** @param {import("./question.js").Asked} asked */
+    ask(asked) {
+        this.room.question = asked.question;
         this.room.touch("question");
-        this.answers.replaceChildren(...choicesFrom("guess", answers));
-        this.votes.ask(question, answers);
-        this.poll.className = "poll";
-        this.poll.disabled = false;
-        this.poll.hidden = false;
-        this.fit();
+        this.question.ask({ ...asked, scene: this.scene.id }, "stage", () => this.proceed());
     }
 
-    /** Makes the text smaller until everything is in sight. */
-    fit() {
-        const card = this.box.parentElement;
-        for (let size = 0; size <= SMALLEST; size += 1) {
-            setAttribute(card, "data-fit", size);
-            if (card.scrollHeight <= card.clientHeight) return;
-        }
-    }
-
-    /** Marks the answer that was right. */
-    answer(right) {
-        for (const [index, label] of [...this.answers.children].entries()) {
-            const isGuess = /** @type {HTMLInputElement} */ (label.firstElementChild).checked;
-            label.className = index === right ? "right" : isGuess ? "wrong" : "";
-            const note = isGuess ? (index === right ? say("scene.hit") : say("scene.guess")) : "";
-            if (note) label.append(html("small", {}, note));
-        }
-        this.votes.answer(right);
-        this.poll.className = "poll told";
-        this.poll.classList.toggle("counted", this.votes.isOpen);
-        this.poll.disabled = true;
-        this.poll.hidden = right === null || this.answers.childElementCount === 0;
-        this.fit();
+    /**
+     * Shows the answer, if there was a question and one of its answers is right. A chart stays as it is now.
+     * @param {Omit<import("./question.js").Outcome, "right"> & { right: number | null }} outcome
+     */
+    answer(outcome) {
+        this.room.question = this.scene.title;
+        this.room.touch("question");
+        if (!this.isAsking) return;
+        const chart = this.chart && /** @type {Element} */ (this.charts[this.chart].drawing.cloneNode(true));
+        if (outcome.right === null) this.question.close();
+        else this.question.tell({ ...outcome, figure: outcome.figure ?? chart }, () => this.proceed());
     }
 
     /** Shows the button that goes on, or hides it. */
     offer(text) {
-        const hadFocus = document.activeElement === this.go;
-        this.go.hidden = text === null || !this.source.allowed;
-        setText(this.go, text ?? "");
-        this.fit();
-        // Hidden buttons lose the focus, and the next key would do nothing.
-        if (hadFocus && text === null) this.title.focus({ preventScroll: true });
+        this.label = text;
+        this.onChange();
     }
 
     /** Call this when something has changed. */
     draw() {
         const { attack } = this.room;
         // This attack was started in the details, or before the page was opened, and it waits. The user needs the button that continues it.
-        if (attack?.waits_for && !this.scene?.needs.includes("go_on") && attack.started_ms !== this.left) this.start(ATTACK, true);
-        this.votes.draw([...this.answers.children]);
+        if (attack?.waits_for && !this.scene?.needs.includes("go_on") && attack.started_ms !== this.left) this.start(ATTACK, "joining");
         if (!this.play) return;
         this.play.look();
         this.write();

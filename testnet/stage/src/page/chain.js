@@ -1,8 +1,11 @@
 // The chain at the top of the stage. The newest blocks are at the right, and each history that nodes follow has a lane and a colour. The element of a
 // block stays the same until the block leaves the picture, so that the stylesheet can move it smoothly.
 
-import { byId, keepRows, mark, setAttribute, setText, sizeOf, svg } from "./dom.js";
-import { figure, say } from "./words.js";
+import { THIEF } from "./attacker.js";
+import { arrange, byId, keepRows, mark, setAttribute, setText, sizeOf, svg } from "./dom.js";
+import { person } from "./money.js";
+import { clipped } from "./people.js";
+import { say } from "./words.js";
 
 /** Sizes in the unit of the stage (see `sizeOf`). Three lanes need smaller blocks than two. */
 const ROOMY = { block: 96, gap: 26, lane: 134, top: 38, text: 40 };
@@ -12,6 +15,8 @@ const HEIGHT = 292;
 const LABELS = 360;
 /** On a phone there is no space for text beside a single history. */
 const NARROW = 900;
+/** A block has room for so many letters, and for some more if they are narrower. */
+const LETTERS = { wide: 6, narrow: 9 };
 
 export class Chain {
     /**
@@ -69,6 +74,8 @@ export class Chain {
         const keep = new Set(shown.map(({ block }) => block.hash));
         keepRows(this.blocks, (hash) => keep.has(hash));
         for (const one of shown) this.place(one, picture);
+        // Screen readers and the keyboard follow this order.
+        arrange(this.world, shown.sort((a, b) => a.block.height - b.block.height || a.lane - b.lane).map(({ block }) => this.blocks.get(block.hash).root));
         this.highest = highest;
         this.right = this.x(highest) - this.shift + this.size.block;
         this.drawNext(picture);
@@ -102,23 +109,33 @@ export class Chain {
         }
         const secret = block.private ? " secret" : "";
         const shown = tone === "plain" ? (picture.tints.get(block.hash) ?? tone) : tone;
-        setAttribute(drawn.root, "class", `cube t-${shown}${secret}`);
-        setText(drawn.miner, minerOf(block, this.room));
+        setAttribute(drawn.root, "class", `cube t-${shown}${secret}${block.hash === picture.found?.hash ? " found" : ""}`);
+        const miner = this.minerOf(block);
+        setText(drawn.miner, clipped(miner, LETTERS.narrow));
+        setAttribute(drawn.miner, "textLength", miner.length > LETTERS.wide ? 84 : null);
         setAttribute(drawn.root, "data-tone", shown);
         const payments = Math.max(0, (block.transactions ?? 1) - 1);
         setAttribute(drawn.coin, "hidden", payments > 0 ? null : "");
-        setAttribute(drawn.root, "aria-label", say("chain.block", { height: block.height, miner: block.miner ?? "?", n: payments }));
+        setAttribute(drawn.root, "aria-label", say("chain.block", { height: block.height, miner: miner || "?", n: payments }));
+    }
+
+    /** Nodes have numbers, and phones the nicknames of their owners. */
+    minerOf({ height, miner }) {
+        const { room } = this;
+        if (height === 0) return "";
+        if (room.phoneCalled(miner)) return miner;
+        if (room.attack && miner === room.attackersName) return person(THIEF);
+        return /\d$/.test(miner ?? "") ? say("chain.miner", { node: mark(miner) }) : mark(miner);
     }
 
     make(block) {
         const path = svg("path", { class: "link" });
         const digits = String(block.height).length;
         const height = svg("text", { class: "height", x: 48, y: 56, "font-size": [40, 40, 40, 40, 36, 30][digits] ?? 28 }, String(block.height));
-        const miner = svg("text", { class: "miner", x: 48, y: 82, "font-size": 21 });
+        const miner = svg("text", { class: "miner", x: 48, y: 82, "font-size": 21, lengthAdjust: "spacingAndGlyphs" });
         const coin = svg("circle", { class: "coin", cx: 92, cy: 5, r: 14 });
         const inner = svg("g", {}, svg("rect", { class: "face", width: 96, height: 96, rx: 16 }), miner, height, coin);
         const root = svg("g", { "data-block": block.hash, "data-height": block.height, tabindex: 0, role: "button" }, path, inner);
-        this.world.append(root);
         return { root, inner, link: path, coin, miner, key: "" };
     }
 
@@ -142,10 +159,10 @@ export class Chain {
         setText(this.nextText, this.room.speed === 0 ? "Ⅱ" : "?");
     }
 
-    /** Writes beside each competing history how much work it has and which nodes follow it, and beside a single one what comes next. */
+    /** Writes beside each competing history how long it is, which nodes follow it, and whether it has the most work, and beside a single one what comes next. */
     drawLabels(picture) {
         const branches = picture.branches.length > 1 ? picture.branches.slice(0, this.lanes) : [];
-        const key = JSON.stringify([this.highest, branches.map((one) => [one.tone, one.work, one.nodes, one.secret]), this.right, this.lanes, this.waiting, this.room.speed]);
+        const key = JSON.stringify([this.highest, branches.map((one) => [one.tone, one.work, one.length, one.nodes, one.secret]), this.right, this.lanes, this.waiting, this.room.speed]);
         if (key === this.key) return;
         this.key = key;
         const most = Math.max(...branches.map((one) => one.work));
@@ -154,11 +171,12 @@ export class Chain {
         const isNarrow = this.width < NARROW;
         const lines = branches.length === 0 ? (isNarrow ? [] : [this.nextInWords(picture)]) : branches.map((branch) => {
             const y = this.y(laneOf(picture, branch)) + this.size.block / 2;
-            const amount = +branch.work.toFixed(1);
             const hidden = Math.max(0, branch.height - this.highest);
-            const work = say("chain.work", { n: amount, work: figure(amount) });
-            const ahead = hidden > 0 ? ` · ${say("chain.hidden", { n: hidden })}` : !isTie && branch.work === most ? ` · ${say("chain.ahead")}` : "";
-            return svg("g", { class: `t-${branch.tone}`, "data-label": branch.tone }, svg("text", { class: "work", x, y: y - 4 }, work), svg("text", { class: "who", x, y: y + 30 }, this.followers(branch) + ahead));
+            const who = hidden > 0 ? `${this.followers(branch)} · ${say("chain.hidden", { n: hidden })}` : this.followers(branch);
+            const ahead = !isTie && branch.work === most ? [say("chain.ahead")] : [];
+            const rows = [say("chain.length", { n: branch.length }), who, ...ahead];
+            const top = y + 26 - 15 * rows.length;
+            return svg("g", { class: `t-${branch.tone}`, "data-label": branch.tone }, ...rows.map((text, row) => svg("text", { class: row === 0 ? "work" : "who", x, y: top + 30 * row }, text)));
         });
         this.labels.replaceChildren(...lines);
     }
@@ -175,6 +193,7 @@ export class Chain {
         if (branch.tone === "red" && branch.nodes.length === 0) return say("chain.attacker");
         const count = branch.nodes.length;
         if (count === 0) return say("chain.nobody");
+        if (branch.nodes.some((index) => this.room.nodes.get(index).phone)) return say("nodes.many", { n: count });
         const numbers = branch.nodes.map((index) => index + 1);
         const isRun = count > 2 && numbers.at(-1) - numbers[0] === count - 1;
         const list = isRun ? `${numbers[0]}–${numbers.at(-1)}` : numbers.join(", ");
@@ -191,10 +210,6 @@ function highestShown({ branches, places }, columns) {
 
 const laneOf = (picture, branch) => picture.places.get(branch.tip)?.lane ?? 0;
 
-/** Who found a block, in a few letters. */
-/** Nodes have numbers, and phones the nicknames of their owners. */
-const minerOf = ({ height, miner }, room) => (isPhone(miner, room) ? shortName(miner) : height === 0 ? "" : /\d$/.test(miner ?? "") ? say("chain.miner", { node: mark(miner) }) : mark(miner));
-
 /** The line from a block to the block before it, which may be in another lane. */
 function link(rise, { block, gap }) {
     if (rise === null) return "";
@@ -202,8 +217,3 @@ function link(rise, { block, gap }) {
     if (rise === 0) return `M0 ${middle} H${-gap}`;
     return `M0 ${middle} C${-gap * 0.9} ${middle} ${-gap * 0.1} ${middle + rise} ${-gap} ${middle + rise}`;
 }
-
-const isPhone = (name, room) => [...room.nodes.values()].some((node) => node.phone && node.name === name);
-
-/** A block has room for this many letters. */
-const shortName = (name) => (name.length > 9 ? `${name.slice(0, 8)}…` : name);

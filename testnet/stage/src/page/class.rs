@@ -1,36 +1,61 @@
-//! The HTML of the class: where phones join, who is there, and what the lecturer can do.
+//! The HTML of the class: what the hall sees while phones join, and the buttons in the lecturer's window.
 
 use maud::{Markup, html};
 
 pub fn content() -> Markup {
     html! {
-        div #view-class .class hidden {
-            div.head {
-                h1 #class-name {}
-                a href="#" data-say="page.back" {}
+        div #view-class .screen hidden {
+            h1 tabindex="-1" data-say="class.join" {}
+            p.sub data-say="class.part" {}
+            div.gathering {
+                svg #class-people role="img" data-say-label="class.people" {}
+                p #class-check {}
+                p #class-problem .bad {}
             }
-            div.join {
+            div.code {
                 svg #class-code role="img" data-say-label="class.code" {}
-                div {
-                    p data-say="class.join" {}
-                    p #class-address .address {}
-                    p #class-count .big role="status" {}
-                    p #class-check {}
-                    p #class-problem .bad {}
-                }
+                p #class-address {}
             }
-            fieldset.control {
-                legend.hidden data-say="class.controls" {}
-                button #class-coins type="button" data-say="class.coins" {}
-                button #class-lock type="button" {}
-                button #class-tap type="button" {}
-                button #class-arm type="button" {}
-                button #class-cheat type="button" data-say="class.cheat" {}
-                button #class-forge type="button" data-say="class.forge" {}
+            div.foot {
+                p #class-count role="status" {}
+                button #class-notes .quiet type="button" data-say="class.notes" {}
+                a.quiet href="#more" data-say="more.title" {}
+                button #class-begin .go type="button" {}
             }
-            output #class-answer .answer {}
-            ul #class-people .names data-say-label="class.people" {}
-            p.faint data-say="class.mute" {}
+        }
+        button #latecomers type="button" data-say-label="class.show-code" hidden { svg #small-code aria-hidden="true" {} }
+    }
+}
+
+/// A button's value is its name in `class.js`. Those with `aria-pressed` last until the next press.
+pub fn buttons() -> Markup {
+    html! {
+        aside #notes-class aria-labelledby="notes-class-name" hidden {
+            h2 { span #notes-class-name {} " " small #notes-count {} }
+            fieldset {
+                legend data-say="class.all" {}
+                button type="button" value="lock" aria-pressed="false" data-say="class.lock" {}
+                button type="button" value="tap" aria-pressed="false" data-say="class.tap" {}
+                button type="button" value="coins" data-say="class.coins" {}
+                button type="button" value="code" aria-pressed="false" data-say="class.show-code" {}
+            }
+            fieldset {
+                legend data-say="class.hall" {}
+                button type="button" value="split" aria-pressed="false" data-say="class.split" {}
+                button type="button" value="arm" aria-pressed="false" data-say="class.arm" {}
+            }
+            fieldset {
+                legend data-say="class.secretly" {}
+                button type="button" value="cheat" data-say="class.cheat" {}
+                button type="button" value="forge" data-say="class.forge" {}
+            }
+            p #notes-said role="status" {}
+            p #notes-trouble .bad {}
+            details {
+                summary data-say="class.names" {}
+                p.faint data-say="class.mute" {}
+                ul #notes-names .names {}
+            }
         }
     }
 }

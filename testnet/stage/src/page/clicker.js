@@ -14,16 +14,15 @@ const FIELDS = "input, textarea, select, [contenteditable]";
 /**
  * Calls `act` for each key that means something in a lecture. Keys that one types into a field are left alone.
  * @param {(wish: Wish) => void} act
- * @param {() => boolean} [isOn]
+ * @param {(wish: Wish) => boolean} [isOn]
  */
 export function listen(act, isOn = () => true) {
     const wishOf = (event) => {
         const key = event.key.length === 1 ? event.key.toLowerCase() : event.key;
         const wish = /** @type {Wish[]} */ (Object.keys(KEYS)).find((one) => KEYS[one].includes(key));
-        // Nobody types these. The space bar would only choose an answer that is chosen already.
-        const isFree = key.startsWith("Page") || (key === " " && event.target.type === "radio");
-        const isTyped = !isFree && event.target.closest?.(FIELDS);
-        if (!wish || isTyped || event.ctrlKey || event.metaKey || event.altKey || event.target.closest?.("dialog") || !isOn()) return null;
+        // Nobody types Page Up and Page Down.
+        const isTyped = !key.startsWith("Page") && event.target.closest?.(FIELDS);
+        if (!wish || isTyped || event.ctrlKey || event.metaKey || event.altKey || event.target.closest?.("dialog") || !isOn(wish)) return null;
         return wish === "forward" && event.shiftKey ? "skip" : wish;
     };
     const hear = (event) => {

@@ -3,10 +3,15 @@
 import { byId, html, setAttribute, setText, short } from "./dom.js";
 import { LIST, Links } from "./links.js";
 import { person } from "./money.js";
-import { asSentence, refusal, say, told } from "./words.js";
+import { asSentence, figure, language, refusal, say, told } from "./words.js";
 
 /** Real networks lack these controls. */
 const SIMULATED = ["share", "selfish", "stop_selfish", "eclipse", "end_eclipse"];
+/** A wallet says in English why it does not pay. Its exit code says enough in other languages. @type {Record<number, import("./words.js").Key>} */
+const UNPAID = { 2: "pay.unfit", 3: "pay.poor", 4: "pay.refused", 5: "pay.no-node" };
+
+/** A point or a comma, as the reader writes numbers. */
+const [, POINT] = figure(0.5);
 
 export class Controls {
     /**
@@ -23,12 +28,13 @@ export class Controls {
         if (source.pace) byId("speeds").classList.add("cannot");
         this.links = new Links(room, this);
         byId("watching").hidden = this.allowed;
+        document.body.classList.toggle("watching", !this.allowed);
         if (!this.allowed) reply(byId("network-answer"), say("controls.watch"), "");
         for (const fieldset of document.querySelectorAll("fieldset.control")) fieldset.toggleAttribute("disabled", !this.allowed);
         this.form("pay", (data) => {
             const to = data.get("to") === "address" ? data.get("address") : data.get("to");
             const node = data.get("node");
-            return { from: data.get("from"), to: to.trim(), amount: data.get("amount").trim(), ...(node ? { node } : {}) };
+            return { from: data.get("from"), to: to.trim(), amount: data.get("amount").trim().replace(POINT, "."), ...(node ? { node } : {}) };
         });
         this.form("partition", () => ({ side: this.links.side() }));
         this.form("attack", (data) => ({ share: Number(data.get("share")) / 100, confirmations: Number(data.get("confirmations")), steps: data.has("steps") }));
@@ -53,6 +59,7 @@ export class Controls {
         // A payment without an answer is no failure: the wallet sends it again by itself.
         const isUnknown = result.ok && result.answer === "unknown";
         if (isUnknown) reply(answer, say("done.unknown"), "");
+        else if (action === "pay" && language !== "en" && !result.error_said && result.code in UNPAID) reply(answer, say(UNPAID[result.code]), "bad");
         else reply(answer, result.ok ? done(result) : refusal(result), result.ok ? "good" : "bad");
         return result.ok;
     }

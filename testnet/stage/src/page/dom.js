@@ -126,6 +126,17 @@ export function sizeOf(box) {
     return { width: Math.round(box.clientWidth / unit), height: Math.round(box.clientHeight / unit) };
 }
 
+/** The steps by which a stylesheet can save space. */
+const FITS = ["1", "2", "3", "4", "5", "6"];
+
+/** Adds steps to an element's `data-fit` until nothing in these boxes is out of sight. */
+export function shrink(element, boxes) {
+    for (let steps = 0; steps <= FITS.length; steps += 1) {
+        setAttribute(element, "data-fit", FITS.slice(0, steps).join(" "));
+        if (boxes.every((box) => box.scrollHeight <= box.clientHeight)) return;
+    }
+}
+
 /** Makes a canvas as sharp as the screen, within reason, and lets it draw in the unit of this view. */
 export function sharpen(canvas, { width, height }) {
     const scale = Math.min(window.devicePixelRatio || 1, 2);

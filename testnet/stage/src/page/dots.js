@@ -2,10 +2,13 @@
 // history that the node follows. It is hollow while the node has not heard of the newest block.
 
 import { html, sharpen } from "./dom.js";
+import { faceColour, initial } from "./face.js";
 
 const TONES = ["plain", "a", "b", "c", "red", "gold"];
 /** More links than this could not be told apart. */
 const LINKS = 260;
+/** A smaller dot has no room for a letter. */
+const LETTERED = 14;
 
 export class Dots {
     /** @param {import("./network.js").Network} network */
@@ -46,6 +49,22 @@ export class Dots {
             context.stroke();
         }
         context.setLineDash([]);
+        this.drawOwners(picture);
+    }
+
+    /** A phone has its owner's colour. While histories compete, that leaves more of the dot to them. */
+    drawOwners(picture) {
+        const { context, network } = this;
+        const radius = network.size.radius * (picture.branches.length > 1 ? 0.55 : 0.85);
+        Object.assign(context, { font: `700 ${radius * 1.2}px system-ui, sans-serif`, textAlign: "center" });
+        for (const { index, name } of network.room.running.filter((node) => node.phone)) {
+            const place = network.place(index);
+            context.fillStyle = faceColour(name);
+            this.circles([place], radius);
+            context.fill();
+            context.fillStyle = "#fff";
+            if (radius >= LETTERED) context.fillText(initial(name), place.x, place.y + radius * 0.42);
+        }
     }
 
     /** Sorts the nodes by how they are drawn. */
@@ -79,7 +98,7 @@ export class Dots {
 
     /** Links are faint. Those that the user cut are red. */
     drawLinks() {
-        const all = [...this.network.room.links.values()];
+        const all = this.network.room.linksShown;
         this.context.lineWidth = 2;
         this.lines(all.filter((link) => link.state === "up"), this.ink.plain, 0.3, []);
         this.lines(all.filter((link) => link.state === "cut"), this.ink.red, 0.55, [2, 9]);

@@ -32,14 +32,15 @@ function distance(a, b) {
 }
 
 export class Hashing {
-    constructor() {
+    /** @param {import("./question.js").Question} question */
+    constructor(question) {
         this.text = /** @type {HTMLInputElement} */ (byId("hash-text"));
         this.number = /** @type {HTMLInputElement} */ (byId("hash-number"));
         this.button = /** @type {HTMLButtonElement} */ (byId("find-zeros"));
         this.digits = Array.from({ length: DIGITS }, () => html("span", {}, html("b"), ...Array.from({ length: 4 }, () => html("i"))));
         byId("hash-digits").append(...this.digits);
-        this.guess = new Guess(byId("hash-guess"));
-        this.guess.ask(say("hash.question"), [2, 16, 100].map((times) => say("hash.times", { times })));
+        this.guess = new Guess(byId("hash-guess"), question, "hash");
+        this.guess.pose({ story: say("hash.story"), question: say("hash.question"), answers: [2, 16, 100].map((times) => say("hash.times", { times })) });
         this.text.value = say("hash.example");
         this.hash = null;
         this.searching = null;
@@ -55,6 +56,11 @@ export class Hashing {
             this.next();
         });
         this.button.addEventListener("click", () => this.search());
+    }
+
+    /** The hall may have left the question in the meantime. */
+    open() {
+        this.guess.draw();
     }
 
     /** The text that is hashed with a number at its end. */
@@ -163,11 +169,11 @@ export class Hashing {
         this.searching = null;
         this.goal += 1;
         // One search alone has nothing to compare with.
-        if (this.goal > 2) this.guess.answer(say("hash.answer"));
+        if (this.goal > 2) this.guess.answer({ right: 1, reason: say("hash.answer") });
         this.count(tries);
     }
 
-    /** The next step for a clicker: change a letter, try some numbers, search for more and more zeros. Returns false after the last one. */
+    /** The next step for a clicker: change a letter, try some numbers, ask, search for more and more zeros, answer. Returns false after the last one. */
     forward() {
         if (this.searching) return true;
         if (!this.isChanged) {
@@ -175,8 +181,9 @@ export class Hashing {
             this.text.value = value.includes("Bob") ? value.replace("Bob", "Rob") : `${value}!`;
             this.text.dispatchEvent(new Event("input"));
         } else if (this.tries < CLICKED.tries) this.next();
+        else if (this.goal === 2 && this.guess.askOnce()) return true;
         else if (this.goal <= CLICKED.zeros) this.search();
-        else return false;
+        else return this.guess.reveal();
         return true;
     }
 }

@@ -224,7 +224,7 @@ function groupsOf(room) {
         group.set(index, root);
         return root;
     };
-    for (const link of room.links.values()) {
+    for (const link of room.linksShown) {
         if (joins(link) && group.has(link.a) && group.has(link.b)) group.set(find(link.a), find(link.b));
     }
     const groups = new Map();

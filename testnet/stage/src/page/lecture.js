@@ -28,12 +28,9 @@ export class Lecture {
     constructor(page) {
         this.page = page;
         this.plans = new Plans((step) => this.missing(step));
-        /** The window with the notes. @type {Window | null} */
-        this.notes = null;
         /** When the lecture began, on this computer's clock. 0: it has not begun. */
         this.started = Number(kept(START) ?? 0);
-        listen((wish) => this.act(wish), () => this.here !== null);
-        window.addEventListener("message", (event) => this.hear(event));
+        listen((wish) => this.act(wish), (wish) => this.here !== null || !byId("blank").hidden || (wish === "notes" && page.class.report !== null));
     }
 
     /** @returns {Here | null} */
@@ -93,18 +90,22 @@ export class Lecture {
         setText(byId("lecture-missing"), isLink ? say("lecture.take_home") : (problem ?? ""));
         setText(byId("lecture-link"), isLink ? `#${step.what}` : "");
         if (card.scene && (problem || step?.kind !== "scene")) card.end();
-        this.tell();
     }
 
+    /** Does what a key or a button wants. Without a plan, there is only what the page shows. */
     act(wish) {
+        const { page, here } = this;
         const blank = byId("blank");
         setText(byId("lecture-problem"), "");
-        if (wish === "notes") return this.openNotes();
+        if (wish === "notes") page.desk.open();
         // Any key brings the picture back, and does nothing else.
-        if (!blank.hidden || wish === "blank") blank.hidden = !blank.hidden;
-        else if (wish === "back") this.go(-1);
-        else if (wish === "skip" || !this.page.forward()) this.go(1);
-        return this.tell();
+        else if (!blank.hidden || wish === "blank") blank.hidden = !blank.hidden;
+        else if (page.class.isCalled) page.class.call(false);
+        else if (!here) {
+            if (wish === "forward") page.press();
+        } else if (wish === "back") this.go(-1);
+        else if (wish === "skip" || !page.forward()) this.go(1);
+        page.desk.tell();
     }
 
     /** Goes some steps forward or back. */
@@ -122,41 +123,23 @@ export class Lecture {
         keep(START, String(this.started));
     }
 
-    /** The window is the same page with another address, because a page from disk may open nothing else. */
-    openNotes() {
-        const opened = window.open(`${location.href.replace(/#.*$/, "")}#notes`, "tallystick-notes", "popup,width=1000,height=750");
-        if (!opened) setText(byId("lecture-problem"), say("lecture.blocked"));
-    }
-
-    /** The window with the notes asks once a second, so it also finds this page after that was loaded again. */
-    hear({ source, data }) {
-        if (!data?.lecture || source?.opener !== window) return;
-        this.notes = source;
-        if (data.lecture === "restart") this.restart();
-        else if (data.lecture !== "hello" && this.here) this.act(data.lecture);
-        this.tell();
-    }
-
-    /** Tells the window with the notes where the lecture is. */
-    tell() {
-        const { here, started, page } = this;
-        if (!this.notes) return;
-        const next = here?.plan.steps[here.number] ?? null;
-        const { go, scene } = page.card;
-        const told = here && {
-            title: here.step?.title ?? here.plan.title,
-            problem: here.step ? this.missing(here.step) : null,
-            notes: here.step?.notes ?? here.plan.notes,
-            number: here.number,
-            all: here.plan.steps.length,
-            starts: here.step?.starts ?? 0,
-            minutes: here.step?.minutes ?? 0,
-            total: here.plan.minutes,
-            next: next && { title: next.title, minutes: next.minutes },
-            press: scene && !go.hidden ? go.textContent : "",
-            isBlank: !byId("blank").hidden,
+    /** Where the lecture is, for the lecturer's window; null without one. */
+    get report() {
+        const { here, started } = this;
+        if (!here) return null;
+        const { plan, step, number } = here;
+        const next = plan.steps[number];
+        return {
+            title: step?.title ?? plan.title,
+            problem: step ? this.missing(step) : null,
+            notes: step?.notes ?? plan.notes,
+            number,
+            steps: plan.steps.map(({ minutes }) => minutes),
+            starts: step?.starts ?? 0,
+            minutes: step?.minutes ?? 0,
+            total: plan.minutes,
+            next: next ? { title: next.title, minutes: next.minutes } : null,
             started,
         };
-        this.notes.postMessage({ notes: told }, "*");
     }
 }

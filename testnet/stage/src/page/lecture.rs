@@ -60,23 +60,25 @@ fn plans() -> Markup {
 fn notes() -> Markup {
     html! {
         div #view-notes hidden {
-            header {
-                div { span #notes-clock {} span #notes-plan {} }
-                span #notes-place {}
+            header.planned {
+                span #notes-clock {}
+                div #notes-steps role="img" {}
+                span #notes-plan {}
+                button type="button" value="restart" data-say="lecture.restart" {}
             }
-            h1 #notes-title {}
-            p #notes-problem role="status" {}
-            div #notes-text tabindex="0" {}
+            section {
+                h1 #notes-title {}
+                p #notes-problem role="status" {}
+                div #notes-text tabindex="0" {}
+                p #notes-voted {}
+                ol #notes-votes {}
+            }
+            (super::class::buttons())
             footer {
-                p #notes-press {}
-                p #notes-next {}
-                div.choice {
-                    button type="button" value="back" data-say="lecture.back" {}
-                    button .primary type="button" value="forward" data-say="lecture.forward" {}
-                    button type="button" value="skip" data-say="lecture.skip" {}
-                    button type="button" value="blank" data-say="lecture.blank" {}
-                    button type="button" value="restart" data-say="lecture.restart" {}
-                }
+                button.planned type="button" value="back" data-say="lecture.back" {}
+                button.planned type="button" value="skip" data-say="lecture.skip" {}
+                button type="button" value="blank" data-say="lecture.blank" {}
+                button.go type="button" value="forward" { span #notes-press {} small #notes-next {} }
             }
         }
     }

@@ -8,7 +8,6 @@ import { figure, percent, say } from "./words.js";
 /** The settings of all these networks: nobody pays but the scene, and two people leave space for figures. */
 const QUIET = { people: 2, payments_a_minute: 0 };
 
-
 const isOne = (play) => play.picture.branches.length === 1;
 
 /** How hard the newest block was to find. */
@@ -30,9 +29,8 @@ const upgrade = {
         const { room } = play;
         const is = (status) => room.newRules?.status === status;
         const old = () => room.running.filter((node) => !node.has_new_rules);
-        play.tell(say("scene.upgrade.begin", { n: UPGRADE.nodes - UPGRADE.old, all: UPGRADE.nodes }));
-        play.ask(say("scene.upgrade.ask"), [say("scene.upgrade.developers"), say("scene.upgrade.miners"), say("scene.upgrade.everybody")]);
-        await play.next(say("scene.upgrade.go"));
+        const answers = [say("scene.upgrade.developers"), say("scene.upgrade.miners"), say("scene.upgrade.everybody")];
+        await play.ask({ story: say("scene.upgrade.begin", { n: UPGRADE.nodes - UPGRADE.old, all: UPGRADE.nodes }), question: say("scene.upgrade.ask"), answers, go: say("scene.upgrade.go") });
         play.pace(30);
         play.tell(() => say("scene.upgrade.signals"), "newRules");
         await play.until(() => !is("defined") && room.newRules.statistics.elapsed >= room.newRules.statistics.period - 1);
@@ -60,7 +58,8 @@ const upgrade = {
         await play.next(say("scene.mine"));
         await play.hold(false);
         await play.until(() => isOne(play) && room.nodes.get(last.index).tip !== hash);
-        play.result(1, say("scene.upgrade.why", { name: last.name }));
+        await play.linger();
+        await play.result(1, say("scene.upgrade.why", { name: last.name }));
     },
 };
 
@@ -75,9 +74,8 @@ const retarget = {
     world: { ...QUIET, nodes: 8, spacing_seconds: 60, half_life_blocks: DOUBLE.half_life },
     play: async (play) => {
         const { room } = play;
-        play.tell(say("scene.difficulty.begin"));
-        play.ask(say("scene.difficulty.ask"), [say("scene.difficulty.twice"), say("scene.difficulty.same"), say("scene.difficulty.slower")]);
-        await play.next(say("scene.difficulty.go"));
+        const answers = [say("scene.difficulty.twice"), say("scene.difficulty.same"), say("scene.difficulty.slower")];
+        await play.ask({ story: say("scene.difficulty.begin"), question: say("scene.difficulty.ask"), answers, go: say("scene.difficulty.go") });
         const from = play.picture.height;
         for (const { name } of room.nodes.values()) await play.control("share", { node: name, share: DOUBLE.share });
         play.pace(300);
@@ -90,7 +88,7 @@ const retarget = {
             return found < 2 ? say("scene.difficulty.comes") : say("scene.difficulty.now", { n: found, took: took(Math.min(10, found)), times: times() });
         });
         await play.until(() => play.picture.height - from >= DOUBLE.blocks);
-        play.result(1, say("scene.difficulty.why", { n: DOUBLE.counted, took: took(DOUBLE.counted), times: times(), half: DOUBLE.half_life }));
+        await play.result(1, say("scene.difficulty.why", { n: DOUBLE.counted, took: took(DOUBLE.counted), times: times(), half: DOUBLE.half_life }));
     },
 };
 
@@ -105,9 +103,8 @@ const gossip = {
     play: async (play) => {
         const { room } = play;
         const all = { n: GOSSIP.nodes, delay: seconds(GOSSIP.delay_ms / 1000) };
-        play.tell(say("scene.gossip.begin", all));
-        play.ask(say("scene.gossip.ask", all), [say("scene.gossip.ten"), say("scene.gossip.half"), say("scene.gossip.most")]);
-        await play.next(say("scene.gossip.go"));
+        const answers = [say("scene.gossip.ten"), say("scene.gossip.half"), say("scene.gossip.most")];
+        await play.ask({ story: say("scene.gossip.begin", all), question: say("scene.gossip.ask", all), answers, go: say("scene.gossip.go") });
         play.pace(0.2);
         const { hash } = await play.control("mine", { node: room.name(0) });
         const times = () => (room.spread?.hash === hash ? room.spread.after_ms : []);
@@ -116,7 +113,7 @@ const gossip = {
         const soon = times().filter((ms) => ms <= GOSSIP.second_ms).length;
         const half = times()[Math.ceil(times().length / 2) - 1] / 1000;
         const right = soon < times().length / 4 ? 0 : soon < (3 * times().length) / 4 ? 1 : 2;
-        play.result(right, say("scene.gossip.why", { soon, all: times().length, half: seconds(half) }), "spread");
+        await play.result(right, say("scene.gossip.why", { soon, all: times().length, half: seconds(half) }), { chart: "spread" });
     },
 };
 
@@ -132,9 +129,8 @@ const selfish = {
     play: async (play) => {
         const { room } = play;
         const share = percent(POOL.share);
-        play.tell(say("scene.selfish.begin", { share }));
-        play.ask(say("scene.selfish.ask"), [say("scene.selfish.fewer", { share }), share, say("scene.selfish.more", { share })]);
-        await play.next(say("scene.selfish.go"));
+        const answers = [say("scene.selfish.fewer", { share }), share, say("scene.selfish.more", { share })];
+        await play.ask({ story: say("scene.selfish.begin", { share }), question: say("scene.selfish.ask"), answers, go: say("scene.selfish.go") });
         await play.control("selfish", { share: POOL.share });
         await play.until(() => room.selfish);
         play.pace(600);
@@ -144,7 +140,7 @@ const selfish = {
         await play.until(() => !room.selfish || found() >= POOL.blocks);
         if (!room.selfish) return play.result(null, say("scene.selfish.stopped"));
         const right = part() > POOL.share + 0.01 ? 2 : part() < POOL.share - 0.01 ? 0 : 1;
-        play.result(right, say("scene.selfish.why", { share: percent(part()), theory: percent(room.selfish.share_by_theory) }));
+        await play.result(right, say("scene.selfish.why", { share: percent(part()), theory: percent(room.selfish.share_by_theory) }));
         return play.control("stop_selfish");
     },
 };
@@ -189,9 +185,8 @@ const latency = {
     world: { ...QUIET, nodes: SLOW.miners, spacing_seconds: SLOW.spacing, half_life_blocks: 0, delay: { constant: { ms: SLOW.delay_ms } } },
     play: async (play) => {
         const { room } = play;
-        play.tell(say("scene.latency.begin", { spacing: play.spacing }));
-        play.ask(say("scene.latency.ask"), [say("scene.latency.none"), say("scene.latency.tenth"), say("scene.latency.third")]);
-        await play.next(say("scene.latency.go"));
+        const answers = [say("scene.latency.none"), say("scene.latency.tenth"), say("scene.latency.third")];
+        await play.ask({ story: say("scene.latency.begin", { spacing: play.spacing }), question: say("scene.latency.ask"), answers, go: say("scene.latency.go") });
         const from = play.picture.height;
         /** How long each block took to the others, for those that reached all. */
         const waits = new Map();
@@ -209,7 +204,7 @@ const latency = {
         const wait = waits.size > 0 ? mean([...waits.values()]) : SLOW.delay_ms / 1000;
         const theory = lostByTheory(SLOW.miners, wait / SLOW.spacing);
         const right = gone / n < 0.05 ? 0 : gone / n < 0.2 ? 1 : 2;
-        play.result(right, say("scene.latency.why", { share: percent(gone / n), wait: seconds(wait), theory: percent(theory) }));
+        await play.result(right, say("scene.latency.why", { share: percent(gone / n), wait: seconds(wait), theory: percent(theory) }));
     },
 };
 
@@ -224,9 +219,8 @@ const eclipse = {
     play: async (play) => {
         const { room } = play;
         const who = person(merchant(room).name);
-        play.tell(say("scene.eclipse.begin", { who }));
-        play.ask(say("scene.eclipse.ask"), [say("scene.eclipse.yes"), say("scene.eclipse.later"), say("scene.eclipse.no")]);
-        await play.next(say("scene.eclipse.go", { who }));
+        const answers = [say("scene.eclipse.yes"), say("scene.eclipse.later"), say("scene.eclipse.no")];
+        await play.ask({ story: say("scene.eclipse.begin", { who }), question: say("scene.eclipse.ask"), answers, go: say("scene.eclipse.go", { who }) });
         await play.control("eclipse", { node: room.name(merchant(room).node) });
         await play.until(() => room.eclipse);
         play.pace(60);
@@ -240,7 +234,8 @@ const eclipse = {
         play.pace(10);
         play.tell(say("scene.eclipse.meets", { who }));
         await play.until(() => !room.eclipse && play.picture.branches.length === 1);
-        play.result(isLonger ? 0 : 2, `${isLonger ? say("scene.eclipse.lucky", { who }) : say("scene.eclipse.loses", { who })} ${say("scene.eclipse.why")}`);
+        await play.linger();
+        await play.result(isLonger ? 0 : 2, `${isLonger ? say("scene.eclipse.lucky", { who }) : say("scene.eclipse.loses", { who })} ${say("scene.eclipse.why")}`);
     },
 };
 

@@ -24,6 +24,10 @@ export class Missions {
         /** The missions that were done in simulated networks, by their names. These networks come and go, and the page stays. @type {Record<string, Mission>} */
         this.done = done;
         this.isHinted = false;
+        /** The moments at which missions were done, as far as this page has seen them. @type {Map<string, number | undefined> | null} */
+        this.seen = null;
+        /** The same for those that a lecture has done. @type {Map<string, number>} */
+        this.lectured = new Map();
         for (const item of this.items) item.querySelector("button").addEventListener("click", () => this.start(item.dataset.mission));
         byId("mission-close").addEventListener("click", () => this.choose(null));
         byId("mission-next").addEventListener("click", () => this.choose(this.next()));
@@ -63,23 +67,38 @@ export class Missions {
     /** What happened in a mission that is done. */
     result(name) {
         const mission = this.room.missions.get(name);
-        return mission?.done_ms === undefined ? this.done[name] : mission;
+        return this.counts(mission) ? mission : this.done[name];
     }
 
     draw() {
+        this.reopen();
         this.learn();
-        // The bar has no room for both.
-        setAttribute(byId("to-missions"), "hidden", this.room.missions.size === 0 || this.room.class ? "" : null);
+        setAttribute(byId("to-missions"), "hidden", this.room.missions.size === 0 ? "" : null);
         for (const item of this.items) this.drawItem(item);
         const done = this.items.filter((item) => this.result(item.dataset.mission)).length;
         setText(byId("missions-done"), say("mission.count", { done, all: this.items.length }));
         this.drawChosen();
     }
 
+    /** @param {Mission | undefined} mission */
+    counts(mission) {
+        return mission?.done_ms !== undefined && mission.done_ms !== this.lectured.get(mission.name);
+    }
+
+    /** What the scenes of a lecture do is not the work of its audience. */
+    reopen() {
+        const { missions, source } = this.room;
+        const fresh = [...missions.values()].filter(({ name, done_ms: ms }) => this.seen && ms !== undefined && ms !== this.seen.get(name));
+        this.seen = new Map([...missions.values()].map(({ name, done_ms: ms }) => [name, ms]));
+        if (fresh.length === 0 || !source.allowed || !document.body.hasAttribute("data-lecture")) return;
+        for (const { name, done_ms: ms } of fresh) this.lectured.set(name, ms);
+        source.control("reopen", { missions: fresh.map(({ name }) => name) });
+    }
+
     /** Remembers what was done in a simulated network. A real one remembers it itself. */
     learn() {
         if (this.room.source.start_ms === undefined) return;
-        const news = [...this.room.missions.values()].filter((mission) => mission.done_ms !== undefined && !this.done[mission.name]);
+        const news = [...this.room.missions.values()].filter((mission) => this.counts(mission) && !this.done[mission.name]);
         for (const mission of news) this.done[mission.name] = mission;
         if (news.length > 0) this.save();
     }

@@ -9,6 +9,10 @@ const FORK_MS = 600;
 /** More new blocks than this within the time are too many for news and animations. */
 const MOST_BLOCKS = 5;
 const WITHIN_MS = 5000;
+/** How long the finder of a block is celebrated, also while the miners are paused. */
+const FEAST_MS = 4000;
+
+/** @typedef {{ name: string, node: number, height: number, hash: string, ends: number }} Find A block that a phone has found. It ends in the page's time. */
 
 export class Moments {
     constructor() {
@@ -28,6 +32,10 @@ export class Moments {
         this.paid = null;
         /** The attack that is over. @type {{ ends: number, attack: any } | null} */
         this.attack = null;
+        /** @type {Find | null} */
+        this.found = null;
+        /** The newest blocks of the last picture. @type {Set<string> | null} */
+        this.tips = null;
         /** The payments whose block is old news. */
         this.known = null;
         this.highest = null;
@@ -47,6 +55,10 @@ export class Moments {
         for (const name of /** @type {const} */ (["joined", "paid", "attack"])) {
             if (!this[name] || this.watched < this[name].ends) continue;
             this[name] = null;
+            isChanged = true;
+        }
+        if (this.found && now.page >= this.found.ends) {
+            this.found = null;
             isChanged = true;
         }
         return isChanged;
@@ -73,6 +85,7 @@ export class Moments {
     follow(room, picture) {
         this.pass(room);
         this.followBlocks(picture);
+        this.followFinds(room, picture);
         this.followFork(room, picture);
         this.followPayments(room, picture);
     }
@@ -82,6 +95,16 @@ export class Moments {
         for (let count = 0; count < fresh; count += 1) this.arrivals.push(this.last.page);
         this.highest = height;
         this.hurry(this.last.page);
+    }
+
+    followFinds(room, { branches }) {
+        // A block's miner may be known later than the block.
+        const tips = branches.map(({ tip }) => room.blocks.get(tip)).filter((block) => block.miner || !this.tips);
+        for (const { hash, height, miner } of tips.filter((block) => this.tips && !this.tips.has(block.hash))) {
+            const phone = room.phoneCalled(miner);
+            if (phone) this.found = { name: miner, node: phone.index, height, hash, ends: this.last.page + FEAST_MS };
+        }
+        this.tips = new Set(tips.map(({ hash }) => hash));
     }
 
     followFork(room, picture) {

@@ -13,9 +13,6 @@ const LIST = new Intl.ListFormat(language);
 /** "Alice" for "alice". Without a name, the other text. */
 export const person = (name, otherwise = say("payment.somebody")) => (name ? name[0].toUpperCase() + name.slice(1) : otherwise);
 
-/** The class for the colour of a person's face. */
-export const faceClass = (room, wallet) => `p${room.wallets.indexOf(wallet) % 6}`;
-
 /** An amount such as 997.50. It leaves out digits as small as fees, so that it can be read from a distance. */
 export const amount = (notches) =>
     notches === null || notches === undefined ? "…" : (notches / NOTCHES).toLocaleString(language, { minimumFractionDigits: 2, maximumFractionDigits: notches % 1_000_000 && notches < NOTCHES ? 8 : 2 });

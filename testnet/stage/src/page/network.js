@@ -1,18 +1,21 @@
 // The network on the stage: nodes in the colour of the history that they follow, links, people at their nodes, an attacker beside the others, and the way
 // of a chosen block or payment. What moves along the links is drawn by pulses.js. A network of hundreds has dots instead of circles (dots.js).
 
+import { Arrivals } from "./arrivals.js";
 import { ATTACKER, Attacker } from "./attacker.js";
 import { Chosen } from "./chosen.js";
 import { Dots } from "./dots.js";
 import { byId, mark, setAttribute, setText, sizeOf, svg } from "./dom.js";
 import { Knife } from "./knife.js";
-import { faceClass, person } from "./money.js";
+import { clipped, disc, feast, inset, nameTag, personAt } from "./people.js";
 import { fromLeft, layout } from "./places.js";
 import { linkKey } from "./state.js";
 import { say } from "./words.js";
 
 /** The share of the width that an attacker needs beside a few nodes. */
 const ATTACKERS_SHARE = 0.35;
+/** Smaller circles stand so close that their names must be short. */
+const ROOMY = 44;
 
 export class Network {
     /**
@@ -33,6 +36,8 @@ export class Network {
         this.enemy = null;
         /** Called when the places changed. */
         this.onFit = () => {};
+        this.arrivals = new Arrivals();
+        this.feast = svg("g", { class: "feast" });
         this.dots = new Dots(this);
         this.attacker = new Attacker(this);
         this.knife = new Knife(this);
@@ -83,7 +88,7 @@ export class Network {
         const links = svg("g", {}, ...(isCrowd ? [] : [...room.links.values()].map((link) => this.makeLink(link))));
         const nodes = svg("g", {}, ...(isCrowd ? this.facesOfCrowd() : all.map((node) => this.makeNode(node))));
         const names = this.size.names.map(({ text, x }) => svg("text", { class: "part", x, y: 24 }, text));
-        this.drawing.replaceChildren(...names, links, this.way, this.attacker.root, this.attacker.siege, nodes, this.chosen.root, this.knife.line);
+        this.drawing.replaceChildren(...names, links, this.way, this.attacker.root, this.attacker.siege, nodes, this.attacker.goods, this.feast, this.chosen.root, this.knife.line);
         this.dots.canvas.hidden = !isCrowd;
         if (isCrowd) this.dots.resize();
         this.updateLinks();
@@ -114,8 +119,8 @@ export class Network {
 
     updateLinks(picture = this.picture) {
         this.picture = picture;
-        for (const [key, link] of this.room.links) {
-            const drawn = this.links.get(key);
+        for (const link of this.room.linksShown) {
+            const drawn = this.links.get(linkKey(link));
             if (!drawn) continue;
             const [a, b] = [picture?.tones.get(link.a), picture?.tones.get(link.b)];
             setAttribute(drawn.root, "class", `link ${link.state} t-${a === b && a ? a : "plain"}`);
@@ -126,21 +131,37 @@ export class Network {
         }
     }
 
+    /** Whether a node is in the lower half of the picture. */
+    isLow(index) {
+        return this.place(index).y > this.view.height / 2;
+    }
+
     makeNode(node) {
         const { x, y } = this.place(node.index);
         const { radius } = this.size;
-        const isBig = radius >= 60;
-        const text = node.phone ? node.name : mark(node.name);
-        // A nickname may be long.
-        const size = node.phone ? Math.min(radius * 0.64, Math.max(15, (3 * radius) / text.length)) : Math.max(24, radius * 0.64);
-        const number = svg("text", { class: "number", "font-size": size, y: isBig ? 2 : radius * 0.26 }, text);
+        const isBig = radius >= 60 && !node.phone;
+        const number = svg("text", { class: "number", "font-size": Math.max(24, radius * 0.64), y: isBig ? 2 : radius * 0.26 }, mark(node.name));
         const height = svg("text", { class: "height", "font-size": 24, y: 34 });
         const title = svg("title");
-        const faces = this.room.peopleAt(node.index).map((wallet, place) => face(wallet, this.room, radius, place));
         const guests = svg("g", { class: "guests" });
-        const root = svg("g", { "data-node": node.name, transform: `translate(${x} ${y})` }, guests, svg("circle", { class: "body", r: radius }), number, height, ...faces, title);
+        const inside = node.phone ? this.owner(node) : [number, height, ...this.people(node.index, radius)];
+        const root = svg("g", { "data-node": node.name, transform: `translate(${x} ${y})` }, guests, svg("circle", { class: "body", r: radius }), ...inside, title);
         this.nodes.set(node.index, { root, height, title, isBig, guests });
         return root;
+    }
+
+    /** A phone is its owner. The name stands on the side of the middle, where there is room for it. */
+    owner({ index, name }) {
+        const { radius } = this.size;
+        const [text, size] = radius >= ROOMY ? [clipped(name, 16), 26] : [clipped(name, 7), 20];
+        const y = this.isLow(index) ? -radius - 12 : radius + size + 2;
+        return [svg("g", { class: "owner" }, disc(name, radius - 7)), nameTag(text, size, y, inset(this.place(index).x, text, size, this.view.width))];
+    }
+
+    /** The people at a node. An attacker stands at her own one. */
+    people(index, radius) {
+        const here = this.room.peopleAt(index).filter(({ name }) => name !== this.enemy?.owner);
+        return here.map(({ name }, place) => personAt(name, radius, this.isLow(index), place));
     }
 
     /** In a crowd, people are drawn over their nodes, and have the colour of the node around them. */
@@ -148,8 +169,7 @@ export class Network {
         const homes = [...new Set(this.room.wallets.map((wallet) => wallet.node))];
         this.homes = homes.map((index) => {
             const { x, y } = this.place(index);
-            const faces = this.room.peopleAt(index).map((wallet, place) => face(wallet, this.room, 0, place));
-            return { index, root: svg("g", { transform: `translate(${x} ${y})` }, ...faces) };
+            return { index, root: svg("g", { transform: `translate(${x} ${y})` }, ...this.people(index, 0)) };
         });
         return this.homes.map(({ root }) => root);
     }
@@ -163,22 +183,41 @@ export class Network {
             this.dots.draw(picture);
             for (const { index, root } of this.homes) setAttribute(root, "class", `home t-${picture.tones.get(index) ?? "plain"}`);
         }
-        for (const node of this.room.nodes.values()) {
-            const drawn = this.nodes.get(node.index);
-            if (!drawn) continue;
-            const isSilent = node.running && node.answers === false;
-            const isOld = this.room.network?.can_upgrade && !node.has_new_rules && !node.phone;
-            const state = !node.running ? (node.phone ? "asleep" : "down") : isSilent ? "silent" : isOld ? "old" : "";
-            setAttribute(drawn.root, "class", `node t-${picture.tones.get(node.index) ?? "plain"} ${state}`);
-            setAttribute(drawn.root, "data-tip", node.running ? node.tip : null);
-            const what = !node.running ? say(node.phone ? "node.asleep" : "node.down") : isSilent ? say("node.silent") : say("node.block", { height: node.height ?? "?" });
-            setText(drawn.height, drawn.isBig ? what : "");
-            setText(drawn.title, `${node.name}: ${what}`);
-            this.drawGuests(node, drawn.guests);
-        }
+        if (this.room.moments.isFast) this.arrivals.forget();
+        const now = performance.now();
+        const drawn = [...this.room.nodes.values()].filter((node) => this.nodes.has(node.index));
+        const next = Math.min(...drawn.map((node) => this.updateNode(node, picture, now) ?? Infinity));
+        clearTimeout(this.timer);
+        if (next < Infinity) this.timer = setTimeout(() => this.room.touch("nodes"), next - now);
         this.updateLinks(picture);
         this.attacker.draw();
+        this.celebrate(picture.found);
         if (this.chosen.node !== null) this.chosen.draw();
+    }
+
+    /** Returns when a block that is on its way arrives. */
+    updateNode(node, picture, now) {
+        const drawn = this.nodes.get(node.index);
+        const { height, tone, until } = this.arrivals.look(node.index, { tip: node.tip, height: node.height, tone: picture.tones.get(node.index) ?? "plain" }, now);
+        const isSilent = node.running && node.answers === false;
+        const isOld = this.room.network?.can_upgrade && !node.has_new_rules && !node.phone;
+        const state = !node.running ? (node.phone ? "asleep" : "down") : isSilent ? "silent" : isOld ? "old" : "";
+        setAttribute(drawn.root, "class", `node t-${tone} ${state}`);
+        setAttribute(drawn.root, "data-tip", node.running ? node.tip : null);
+        const what = !node.running ? say(node.phone ? "node.asleep" : "node.down") : isSilent ? say("node.silent") : say("node.block", { height: height ?? "?" });
+        setText(drawn.height, drawn.isBig ? what : "");
+        setText(drawn.title, `${node.name}: ${what}`);
+        this.drawGuests(node, drawn.guests);
+        return until;
+    }
+
+    /** @param {import("./moments.js").Find | null} found */
+    celebrate(found) {
+        const place = found && this.place(found.node);
+        const key = JSON.stringify([found?.hash, place]);
+        if (key === this.feast.dataset.key) return;
+        this.feast.dataset.key = key;
+        this.feast.replaceChildren(...(found ? [feast(found.name, place, this.view)] : []));
     }
 
     /** Draws nodes that somebody wrote, as hexagons with their names, between their neighbour and the middle. */
@@ -187,14 +226,14 @@ export class Network {
         if (group.dataset.names === key) return;
         group.dataset.names = key;
         const { radius } = this.size;
-        const up = this.place(index).y > this.view.height / 2 ? -1 : 1;
+        const up = this.isLow(index) ? -1 : 1;
         const right = this.place(index).x > this.view.width / 2 ? -1 : 1;
         const size = Math.max(16, radius * 0.34);
         const corners = [0, 1, 2, 3, 4, 5].map((corner) => [Math.cos((corner * Math.PI) / 3), Math.sin((corner * Math.PI) / 3)]);
         const points = corners.map(([x, y]) => `${(x * size).toFixed(1)},${(y * size).toFixed(1)}`).join(" ");
         group.replaceChildren(...guests.map((name, place) => {
             const [x, y] = [right * radius * 1.05, up * (radius + size * (0.6 + 2.3 * place))];
-            const label = svg("text", { x: right * (size + 10), y: 8, "font-size": 24, class: right > 0 ? null : "before" }, short(name));
+            const label = svg("text", { x: right * (size + 10), y: 8, "font-size": 24, class: right > 0 ? null : "before" }, clipped(name, 16));
             const wire = svg("line", { class: "wire", x1: 0, y1: 0, x2: x, y2: y });
             return svg("g", { class: "guest" }, wire, svg("g", { transform: `translate(${x} ${y})` }, svg("polygon", { points }), label, svg("title", {}, name)));
         }));
@@ -223,17 +262,6 @@ export class Network {
         const wing = (side) => `${tip.x - dx * 20 + side * dy * 11} ${tip.y - dy * 20 - side * dx * 11}`;
         return svg("path", { d: `M${a.x + dx * gap} ${a.y + dy * gap} L${tip.x} ${tip.y} M${wing(1)} L${tip.x} ${tip.y} L${wing(-1)}` });
     }
-}
-
-/** A name may have 64 characters. */
-const short = (name) => (name.length > 16 ? `${name.slice(0, 15)}…` : name);
-
-/** Draws a person at their node. */
-function face(wallet, room, radius, place) {
-    const size = radius >= 60 ? 25 : 17;
-    const [x, y] = [-radius * 0.78 + place * size * 2.1, -radius * 0.78];
-    const letter = svg("text", { "font-size": size * 1.12, y: size * 0.4 }, person(wallet.name)[0]);
-    return svg("g", { class: `face ${faceClass(room, wallet)}`, transform: `translate(${x} ${y})` }, svg("circle", { r: size }), letter, svg("title", {}, person(wallet.name)));
 }
 
 /** The area along a link that can be clicked, wide enough for a finger. */

@@ -1,9 +1,10 @@
-// The lecturer's window: notes, what comes next, and a clock. It is the same page with the address #notes, and asks the page that has opened it. A page from
-// disk has no other way to talk with another one.
+// The lecturer's window: notes, what comes next, a clock, the votes so far, and the buttons for the class. It is the same page with the address #notes, and
+// asks the page that has opened it (desk.js). A page from disk has no other way to talk with another one.
 
 import { listen } from "./clicker.js";
 import { byId, duration, html, setAttribute, setText } from "./dom.js";
 import { readNotes } from "./plan.js";
+import { letterOf } from "./votes.js";
 import { say, translate } from "./words.js";
 
 const ASK_MS = 1000;
@@ -21,10 +22,11 @@ class Notes {
         document.body.dataset.view = "notes";
         for (const one of this.view.parentElement.children) /** @type {HTMLElement} */ (one).hidden = one !== this.view;
         this.heard = 0;
-        this.shown = "";
+        /** What each list was last built from. @type {Map<string, string>} */
+        this.built = new Map();
         this.told = null;
         for (const button of /** @type {NodeListOf<HTMLButtonElement>} */ (this.view.querySelectorAll("button[value]"))) {
-            button.addEventListener("click", () => this.send(button.value));
+            button.addEventListener("click", () => (button.closest("aside") ? this.send("class", { button: button.value }) : this.send(button.value)));
         }
         listen((wish) => this.send(wish));
         window.addEventListener("message", ({ source, data }) => {
@@ -34,8 +36,8 @@ class Notes {
         this.tick();
     }
 
-    send(wish) {
-        window.opener?.postMessage({ lecture: wish }, "*");
+    send(wish, more = {}) {
+        window.opener?.postMessage({ lecture: wish, ...more }, "*");
     }
 
     take(told) {
@@ -50,34 +52,79 @@ class Notes {
         this.draw();
     }
 
+    /** Replaces the content of an element if it stands for something else now. Returns whether it did. */
+    fill(id, value, make) {
+        const key = JSON.stringify(value);
+        if (this.built.get(id) === key) return false;
+        this.built.set(id, key);
+        byId(id).replaceChildren(...make());
+        return true;
+    }
+
     draw() {
         const { told } = this;
-        setAttribute(this.view, "class", told ? null : "alone");
+        setAttribute(this.view, "class", !told ? "alone" : told.plan ? null : "unplanned");
         if (!told) {
             setText(byId("notes-title"), this.heard ? say("lecture.over") : say("lecture.alone"));
             return;
         }
-        setText(byId("notes-title"), told.title);
-        setText(byId("notes-place"), say("lecture.place", { number: told.number, all: told.all }));
-        setText(byId("notes-problem"), told.isBlank ? say("lecture.is_blank") : (told.problem ?? ""));
-        setText(byId("notes-next"), told.next ? say("lecture.next", { title: told.next.title, n: told.next.minutes }) : say("lecture.last"));
-        setText(byId("notes-press"), told.press ? say("lecture.press", { text: told.press }) : "");
-        this.drawClock(told);
-        if (told.notes === this.shown) return;
-        this.shown = told.notes;
-        const write = (element, parts) => html(element, {}, ...parts.map(({ text, tag }) => (tag ? html(tag, {}, text) : text)));
-        const blocks = readNotes(told.notes);
-        const lists = blocks.map(({ isList, lines }) => (isList ? html("ul", {}, ...lines.map((line) => write("li", line))) : write("p", lines[0])));
-        byId("notes-text").replaceChildren(...lists);
-        byId("notes-text").scrollTop = 0;
+        const { plan } = told;
+        const next = plan?.next ? say("lecture.next", { title: plan.next.title, n: plan.next.minutes }) : say("lecture.last");
+        setText(byId("notes-title"), plan?.title ?? told.scene ?? say("class.title"));
+        setText(byId("notes-problem"), told.isBlank ? say("lecture.is_blank") : (plan?.problem ?? ""));
+        setText(byId("notes-press"), told.press ?? say("lecture.forward"));
+        setText(byId("notes-next"), plan ? next : "");
+        this.drawNotes(plan?.notes ?? say("lecture.unplanned"));
+        this.drawVotes(told.question);
+        this.drawClass(told.class);
+        if (plan) this.drawClock(plan);
     }
 
-    drawClock({ started, starts, minutes, total }) {
+    drawNotes(notes) {
+        const write = (element, parts) => html(element, {}, ...parts.map(({ text, tag }) => (tag ? html(tag, {}, text) : text)));
+        const block = ({ isList, lines }) => (isList ? html("ul", {}, ...lines.map((line) => write("li", line))) : write("p", lines[0]));
+        if (this.fill("notes-text", notes, () => readNotes(notes).map(block))) byId("notes-text").scrollTop = 0;
+    }
+
+    drawVotes(question) {
+        setText(byId("notes-voted"), question ? say("lecture.votes", question.turnout) : "");
+        const row = (text, index) => {
+            const value = question.counts[index] ?? 0;
+            return html("li", {}, html("b", { class: "letter" }, letterOf(index)), html("span", {}, text), html("meter", { value, max: Math.max(1, ...question.counts) }), html("b", {}, String(value)));
+        };
+        this.fill("notes-votes", question, () => question?.answers.map(row) ?? []);
+    }
+
+    drawClass(own) {
+        const aside = byId("notes-class");
+        aside.hidden = !own;
+        if (!own) return;
+        setText(byId("notes-class-name"), own.name);
+        setText(byId("notes-count"), own.count);
+        setText(byId("notes-said"), own.said);
+        setAttribute(byId("notes-said"), "class", own.isBad ? "bad" : null);
+        setText(byId("notes-trouble"), own.trouble);
+        for (const [name, isOn] of Object.entries(own.pressed)) setAttribute(aside.querySelector(`[value=${name}]`), "aria-pressed", String(isOn));
+        this.fill("notes-names", own.people, () => own.people.map((name) => {
+            const button = html("button", { type: "button" }, name);
+            button.addEventListener("click", () => this.send("class", { button: "mute", name }));
+            return html("li", {}, button);
+        }));
+    }
+
+    drawClock({ started, starts, minutes, total, steps, number }) {
         const passed = started ? Date.now() - started : 0;
         const late = passed - (starts + minutes) * MINUTE_MS;
         setText(byId("notes-clock"), duration(passed));
         setAttribute(byId("notes-clock"), "class", late > LATE_MS ? "late" : null);
         setText(byId("notes-plan"), minutes ? say("lecture.planned", { from: starts, to: starts + minutes, total }) : say("lecture.minutes", { n: total }));
+        setAttribute(byId("notes-steps"), "aria-label", say("lecture.place", { number, all: steps.length }));
+        // One piece for each step, as wide as its minutes.
+        this.fill("notes-steps", [steps, number], () => steps.map((length, index) => {
+            const piece = html("i", { class: index + 1 < number ? "over" : index + 1 === number ? "now" : null });
+            piece.style.flexGrow = String(length);
+            return piece;
+        }));
     }
 }
 

@@ -8,9 +8,12 @@ import { Card } from "./card.js";
 import { Chain } from "./chain.js";
 import { ClassView } from "./class.js";
 import { Controls } from "./controls.js";
+import { Desk } from "./desk.js";
+import { Foot } from "./foot.js";
 import { Hashing } from "./hashing.js";
 import { drawHead, drawNews } from "./head.js";
 import { Lecture } from "./lecture.js";
+import { keep, kept } from "./memory.js";
 import { Clock, Shares } from "./meters.js";
 import { Missions } from "./missions.js";
 import { Network } from "./network.js";
@@ -18,6 +21,7 @@ import { Nodes } from "./nodes.js";
 import { Opened } from "./opened.js";
 import { Payments } from "./payments.js";
 import { Pulses } from "./pulses.js";
+import { Question } from "./question.js";
 import { Race } from "./race.js";
 import { show } from "./show.js";
 import { Signing } from "./signing.js";
@@ -26,6 +30,7 @@ import { Story } from "./story.js";
 import { tales } from "./tales.js";
 import { Tree, branchesInWords, legend } from "./tree.js";
 import { looks, views } from "./views.js";
+import { Welcome } from "./welcome.js";
 import { language, parts, say, translate } from "./words.js";
 
 /**
@@ -72,7 +77,7 @@ import { language, parts, say, translate } from "./words.js";
  */
 
 /**
- * One of the first steps, which are views without the stage.
+ * A view without the stage that a clicker can lead through, such as one of the first steps.
  * @typedef {object} Step
  * @property {() => boolean} forward Does what a clicker wants. Returns false after the last step.
  * @property {() => void} [open] Called when the view is shown.
@@ -82,6 +87,8 @@ import { language, parts, say, translate } from "./words.js";
 const TICK_MS = 250;
 /** After a jump in time, blocks would fly to their new places. */
 const JUMP_MS = 150;
+/** The tab remembers under this name that it has shown the page. */
+const VISITED = "visited";
 
 export class Page {
     /** @param {Source} source */
@@ -102,8 +109,16 @@ export class Page {
         });
         /** The views by their names. @type {Map<string, HTMLElement>} */
         this.views = new Map([["stage", byId("stage")]]);
-        for (const name of ["details", ...Object.keys(this.steps), "missions", "lecture", "class"]) this.views.set(name, byId(`view-${name}`));
+        for (const name of ["details", ...Object.keys(this.steps), "missions", "lecture", "more"]) this.views.set(name, byId(`view-${name}`));
         this.lecture = new Lecture(this);
+        this.desk = new Desk(this);
+        this.foot = new Foot(this);
+        for (const part of [this.card, this.question]) {
+            part.onChange = () => {
+                this.foot.draw();
+                this.desk.tell();
+            };
+        }
         this.switchView = views(this.views, (view) => this.show(view), () => this.lecture.place);
         window.addEventListener("hashchange", () => {
             if (this.shown) this.card.follow(this.lecture.place);
@@ -113,7 +128,7 @@ export class Page {
         }).observe(byId("chain"));
         // In a lecture, this key does more (lecture.js).
         window.addEventListener("keydown", (event) => {
-            if (event.key === "PageDown" && this.forward()) event.preventDefault();
+            if (event.key === "PageDown" && this.press()) event.preventDefault();
         });
         setInterval(() => this.tick(), TICK_MS);
         this.still();
@@ -134,12 +149,15 @@ export class Page {
         this.network.onNode = source.inside ? (name) => source.inside(name) : (_, index) => (index === null ? this.opened.close() : this.opened.open("node", index));
         this.chain = new Chain(room, (hash) => this.opened.open("block", hash));
         this.story = new Story(room, (txid) => this.opened.open("payment", txid));
-        this.card = new Card(room, source, this.controls.can, () => this.pulses.moving.length === 0);
+        this.question = new Question(room, source);
+        this.card = new Card(room, this.question, this.controls.can, () => this.pulses.moving.length === 0);
         this.bar = new Bar(room, this.controls, this.card);
-        /** The first steps and the tales, by the names of their views. @type {Record<string, Step>} */
-        this.steps = { hash: new Hashing(), signature: new Signing(room, source), break: new Breaking(room, source), ...tales() };
+        this.welcome = new Welcome(room, this.card);
+        this.class = new ClassView(room);
+        const first = { hash: new Hashing(this.question), signature: new Signing(room, source), break: new Breaking(room, source, this.question) };
+        /** By the names of their views. @type {Record<string, Step>} */
+        this.steps = { start: this.welcome, class: this.class, ...first, ...tales() };
         this.missions = new Missions(room, this.controls.can);
-        this.class = new ClassView(room, this.controls);
         this.network.onFit = () => {
             this.pulses.resize();
             this.redraw("shape");
@@ -160,6 +178,19 @@ export class Page {
         this.shares = new Shares(room);
         this.intervals = new Clock(room);
         this.race = new Race(room);
+    }
+
+    /** Shows the first screen to somebody who has just come, unless the address wants something else. */
+    greet() {
+        const isNew = !kept(VISITED);
+        keep(VISITED, "yes");
+        this.isGreeting = isNew && location.hash === "" && this.room.source.allowed;
+        if (this.isGreeting) this.replaceView("start");
+    }
+
+    replaceView(name) {
+        history.replaceState(null, "", `#${name}`);
+        this.switchView();
     }
 
     /**
@@ -194,8 +225,9 @@ export class Page {
     }
 
     /**
-     * Adds something of the source's own: buttons in the bar, a row above it, or a panel beside the network, which covers the people while it is not hidden.
-     * @param {"bar" | "row" | "beside"} place
+     * Adds something of the source's own: buttons in the bar, a row above it, a panel beside the network, which covers the people while it is not hidden, or a
+     * link in the list of views.
+     * @param {"bar" | "row" | "beside" | "inside"} place
      * @param {Element[]} elements
      */
     add(place, ...elements) {
@@ -243,13 +275,28 @@ export class Page {
         this.view = view;
         this.redraw();
         this.lecture.draw();
+        const { question, card } = this;
         const step = this.steps[view];
+        // A scene goes on behind the details. But there is only one question at a time.
+        if (step && question.asked?.scene && card.play) card.end();
+        else if (question.view !== "stage") question.close();
+        question.draw();
+        this.class.call(false);
         step?.open?.();
         if (step) this.views.get(view).querySelector("h1").focus();
     }
 
+    /** Does what the dark button says. Returns false if there is nothing to do. */
+    press() {
+        if (this.lecture.here || this.class.isCalled) this.lecture.act("forward");
+        else if (this.view !== "stage" || !this.card.isOver) return this.forward();
+        else if (!this.question.forward()) this.card.end();
+        return true;
+    }
+
     /** Does the next step of what is shown, such as a scene. Returns false if nothing waits for one. */
     forward() {
+        if (this.question.forward()) return true;
         const step = this.steps[this.view];
         if (step || this.view !== "stage") return step?.forward() ?? false;
         // A scene starts when the first message has come.
@@ -264,7 +311,7 @@ export class Page {
     /** Updates what changes without an event: clocks, and what the audience has read. */
     tick() {
         if (!this.shown) return;
-        if (this.room.moments.pass(this.room)) this.redraw("shape");
+        if (this.room.moments.pass(this.room)) this.redraw();
         if (this.view === "details") this.intervals.tick();
         this.card.draw();
     }
@@ -277,8 +324,6 @@ export class Page {
         const isFirst = !this.shown;
         room.look();
         this.shown = show(room);
-        // The question need not be there twice.
-        document.body.classList.toggle("asks", Boolean(room.question) && this.shown.sentence[0].text === room.question);
         this.speak(document.body.dataset.connection === "lost" ? parts(this.why) : this.shown.sentence);
         document.body.classList.toggle("busy", room.moments.isFast);
         if (Boolean(this.shown.attacker) !== Boolean(this.network.enemy)) room.touch("places");
@@ -296,16 +341,28 @@ export class Page {
         if (is("shape", "places", "blocks", "nodes", "links", "attack")) this.network.update(this.shown);
         this.drawStage(is);
         if (is("missions")) this.missions.draw();
-        if (is("class")) this.class.draw();
+        if (is("class", "links")) this.drawClass();
         if (this.view === "details") this.drawDetails(is);
         this.steps[this.view]?.follow?.(this.shown);
         setAttribute(document.body, "data-height", this.shown.height);
         room.dirty.clear();
         if (this.isStill) setTimeout(() => document.body.classList.remove("still"), JUMP_MS);
         this.isStill = false;
-        // Now the scene that the address names can start.
-        if (isFirst) this.card.follow(this.lecture.place);
+        if (isFirst) this.begin();
+        this.card.draw();
         return undefined;
+    }
+
+    /** Call this after the first picture: now the scene that the address names can start, and a class can gather. */
+    begin() {
+        this.card.resume(this.lecture.place);
+        if (this.isGreeting && this.view === "start" && this.room.class) this.replaceView("class");
+    }
+
+    drawClass() {
+        this.class.draw();
+        this.welcome.draw();
+        this.question.draw();
     }
 
     drawStage(is) {
@@ -313,7 +370,6 @@ export class Page {
         if (is("payments", "blocks", "wallets", "nodes", "attack")) this.story.draw(this.shown);
         if (is("links", "speed")) this.bar.draw();
         this.opened.draw();
-        this.card.draw();
     }
 
     /** Writes the sentence. */

@@ -60,7 +60,7 @@ export function fromLeft(room) {
 export function layout(nodes, { width, height }, reserved = 0) {
     if (nodes.length > CIRCLES) return nodes.every((node) => node.region) ? map(nodes, { width, height }) : crowd(nodes, { width, height });
     const radius = radiusFor(nodes.length, width * (1 - reserved), height);
-    const space = { width: reserved > 0 ? width - 3.4 * radius : width, height };
+    const space = { width: reserved > 0 ? width - 3.4 * Math.max(64, radius) : width, height };
     return { radius, isCrowd: false, places: frame(nodes.map((node) => node.index), radius, space), names: [] };
 }
 

@@ -1,7 +1,7 @@
 // A scene at work. A scene is a function that tells its story in order, and waits for the audience or for the network. What it can use is here; card.js shows it.
 
 import { seconds } from "./dom.js";
-import { refusal } from "./words.js";
+import { refusal, say } from "./words.js";
 
 /** Ends the function of a scene that was left. */
 const OVER = new Error("the scene is over");
@@ -17,6 +17,8 @@ export class Play {
         this.room = room;
         this.source = source;
         this.isOver = false;
+        /** Whether the audience gets the scene's question. */
+        this.asks = true;
         /** How many times as fast as real time the network runs. */
         this.times = 1;
         /** What the scene waits for. @type {{ condition: () => any, go: (value?: any) => void, stop: (error: Error) => void } | null} */
@@ -36,17 +38,23 @@ export class Play {
     /**
      * Says something. A function is called again whenever something has changed.
      * @param {string | (() => string)} text
-     * @param {"intervals" | "spread" | "newRules" | null} [chart] A figure below the text: the time between blocks, how a block spreads, or who is ready for new rules.
+     * @param {import("./card.js").Chart | null} [chart] A figure below the text: the time between blocks, how a block spreads, or who is ready for new rules.
      */
     tell(text, chart = null) {
         this.check();
         this.card.tell(text, chart);
     }
 
-    /** Asks the audience. The scene goes on with `next`. */
-    ask(question, answers) {
-        this.check();
-        this.card.ask(question, answers);
+    /**
+     * Asks the audience, and waits until somebody goes on.
+     * @param {import("./question.js").Asked} asked
+     */
+    async ask(asked) {
+        this.tell(asked.story);
+        if (!this.asks) return;
+        const answered = this.until(() => false);
+        this.card.ask(asked);
+        await answered;
     }
 
     /** Waits until somebody presses the button with this text, or the key that does the same, or until nobody needs to. */
@@ -86,11 +94,28 @@ export class Play {
         waiting?.go();
     }
 
-    /** Ends the scene: which of the answers was right, if there was a question, and why. */
-    result(right, why, chart = null) {
+    /** Lets the audience look at what has happened before the answer covers it. No miner changes it in the meantime. */
+    async linger() {
+        if (!this.card.isAsking) return;
         this.pace(1);
-        this.tell(why, chart);
-        this.card.answer(right);
+        await this.hold(true);
+        await this.arrival();
+        this.tell(this.card.question.asked.question);
+        await this.next(say("question.reveal"));
+    }
+
+    /**
+     * Says which of the answers was right, and why. With `go`, this waits for a button, and the scene continues.
+     * @param {number | null} right
+     * @param {string} reason
+     * @param {{ figure?: Element | null, chart?: import("./card.js").Chart | null, go?: string | null }} [more]
+     */
+    async result(right, reason, { figure = null, chart = null, go = null } = {}) {
+        this.pace(1);
+        this.tell(reason, chart);
+        const read = go && this.next(go);
+        this.card.answer({ right, reason, figure, go });
+        await read;
     }
 
     /** Carries out a control. A refusal ends the scene. */

@@ -52,6 +52,7 @@ export class Pulses {
     /** Removes all. Call this after a jump in time. */
     clear() {
         this.moving = [];
+        this.network.arrivals.forget();
         this.context.clearRect(0, 0, this.network.view.width, this.network.view.height);
     }
 
@@ -74,16 +75,13 @@ export class Pulses {
         // With many blocks a second, hundreds of lights would only flicker.
         if (isCrowd && document.body.classList.contains("busy")) return;
         const asleep = this.moving.length === 0;
-        // The number of links between a payment and its origin. Each step starts when the one before is complete.
-        const steps = new Map();
         for (const { kind, id, from, to, time_ms: time } of pulses) {
             // A scene shows only its own payments.
             if (kind === "payment" && this.room.isScene && !this.room.isOurs({ txid: id })) continue;
             if (this.moving.length >= (isCrowd ? MOST_IN_CROWD : MOST)) break;
-            const step = from === undefined || from === null ? 0 : (steps.get(`${id} ${from}`) ?? -1) + 1;
-            steps.set(`${id} ${to}`, step);
-            const delay = kind === "payment" && !isCrowd ? Math.max(0, step - 1) * TRAVEL_MS.payment : delays(time);
-            this.moving.push({ kind, id, from: from ?? null, to, start: start + delay });
+            const pulse = { kind, id, from: from ?? null, to, start: start + delays(time) };
+            if (!isCrowd && (kind === "payment" || !this.room.moments.isFast)) pulse.start = this.network.arrivals.plan(pulse, pulse.start, duration(pulse));
+            this.moving.push(pulse);
         }
         if (asleep && this.moving.length > 0) requestAnimationFrame(this.frame);
     }
@@ -158,6 +156,9 @@ export class Pulses {
         context.beginPath();
         context.arc(x, y, half * 1.5, 0, 2 * Math.PI);
         context.fill();
+        context.lineWidth = 3;
+        context.strokeStyle = this.ink.block;
+        context.stroke();
         const { amount: sum } = this.room.payments.get(pulse.id) ?? {};
         if (!sum || this.moving.length > BUSY) return;
         context.font = this.font;

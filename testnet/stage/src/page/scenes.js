@@ -1,11 +1,13 @@
 // The scenes for a lecture. Each tells a story: it prepares the network, asks the audience, shows what happens, and says why. Those that only a simulated
 // network can show are in lessons.js. play.js has what a scene can use.
 
+import { MERCHANT, THIEF } from "./attacker.js";
 import { mean } from "./dom.js";
 import { LESSONS } from "./lessons.js";
 import { COLOUR, person, whereIs } from "./money.js";
 import { inOrder } from "./places.js";
-import { figure, percent, say } from "./words.js";
+import { historiesSketch, luckSketch, paymentSketch, waitingSketch } from "./sketch.js";
+import { percent, say } from "./words.js";
 
 /**
  * @typedef {object} Scene
@@ -31,6 +33,29 @@ function shareOf(room, indices) {
 
 const placeOf = ({ room, picture }, txid) => whereIs(room.payments.get(txid), room, picture);
 const isOne = (play) => play.picture.branches.length === 1;
+const isUneven = ({ picture: { branches } }) => branches.length === 2 && branches[0].work !== branches[1].work;
+
+/** In all scenes the first person pays the second one. */
+const couple = (room) => room.wallets.slice(0, 2).map(({ name }) => name);
+
+/** The histories that compete now, for a sketch. Call `ending` when one of them has won. */
+function rivals(play, txid = null) {
+    const { room, picture } = play;
+    const base = picture.branches[0].height - picture.branches[0].length;
+    const place = txid && placeOf(play, txid);
+    const lanes = picture.branches.map(({ tip, tone, length, nodes }) => {
+        const people = txid ? room.wallets.slice(0, 2).filter(({ node }) => nodes.includes(node)).map(({ name }) => name) : [];
+        return { tip, tone, length, people, coin: place?.tone === tone ? place.height : null };
+    });
+    const ending = () => {
+        const [{ blocks, height }] = play.picture.branches;
+        const winner = lanes.findIndex(({ tip }) => blocks.has(tip));
+        const dropped = lanes.filter((_, index) => index !== winner).map((lane) => ({ ...lane, people: [], isDropped: true }));
+        const waitsAgain = Boolean(txid) && placeOf(play, txid).state !== "in";
+        return { winner, figure: historiesSketch(base, [{ ...lanes[winner], people: [], length: height - base }, ...dropped], waitsAgain) };
+    };
+    return { figure: historiesSketch(base, lanes), ending };
+}
 
 /** @type {Scene} */
 const payment = {
@@ -40,9 +65,8 @@ const payment = {
     play: async (play) => {
         const { room } = play;
         await play.calm();
-        play.tell(say("scene.payment.begin"));
-        play.ask(say("scene.payment.ask"), [say("scene.payment.once"), say("scene.payment.block"), say("scene.payment.agrees")]);
-        await play.next(say("scene.payment.go"));
+        const answers = [say("scene.payment.once"), say("scene.payment.block"), say("scene.payment.agrees")];
+        await play.ask({ story: say("scene.payment.begin"), question: say("scene.payment.ask"), answers, go: say("scene.payment.go"), figure: paymentSketch(couple(room)) });
         play.tell(say("scene.payment.spreads"));
         const txid = await play.pay();
         await play.until(() => room.payments.get(txid).nodes.length >= room.tellers.length);
@@ -52,9 +76,25 @@ const payment = {
         play.tell(say("scene.payment.mines", { spacing: play.spacing }));
         await play.hold(false);
         await play.until(() => placeOf(play, txid).state === "in");
-        play.result(1, say("scene.payment.why", { height: placeOf(play, txid).height }));
+        const { height } = placeOf(play, txid);
+        await play.linger();
+        await play.result(1, say("scene.payment.why", { height }), { figure: historiesSketch(height - 1, [{ tone: "good", length: 1, coin: height, people: couple(room).slice(1) }]) });
     },
 };
+
+/** Two real miners rarely find a block within the same millisecond. So the halves cannot hear each other for a moment, which the audience does not see. */
+async function findTwoAtOnce(play) {
+    const { room } = play;
+    const side = leftHalf(room);
+    const other = room.tellers.find((node) => !side.includes(node.name));
+    room.hidesCuts = true;
+    await play.control("partition", { side });
+    await Promise.all([play.control("mine", { node: side[0] }), play.control("mine", { node: other.name })]);
+    const isDivided = ({ branches }) => branches.length > 1 && branches.reduce((sum, branch) => sum + branch.nodes.length, 0) === room.running.length;
+    await play.control("heal");
+    await play.until(() => isDivided(play.picture) && [...room.links.values()].every((link) => link.state !== "cut"));
+    await play.arrival();
+}
 
 /** @type {Scene} */
 const fork = {
@@ -66,25 +106,36 @@ const fork = {
         await play.calm();
         play.tell(say("scene.fork.begin", { height: play.picture.branches[0].height + 1 }));
         await play.next(say("scene.fork.go"));
-        const side = leftHalf(room);
-        const other = room.tellers.find((node) => !side.includes(node.name));
-        await play.control("partition", { side });
-        await Promise.all([play.control("mine", { node: side[0] }), play.control("mine", { node: other.name })]);
-        await play.control("heal");
-        const isDivided = ({ branches }) => branches.length > 1 && branches.reduce((sum, branch) => sum + branch.nodes.length, 0) === room.running.length;
-        await play.until(() => isDivided(play.picture) && play.picture.groups.length === 1);
-        await play.arrival();
-        const sides = play.picture.branches.map(({ tip, tone, nodes }) => ({ tip, tone, share: shareOf(room, nodes) }));
+        await findTwoAtOnce(play);
+        const sides = play.picture.branches.map(({ tone, nodes }) => ({ colour: COLOUR[tone], share: percent(shareOf(room, nodes)) }));
+        const { figure, ending } = rivals(play);
         play.tell(say("scene.fork.both"));
-        play.ask(say("scene.fork.ask"), [...sides.map(({ tone }) => person(COLOUR[tone])), say("scene.both")]);
-        await play.next(say("scene.mine"));
+        await play.next(say("question.ask"));
+        // By now the nodes have called each other again.
+        room.hidesCuts = false;
+        room.touch("links");
+        const answers = [...sides.map(({ colour }) => person(colour)), say("scene.both")];
+        await play.ask({ story: say("scene.fork.both"), question: say("scene.fork.ask"), answers, go: say("scene.mine"), figure });
         play.tell(say("scene.fork.mines"));
         await play.hold(false);
         await play.until(() => isOne(play));
-        const right = sides.findIndex(({ tip }) => play.picture.branches[0].blocks.has(tip));
-        play.result(right, say("scene.fork.why", { colour: COLOUR[sides[right].tone], share: percent(sides[right].share) }));
+        const end = ending();
+        await play.linger();
+        await play.result(end.winner, say("scene.fork.why", sides[end.winner]), { figure: end.figure });
     },
 };
+
+/** Each half writes a history, until only one has the payment and one has more work. Returns the payment. */
+async function payInOneHalf(play) {
+    await play.control("partition", { side: leftHalf(play.room) });
+    play.tell(say("scene.split.pays"));
+    const txid = await play.pay();
+    await play.hold(false);
+    await play.until(() => placeOf(play, txid).state === "only" && isUneven(play));
+    await play.hold(true);
+    await play.arrival();
+    return txid;
+}
 
 /** @type {Scene} */
 const split = {
@@ -95,33 +146,43 @@ const split = {
         await play.calm();
         play.tell(say("scene.split.begin"));
         await play.next(say("scene.split.go"));
-        await play.control("partition", { side: leftHalf(play.room) });
-        play.tell(say("scene.split.pays"));
-        const txid = await play.pay();
-        await play.hold(false);
-        const isUneven = () => play.picture.branches.length === 2 && play.picture.branches[0].work !== play.picture.branches[1].work;
-        await play.until(() => placeOf(play, txid).state === "only" && isUneven());
-        await play.hold(true);
+        const txid = await payInOneHalf(play);
         const home = play.room.wallets[0].node;
         const share = shareOf(play.room, play.picture.groups.find((group) => group.includes(home)) ?? []);
-        play.tell(say("scene.split.only"));
-        play.ask(say("scene.split.ask"), [say("scene.split.alice"), say("scene.split.bob")]);
-        await play.next(say("scene.split.heal"));
+        await play.next(say("question.ask"));
+        const { figure, ending } = rivals(play, txid);
+        const answers = [say("scene.split.alice"), say("scene.split.bob")];
+        await play.ask({ story: say("scene.split.only"), question: say("scene.split.ask"), answers, go: say("scene.split.heal"), figure });
         await play.control("heal");
         play.tell(say("scene.split.meet"));
-        await play.until(() => play.picture.groups.length === 1);
         // A block may have come at the last moment, and the halves are equal.
-        if (!isOne(play) && !isUneven()) await play.hold(false);
-        await play.until(() => isOne(play));
+        await play.until(() => play.picture.groups.length === 1 && (isOne(play) || !isUneven(play)));
+        await play.calm();
         const isBobs = placeOf(play, txid).state === "in";
+        const end = ending();
         const luck = Math.abs(share - 0.5) < 0.01 ? say("scene.split.luck") : say("scene.split.chance", { share: percent(share) });
-        play.result(isBobs ? 1 : 0, `${isBobs ? say("scene.split.why.bob") : say("scene.split.why.alice")} ${luck}`);
+        await play.linger();
+        if (isBobs) return play.result(1, `${say("scene.split.why.bob")} ${luck}`, { figure: end.figure });
+        // The next block makes this answer wrong, so it leaves the screen first.
+        await play.result(0, `${say("scene.split.why.alice")} ${luck}`, { figure: end.figure, go: say("scene.mine") });
+        play.tell(say("scene.split.waits"));
         await play.hold(false);
+        await play.until(() => placeOf(play, txid).state === "in");
+        return play.tell(say("scene.split.later", { height: placeOf(play, txid).height }));
     },
 };
 
 /** From this probability on, an attack "usually" succeeds. */
 const USUALLY = 0.5;
+
+/** Both histories at the end of an attack. */
+function raceSketch({ attack: { verdict, fork_height: base, payment: txid }, payments, blocks }) {
+    const hasWon = verdict.double_spent;
+    const coin = blocks.get(payments.get(txid)?.blocks[0])?.height ?? base + 1;
+    const honest = { tone: "a", length: hasWon ? verdict.reorg_depth : verdict.honest_blocks, coin, people: [MERCHANT], isDropped: hasWon };
+    const hers = { tone: "red", length: verdict.attacker_blocks, people: [THIEF], hasGoods: hasWon, isDropped: !hasWon };
+    return historiesSketch(base, [honest, hers].filter(({ length }) => length > 0));
+}
 
 /**
  * The attack against a merchant who waits for some confirmations.
@@ -132,9 +193,9 @@ const attackWith = (share, confirmations) => ({
     play: async (play, isJoined) => {
         const { room } = play;
         if (!isJoined) {
-            play.tell(say("scene.attack.begin", { share: percent(share), n: confirmations }));
-            play.ask(say("scene.attack.ask"), [say("scene.attack.never"), say("scene.attack.sometimes"), say("scene.attack.usually")]);
-            await play.next(say("scene.attack.start"));
+            const story = say("scene.attack.begin", { share: percent(share), n: confirmations });
+            const answers = [say("scene.attack.never"), say("scene.attack.sometimes"), say("scene.attack.usually")];
+            await play.ask({ story, question: say("scene.attack.ask"), answers, go: say("scene.attack.start"), figure: paymentSketch([THIEF, MERCHANT], true) });
             const before = room.attack?.started_ms;
             await play.control("attack", { share, confirmations, steps: true });
             play.tell(say("scene.attack.copies"));
@@ -166,7 +227,9 @@ const attackWith = (share, confirmations) => ({
         if (!verdict) return play.result(null, say("scene.attack.stopped"));
         const what = verdict.double_spent ? say("scene.attack.won", { hers: verdict.attacker_blocks, n: verdict.reorg_depth }) : say("scene.attack.lost");
         const theory = verdict.probability_by_theory;
-        return play.result(theory >= USUALLY ? 2 : 1, `${what} ${say("scene.attack.theory", { share: percent(theory) })}`);
+        const figure = raceSketch(room);
+        await play.linger();
+        return play.result(theory >= USUALLY ? 2 : 1, `${what} ${say("scene.attack.theory", { share: percent(theory) })}`, { figure });
     },
 });
 
@@ -186,6 +249,8 @@ const patience = {
 
 /** Enough blocks for a figure. A real network would take too long. */
 const LUCKY = 50;
+/** With fewer late blocks, their average says little. */
+const FEW = 10;
 
 /** @type {Scene} */
 const luck = {
@@ -194,16 +259,16 @@ const luck = {
     needs: [],
     play: async (play) => {
         const { room, spacing } = play;
-        play.tell(say("scene.luck.begin", { spacing }));
-        play.ask(say("scene.luck.ask"), [say("scene.luck.now"), say("scene.luck.always"), say("scene.luck.twice")]);
-        await play.next(say("scene.luck.go"));
+        const answers = [say("scene.luck.now"), say("scene.luck.always"), say("scene.luck.twice")];
+        const figure = waitingSketch(play.picture.height, spacing);
+        await play.ask({ story: say("scene.luck.begin", { spacing }), question: say("scene.luck.ask"), answers, go: say("scene.luck.go"), figure });
         play.pace(60);
         play.tell(() => say("scene.luck.collects", { n: room.intervals.seconds.length }), "intervals");
         await play.until(() => room.intervals.seconds.length >= (room.source.pace ? LUCKY : 1));
         const { expected_seconds: expected, seconds: all } = room.intervals;
         const long = all.filter((value) => value > expected).map((value) => value - expected);
-        const found = long.length > 0 ? say("scene.luck.found", { all: all.length, mean: figure(mean(all)), n: long.length, spacing, rest: figure(mean(long)) }) : "";
-        play.result(1, `${say("scene.luck.why")} ${found}`, "intervals");
+        const bars = long.length > 0 ? luckSketch({ n: all.length, mean: mean(all) }, { n: long.length, mean: mean(long) }, expected) : null;
+        await play.result(1, long.length < FEW ? `${say("scene.luck.why")} ${say("scene.luck.few")}` : say("scene.luck.why"), { figure: bars, chart: "intervals" });
     },
 };
 

@@ -27,6 +27,7 @@ export function sentence(room, picture) {
     if (gone) return gone;
     if (room.selfish) return selfish(room.selfish);
     if (moments.joined) return joined(room, moments.joined);
+    if (moments.found && !room.isScene) return parts("sentence.found", { name: moments.found.name, height: moments.found.height });
     return underWay(room, picture) ?? (room.question ? [{ text: room.question }] : calm(room, picture));
 }
 

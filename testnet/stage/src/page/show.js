@@ -10,6 +10,7 @@ const PAYMENTS = 2;
  * @typedef {import("./histories.js").Picture & {
  *     sentence: { text: string, tone?: string }[],
  *     attacker: import("./attacker.js").Enemy | null,
+ *     found: import("./moments.js").Find | null,
  *     payments: any[],
  *     tints: Map<string, string>,
  * }} Shown `payments` has the newest first, and `tints` the colours of blocks in the common history that had one before.
@@ -27,6 +28,7 @@ export function show(room) {
         ...picture,
         sentence: sentence(room, picture),
         attacker: attackerOf(room),
+        found: moments.found,
         payments: told.slice(-PAYMENTS).reverse(),
         tints: new Map([...(moments.joined?.tints ?? []), ...hers.map((hash) => /** @type {const} */ ([hash, "red"]))]),
     };

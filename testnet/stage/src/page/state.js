@@ -43,8 +43,10 @@ export class Room {
         this.kept = new Set();
         /** Whether a scene plays. Then only what the scene is about may speak. */
         this.isScene = false;
-        /** When the attack began that was over before. The present scene is not about it. */
+        /** When the attack began that was there before. The present scene is not about it. */
         this.oldAttack = null;
+        /** Whether a scene cuts links only to bring something about, which is no part of its story. */
+        this.hidesCuts = false;
         /** What the scene asks the audience, or its title. */
         this.question = "";
         this.moments = new Moments();
@@ -120,10 +122,11 @@ export class Room {
         this.moments.follow(this, this.picture);
     }
 
-    /** Call this when a scene begins or ends. What was before is over. */
-    setScene(isScene) {
+    /** Call this when a scene begins or ends. What was before is over, also an attack that has not ended yet, unless the scene continues it. */
+    setScene(isScene, isJoined = false) {
         this.isScene = isScene;
-        this.oldAttack = this.attack?.phase === "done" ? this.attack.started_ms : null;
+        this.oldAttack = this.attack?.phase === "done" || (isScene && !isJoined) ? (this.attack?.started_ms ?? null) : null;
+        this.hidesCuts = false;
         this.question = "";
         this.kept = new Set();
         this.moments.forget();
@@ -157,6 +160,21 @@ export class Room {
     /** Those of them that tell which payments they have. Phones do not. */
     get tellers() {
         return this.running.filter((node) => !node.phone);
+    }
+
+    /** The links as the stage draws them. */
+    get linksShown() {
+        return [...this.links.values()].map((link) => (this.hidesCuts ? { ...link, state: "up" } : link));
+    }
+
+    /** The name in the attacker's blocks. */
+    get attackersName() {
+        return this.attack?.node?.name ?? "attacker";
+    }
+
+    /** The node of the phone with this nickname, if there is one. */
+    phoneCalled(name) {
+        return [...this.nodes.values()].find((node) => node.phone && node.name === name);
     }
 
     /** The people who ask this node. */
@@ -329,7 +347,7 @@ export class Room {
         this.attack = attack;
         this.touch("attack");
         if (!attack) return;
-        if (isNews && before && before.phase !== "done" && attack.phase === "done") this.moments.end(attack);
+        if (isNews && before && before.phase !== "done" && attack.phase === "done" && attack.started_ms !== this.oldAttack) this.moments.end(attack);
         if (before?.started_ms !== attack.started_ms) this.attackers.clear();
         for (const block of attack.blocks ?? []) {
             this.attackers.add(block.hash);
@@ -342,9 +360,10 @@ export class Room {
         if (isNews && before?.phase !== attack.phase && attack.story?.length) this.tell(told(attack.story.at(-1), attack.story_said?.at(-1)));
     }
 
-    /** The attacker's blocks do not name their miner, but the attack's record tells which they are. */
+    /** The attacker's blocks do not name their miner, but the attack's record tells which they are. She may add some while she publishes them. */
     named(block) {
-        return block.miner || !this.attackers.has(block.hash) ? block : { ...block, miner: this.attack?.node?.name ?? "attacker" };
+        const isHers = this.attackers.has(block.hash) || (this.attack && this.blocks.get(block.prev)?.miner === this.attackersName);
+        return block.miner || !isHers ? block : { ...block, miner: this.attackersName };
     }
 
     /** Adds a line of news. The newest is the first. */

@@ -1,7 +1,8 @@
 // The people with their money, and the latest payments.
 
-import { arrange, byId, html, keepRows, setAttribute, setText } from "./dom.js";
-import { NOTCHES, amount, faceClass, person, title, whereIs } from "./money.js";
+import { arrange, byId, html, keepRows, setAttribute, setText, svg } from "./dom.js";
+import { NOTCHES, amount, person, title, whereIs } from "./money.js";
+import { figureOf } from "./people.js";
 import { say } from "./words.js";
 
 /** There is space for this many people. */
@@ -33,17 +34,15 @@ export class Story {
     drawPerson(wallet, picture) {
         let row = this.rows.get(wallet.name);
         if (!row) {
-            const face = html("span", { "aria-hidden": "true" }, person(wallet.name)[0]);
+            const face = svg("svg", { viewBox: "-50 -50 100 100", "aria-hidden": "true" }, figureOf(wallet.name, 50, [1, 0]));
             const node = html("span", { class: "note" });
             const sum = html("span", { class: "sum" });
             const root = html("li", { "data-person": wallet.name }, face, html("span", { class: "name" }, person(wallet.name), node), sum);
             // A mark that ended would begin again whenever the people are shown again.
             sum.addEventListener("animationend", () => setAttribute(sum, "class", "sum"));
-            row = { root, face, node, sum };
+            row = { root, node, sum };
             this.rows.set(wallet.name, row);
         }
-        // The same colour as at the node. It changes if a new person comes earlier in the list.
-        setAttribute(row.face, "class", `face ${faceClass(this.room, wallet)}`);
         const asks = this.room.nodes.get(wallet.node);
         setText(row.node, asks ? say("people.at", { node: wallet.node + 1 }) : "");
         const tone = `t-${picture.tones.get(wallet.node) ?? "plain"}`;

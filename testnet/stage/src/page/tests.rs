@@ -36,6 +36,9 @@ fn scripts_and_styles_are_tidy() {
     let styles = [
         ("details.css", include_str!("details.css")),
         ("stage.css", include_str!("stage.css")),
+        ("question.css", include_str!("question.css")),
+        ("welcome.css", include_str!("welcome.css")),
+        ("class.css", include_str!("class.css")),
         ("first.css", include_str!("first.css")),
         ("tales.css", include_str!("tales.css")),
         ("lecture.css", include_str!("lecture.css")),

@@ -47,8 +47,14 @@ export function looks(source, changed) {
     set();
     const languages = /** @type {HTMLSelectElement} */ (byId("language"));
     languages.value = language;
-    languages.addEventListener("change", async () => {
-        await source.keep?.();
-        choose(languages.value);
-    });
+    languages.addEventListener("change", () => changeLanguage(source, languages.value));
+}
+
+/**
+ * Loads the page again in another language.
+ * @param {import("./page.js").Source} source
+ */
+export async function changeLanguage(source, code) {
+    await source.keep?.();
+    choose(code);
 }

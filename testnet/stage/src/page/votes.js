@@ -1,7 +1,18 @@
-// The votes of the phones for the question of a scene: first how many there are, then the bars, then the outcome beside them.
+// The phones' part of a question. They get it and its answer. The hall first sees who has answered but never what, and then one dot for each vote.
 
-import { html, setText } from "./dom.js";
+import { byId, html, setAttribute, setText } from "./dom.js";
+import { faceColour, initial } from "./face.js";
 import { say } from "./words.js";
+
+/** More votes for one answer are a solid bar. */
+const MOST_DOTS = 40;
+/** More people have no room for letters. */
+const MOST_LETTERS = 60;
+/** The people stand in rows that are this many times as wide as all are high. */
+const WIDE = 5.5;
+
+/** Colours are for histories, so answers have letters. */
+export const letterOf = (index) => "ABCDEFGH"[index];
 
 export class Votes {
     /**
@@ -11,41 +22,91 @@ export class Votes {
     constructor(room, source) {
         this.room = room;
         this.source = source;
-        this.line = html("p", { class: "votes", role: "status" });
-        this.isCounted = false;
+        /** The last control. The next one waits for it, or a question could overtake the end of the one before. @type {Promise<unknown>} */
+        this.sent = Promise.resolve();
+        this.drawn = "";
     }
 
-    /** Whether there are phones that can vote. */
-    get isOpen() {
+    get canAsk() {
         return Boolean(this.room.class) && this.source.allowed;
     }
 
-    ask(question, answers) {
-        this.isCounted = false;
-        if (this.isOpen) this.source.control("ask", { question, answers });
+    /** The votes for each answer. */
+    get counts() {
+        return this.canAsk ? this.room.class.votes : [];
     }
 
-    answer(right) {
-        if (this.isOpen) this.source.control("answer", right === null ? {} : { right });
+    /** How many have answered, and how many could. */
+    get turnout() {
+        const n = this.counts.reduce((sum, one) => sum + one, 0);
+        return { n, of: this.canAsk ? Math.max(n, this.room.class.awake) : 0 };
+    }
+
+    get hasVoters() {
+        return this.turnout.of > 0;
+    }
+
+    send(action, body) {
+        if (this.canAsk) this.sent = this.sent.then(() => this.source.control(action, body));
+        return this.sent;
+    }
+
+    /** @param {import("./question.js").Asked} asked */
+    ask({ story, question, answers }) {
+        return this.send("ask", { story, question, answers });
+    }
+
+    /** @param {import("./question.js").Outcome} outcome */
+    answer({ right, reason }) {
+        return this.send("answer", { right, reason });
+    }
+
+    close() {
+        this.send("ask", { answers: [] });
     }
 
     /**
-     * @param {Element[]} labels One for each answer.
+     * @param {HTMLElement[]} rows One for each answer.
+     * @param {{ isSecret: boolean, right: number | null, guess: number | null }} how
      */
-    draw(labels) {
-        const votes = this.room.class?.votes ?? [];
-        const all = votes.reduce((sum, one) => sum + one, 0);
-        setText(this.line, this.isOpen && labels.length > 0 ? say("class.answered", { n: all, of: this.room.class.awake }) : "");
-        if (!this.isCounted || votes.length !== labels.length) return;
-        for (const [index, label] of labels.entries()) {
-            let bar = /** @type {HTMLMeterElement | null} */ (label.querySelector("meter"));
-            if (!bar) {
-                bar = /** @type {HTMLMeterElement} */ (html("meter", { min: 0 }));
-                label.append(bar, html("b", {}));
-            }
-            bar.max = Math.max(1, all);
-            bar.value = votes[index];
-            setText(label.querySelector("b"), String(votes[index]));
+    draw(rows, { isSecret, right, guess }) {
+        const { counts, turnout } = this;
+        const isCounted = !isSecret && counts.length === rows.length && (right === null || turnout.n > 0);
+        const list = byId("question-answers");
+        const most = Math.max(1, ...counts);
+        list.classList.toggle("counted", isCounted);
+        list.classList.toggle("solid", most > MOST_DOTS);
+        list.style.setProperty("--most", isCounted ? String(most) : "1");
+        for (const [index, row] of rows.entries()) {
+            row.style.setProperty("--n", isCounted ? String(counts[index]) : "0");
+            setText(row.querySelector(".tally b"), isCounted ? String(counts[index]) : "");
         }
+        setText(byId("voted"), this.inWords(isCounted, right, guess));
+        this.drawPeople(isSecret ? turnout.of : 0);
+    }
+
+    inWords(isCounted, right, guess) {
+        const { counts, turnout } = this;
+        if (right === null) return this.hasVoters ? say("question.answered", turnout) : "";
+        if (isCounted) return say("question.right", { n: counts[right], of: turnout.n });
+        if (guess === null) return "";
+        return guess === right ? say("question.hit") : say("question.missed", { letter: letterOf(guess) });
+    }
+
+    /** A filled circle for each who has answered, and a dashed one for each of the others. */
+    drawPeople(count) {
+        const names = count > 0 ? this.room.class.answered : [];
+        const key = JSON.stringify([count, names]);
+        if (key === this.drawn) return;
+        this.drawn = key;
+        const circles = Array.from({ length: count }, (_, index) => {
+            const name = names[index];
+            const circle = html("i", {}, name && count <= MOST_LETTERS ? initial(name) : "");
+            setAttribute(circle, "class", name ? "voted" : null);
+            if (name) circle.style.background = faceColour(name);
+            return circle;
+        });
+        byId("voters").style.setProperty("--rows", String(Math.max(count > 2 * WIDE ? 3 : 1, Math.ceil(Math.sqrt(count / WIDE)))));
+        byId("voters").replaceChildren(...circles);
     }
 }

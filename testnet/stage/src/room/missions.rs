@@ -11,6 +11,7 @@ use super::Room;
 use super::tree::{Tree, TreeBlock};
 use crate::languages::Said;
 use crate::model::{Event, MissionView, PaymentView};
+use crate::refusal::Refusal;
 use crate::words::short_amount;
 
 pub struct Mission {
@@ -346,6 +347,20 @@ impl Room {
     /// What happens until then does not count for missions. Call it if others have caused that.
     pub fn missions_begin_after(&mut self, ms: u64) {
         self.missions.since_ms = ms + 1;
+    }
+
+    /// Lets people solve these missions again, such as after a lecture has solved them. What has happened so far counts for no mission any more.
+    pub fn reopen_missions(&mut self, names: &[String], now_ms: u64) -> Result<(), Refusal> {
+        if let Some(unknown) = names.iter().find(|name| find(name).is_none()) {
+            return Err(Refusal::about("refusal.mission", unknown));
+        }
+        for view in self.missions.views.iter_mut().filter(|view| names.contains(&view.name)) {
+            view.done_ms = None;
+        }
+        self.missions.memory = Memory::default();
+        self.missions_begin_after(now_ms);
+        self.check_missions(now_ms);
+        Ok(())
     }
 
     /// Call this when the user acts: what follows counts for missions.

@@ -6,7 +6,7 @@ import { sharesOf } from "../presets.js";
 
 test("an address names a view, a scene, a lab or a world", () => {
     assert.deepEqual(read(""), { view: "" });
-    assert.deepEqual(read("#details"), { view: "details" });
+    for (const view of ["start", "more", "details"]) assert.deepEqual(read(`#${view}`), { view });
     assert.deepEqual(read("#scene=fork"), { scene: "fork" });
     assert.deepEqual(read("#lab=double-spend"), { lab: "double-spend" });
     assert.deepEqual(read("#v1&seed=7&at=2500"), { link: "v1&seed=7&at=2500" });

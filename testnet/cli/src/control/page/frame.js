@@ -76,6 +76,7 @@ window.addEventListener("message", ({ source, data }) => {
 });
 
 // These open the page's address again, and a frame has none.
-for (const id of ["language", "to-lecture"]) byId(id).closest("a, label").remove();
+byId("language").closest("label").remove();
+for (const id of ["to-lecture", "more-languages", "class-notes"]) byId(id).classList.add("cannot");
 
 window.parent.postMessage({ ready: true }, "*");

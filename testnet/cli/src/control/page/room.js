@@ -13,6 +13,7 @@ const token = takeToken();
 if (!isForNotes()) {
     const connection = new Connection(token);
     const page = new Page(connection);
+    page.greet();
     connection.listen((events) => page.take(events), () => page.lost());
 }
 

@@ -101,6 +101,38 @@ test("a scene is not about the attack before it", async () => {
     assert.deepEqual(stage.shown().payments, []);
 });
 
+test("an attack that a scene has stopped is no news", async () => {
+    const stage = await page();
+    stage.apply({ type: "attack", attack: attack("mining") });
+    stage.known.setScene(true);
+    stage.known.question = "Can she?";
+    stage.apply({ type: "attack", attack: attack("done") });
+    assert.equal(stage.said(), "Can she?");
+});
+
+test("a phone's find is a short feast", async () => {
+    const stage = await page();
+    const find = (height, miner) => {
+        stage.known.apply({ type: "block", block: { ...block(height), miner } });
+        stage.apply({ type: "tip", node: 4, hash: `a${height}`, height, reorg_depth: 0 });
+    };
+    stage.apply({ type: "node", node: { index: 4, name: "Mia", phone: true, running: true, height: 1, tip: "a1" } });
+    stage.apply({ type: "link", link: { a: 3, b: 4, state: "up" } });
+    find(2, "node-1");
+    assert.equal(stage.shown().found, null);
+    find(3, "Mia");
+    assert.deepEqual([stage.said(), stage.shown().found.node], ["Mia found block 3!", 4]);
+    stage.apply({ type: "speed", speed: 0 });
+    assert.equal(stage.pass(4000), true);
+    assert.equal(stage.shown().found, null);
+});
+
+test("a longer history is longer in a sketch, too", async () => {
+    const { heightsShown } = await import("../sketch.js");
+    assert.deepEqual([heightsShown(10, 2, 4), heightsShown(10, 4, 4)], [[11, 12], [11, 12, 13, 14]]);
+    assert.deepEqual([heightsShown(10, 8, 9), heightsShown(10, 9, 9)], [[11, null, 18], [11, null, 18, 19]]);
+});
+
 test("while the miners are paused, one can explain what has ended", async () => {
     const stage = await page();
     for (const hash of ["a2", "b2"]) stage.known.apply({ type: "block", block: { ...block(2, hash[0], "a") } });

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::super::tests::{START_MS, described, room, spread};
-use super::{MISSIONS, find};
+use super::{MISSIONS, Room, find};
 use crate::languages::Language;
 use crate::model::Event;
 
@@ -40,6 +40,25 @@ fn pages_hear_of_progress_once() {
     let missions = room.snapshot(START_MS).missions;
     let done: Vec<&str> = missions.iter().filter(|one| one.done_ms.is_some()).map(|one| one.name.as_str()).collect();
     assert_eq!((missions.len(), done), (MISSIONS.len(), vec!["fork"]));
+}
+
+#[test]
+fn a_reopened_mission_must_be_solved_again() {
+    let mut room = room();
+    let is_done = |room: &Room| room.missions.views.iter().any(|one| one.name == "fork" && one.done_ms.is_some());
+    spread(&mut room, &described(1, Some(0), 1, Some(0)), &[0, 1], START_MS + 1000);
+    spread(&mut room, &described(2, Some(0), 1, Some(3)), &[2, 3], START_MS + 1002);
+    room.drain(START_MS + 1003);
+    let refusal = room.reopen_missions(&["fork".to_owned(), "spoon".to_owned()], START_MS + 1004).expect_err("unknown");
+    assert_eq!(refusal.to_string(), "there is no mission spoon");
+    assert!(is_done(&room));
+    room.reopen_missions(&["fork".to_owned()], START_MS + 1004).expect("it exists");
+    room.drain(START_MS + 1005);
+    assert!(!is_done(&room), "the old fork counts");
+    spread(&mut room, &described(3, Some(1), 2, Some(0)), &[0, 1], START_MS + 2000);
+    spread(&mut room, &described(4, Some(2), 2, Some(3)), &[2, 3], START_MS + 2002);
+    room.drain(START_MS + 2003);
+    assert!(is_done(&room));
 }
 
 #[test]
