@@ -136,6 +136,10 @@ export class Chain {
         const coin = svg("circle", { class: "coin", cx: 92, cy: 5, r: 14 });
         const inner = svg("g", {}, svg("rect", { class: "face", width: 96, height: 96, rx: 16 }), miner, height, coin);
         const root = svg("g", { "data-block": block.hash, "data-height": block.height, tabindex: 0, role: "button" }, path, inner);
+        // A block appears only once, although its element moves, or is shown again with the stage.
+        const settle = () => root.setAttribute("data-seen", "");
+        if (document.body.matches(".still, .busy") || byId("stage").hidden) settle();
+        else root.addEventListener("animationend", settle, { once: true });
         return { root, inner, link: path, coin, miner, key: "" };
     }
 

@@ -7,7 +7,7 @@ import { Chosen } from "./chosen.js";
 import { Dots } from "./dots.js";
 import { byId, mark, setAttribute, setText, sizeOf, svg } from "./dom.js";
 import { Knife } from "./knife.js";
-import { clipped, disc, feast, inset, nameTag, personAt } from "./people.js";
+import { clipped, disc, feast, halfWidth, inset, nameTag, personAt } from "./people.js";
 import { fromLeft, layout } from "./places.js";
 import { linkKey } from "./state.js";
 import { say } from "./words.js";
@@ -154,8 +154,13 @@ export class Network {
     owner({ index, name }) {
         const { radius } = this.size;
         const [text, size] = radius >= ROOMY ? [clipped(name, 16), 26] : [clipped(name, 7), 20];
-        const y = this.isLow(index) ? -radius - 12 : radius + size + 2;
-        return [svg("g", { class: "owner" }, disc(name, radius - 7)), nameTag(text, size, y, inset(this.place(index).x, text, size, this.view.width))];
+        const { x, y } = this.place(index);
+        const { width, height } = this.view;
+        // At the left and right edges, the neighbours are above and below.
+        const isAtEdge = Math.abs(y - height / 2) < 0.75 * (height / 2 - radius);
+        const beside = Math.sign(width / 2 - x) * (radius + 8 + halfWidth(text, size));
+        const tag = isAtEdge ? nameTag(text, size, size / 3, beside) : nameTag(text, size, this.isLow(index) ? -radius - 12 : radius + size + 2, inset(x, text, size, width));
+        return [svg("g", { class: "owner" }, disc(name, radius - 7), tag)];
     }
 
     /** The people at a node. An attacker stands at her own one. */
@@ -202,7 +207,7 @@ export class Network {
         const isSilent = node.running && node.answers === false;
         const isOld = this.room.network?.can_upgrade && !node.has_new_rules && !node.phone;
         const state = !node.running ? (node.phone ? "asleep" : "down") : isSilent ? "silent" : isOld ? "old" : "";
-        setAttribute(drawn.root, "class", `node t-${tone} ${state}`);
+        setAttribute(drawn.root, "class", `node t-${tone} ${state} ${picture.found?.node === node.index ? "finds" : ""}`);
         setAttribute(drawn.root, "data-tip", node.running ? node.tip : null);
         const what = !node.running ? say(node.phone ? "node.asleep" : "node.down") : isSilent ? say("node.silent") : say("node.block", { height: height ?? "?" });
         setText(drawn.height, drawn.isBig ? what : "");

@@ -28,9 +28,12 @@ export function clipped(name, most) {
 /** A name beside its circle. @param {number} [x] */
 export const nameTag = (name, size, y, x = 0) => svg("text", { class: "haloed", "font-size": size, x, y }, name);
 
+/** Half the width of a bold text, rather too much than too little. */
+export const halfWidth = (text, size) => 0.34 * size * [...text].length;
+
 /** How far a centred text must move to stay inside of a picture. */
 export function inset(x, text, size, width) {
-    const half = 0.34 * size * [...text].length;
+    const half = halfWidth(text, size);
     return Math.max(0, half - x) - Math.max(0, x + half - width);
 }
 

@@ -62,10 +62,10 @@ export function historiesSketch(base, lanes, waitsAgain = false) {
         const end = x(heights.length + 1);
         const people = (lane.people ?? []).map((name, index) => at(end + index * STEP, y(row) - 8, figureOf(name, 44, [-1, 0]), text(0, 80, 34, person(name), "toned")));
         const line = wire(`M${x(0)} ${middle}h${BLOCK / 2}C${x(0.6)} ${middle} ${x(0.4)} ${y(row)} ${x(1) - BLOCK / 2} ${y(row)}H${x(heights.length)}`);
-        const things = [...(paid >= 0 && !waitsAgain ? [coin(x(paid + 1) + 44, y(row) - 44, 22)] : []), ...(lane.hasGoods ? [at(end + 52, y(row) + 18, parcel(28))] : [])];
+        const things = [...(paid >= 0 && !waitsAgain ? [coin(x(paid + 1) + 44, y(row) - 44, 22)] : []), ...(lane.hasGoods ? [at(end + 66, y(row) + 12, parcel(26))] : [])];
         return svg("g", { class: `t-${lane.tone}${lane.isDropped ? " dropped" : ""}` }, line, ...cells, ...slashes, ...people, ...things);
     });
-    const ends = lanes.map((lane, row) => shown[row].length + (lane.people?.length ?? 0) + (lane.hasGoods ? 0.3 : 0));
+    const ends = lanes.map((lane, row) => shown[row].length + (lane.people?.length ?? 0) + (lane.hasGoods ? 0.4 : 0));
     const next = Math.max(shown[0].length, (shown[1]?.length ?? 0) + 1) + 1;
     const again = waitsAgain ? waitingAgain({ from: x(shown[0].length), x: x(next), y: y(0) }, { x: x(shown[1].length), y: y(1) }) : [];
     const width = x(waitsAgain ? next : Math.max(...ends)) + BLOCK / 2 + 24;
@@ -83,7 +83,7 @@ function waitingAgain(next, dropped) {
 /** The first person is about to pay the second one, who may have something to sell. */
 export function paymentSketch([from, to], hasGoods = false) {
     const one = (x, name, look) => at(x, 110, figureOf(name, 92, [look, 0]), text(0, 150, 48, person(name)));
-    const goods = hasGoods ? [at(430, 190, parcel(44))] : [];
+    const goods = hasGoods ? [at(404, 186, parcel(36))] : [];
     const label = say("break.pays", { from: person(from), to: person(to) });
     return sketch(600, 290, label, wire("M200 110H392m-22-18l22 18l-22 18"), coin(280, 110, 44), one(100, from, 1), one(500, to, -1), ...goods);
 }
