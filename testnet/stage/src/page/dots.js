@@ -23,6 +23,7 @@ export class Dots {
 
     colours() {
         this.ink = Object.fromEntries(TONES.map((tone, index) => [tone, getComputedStyle(this.samples[index]).color]));
+        this.font = getComputedStyle(this.canvas).fontFamily;
     }
 
     resize() {
@@ -56,7 +57,7 @@ export class Dots {
     drawOwners(picture) {
         const { context, network } = this;
         const radius = network.size.radius * (picture.branches.length > 1 ? 0.55 : 0.85);
-        Object.assign(context, { font: `700 ${radius * 1.2}px system-ui, sans-serif`, textAlign: "center" });
+        Object.assign(context, { font: `700 ${radius * 1.2}px ${this.font}`, textAlign: "center" });
         for (const { index, name } of network.room.running.filter((node) => node.phone)) {
             const place = network.place(index);
             context.fillStyle = faceColour(name);

@@ -362,8 +362,9 @@ export class Room {
 
     /** The attacker's blocks do not name their miner, but the attack's record tells which they are. She may add some while she publishes them. */
     named(block) {
-        const isHers = this.attackers.has(block.hash) || (this.attack && this.blocks.get(block.prev)?.miner === this.attackersName);
-        return block.miner || !isHers ? block : { ...block, miner: this.attackersName };
+        const isPublic = this.attack?.phase === "publishing" || (this.attack && this.moments.attack?.attack.verdict?.double_spent);
+        if (isPublic && !block.miner && block.height > this.attack.fork_height) this.attackers.add(block.hash);
+        return block.miner || !this.attackers.has(block.hash) ? block : { ...block, miner: this.attackersName };
     }
 
     /** Adds a line of news. The newest is the first. */
