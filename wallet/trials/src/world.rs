@@ -241,6 +241,7 @@ impl World {
             return said;
         }
         let crash = self.crash.take();
+        let knows_two_nodes = self.fault.is_some_and(|fault| fault.has_second);
         let mut typed = vec!["--wallet".to_owned(), self.path(&name)];
         let way = match self.light {
             _ if arguments.contains(&"--rpc") => Way::Typed,
@@ -263,7 +264,9 @@ impl World {
         }
         let arguments = arguments.iter().map(|argument| (*argument).to_owned()).collect();
         self.log.push(Done { wallet, arguments, said: said.clone() });
-        self.advice = commands_in(&said).into_iter().map(|command| (wallet, command)).collect();
+        // What is right for the second node's mempool can be too late for the first one's.
+        let advice = if knows_two_nodes { Vec::new() } else { commands_in(&said) };
+        self.advice = advice.into_iter().map(|command| (wallet, command)).collect();
         said
     }
 
