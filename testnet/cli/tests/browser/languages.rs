@@ -34,11 +34,6 @@ fn a_german_page_has_no_english_words() {
     room.click("#do-pay");
     let amount =
         |text: &str| room.browser.eval(&format!("document.querySelector('#pay [name=amount]').value = '{text}'"));
-    amount("20000000");
-    room.click("#pay button");
-    room.sees("why not", || {
-        room.browser.texts("#pay-answer.bad").concat().starts_with("So viel hat die Wallet nicht.")
-    });
     amount("2,5");
     room.click("#pay button");
     room.answered("#pay-answer");
@@ -57,4 +52,13 @@ fn a_german_page_has_no_english_words() {
     room.visit(&format!("{}/?language=en", room.web));
     assert_eq!(language(), "en");
     room.browser.no_complaints();
+
+    // This comes last, because the browser complains about each refusal.
+    room.visit(&format!("{}/?language=de", room.web));
+    room.click("#do-pay");
+    amount("20000000");
+    room.click("#pay button");
+    room.sees("why not", || {
+        room.browser.texts("#pay-answer.bad").concat().starts_with("So viel hat die Wallet nicht.")
+    });
 }
