@@ -10,7 +10,7 @@ use crate::network::support::{Net, until};
 fn usable(room: &RoomPage) -> usize {
     let only_shows = ".looks *, #payments *, #transfers *, #do-scenes, #close-block, #fresh-chain, \
         #whole-hashes, .guess *, #view-hash *, #signed *, \
-        #foot *, #view-more *, #view-class *, #latecomers, #mission *, #view-missions *, #view-lecture *, #view-notes *";
+        #foot *, #view-more *, #view-class *, #latecomers, .tale *, #mission *, #view-missions *, #view-lecture *, #view-notes *";
     room.browser.count(&format!("main :is(button, select, input):not(:disabled):not({only_shows})"))
 }
 
