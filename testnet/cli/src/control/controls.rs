@@ -97,12 +97,7 @@ impl Controls {
                 self.attack.start(&self.programs, &self.layout, *share, *confirmations, *steps)
             }
             Action::GoOn {} => self.go_on(),
-            Action::StopAttack {} => {
-                let stopped = self.attack.stop(&self.layout)?;
-                // The attack may have paused all miners, and now nobody would wake them.
-                self.hold(false);
-                Ok(stopped)
-            }
+            Action::StopAttack {} => self.stop_attack(),
             Action::Speed { factor } => {
                 self.set_speed(*factor)?;
                 Ok(self.with_obstacle(json!({ "factor": factor })))
@@ -135,6 +130,13 @@ impl Controls {
                 check_payment(&self.hub.clients(), &changed.map_err(Error::bad)?)
             }
         }
+    }
+
+    fn stop_attack(&self) -> Result<Value, Error> {
+        let stopped = self.attack.stop(&self.layout)?;
+        // The attack may have paused all miners, and now nobody would wake them.
+        self.hold(false);
+        Ok(stopped)
     }
 
     /// Saves the network as [`Layout::saved`]. All nodes stop until their files are copied. Returns when they answer again.

@@ -18,7 +18,7 @@ fn usable(room: &RoomPage) -> usize {
 fn without_the_token_nothing_can_be_controlled() {
     let Some(room) = RoomPage::start(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]) else { return };
     room.visit(&room.web);
-    room.sees("no control can be used", || usable(&room) == 0);
+    assert_eq!(usable(&room), 0);
     assert_eq!(room.browser.eval("document.getElementById('watching').hidden"), false);
     assert!(room.browser.texts("#watching")[0].starts_with("You are watching."));
     everything_is_in_sight(&room.browser, &[(1280, 720)], "watching");
