@@ -257,7 +257,9 @@ impl Wallet {
                 alive.insert(*txid);
                 continue;
             }
-            if sent.is_err_and(|error| error.is_unreachable()) {
+            // A payment that spends from a lost one is lost for the same reason.
+            let parent = payment.transaction.inputs.iter().find_map(|input| lost.get(&input.outpoint.txid).copied());
+            if parent.is_none() && sent.is_err_and(|error| error.is_unreachable()) {
                 // Nobody has refused it.
                 alive.insert(*txid);
                 let coins = payment.transaction.inputs.iter().map(|input| (input.outpoint, *txid));
@@ -292,8 +294,6 @@ impl Wallet {
                     "no node accepts your payment {txid} now, but it will be sent again: do not pay it twice; {way_out}"
                 ));
             } else if !seen.snapshot.is_behind {
-                // A payment that spends from a lost one is lost for the same reason.
-                let parent = coins.keys().find_map(|outpoint| lost.get(&outpoint.txid).copied());
                 let by = self.report_refused(nodes, payment, (&coins, parent), seen, &mut checked.changes);
                 lost.insert(*txid, by);
             }

@@ -34,6 +34,21 @@ fn a_late_replacement_reports_what_it_drops() {
 }
 
 #[test]
+fn a_child_is_reported_wherever_the_connection_breaks() {
+    let (mut world, alice, copy, _) = world();
+    let parent = pay(&mut world, alice, &["send", &nobody(1).to_string(), "70"]);
+    let child = pay(&mut world, alice, &["send", &nobody(2).to_string(), "6"]);
+    pay(&mut world, copy, &["cancel", &parent]);
+    world.mine(1);
+    for call in 4..=12 {
+        let wallet = world.copy(alice, &format!("broken-at-{call}"));
+        world.fault = Some(Fault { how: Break::Before, call: Some(call), stays_down: true, has_second: false });
+        world.run(wallet, &["balance"]);
+        assert!(entry(&mut world, wallet, &child)["ended"].is_object(), "call {call}");
+    }
+}
+
+#[test]
 fn forgotten_payments_from_policies_are_sent_again() {
     let (mut world, alice, _, bob) = world();
     let policy = world.ok(alice, &["policy", "add", "box", "me and after(height 5)"]);
