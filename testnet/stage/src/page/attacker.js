@@ -10,7 +10,8 @@ const LEAST_RADIUS = 64;
 /** The key of the attacker's place. */
 export const ATTACKER = "attacker";
 /** The people of a double spend. */
-export const [THIEF, MERCHANT] = ["alice", "bob"];
+export const THIEF = "alice";
+export const MERCHANT = "bob";
 
 /**
  * @typedef {object} Enemy
