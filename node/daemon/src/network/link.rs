@@ -97,7 +97,7 @@ impl Link {
         })
     }
 
-    /// The waiting messages. The driver must call this after each [`PeerEvent::Drained`].
+    /// The waiting messages. The driver must call this after each `PeerEvent::Drained`.
     pub fn backlog(&self) -> Backlog {
         self.waiting.is_notified.store(false, Ordering::Release);
         let moved_at = self.waiting.moved_at.load(Ordering::Relaxed);
