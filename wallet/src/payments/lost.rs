@@ -247,6 +247,7 @@ impl Wallet {
         let mut alive = BTreeSet::new();
         // Lost payments, and the transactions that spent their coins.
         let mut lost: BTreeMap<Txid, Option<Txid>> = BTreeMap::new();
+        let (mut accepted, mut stuck) = (Vec::new(), Vec::new());
         for txid in forgotten {
             let payment = &state.sent[txid];
             // The owner agreed to its fee when it was made.
@@ -255,6 +256,7 @@ impl Wallet {
             if sent.is_ok() {
                 self.note_resent(payment, &alive, checked);
                 alive.insert(*txid);
+                accepted.push(&payment.transaction);
                 continue;
             }
             // A payment that spends from a lost one is lost for the same reason.
@@ -290,13 +292,14 @@ impl Wallet {
                     None if !self.account.can_sign() => "the wallet that has the words can take it back".to_owned(),
                     None => format!("`wallet cancel {txid}` takes it back"),
                 };
-                notice::warning(format_args!(
-                    "no node accepts your payment {txid} now, but it will be sent again: do not pay it twice; {way_out}"
-                ));
+                stuck.push((&payment.transaction, way_out));
             } else if !seen.snapshot.is_behind {
                 let by = self.report_refused(nodes, payment, (&coins, parent), seen, &mut checked.changes);
                 lost.insert(*txid, by);
             }
+        }
+        for (payment, way_out) in stuck {
+            warn_of_stuck(payment, way_out, &accepted, &checked.changes);
         }
     }
 
@@ -435,13 +438,28 @@ impl Wallet {
     }
 }
 
+/// Warns about a payment that was refused, although the snapshot shows its coins as free. The snapshot is older than the payments that were
+/// `accepted` in the same look, and one of them may have taken the coins.
+fn warn_of_stuck(payment: &Transaction, way_out: String, accepted: &[&Transaction], changes: &ChangeSet) {
+    let txid = payment.txid();
+    // The owner hears that it is replaced.
+    if changes.ended.get(&txid).is_some_and(Option::is_some) {
+        return;
+    }
+    let rival = accepted.iter().find(|other| spends_any(other, &payment.inputs));
+    let way_out = rival.map_or(way_out, |rival| format!("your payment {} spends the same coins", rival.txid()));
+    notice::warning(format_args!(
+        "no node accepts your payment {txid} now, but it will be sent again: do not pay it twice; {way_out}"
+    ));
+}
+
+fn spends_any(transaction: &Transaction, inputs: &[Input]) -> bool {
+    transaction.inputs.iter().any(|input| inputs.iter().any(|other| other.outpoint == input.outpoint))
+}
+
 /// The first of these transactions that spends a coin of these inputs.
 fn find_rival(nodes: &mut Nodes, inputs: &[Input], txids: impl Iterator<Item = Txid>) -> Option<Transaction> {
-    txids.take(MAX_RIVALS).find_map(|txid| {
-        let found = nodes.raw_transaction(&txid).ok()?;
-        let spends = |input: &Input| inputs.iter().any(|other| other.outpoint == input.outpoint);
-        found.inputs.iter().any(spends).then_some(found)
-    })
+    txids.take(MAX_RIVALS).find_map(|txid| nodes.raw_transaction(&txid).ok().filter(|found| spends_any(found, inputs)))
 }
 
 /// The amount that each lock receives.

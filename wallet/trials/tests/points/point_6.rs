@@ -1,6 +1,7 @@
 //! No payment disappears without a report.
 
 use serde_json::Value;
+use tally_primitives::hash::Txid;
 use tally_trials::border::{Break, Fault};
 use tally_trials::node::nobody;
 
@@ -46,6 +47,25 @@ fn a_child_is_reported_wherever_the_connection_breaks() {
         world.run(wallet, &["balance"]);
         assert!(entry(&mut world, wallet, &child)["ended"].is_object(), "call {call}");
     }
+}
+
+#[test]
+fn no_advice_is_given_about_a_payment_that_is_replaced_in_the_same_look() {
+    let (mut world, alice, _, _) = world();
+    // The wallet sends forgotten payments in the order of their ids. The old one is refused if it comes second.
+    let old_came_second = (1..=20).any(|person| {
+        let old = pay(&mut world, alice, &["send", &nobody(person).to_string(), "1"]);
+        world.fault = Some(Fault { how: Break::Before, call: None, stays_down: false, has_second: false });
+        let new = world.ok(alice, &["bump", &old, "--yes"])["txid"].as_str().unwrap().to_owned();
+        world.forget();
+        let said = world.run(alice, &["balance"]);
+        assert_eq!(said.notices.len(), 1, "{said:?}");
+        assert!(said.notices[0].ends_with(&format!("It replaces {old}")), "{said:?}");
+        world.mine(1);
+        new.parse::<Txid>().unwrap() < old.parse().unwrap()
+    });
+    assert!(old_came_second);
+    assert_sound(world);
 }
 
 #[test]
