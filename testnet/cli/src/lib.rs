@@ -15,7 +15,7 @@
 //! | [`nodes`] | starts nodes, looks after them, and links them |
 //! | [`attack`] | the 51 % attack on real processes |
 //! | [`control`] | the control room: the page that shows the whole network, the controls, and the phones of a class |
-//! | [`labs`] | runs the labs of the simulator, and flips bits in real stores |
+//! | [`labs`] | runs the labs of the simulator and those with real nodes, and times this machine |
 //! | [`commands`] | the command line, with a file for each subcommand |
 
 mod attack;

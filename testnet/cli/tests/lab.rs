@@ -92,6 +92,9 @@ fn every_lab_is_listed() {
         "accounts",
         "bitflip",
         "cap",
+        "votes",
+        "encodings",
+        "balancer",
     ];
     assert_eq!(names, expected);
 }

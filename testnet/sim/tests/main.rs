@@ -4,6 +4,8 @@ mod bitflip;
 mod blocks;
 mod calls;
 mod cap;
+#[cfg(feature = "encodings")]
+mod encodings;
 mod labs;
 mod map_order;
 mod money;
@@ -17,6 +19,7 @@ mod relay;
 mod rounds;
 mod sync;
 mod upgrades;
+mod votes;
 mod worlds;
 
 use tally_sim::labs::{Effort, Lab, LabReport, Measurement};

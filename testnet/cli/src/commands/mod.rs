@@ -28,6 +28,7 @@ use crate::control::class::relay::{self, RelayArgs};
 use crate::control::class::student::{self, JoinArgs};
 use crate::control::remote::{self, WatchArgs};
 use crate::files::{Error, Layout};
+use crate::labs::timings::{self, TimingsArgs};
 use crate::labs::{self, LabArgs};
 use crate::network::MAX_RATE;
 use crate::terminal::written;
@@ -253,6 +254,8 @@ Examples:
     Join(JoinArgs),
     /// Measure simulated networks and compare them with theory
     Lab(LabArgs),
+    /// Time a hash, a signature, a disk and the network on this machine, beside well-known figures
+    Timings(TimingsArgs),
     /// Examine a node that you wrote, in any language, and name the rule that it breaks
     Examine(ExamineArgs),
     /// Make a worksheet to print, with questions about simulated networks and their solutions
@@ -279,6 +282,7 @@ pub fn run(args: Args) -> Result<(), Error> {
         Command::Relay(args) => return relay::run(&args),
         Command::Join(args) => return student::run(&args),
         Command::Lab(args) => return labs::run(args.lab),
+        Command::Timings(args) => return timings::run(&args),
         Command::Examine(args) => return examine::run(&args),
         Command::Worksheet(args) => return worksheet::run(&args),
         Command::Completions { shell } => {

@@ -107,6 +107,11 @@ pub enum Error {
     /// The real node of a lab does not do what the lab needs. `what` is a verb phrase.
     #[error("the lab's node {what}: {reason}")]
     LabNode { what: &'static str, reason: String },
+    #[error("the lab needs the proxy Caddy, and there is no program `caddy`")]
+    NoCaddy,
+    /// `what` is a verb phrase.
+    #[error("the lab's proxy Caddy {what}: {reason}")]
+    LabProxy { what: &'static str, reason: String },
     /// `what` is something that the system always has, such as "get random numbers".
     #[error("cannot {what}: {reason}")]
     System { what: &'static str, reason: String },
@@ -199,6 +204,10 @@ impl Error {
             Error::PortInUse { .. } => "choose another --base-port, or omit it to use free ports".to_owned(),
             Error::NoRouters { .. } => {
                 "routers need Linux, root, and the programs unshare, ip and nft (util-linux, iproute2, nftables)"
+                    .to_owned()
+            }
+            Error::NoCaddy => {
+                "install it: `sudo apt install caddy`, `brew install caddy`, or from caddyserver.com/download"
                     .to_owned()
             }
             Error::NotInStep { dir, .. } => format!("see {}/node-*/node.log", dir.display()),

@@ -7,8 +7,10 @@ use std::time::Instant;
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use serde_json::Value;
+use tally_process::lines::say;
 use tally_process::tally::typed;
 
+use super::balancer;
 use crate::files::Error;
 use crate::network::programs;
 use crate::terminal::{print_json, print_line};
@@ -61,6 +63,9 @@ const LABS: &[Entry] = &[
     Entry { name: "accounts", quick: &["--worlds", "10"] },
     Entry { name: "bitflip", quick: &["--worlds", "4", "--flips", "6"] },
     Entry { name: "cap", quick: &["--worlds", "80"] },
+    Entry { name: "votes", quick: &["--worlds", "100"] },
+    Entry { name: "encodings", quick: &[] },
+    Entry { name: "balancer", quick: &["--requests", "90"] },
 ];
 
 /// The result of a lab, as `--json` shows it.
@@ -97,6 +102,10 @@ pub(super) fn run(args: &AllArgs) -> Result<(), Error> {
     let started = Instant::now();
     let mut labs = Vec::new();
     for entry in LABS {
+        if entry.name == "balancer" && !balancer::has_caddy() {
+            say("note: the lab balancer is left out, because it needs the program caddy");
+            continue;
+        }
         let ran = entry.run(args)?;
         if !args.json {
             print_result(&ran)?;
@@ -119,9 +128,15 @@ pub(super) fn run(args: &AllArgs) -> Result<(), Error> {
 impl Entry {
     fn arguments(&self, args: &AllArgs) -> Vec<String> {
         let words = ["lab", self.name].into_iter().chain(if args.quick { self.quick } else { &[] }.iter().copied());
-        // All labs except `worlds` measure something, and would draw a plot.
-        let seed = if self.name == "worlds" { &["--first-seed"][..] } else { &["--no-plot", "--seed"] };
-        words.chain(seed.iter().copied()).map(str::to_owned).chain([args.seed.to_string()]).collect()
+        let seed = args.seed.to_string();
+        let options = match self.name {
+            // It draws no plot.
+            "worlds" => &["--first-seed", &seed][..],
+            // Its proxy has its own random numbers.
+            "balancer" => &["--no-plot"],
+            _ => &["--no-plot", "--seed", &seed],
+        };
+        words.chain(options.iter().copied()).map(str::to_owned).collect()
     }
 
     fn run(&self, args: &AllArgs) -> Result<Ran, Error> {

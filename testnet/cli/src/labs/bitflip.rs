@@ -8,28 +8,23 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use clap::Args as ClapArgs;
 use serde_json::Value;
-use tally_launch::NodeProcess;
-use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 use tally_process::lines::say;
-use tally_process::signals;
-use tally_process::system::{CommandExt, End, signal};
-use tally_rpc::client::{Client, ClientError, Timeouts};
+use tally_rpc::client::{Client, ClientError};
 use tally_sim::labs::bitflip::Bitflip;
 use tally_sim::labs::{Effort, Run};
 use tally_sim::testing;
 
 use super::measure::{MeasureArgs, on_all_cores};
+use super::real::{Ended, LIMIT, RealNode, catch_ctrl_c, known_address, refused, run_offline, wait};
 use crate::files::{Error, TemporaryDir};
 use crate::network::{Program, Programs};
 
@@ -58,17 +53,14 @@ pub struct BitflipArgs {
 /// Worlds of the part with simulated connections.
 const WORLDS: usize = 20;
 
-/// Becomes true with Ctrl-C. We then stop the nodes and remove the files before we exit.
-static INTERRUPTED: AtomicBool = AtomicBool::new(false);
-
 pub(super) fn run(args: &BitflipArgs) -> Result<(), Error> {
     let BitflipArgs { bits, trials, flips, measure } = args;
     // First, so that a missing program is reported before the work.
     let node = if *flips == 0 { None } else { Some(Programs::find()?.node) };
     let mut report = measure.report(&Bitflip { trials: *trials as usize }, WORLDS, bits)?;
     if let Some(node) = node {
-        signals::on_stop(|| INTERRUPTED.store(true, Ordering::Relaxed)).map_err(Error::system("catch Ctrl-C"))?;
-        let outcomes = damage(&node, measure.seed, *flips as usize, measure.json)?;
+        catch_ctrl_c()?;
+        let outcomes = damage(&node, measure.seed, *flips as usize, measure.output.json)?;
         let count = |outcome| outcomes.iter().filter(|other| **other == outcome).count();
         let wrong =
             outcomes.iter().filter_map(|outcome| if let Judgement::Wrong(what) = outcome { Some(what) } else { None });
@@ -88,7 +80,7 @@ pub(super) fn run(args: &BitflipArgs) -> Result<(), Error> {
         }
         wrong.iter().for_each(|wrong| say(&format!("wrong: {wrong}")));
     }
-    measure.finish(&report)
+    measure.output.finish(&report)
 }
 
 /// The parts of a data directory that make up the store. The others are the node's identity and lists of peers.
@@ -124,7 +116,7 @@ fn damage(program: &Program, seed: u64, flips: usize, for_machines: bool) -> Res
     let dir = TemporaryDir::new("bitflip", false)?;
     let (good, clean) = (dir.path().join("good"), dir.path().join("clean"));
     fs::create_dir(&good).map_err(Error::file("make the directory", &good))?;
-    let node = RealNode::start_sound(program, &good)?;
+    let node = RealNode::start_sound(program, &good, None)?;
     let truth = make_chain(&node.client)?;
     node.stop()?;
     for part in STORE {
@@ -132,7 +124,7 @@ fn damage(program: &Program, seed: u64, flips: usize, for_machines: bool) -> Res
     }
     let mut files = BTreeMap::new();
     list(&clean, &clean, &mut files)?;
-    let peer = RealNode::start_sound(program, &good)?;
+    let peer = RealNode::start_sound(program, &good, None)?;
     let laboratory = Laboratory { program, dir: dir.path(), clean, files, truth, peer: peer.listen };
     let effort = Effort { seed, worlds: 1 };
     on_all_cores("stores", flips, for_machines, |number| laboratory.flip(number, effort.run(number)))
@@ -163,13 +155,13 @@ impl Laboratory<'_> {
 
     fn judge(&self, data: &Path) -> Result<Judgement, Error> {
         let check = run_offline(self.program, &["check"], data)?;
-        let mut refused = false;
+        let mut is_refused = false;
         if !check.is_ok {
             let repair = run_offline(self.program, &["check", "--repair"], data)?;
             if let Some(broken) = [&check, &repair].into_iter().find(|ended| !ended.is_clear()) {
                 return Ok(crashed("check", broken));
             }
-            refused = !repair.is_ok;
+            is_refused = !repair.is_ok;
         }
         let mut node = match RealNode::start(self.program, data, Some(self.peer))? {
             Ok(node) => node,
@@ -192,7 +184,7 @@ impl Laboratory<'_> {
             }
         };
         Ok(match compared {
-            Ok(()) if refused => Judgement::Refused,
+            Ok(()) if is_refused => Judgement::Refused,
             Ok(()) if check.is_ok => Judgement::Harmless,
             Ok(()) => Judgement::Repaired,
             Err(outcome) => outcome,
@@ -290,9 +282,7 @@ struct Truth {
 fn make_chain(client: &Client) -> Result<Truth, Error> {
     let made = || -> Result<Truth, ClientError> {
         let params = Params::devnet();
-        // Everybody knows the key: these coins are worth nothing.
-        let lock = testing::lock_of(&testing::rich_key());
-        let address = Address::new(params.address_prefix.clone(), lock);
+        let (lock, address) = (testing::lock_of(&testing::rich_key()), known_address());
         client.generate(EMPTY_BLOCKS, &address)?;
         let mut owned = client.address_utxos(std::slice::from_ref(&address))?.utxos;
         // The oldest coins can be spent first.
@@ -312,7 +302,7 @@ fn make_chain(client: &Client) -> Result<Truth, Error> {
         let blocks = (0..=height).map(block).collect::<Result<_, ClientError>>()?;
         Ok(Truth { tip, blocks, coins: coins(client)? })
     };
-    made().map_err(|error| node_failed("refuses", &error.to_string()))
+    made().map_err(refused)
 }
 
 fn raw_block(client: &Client, hash: &BlockHash) -> Result<String, ClientError> {
@@ -322,106 +312,4 @@ fn raw_block(client: &Client, hash: &BlockHash) -> Result<String, ClientError> {
 fn coins(client: &Client) -> Result<(u64, Amount, String), ClientError> {
     let info = client.tx_out_set_info()?;
     Ok((info.txouts, info.total_amount, info.hash_serialized))
-}
-
-/// No node needs more time for anything, even on a busy machine.
-const LIMIT: Duration = Duration::from_secs(120);
-/// Between two looks at a node.
-const PAUSE: Duration = Duration::from_millis(5);
-
-struct Ended {
-    pub is_ok: bool,
-    pub errors: String,
-}
-
-impl Ended {
-    /// Whether it succeeded, or reported an error as it should, without a panic.
-    fn is_clear(&self) -> bool {
-        self.is_ok || (self.errors.contains("error: ") && !self.errors.contains("panicked"))
-    }
-}
-
-/// Runs a command of the node program that works without a running node, such as `check`.
-fn run_offline(program: &Program, words: &[&str], data: &Path) -> Result<Ended, Error> {
-    let mut command = node_command(program);
-    command.args(words).args(["--network", "devnet", "--json", "--data-dir"]).arg(data);
-    let output = command.output().map_err(program.start_error())?;
-    Ok(Ended { is_ok: output.status.success(), errors: String::from_utf8_lossy(&output.stderr).into_owned() })
-}
-
-/// The node gets a process group of its own, so that Ctrl-C reaches only us and we can stop it in order.
-fn node_command(program: &Program) -> Command {
-    let mut command = program.command();
-    command.stdin(Stdio::null()).process_group(0);
-    command
-}
-
-#[derive(Debug)]
-struct RealNode {
-    process: NodeProcess,
-    pub client: Client,
-    pub listen: SocketAddr,
-}
-
-impl RealNode {
-    /// Starts a node and waits until it answers or ends.
-    fn start(
-        program: &Program,
-        data: &Path,
-        connect: Option<SocketAddr>,
-    ) -> Result<Result<Box<RealNode>, Ended>, Error> {
-        let mut command = tally_launch::run(node_command(program), "devnet", data);
-        command.args(["--log", "warn"]);
-        if let Some(peer) = connect {
-            command.arg("--connect").arg(peer.to_string());
-        }
-        let mut process = NodeProcess::start(command, data, &data.with_extension("log"))?;
-        let end = Instant::now() + LIMIT;
-        loop {
-            if let Ok(Some(status)) = process.status() {
-                return Ok(Err(Ended { is_ok: status.success(), errors: process.log() }));
-            }
-            if let Some(file) = process.ready() {
-                let client = process.client(&file, Timeouts::default());
-                return Ok(Ok(Box::new(RealNode { process, client, listen: file.listen })));
-            }
-            wait(end, "does not start")?;
-        }
-    }
-
-    /// Starts a node whose store has no damage, so that it is an error if the node ends.
-    fn start_sound(program: &Program, data: &Path) -> Result<Box<RealNode>, Error> {
-        RealNode::start(program, data, None)?.map_err(|ended| node_failed("does not start", &ended.errors))
-    }
-
-    /// Asks the node to stop, and waits for its end. Then its store is complete.
-    fn stop(mut self) -> Result<(), Error> {
-        signal(self.process.pid(), End::Ask);
-        let end = Instant::now() + LIMIT;
-        while self.runs() {
-            wait(end, "does not stop")?;
-        }
-        Ok(())
-    }
-
-    fn runs(&mut self) -> bool {
-        matches!(self.process.status(), Ok(None))
-    }
-}
-
-/// Waits for a moment. Fails after the time `end`, or after Ctrl-C.
-fn wait(end: Instant, what: &'static str) -> Result<(), Error> {
-    if INTERRUPTED.load(Ordering::Relaxed) {
-        return Err(Error::Interrupted);
-    }
-    if Instant::now() >= end {
-        return Err(node_failed(what, &format!("waited {} s", LIMIT.as_secs())));
-    }
-    std::thread::sleep(PAUSE);
-    Ok(())
-}
-
-fn node_failed(what: &'static str, reason: &str) -> Error {
-    let last = reason.trim().lines().last().unwrap_or_default().to_owned();
-    Error::LabNode { what, reason: last }
 }

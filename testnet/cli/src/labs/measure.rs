@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::Args as ClapArgs;
 use rayon::iter::{FromParallelIterator, IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
-use tally_sim::labs::{Effort, Lab, LabReport, Measurement, Row};
+use tally_sim::labs::{Effort, Lab, LabReport, Measurement, Row, whole};
 
 use super::plot;
 use crate::files::{self, Error};
@@ -35,6 +35,12 @@ pub struct MeasureArgs {
     /// Simulated worlds for each point [default: enough for a clear answer]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(2..=100_000))]
     pub worlds: Option<u32>,
+    #[command(flatten)]
+    pub output: OutputArgs,
+}
+
+#[derive(Clone, Debug, ClapArgs)]
+pub struct OutputArgs {
     /// SVG file for the plot [default: lab-NAME.svg in the current directory]
     #[arg(long, value_name = "FILE")]
     pub plot: Option<PathBuf>,
@@ -49,40 +55,53 @@ pub struct MeasureArgs {
 impl MeasureArgs {
     /// Runs a lab that usually simulates this many worlds for each point.
     pub(super) fn run<L: Lab>(&self, lab: &L, worlds: usize, points: &[L::Point]) -> Result<(), Error> {
-        self.finish(&self.report(lab, worlds, points)?)
+        self.output.finish(&self.report(lab, worlds, points)?)
     }
 
     pub(super) fn report<L: Lab>(&self, lab: &L, worlds: usize, points: &[L::Point]) -> Result<LabReport, Error> {
-        // Refuse now, not after the work.
-        self.plot.as_deref().map_or(Ok(()), refuse_other_file)?;
+        self.output.check()?;
         let worlds = self.worlds.map_or(worlds, |worlds| worlds as usize);
         let measurement = Measurement { lab, effort: Effort { seed: self.seed, worlds }, points };
         let samples: Vec<L::Sample> =
-            on_all_cores("worlds", measurement.runs(), self.json, |number| measurement.run(number));
+            on_all_cores("worlds", measurement.runs(), self.output.json, |number| measurement.run(number));
         Ok(measurement.conclude(&samples))
+    }
+}
+
+impl OutputArgs {
+    /// Refuses a file for the plot before the work, and not after it.
+    pub(super) fn check(&self) -> Result<(), Error> {
+        self.plot.as_deref().map_or(Ok(()), refuse_other_file)
     }
 
     /// Draws and prints a report. Fails if the lab failed.
     pub(super) fn finish(&self, report: &LabReport) -> Result<(), Error> {
-        let drawn = self.draw(report);
-        // The results took long, so print them even if the plot cannot be written.
-        if self.json { print_json(&to_json(report)) } else { print_report(report) }?;
-        if let Some(path) = drawn?
-            && !self.json
-        {
-            print_line(&format!("plot: {path}"))?;
-        }
+        self.finish_with(report, &plot::draw(&report.plot), &[])
+    }
+
+    /// The same with a drawing of the lab's own, and with lines for people below the tables.
+    pub(super) fn finish_with(&self, report: &LabReport, drawing: &str, notes: &[String]) -> Result<(), Error> {
+        let print = || if self.json { print_json(&to_json(report)) } else { print_report(report, notes) };
+        self.show(&format!("lab-{}.svg", report.lab), drawing, print)?;
         if report.pass() { Ok(()) } else { Err(Error::LabFailed { lab: report.lab }) }
     }
 
-    fn draw(&self, report: &LabReport) -> Result<Option<String>, Error> {
-        if self.no_plot {
-            return Ok(None);
-        }
-        let path = self.plot.clone().unwrap_or_else(|| format!("lab-{}.svg", report.lab).into());
-        refuse_other_file(&path)?;
-        fs::write(&path, plot::draw(&report.plot)).map_err(Error::file("write", &path))?;
-        Ok(Some(path.display().to_string()))
+    /// Writes a drawing, usually to the file `name`, and prints the results.
+    pub(super) fn show(
+        &self,
+        name: &str,
+        drawing: &str,
+        print: impl FnOnce() -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let path = (!self.no_plot).then(|| self.plot.clone().unwrap_or_else(|| name.into()));
+        let drawn = path.as_ref().map_or(Ok(()), |path| {
+            refuse_other_file(path)?;
+            fs::write(path, drawing).map_err(Error::file("write", path))
+        });
+        // The results took long, so print them even if the plot cannot be written.
+        print()?;
+        drawn?;
+        path.filter(|_| !self.json).map_or(Ok(()), |path| print_line(&format!("plot: {}", path.display())))
     }
 }
 
@@ -108,7 +127,7 @@ fn to_json(report: &LabReport) -> Value {
     };
     let row = |row: &Row| {
         let mut object = result(row);
-        object[report.parameter] = json!(row.at);
+        object[report.parameter] = name_of(report, row).map_or(json!(row.at), Value::from);
         object.as_object_mut().into_iter().for_each(|object| object.extend(row.more.iter().map(named)));
         object
     };
@@ -120,18 +139,29 @@ fn to_json(report: &LabReport) -> Value {
     object
 }
 
-fn print_report(report: &LabReport) -> Result<(), Error> {
+fn name_of(report: &LabReport, row: &Row) -> Option<&'static str> {
+    report.names.get(whole(row.at)).copied()
+}
+
+/// The first cell of a row.
+fn point_of(report: &LabReport, row: &Row) -> String {
+    name_of(report, row).map_or_else(|| number(row.at), str::to_owned)
+}
+
+fn print_report(report: &LabReport, notes: &[String]) -> Result<(), Error> {
     print_line(&format!("{}: {}", report.lab, report.quantity))?;
     let heading = [report.parameter, "measured", "95 % interval", "theory", ""];
     let mut table: Vec<Vec<String>> = vec![heading.map(str::to_owned).to_vec()];
     for row in &report.rows {
         let interval = format!("{} … {}", number(row.interval.0), number(row.interval.1));
-        let cells = [number(row.at), number(row.measured), interval, number(row.theory), verdict(row.pass).to_owned()];
+        let cells =
+            [point_of(report, row), number(row.measured), interval, number(row.theory), verdict(row.pass).to_owned()];
         table.push(cells.to_vec());
     }
     aligned(&table, |_| true).iter().try_for_each(|line| print_line(line))?;
     print_further_figures(report)?;
     report.figures.iter().try_for_each(|(name, value)| print_line(&format!("{name}: {}", number(*value))))?;
+    notes.iter().try_for_each(|note| print_line(note))?;
     print_line(&format!("{}: {}", verdict(report.pass()), report.rule))
 }
 
@@ -146,7 +176,7 @@ fn print_further_figures(report: &LabReport) -> Result<(), Error> {
     let mut table: Vec<Vec<String>> = vec![std::iter::once(report.parameter.to_owned()).chain(names).collect()];
     for row in &report.rows {
         let figures = row.more.iter().map(|(_, value)| number(*value));
-        table.push(std::iter::once(number(row.at)).chain(figures).collect());
+        table.push(std::iter::once(point_of(report, row)).chain(figures).collect());
     }
     if first.more.len() > MAX_FIGURES_BESIDE {
         table = transposed(&table);
@@ -167,6 +197,9 @@ fn verdict(pass: bool) -> &'static str {
 
 /// Four significant digits.
 fn number(value: f64) -> String {
+    if value == f64::INFINITY {
+        return "∞".to_owned();
+    }
     let digits = if value == 0.0 || value.fract() == 0.0 {
         0
     } else {

@@ -1,9 +1,13 @@
 //! `testnet lab`: questions about networks, answered by the simulator. [`tally_sim::labs`] has the labs themselves. Here is the command line of each.
 
 mod all;
+mod balancer;
 mod bitflip;
+mod encodings;
 mod measure;
 mod plot;
+mod real;
+pub mod timings;
 mod worlds;
 
 use std::ops::RangeInclusive;
@@ -30,11 +34,14 @@ use tally_sim::labs::selfish::Selfish;
 use tally_sim::labs::spv::{MAX_TRANSACTIONS, Spv};
 use tally_sim::labs::upgrade::Upgrade;
 use tally_sim::labs::utxo::Utxo;
+use tally_sim::labs::votes::Votes;
 
 use crate::files::Error;
 use crate::terminal::{print_json, print_line};
 use all::AllArgs;
+use balancer::BalancerArgs;
 use bitflip::BitflipArgs;
+use encodings::EncodingsArgs;
 use measure::MeasureArgs;
 use worlds::{ReplayArgs, WorldsArgs};
 
@@ -334,6 +341,30 @@ Examples:
         #[command(flatten)]
         measure: MeasureArgs,
     },
+    /// Voting instead of mining (BFT, proof of stake): nothing is undone in a partition, but who must wait?
+    #[command(after_help = "\
+Examples:
+  testnet lab votes
+  testnet lab votes --minority 4,5               neither side has a quorum
+  testnet lab votes --minority 3 --traitors 4    more than a third lies
+  testnet lab votes --minority 3 --stake 5       three rich validators against seven")]
+    Votes {
+        /// Number of validators on the smaller side, out of ten, a row for each
+        #[arg(long, value_name = "M,…", value_delimiter = ',', default_value = "0,1,2,3", value_parser = count(0..=5))]
+        minority: Vec<usize>,
+        /// Validators of the larger side that vote on both sides
+        #[arg(long, value_name = "F", default_value_t = 0, value_parser = count(0..=4))]
+        traitors: usize,
+        /// Stake of each validator on the smaller side; the others have 1
+        #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
+        stake: u32,
+        #[command(flatten)]
+        measure: MeasureArgs,
+    },
+    /// Encodings: how many spellings one payment has in Protobuf, CBOR, JSON and Tallystick
+    Encodings(EncodingsArgs),
+    /// Load balancing: three real nodes behind one address, with health checks and a blue-green upgrade (needs Caddy)
+    Balancer(BalancerArgs),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -392,6 +423,11 @@ pub(super) fn run(lab: LabCommand) -> Result<(), Error> {
         LabCommand::Cap { minority, blocks, confirmations, measure } => {
             measure.run(&Cap { minority, blocks }, 300, &confirmations)
         }
+        LabCommand::Votes { minority, traitors, stake, measure } => {
+            measure.run(&Votes { traitors, stake }, 500, &minority)
+        }
+        LabCommand::Encodings(args) => encodings::run(&args),
+        LabCommand::Balancer(args) => balancer::run(&args),
     }
 }
 

@@ -5,8 +5,8 @@ use std::fmt::Write;
 
 use tally_sim::labs::{Axis, Plot, Point, Series};
 
-const WIDTH: f64 = 720.0;
-const HEIGHT: f64 = 440.0;
+pub const WIDTH: f64 = 720.0;
+pub const HEIGHT: f64 = 440.0;
 const LEFT: f64 = 70.0;
 const RIGHT: f64 = 20.0;
 const TOP: f64 = 40.0;
@@ -14,8 +14,8 @@ const BOTTOM: f64 = 56.0;
 const LEGEND_LINE: f64 = 18.0;
 
 /// Axes, grid and text.
-const GREY: &str = "#808080";
-const COLOURS: [&str; 4] = ["#1f8fd6", "#d9702b", "#2f9e5b", "#a05fc4"];
+pub const GREY: &str = "#808080";
+pub const COLOURS: [&str; 4] = ["#1f8fd6", "#d9702b", "#2f9e5b", "#a05fc4"];
 
 /// Marks are 1, 2 or 5 times a power of ten apart.
 const STEPS: [f64; 3] = [1.0, 2.0, 5.0];
@@ -72,8 +72,7 @@ pub fn draw(plot: &Plot) -> String {
     let heights = points().flat_map(|point| [Some(point.y), point.interval.map(|(_, high)| high)]).flatten();
     let x = Scale::new(plot.x, points().map(|point| point.x), LEFT, WIDTH - RIGHT);
     let y = Scale::new(plot.y, heights, HEIGHT - BOTTOM, TOP);
-    let mut svg = format!("{}{}</title>\n", opening(), escape(plot.title));
-    text(&mut svg, (LEFT, TOP - 18.0), "start", plot.title);
+    let mut svg = begin(plot.title);
     axes(&mut svg, &x, &y);
     let legend_top = legend_top(plot, &x, &y);
     for (number, series) in plot.series.iter().enumerate() {
@@ -89,7 +88,47 @@ pub fn draw(plot: &Plot) -> String {
     svg
 }
 
-/// Whether a file holds a drawing that [`draw`] made.
+/// A figure with its name, for [`draw_bars`].
+pub struct Bar {
+    pub name: String,
+    /// From 0 to 1.
+    pub length: f64,
+    /// The figure as text.
+    pub label: String,
+    pub colour: &'static str,
+}
+
+/// Bars below each other. Each mark of the axis has its place, from 0 to 1, and its text.
+pub fn draw_bars(title: &str, bars: &[Bar], marks: &[(f64, &str)]) -> String {
+    let (left, bottom) = (290.0, HEIGHT - 30.0);
+    let place = |part: f64| left + part.clamp(0.0, 1.0) * (WIDTH - 70.0 - left);
+    let mut svg = begin(title);
+    for (part, mark) in marks {
+        rule(&mut svg, (place(*part), TOP), (place(*part), bottom), 0.25);
+        text(&mut svg, (place(*part), bottom + 18.0), "middle", mark);
+    }
+    let step = (bottom - TOP) / bars.len() as f64;
+    for (number, bar) in bars.iter().enumerate() {
+        let middle = TOP + step * (number as f64 + 0.5);
+        text(&mut svg, (left - 8.0, middle + 4.0), "end", &bar.name);
+        rectangle(&mut svg, (left, middle - 8.0), (place(bar.length) - left + 1.0, 16.0), bar.colour);
+        text(&mut svg, (place(bar.length) + 7.0, middle + 4.0), "start", &bar.label);
+    }
+    svg + "</svg>\n"
+}
+
+/// The start of a drawing, up to its title.
+pub fn begin(title: &str) -> String {
+    let mut svg = format!("{}{}</title>\n", opening(), escape(title));
+    text(&mut svg, (LEFT, TOP - 18.0), "start", title);
+    svg
+}
+
+pub fn rectangle(svg: &mut String, (left, top): (f64, f64), (width, height): (f64, f64), colour: &str) {
+    let _ = writeln!(svg, "<path d=\"M{left:.1} {top:.1}h{width:.1}v{height}H{left:.1}z\" fill=\"{colour}\"/>");
+}
+
+/// Whether a file holds a drawing of this module.
 pub fn is_drawing(content: &[u8]) -> bool {
     content.starts_with(opening().as_bytes())
 }
@@ -177,7 +216,7 @@ fn rule(svg: &mut String, from: (f64, f64), to: (f64, f64), opacity: f64) {
     );
 }
 
-fn text(svg: &mut String, at: (f64, f64), anchor: &str, text: &str) {
+pub fn text(svg: &mut String, at: (f64, f64), anchor: &str, text: &str) {
     let _ = writeln!(svg, "<text x=\"{:.1}\" y=\"{:.1}\" text-anchor=\"{anchor}\">{}</text>", at.0, at.1, escape(text));
 }
 

@@ -30,6 +30,8 @@
 //! | [`selfish`] | what a miner earns by withholding blocks, and the best way to do it |
 //! | [`upgrade`] | how long new rules take, and what a hard fork does |
 //! | [`cap`] | what clients can read and write during a partition, and what holds afterwards |
+//! | [`votes`], [`streamlet`] | what the same partition does to a network that votes instead of mining |
+//! | `encodings` | how many spellings a payment has in Protobuf, CBOR, JSON and here (feature `encodings`) |
 //! | [`bitflip`] | which flipped bits a checksum detects |
 //! | [`utxo`], [`accounts`], [`ledgers`] | the same payments with coins and with accounts |
 
@@ -39,6 +41,8 @@ pub mod cap;
 pub mod churn;
 pub mod double_spend;
 pub mod eclipse;
+#[cfg(feature = "encodings")]
+pub mod encodings;
 pub mod fees;
 pub mod gossip;
 pub mod intervals;
@@ -54,8 +58,10 @@ pub mod routers;
 pub mod selfish;
 pub mod spv;
 pub mod statistics;
+pub mod streamlet;
 pub mod upgrade;
 pub mod utxo;
+pub mod votes;
 
 use serde::Serialize;
 use tally_node_core::input::Random;
@@ -179,7 +185,7 @@ impl<L: Lab> Measurement<'_, L> {
         let About { lab, parameter, quantity, rule, title, x, y } = L::ABOUT;
         let figures = self.lab.figures(&rows, samples);
         let plot = Plot { title, x, y, series: self.lab.series(&rows, samples) };
-        LabReport { lab, seed, parameter, quantity, rule, rows, figures, plot }
+        LabReport { lab, seed, parameter, names: &[], quantity, rule, rows, figures, plot }
     }
 }
 
@@ -204,6 +210,11 @@ impl Row {
         Row { at, measured: measured.value(), theory, interval: measured.printed(), pass, more: Vec::new() }
     }
 
+    /// A figure that does not depend on chance.
+    pub fn exact(at: f64, measured: f64, theory: f64, pass: bool) -> Row {
+        Row { at, measured, theory, interval: (measured, measured), pass, more: Vec::new() }
+    }
+
     pub fn with(self, figures: impl Into<Figures>) -> Row {
         Row { more: figures.into(), ..self }
     }
@@ -215,6 +226,8 @@ pub struct LabReport {
     pub lab: &'static str,
     pub seed: u64,
     pub parameter: &'static str,
+    /// The values of a parameter that is not a number. [`Row::at`] is then a place in this list.
+    pub names: &'static [&'static str],
     pub quantity: &'static str,
     pub rule: &'static str,
     /// A row for each point. The last is the headline.

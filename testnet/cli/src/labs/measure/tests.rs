@@ -16,6 +16,7 @@ fn report(passes: &[bool]) -> LabReport {
         lab: "made up",
         seed: 9,
         parameter: "nodes",
+        names: &[],
         quantity: "nothing",
         rule: "none",
         rows: passes.iter().map(row).collect(),

@@ -1,0 +1,276 @@
+//! `testnet lab balancer`: three real nodes behind one address, with the proxy Caddy in front. A visitor asks for the height again and again.
+//!
+//! **Going back in time.** One of n nodes is a block behind. An answer is older than the one before it if it comes from that node, and the last one
+//! did not. With round robin that is every n-th answer, with random choice a share of (1/n) · (1 − 1/n), and with sticky sessions none.
+//!
+//! **Lost answers.** With one of n nodes dead, round robin loses every n-th answer. With health checks it loses none, once the proxy has noticed.
+//! New nodes that take over only when they are in step (blue-green) lose none either.
+
+use std::fs::{self, File};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use clap::Args as ClapArgs;
+use serde_json::Value;
+use tally_process::system::CommandExt;
+use tally_sim::labs::{Axis, LabReport, Plot, Row, Share};
+use ureq::Agent;
+
+use super::measure::OutputArgs;
+use super::plot::{self, Bar, COLOURS};
+use super::real::{LIMIT, RealNode, catch_ctrl_c, go_on, wait};
+use crate::files::{Error, TemporaryDir};
+use crate::network::{Program, Programs};
+
+#[derive(Clone, Debug, ClapArgs)]
+#[command(after_help = "\
+Examples:
+  testnet lab balancer
+  testnet lab balancer --requests 3000 --json
+
+It starts its own nodes and its own Caddy, on free ports of this machine.")]
+pub struct BalancerArgs {
+    /// Requests of the visitor in each experiment
+    #[arg(long, value_name = "N", default_value_t = 300, value_parser = clap::value_parser!(u32).range(30..=100_000))]
+    pub requests: u32,
+    #[command(flatten)]
+    pub output: OutputArgs,
+}
+
+const NAMES: [&str; 6] = [
+    "one node behind, round robin",
+    "one node behind, random",
+    "one node behind, sticky",
+    "one node dead, round robin",
+    "one node dead, health checks",
+    "blue-green upgrade",
+];
+const TITLE: &str = "Answers that go back in time, or get lost";
+
+const ROUND_ROBIN: &str = "lb_policy round_robin";
+const CHECKED: &str = "lb_policy round_robin\nhealth_uri /health\nhealth_interval 250ms";
+
+pub(super) fn run(args: &BalancerArgs) -> Result<(), Error> {
+    args.output.check()?;
+    let program = Programs::find()?.node;
+    if !has_caddy() {
+        return Err(Error::NoCaddy);
+    }
+    catch_ctrl_c()?;
+    let dir = TemporaryDir::new("balancer", false)?;
+    let rows = experiment(&program, dir.path(), args.requests as usize)?;
+    let bar = |(row, name): (&Row, &str)| {
+        let label = format!("{:.0} %", 100.0 * row.measured);
+        Bar { name: name.to_owned(), length: 2.0 * row.measured, label, colour: COLOURS[0] }
+    };
+    let bars: Vec<Bar> = rows.iter().zip(NAMES).map(bar).collect();
+    let report = LabReport {
+        lab: "balancer",
+        seed: 0,
+        parameter: "experiment",
+        names: &NAMES,
+        quantity: "share of a visitor's answers that are lost, or older than the one before (three real nodes behind Caddy)",
+        rule: "theory not refuted with 99.9 % (binomial), and exactly none where it says none",
+        rows,
+        figures: Vec::new(),
+        plot: Plot { title: TITLE, x: Axis::linear("share"), y: Axis::linear("experiment"), series: Vec::new() },
+    };
+    args.output.finish_with(&report, &plot::draw_bars(TITLE, &bars, &[(0.0, "0"), (0.5, "25 %"), (1.0, "50 %")]), &[])
+}
+
+fn experiment(program: &Program, dir: &Path, requests: usize) -> Result<Vec<Row>, Error> {
+    let start = |name: &str, peer: Option<&RealNode>| {
+        RealNode::start_sound(program, &dir.join(name), peer.map(|peer| peer.listen))
+    };
+    // The third node has no peers, so it misses the block. It does not know that, and reports that it is healthy.
+    let first = start("blue-1", None)?;
+    let (second, third) = (start("blue-2", Some(&first))?, start("blue-3", None)?);
+    first.mine()?;
+    second.catch_up_with(&first)?;
+    let blue = [first.web, second.web, third.web];
+    let mut proxy = Proxy::start(dir, &blue)?;
+    let mut rows = Vec::new();
+    for (settings, theory) in [(ROUND_ROBIN, 1.0 / 3.0), ("lb_policy random", 2.0 / 9.0), ("lb_policy ip_hash", 0.0)] {
+        proxy.change(&blue, settings)?;
+        rows.push(proxy.visitor.ask_while(|asked| asked < requests)?.row(rows.len(), theory));
+    }
+
+    drop(third);
+    for (settings, theory) in [(ROUND_ROBIN, 1.0 / 3.0), (CHECKED, 0.0)] {
+        proxy.change(&blue, settings)?;
+        if settings == CHECKED {
+            proxy.wait_for_a_check()?;
+        }
+        rows.push(proxy.visitor.ask_while(|asked| asked < requests)?.row(rows.len(), theory));
+    }
+
+    let answers = upgrade(&mut proxy, [*first, *second], start, requests)?;
+    rows.push(answers.row(rows.len(), 0.0));
+    Ok(rows)
+}
+
+/// Blue-green: new nodes start beside the old ones and catch up. Then the proxy changes over, and the old ones stop when they have nothing more to
+/// answer. The visitor asks all the time, and makes `requests` more afterwards.
+fn upgrade(
+    proxy: &mut Proxy,
+    blue: [RealNode; 2],
+    start: impl Fn(&str, Option<&RealNode>) -> Result<Box<RealNode>, Error>,
+    requests: usize,
+) -> Result<Answers, Error> {
+    let (visitor, so_far, last) = (proxy.visitor.clone(), AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
+    let change_over = || {
+        let green = ["green-1", "green-2", "green-3"].into_iter().map(|name| start(name, Some(&blue[0])));
+        let green = green.collect::<Result<Vec<_>, Error>>()?;
+        green.iter().try_for_each(|node| node.catch_up_with(&blue[0]))?;
+        proxy.change(&green.iter().map(|node| node.web).collect::<Vec<_>>(), CHECKED)?;
+        // One request may be on its way, and the next may still use the old connection.
+        let drained = so_far.load(Ordering::Relaxed) + 2;
+        proxy.wait_until("does not answer", |_| so_far.load(Ordering::Relaxed) >= drained)?;
+        blue.into_iter().try_for_each(RealNode::stop).map(|()| green)
+    };
+    let goes_on = |asked| {
+        so_far.store(asked, Ordering::Relaxed);
+        asked < last.load(Ordering::Relaxed)
+    };
+    thread::scope(|scope| {
+        let visit = scope.spawn(|| visitor.ask_while(goes_on));
+        let green = change_over();
+        last.store(so_far.load(Ordering::Relaxed) + requests, Ordering::Relaxed);
+        let answers = visit.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        green.and(answers)
+    })
+}
+
+#[derive(Default)]
+struct Answers {
+    asked: usize,
+    older: usize,
+    lost: usize,
+}
+
+impl Answers {
+    fn row(&self, place: usize, theory: f64) -> Row {
+        let bad = Share { hits: self.older + self.lost, trials: self.asked };
+        let counts = [("asked", self.asked), ("older", self.older), ("lost", self.lost)];
+        Row::new(place as f64, &bad, theory, bad.is_credible(theory))
+            .with(counts.map(|(name, count)| (name, count as f64)))
+    }
+}
+
+/// Somebody who reloads a page at the proxy's address.
+#[derive(Clone)]
+struct Visitor {
+    agent: Agent,
+    url: String,
+}
+
+impl Visitor {
+    fn height(&self) -> Option<u64> {
+        let answer = match self.agent.get(&self.url).call() {
+            // A proxy may close a connection just as a request sets out. Browsers then send it once more.
+            Err(ureq::Error::Io(_)) => self.agent.get(&self.url).call(),
+            answer => answer,
+        };
+        answer.ok()?.body_mut().read_json::<Value>().ok()?["height"].as_u64()
+    }
+
+    /// `goes_on` gets the number of requests so far.
+    fn ask_while(&self, goes_on: impl Fn(usize) -> bool) -> Result<Answers, Error> {
+        let (mut answers, mut last) = (Answers::default(), 0);
+        while goes_on(answers.asked) {
+            go_on()?;
+            answers.asked += 1;
+            match self.height() {
+                Some(height) => answers.older += usize::from(height < std::mem::replace(&mut last, height)),
+                None => answers.lost += 1,
+            }
+        }
+        Ok(answers)
+    }
+}
+
+pub(super) fn has_caddy() -> bool {
+    Command::new("caddy").arg("version").stdin(Stdio::null()).output().is_ok()
+}
+
+/// A running Caddy. Dropping it ends it.
+struct Proxy {
+    process: Child,
+    dir: PathBuf,
+    /// Where visitors ask, and where Caddy takes new settings.
+    front: SocketAddr,
+    admin: SocketAddr,
+    visitor: Visitor,
+}
+
+impl Proxy {
+    fn start(dir: &Path, nodes: &[SocketAddr]) -> Result<Proxy, Error> {
+        // Caddy cannot tell which free port it has taken, so we choose two.
+        let free = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0"));
+        let [front, admin] = free.map(|listener| listener.and_then(|listener| listener.local_addr()));
+        let (front, admin) =
+            (front.map_err(Error::system("find a free port"))?, admin.map_err(Error::system("find a free port"))?);
+        let (file, log) = (dir.join("Caddyfile"), dir.join("caddy.log"));
+        fs::write(&file, caddyfile(front, admin, nodes, ROUND_ROBIN)).map_err(Error::file("write", &file))?;
+        let mut command = Command::new("caddy");
+        command.args(["run", "--adapter", "caddyfile", "--config"]).arg(&file).process_group(0);
+        // It saves its settings there, and must not replace those of the user's own Caddy.
+        command.env("XDG_CONFIG_HOME", dir).env("XDG_DATA_HOME", dir);
+        command
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(File::create(&log).map_err(Error::file("write", &log))?);
+        let process = command.spawn().map_err(|source| Error::Start { path: "caddy".into(), source })?;
+        let agent = Agent::config_builder().proxy(None).timeout_global(Some(LIMIT)).build().into();
+        let visitor = Visitor { agent, url: format!("http://{front}/health") };
+        let mut proxy = Proxy { process, dir: dir.to_owned(), front, admin, visitor };
+        proxy.wait_until("does not start", |_| TcpStream::connect_timeout(&front, Duration::from_secs(1)).is_ok())?;
+        Ok(proxy)
+    }
+
+    /// Gives the running proxy other nodes and settings, as `caddy reload` does.
+    fn change(&mut self, nodes: &[SocketAddr], settings: &str) -> Result<(), Error> {
+        let request = self.visitor.agent.post(format!("http://{}/load", self.admin)).content_type("text/caddyfile");
+        let loaded = request.header("Connection", "close").send(caddyfile(self.front, self.admin, nodes, settings));
+        loaded.map(drop).map_err(|error| self.failed("refuses its settings", &error.to_string()))
+    }
+
+    /// Waits until a health check has failed: round robin then passes all three places without an error.
+    fn wait_for_a_check(&mut self) -> Result<(), Error> {
+        self.wait_until("does not notice a dead node", |visitor| (0..3).all(|_| visitor.height().is_some()))
+    }
+
+    fn wait_until(&mut self, otherwise: &'static str, is_done: impl Fn(&Visitor) -> bool) -> Result<(), Error> {
+        let end = Instant::now() + LIMIT;
+        while !is_done(&self.visitor) {
+            go_on()?;
+            if !matches!(self.process.try_wait(), Ok(None)) || wait(end, otherwise).is_err() {
+                return Err(self.failed(otherwise, "its log is empty"));
+            }
+        }
+        Ok(())
+    }
+
+    /// An error with the last line of Caddy's log.
+    fn failed(&self, what: &'static str, otherwise: &str) -> Error {
+        let log = fs::read_to_string(self.dir.join("caddy.log")).unwrap_or_default();
+        Error::LabProxy { what, reason: log.lines().last().unwrap_or(otherwise).to_owned() }
+    }
+}
+
+impl Drop for Proxy {
+    fn drop(&mut self) {
+        // It may have ended already.
+        let _ = self.process.kill().and_then(|()| self.process.wait());
+    }
+}
+
+fn caddyfile(front: SocketAddr, admin: SocketAddr, nodes: &[SocketAddr], settings: &str) -> String {
+    let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
+    let nodes = nodes.join(" ");
+    format!("{{\nadmin {admin}\n}}\nhttp://{front} {{\nbind 127.0.0.1\nreverse_proxy {nodes} {{\n{settings}\n}}\n}}\n")
+}

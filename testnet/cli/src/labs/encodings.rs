@@ -1,0 +1,142 @@
+//! `testnet lab encodings`: adds the speed to what [`tally_sim::labs::encodings`] finds, and draws the bytes as strips.
+
+use std::collections::BTreeSet;
+use std::hint::black_box;
+use std::ops::Range;
+
+use clap::Args as ClapArgs;
+use tally_primitives::hash::sha256d;
+use tally_primitives::transaction::Transaction;
+use tally_sim::labs::encodings::{Encoding, NewField, compressed_size, random_parts, usual_payment};
+use tally_sim::labs::{Axis, LabReport, Plot, Row};
+
+use super::measure::{OutputArgs, on_all_cores};
+use super::plot::{self, COLOURS, GREY, HEIGHT, WIDTH};
+use super::timings::seconds_each;
+use crate::files::Error;
+
+#[derive(Clone, Debug, ClapArgs)]
+#[command(after_help = "\
+Examples:
+  testnet lab encodings
+  testnet lab encodings --seed 7 --json     another payment")]
+pub struct EncodingsArgs {
+    /// Seed of the payment's coin, amount and recipient
+    #[arg(long, value_name = "S", default_value_t = 1)]
+    pub seed: u64,
+    #[command(flatten)]
+    pub output: OutputArgs,
+}
+
+const TITLE: &str = "One payment in four encodings. Marks: where one change gives a second spelling";
+
+/// A payment in one encoding.
+struct Written {
+    encoding: Encoding,
+    name: &'static str,
+    bytes: Vec<u8>,
+    others: BTreeSet<Vec<u8>>,
+}
+
+pub(super) fn run(args: &EncodingsArgs) -> Result<(), Error> {
+    args.output.check()?;
+    let payment = usual_payment(args.seed);
+    let all: Vec<Written> = on_all_cores("encodings", Encoding::ALL.len(), args.output.json, |place| {
+        let (encoding, name) = (Encoding::ALL[place], Encoding::NAMES[place]);
+        Written { encoding, name, bytes: encoding.write(&payment), others: encoding.other_spellings(&payment) }
+    });
+    let random: usize = random_parts(&payment).iter().map(|(_, part)| part.len()).sum();
+    let report = LabReport {
+        lab: "encodings",
+        seed: args.seed,
+        parameter: "encoding",
+        names: &Encoding::NAMES,
+        quantity: "spellings of one payment that small changes of its bytes find",
+        rule: "Tallystick's encoding has one spelling, and each of the others has more",
+        rows: all.iter().enumerate().map(|(place, written)| row(place, written, &payment)).collect(),
+        figures: vec![("random_bytes", random as f64)],
+        plot: Plot { title: TITLE, x: Axis::linear("bytes"), y: Axis::linear("encoding"), series: Vec::new() },
+    };
+    let examples: Vec<String> = all.iter().filter_map(Written::example).collect();
+    args.output.finish_with(&report, &draw(&all, &payment), &examples)
+}
+
+fn row(place: usize, written: &Written, payment: &Transaction) -> Row {
+    let Written { encoding, bytes, others, .. } = written;
+    let is_ours = *encoding == Encoding::Tallystick;
+    let pass = others.is_empty() == is_ours && encoding.read(bytes).as_ref() == Some(payment);
+    let nanoseconds = |seconds: f64| (seconds * 1e9).round();
+    Row::exact(place as f64, 1.0 + others.len() as f64, if is_ours { 1.0 } else { f64::INFINITY }, pass).with([
+        ("bytes", bytes.len() as f64),
+        ("compressed", compressed_size(bytes) as f64),
+        ("write_ns", nanoseconds(seconds_each(100, || encoding.write(black_box(payment))))),
+        ("read_ns", nanoseconds(seconds_each(100, || encoding.read(black_box(bytes))))),
+        ("skips_a_new_field", f64::from(encoding.read_new_field(payment) == NewField::Dropped)),
+    ])
+}
+
+impl Written {
+    /// The first byte at which another spelling differs.
+    fn difference(&self, other: &[u8]) -> usize {
+        self.bytes.iter().zip(other).take_while(|(own, other)| own == other).count()
+    }
+
+    /// One of the spellings that only add bytes, and the hashes of both.
+    fn example(&self) -> Option<String> {
+        let other = self.others.iter().find(|other| other.len() > self.bytes.len())?;
+        let at = self.difference(other);
+        let added = hex::encode(&other[at..at + other.len() - self.bytes.len()]);
+        let [old, new] = [&self.bytes, other].map(|bytes| hex::encode(&sha256d(bytes)[..4]));
+        Some(format!(
+            "{}: add {added} after {at} bytes, and the same payment has the hash {new}… instead of {old}…",
+            self.name
+        ))
+    }
+
+    /// Where a part of the payment stands: as it is, or in hex.
+    fn find(&self, part: &[u8]) -> Option<Range<usize>> {
+        [part.to_vec(), hex::encode(part).into_bytes()].into_iter().find_map(|wanted| {
+            let start = self.bytes.windows(wanted.len()).position(|window| window == wanted)?;
+            Some(start..start + wanted.len())
+        })
+    }
+}
+
+fn draw(all: &[Written], payment: &Transaction) -> String {
+    let (left, parts) = (70.0, random_parts(payment));
+    let longest = all.iter().map(|written| written.bytes.len()).max().unwrap_or(1);
+    let width = |bytes: usize| bytes as f64 * (WIDTH - left - 20.0) / longest as f64;
+    // The last parts are the locks, which share a colour.
+    let colour = |number: usize| COLOURS[number.min(COLOURS.len() - 1)];
+    let mut svg = plot::begin(TITLE);
+    for (place, written) in all.iter().enumerate() {
+        let top = 80.0 + 85.0 * place as f64;
+        let spellings = if written.others.is_empty() {
+            "one spelling".to_owned()
+        } else {
+            format!("{} spellings found", written.others.len() + 1)
+        };
+        plot::text(
+            &mut svg,
+            (left, top - 8.0),
+            "start",
+            &format!("{}: {} bytes, {spellings}", written.name, written.bytes.len()),
+        );
+        plot::rectangle(&mut svg, (left, top), (width(written.bytes.len()), 30.0), GREY);
+        for (number, range) in
+            parts.iter().enumerate().filter_map(|(number, (_, part))| Some((number, written.find(part)?)))
+        {
+            plot::rectangle(&mut svg, (left + width(range.start), top), (width(range.len()), 30.0), colour(number));
+        }
+        for at in written.others.iter().map(|other| written.difference(other)).collect::<BTreeSet<usize>>() {
+            plot::rectangle(&mut svg, (left + width(at), top + 33.0), (1.5, 9.0), "#e03131");
+        }
+    }
+    let named = parts.iter().take(COLOURS.len()).enumerate().map(|(number, (name, _))| (*name, colour(number)));
+    for (number, (name, colour)) in named.chain([("numbers, lengths, names", GREY)]).enumerate() {
+        let left = left + 100.0 * number as f64;
+        plot::rectangle(&mut svg, (left, HEIGHT - 32.0), (14.0, 14.0), colour);
+        plot::text(&mut svg, (left + 20.0, HEIGHT - 20.0), "start", name);
+    }
+    svg + "</svg>\n"
+}

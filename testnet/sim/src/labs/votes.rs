@@ -1,0 +1,278 @@
+//! What does a network lose that wants to be certain?
+//!
+//! Ten validators run [Streamlet](super::streamlet), and are split as in the lab [`cap`](super::cap): M of them cannot
+//! hear the others, and each side has a payment of the same coin. Each epoch's leader is drawn by stake.
+//!
+//! A side with less than two thirds of the stake notarises nothing. One with a share p ≥ 2/3 gets a block in each epoch
+//! whose leader it hears, which happens with the probability p. Finality needs three such epochs in a row, which take
+//! 1/p + 1/p² + 1/p³ epochs on average. The last epoch before the split is the first of them, so a payment is final after
+//!
+//! 1/p² + 1/p³ epochs.
+//!
+//! A traitor runs an honest copy of itself on each side (S. Bano and others, "Twins", 2020), so its stake counts on
+//! both. If that gives both sides two thirds, both payments become final.
+//!
+//! Experiment: validators that get their messages in a random order, and those from the other side after the split.
+//! Measured: the epochs until a payment is final, and whether a final block was ever contradicted.
+
+use std::collections::BTreeSet;
+
+use tally_node_core::input::Random;
+
+use crate::labs::partition::HOSTS;
+use crate::labs::streamlet::{BlockId, Blocks, GENESIS, Validator, contradict, is_quorum};
+use crate::labs::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain};
+
+/// How long a split lasts. A side with a quorum needs longer once in 20,000 splits.
+const SPLIT_EPOCHS: u32 = 60;
+
+/// Afterwards every leader is heard, and this many epochs make a new block final.
+const HEALED_EPOCHS: u32 = 3;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Votes {
+    /// Validators of the larger side that vote on both sides.
+    pub traitors: usize,
+    /// The stake of each validator on the smaller side. The others have 1.
+    pub stake: u32,
+}
+
+/// What happened in one split. The second side is the smaller one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Sample {
+    /// The epoch in which each side's payment became final there.
+    final_after: [Option<u32>; 2],
+    /// Two blocks became final, and neither extends the other.
+    undone: bool,
+    /// In the end all have the same final chain, with a payment in it.
+    agree: bool,
+    /// Traitors whose own votes prove their lie, and honest validators who look the same.
+    convicted: usize,
+    wrongly_convicted: usize,
+}
+
+/// The mean epochs until a payment is final on a side with this part of all stake.
+pub fn epochs_to_finality(stake: u32, all: u32) -> f64 {
+    let share = f64::from(stake) / f64::from(all);
+    if is_quorum(stake, all) { share.powi(-2) + share.powi(-3) } else { f64::INFINITY }
+}
+
+impl Lab for Votes {
+    /// Validators on the smaller side.
+    type Point = usize;
+    type Sample = Sample;
+
+    const ABOUT: About = About {
+        lab: "votes",
+        parameter: "minority",
+        quantity: "epochs until a payment is final on the side with more stake, while this many of ten validators are cut off",
+        rule: "epochs within the 99.9 % interval (Student's t), a side without a quorum is silent, and nothing is undone unless both have one",
+        title: "Waiting for finality in a split",
+        x: Axis::linear("validators cut off, of ten"),
+        y: Axis::linear("epochs until a payment is final"),
+    };
+
+    fn experiment(&self, minority: &usize, run: Run) -> Sample {
+        let mut network = Network::new(self, *minority, run.random());
+        let mut final_after = [None; 2];
+        for epoch in 1..=SPLIT_EPOCHS {
+            network.run_epoch(epoch);
+            for (side, after) in final_after.iter_mut().enumerate() {
+                *after = after.or(network.has_final_payment(side).then_some(epoch));
+            }
+        }
+        network.heal();
+        (1..=HEALED_EPOCHS).for_each(|epoch| network.run_epoch(SPLIT_EPOCHS + epoch));
+        let liars = network.liars();
+        let convicted = liars.iter().filter(|voter| **voter < self.traitors).count();
+        let (undone, agree) = (network.has_two_histories(), network.agrees());
+        Sample { final_after, undone, agree, convicted, wrongly_convicted: liars.len() - convicted }
+    }
+
+    fn row(&self, minority: &usize, samples: &[Sample]) -> Row {
+        let (stakes, all) = self.stake_of_sides(*minority);
+        let quorums = stakes.map(|stake| is_quorum(stake, all));
+        let answered = [0, 1].map(|side| Share::over(samples, |sample| sample.final_after[side].is_some()));
+        let is_sound = |sample: &Sample| {
+            let is_silent = |side: usize| quorums[side] || sample.final_after[side].is_none();
+            let both_final = sample.final_after.iter().all(Option::is_some);
+            let ends_well =
+                if quorums == [true; 2] { sample.undone || !both_final } else { !sample.undone && sample.agree };
+            is_silent(0) && is_silent(1) && ends_well && sample.wrongly_convicted == 0
+        };
+        let (at, is_sound) = (*minority as f64, samples.iter().all(is_sound));
+        let richer = usize::from(stakes[1] > stakes[0]);
+        let theory = epochs_to_finality(stakes[richer], all);
+        let row = if answered[richer].hits == 0 {
+            let never = f64::INFINITY;
+            Row::exact(at, never, theory, is_sound && theory == never)
+        } else {
+            let epochs = Estimate::over(samples, |sample| sample.final_after[richer].unwrap_or(SPLIT_EPOCHS).into());
+            Row::new(at, &epochs, theory, is_sound && epochs.allows(theory))
+        };
+        row.with([
+            ("larger_side_final", answered[0].value()),
+            ("smaller_side_final", answered[1].value()),
+            ("undone", Share::over(samples, |sample| sample.undone).value()),
+            ("traitors_convicted", Estimate::over(samples, |sample| sample.convicted as f64).mean),
+        ])
+    }
+
+    fn series(&self, rows: &[Row], _: &[Sample]) -> Vec<Series> {
+        let rows: Vec<Row> = rows.iter().filter(|row| row.measured.is_finite()).cloned().collect();
+        vec![Series::measured(&rows), Series::theory(&rows)]
+    }
+
+    fn figures(&self, _: &[Row], _: &[Sample]) -> Figures {
+        vec![("traitors", self.traitors as f64), ("epochs_of_a_split", f64::from(SPLIT_EPOCHS))]
+    }
+}
+
+impl Votes {
+    fn stakes(&self, minority: usize) -> Vec<u32> {
+        (0..HOSTS).map(|voter| if voter < HOSTS - minority { 1 } else { self.stake }).collect()
+    }
+
+    /// Who votes, and on which side. The first validators are the traitors, and the last ones the smaller side.
+    fn seats(&self, minority: usize) -> impl Iterator<Item = (usize, usize)> {
+        let twins = if minority == 0 { 0 } else { self.traitors };
+        let all = (0..HOSTS).map(move |voter| (voter, usize::from(voter >= HOSTS - minority)));
+        all.chain((0..twins).map(|voter| (voter, 1)))
+    }
+
+    /// The stake that votes on each side, and all stake.
+    fn stake_of_sides(&self, minority: usize) -> ([u32; 2], u32) {
+        let (stakes, mut sides) = (self.stakes(minority), [0; 2]);
+        self.seats(minority).for_each(|(voter, side)| sides[side] += stakes[voter]);
+        (sides, stakes.iter().sum())
+    }
+}
+
+/// A validator, or one of a traitor's two copies.
+struct Seat {
+    voter: usize,
+    side: usize,
+    validator: Validator,
+}
+
+#[derive(Clone, Copy)]
+enum Message {
+    Proposal(BlockId),
+    Vote { voter: usize, block: BlockId },
+}
+
+struct Network {
+    seats: Vec<Seat>,
+    stakes: Vec<u32>,
+    blocks: Blocks,
+    random: Random,
+    is_split: bool,
+    /// Messages with the seats that get them: those of this epoch, and votes that wait for the end of the split.
+    under_way: Vec<(usize, Message)>,
+    held: Vec<(usize, Message)>,
+    /// All votes, and all blocks that were ever final for somebody.
+    votes: BTreeSet<(usize, BlockId)>,
+    finals: BTreeSet<BlockId>,
+}
+
+impl Network {
+    fn new(lab: &Votes, minority: usize, random: Random) -> Network {
+        Network {
+            seats: lab
+                .seats(minority)
+                .map(|(voter, side)| Seat { voter, side, validator: Validator::default() })
+                .collect(),
+            stakes: lab.stakes(minority),
+            blocks: Blocks::default(),
+            random,
+            is_split: true,
+            under_way: Vec::new(),
+            held: Vec::new(),
+            votes: BTreeSet::new(),
+            finals: BTreeSet::new(),
+        }
+    }
+
+    /// Every coin of stake is a lottery ticket. Real validators take the number from a hash that all know.
+    fn draw_leader(&mut self) -> usize {
+        let tickets = self.stakes.iter().enumerate().flat_map(|(voter, stake)| (0..*stake).map(move |_| voter));
+        let tickets: Vec<usize> = tickets.collect();
+        tickets[self.random.index(tickets.len())]
+    }
+
+    fn run_epoch(&mut self, epoch: u32) {
+        let leader = self.draw_leader();
+        for seat in 0..self.seats.len() {
+            let Seat { voter, side, validator } = &self.seats[seat];
+            if *voter == leader {
+                let proposal = validator.propose(&mut self.blocks, epoch, *side);
+                self.send(seat, Message::Proposal(proposal));
+            }
+        }
+        self.deliver();
+    }
+
+    fn send(&mut self, from: usize, message: Message) {
+        for (to, seat) in self.seats.iter().enumerate() {
+            if !self.is_split || seat.side == self.seats[from].side {
+                self.under_way.push((to, message));
+            } else if matches!(message, Message::Vote { .. }) {
+                // Nobody would vote for a proposal after its epoch.
+                self.held.push((to, message));
+            }
+        }
+    }
+
+    /// An epoch is long enough for a proposal and its votes, in any order.
+    fn deliver(&mut self) {
+        while !self.under_way.is_empty() {
+            let (to, message) = self.under_way.swap_remove(self.random.index(self.under_way.len()));
+            let Seat { voter, validator, .. } = &mut self.seats[to];
+            match message {
+                Message::Proposal(block) if validator.vote(&self.blocks, block) => {
+                    let voter = *voter;
+                    self.votes.insert((voter, block));
+                    self.send(to, Message::Vote { voter, block });
+                }
+                Message::Proposal(_) => {}
+                Message::Vote { voter, block } => {
+                    validator.count(&self.blocks, &self.stakes, voter, block);
+                    self.finals.insert(validator.last_final);
+                }
+            }
+        }
+    }
+
+    /// The sides hear each other again. The traitors have nothing more to gain, and switch their second copies off.
+    fn heal(&mut self) {
+        self.is_split = false;
+        self.under_way.append(&mut self.held);
+        self.deliver();
+        self.seats.truncate(HOSTS);
+    }
+
+    fn has_final_payment(&self, side: usize) -> bool {
+        let mut seats = self.seats.iter().filter(|seat| seat.side == side);
+        seats.any(|seat| self.blocks.payment_in(seat.validator.last_final).is_some())
+    }
+
+    fn has_two_histories(&self) -> bool {
+        let newest = self.finals.last().copied().unwrap_or(GENESIS);
+        !self.finals.iter().all(|block| self.blocks.extends(newest, *block))
+    }
+
+    fn agrees(&self) -> bool {
+        let first = self.seats[0].validator.last_final;
+        self.blocks.payment_in(first).is_some() && self.seats.iter().all(|seat| seat.validator.last_final == first)
+    }
+
+    /// Validators with two votes that contradict each other. Proof of stake takes their stake away (*slashing*).
+    fn liars(&self) -> Vec<usize> {
+        let has_lied = |voter: &usize| {
+            let voted = self.votes.range((*voter, 0)..(voter + 1, 0)).map(|(_, block)| self.blocks.get(*block));
+            // Blocks are numbered in the order of their epochs, so it is enough to compare neighbours.
+            voted.clone().zip(voted.skip(1)).any(|(one, other)| contradict(one, other))
+        };
+        (0..HOSTS).filter(has_lied).collect()
+    }
+}
