@@ -143,7 +143,6 @@ fn a_fork_is_decided_by_the_next_block() {
     let hash = room.mine(3);
     room.offers("Show the answer");
     room.sees("two blocks are grey", || room.browser.count("[data-tone='lost']") == 2);
-    // The scene may have mined a second block before it saw the first one decide.
     let heights = room.browser.eval("[...document.querySelectorAll('[data-block]')].map((one) => +one.dataset.height)");
     let heights: Vec<u32> = serde_json::from_value(heights).expect("heights");
     assert!(heights.len() >= 7 && heights.is_sorted(), "the order for screen readers: {heights:?}");

@@ -3,7 +3,7 @@
 
 import { byId, html, setAttribute, setText, short, zerosMarked } from "./dom.js";
 import { Guess } from "./guess.js";
-import { person } from "./money.js";
+import { minerName, person } from "./money.js";
 import { Draft } from "./rawblock.js";
 import { whyRefused } from "./refusals.js";
 import { search } from "./sha256.js";
@@ -91,7 +91,7 @@ export class Breaking {
         const payment = this.room.payments.get(raw.payments?.[0]?.txid);
         const draft = new Draft(raw, block.height, payment?.amount);
         const [from, to] = [person(payment?.from), person(payment?.to, say("payment.address"))];
-        const what = draft.position > 0 ? say("break.pays", { from, to }) : say("break.reward", { miner: block.miner ?? say("payment.somebody") });
+        const what = draft.position > 0 ? say("break.pays", { from, to }) : say("break.reward", { miner: minerName(block.miner) ?? say("payment.somebody") });
         const input = /** @type {HTMLInputElement} */ (html("input", { inputmode: "decimal", autocomplete: "off", size: 8 }));
         input.value = writeAmount(draft.amount);
         const more = block.transactions - 2;

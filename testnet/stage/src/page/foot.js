@@ -11,7 +11,11 @@ export class Foot {
         this.hadFocus = false;
         this.go.addEventListener("click", () => page.press());
         byId("again").addEventListener("click", () => page.card.start(page.card.scene.id));
-        byId("close-scene").addEventListener("click", () => (page.view === "stage" ? page.card.end() : page.question.close()));
+        byId("close-scene").addEventListener("click", () => {
+            if (page.view === "stage") page.card.end();
+            else page.question.close();
+            /** @type {any} */ (page.steps[page.view])?.guess?.draw();
+        });
     }
 
     /** What the next press does; null while it does nothing, and without a scene or a question. */

@@ -2,6 +2,7 @@
 // distribution, because mining has no memory: earlier tries do not help.
 
 import { byId, html, keepRows, mean, minerClass, rate, seconds, setAttribute, setText, svg } from "./dom.js";
+import { minerName } from "./money.js";
 import { figure, say } from "./words.js";
 
 const BINS = 12;
@@ -31,7 +32,7 @@ export class Shares {
         let row = this.rows.get(one.miner);
         if (!row) {
             const bars = { hashes: html("span", { class: "bar hashes" }), blocks: html("span", { class: "bar blocks" }) };
-            const name = html("span", { class: "name" }, one.miner ?? say("shares.unknown"));
+            const name = html("span", { class: "name" }, minerName(one.miner) ?? say("shares.unknown"));
             const figures = html("span", { class: "figures" });
             const root = html("li", { class: minerClass(one.miner) }, name, html("span", { class: "bars" }, bars.hashes, bars.blocks), figures);
             row = { root, bars, figures };

@@ -99,3 +99,9 @@ export function nodesInWords(room, indices) {
     // Nobody could read a longer list at a glance.
     return parts.length > MOST_PARTS ? say("nodes.many", { n: numbers.length }) : LIST.format(parts);
 }
+
+/** A miner's name in the reader's language; null if nobody knows it. */
+export function minerName(name) {
+    if (name === "attacker") return say("race.attacker");
+    return name === "unknown" ? null : name;
+}

@@ -76,7 +76,7 @@ class Notes {
         setText(byId("notes-next"), plan ? next : "");
         this.drawNotes(plan?.notes ?? say("lecture.unplanned"));
         this.drawVotes(told.question);
-        this.drawClass(told.class);
+        drawButtons(told.class, (name) => this.send("class", { button: "mute", name }));
         if (plan) this.drawClock(plan);
     }
 
@@ -95,23 +95,6 @@ class Notes {
         this.fill("notes-votes", question, () => question?.answers.map(row) ?? []);
     }
 
-    drawClass(own) {
-        const aside = byId("notes-class");
-        aside.hidden = !own;
-        if (!own) return;
-        setText(byId("notes-class-name"), own.name);
-        setText(byId("notes-count"), own.count);
-        setText(byId("notes-said"), own.said);
-        setAttribute(byId("notes-said"), "class", own.isBad ? "bad" : null);
-        setText(byId("notes-trouble"), own.trouble);
-        for (const [name, isOn] of Object.entries(own.pressed)) setAttribute(aside.querySelector(`[value=${name}]`), "aria-pressed", String(isOn));
-        this.fill("notes-names", own.people, () => own.people.map((name) => {
-            const button = html("button", { type: "button" }, name);
-            button.addEventListener("click", () => this.send("class", { button: "mute", name }));
-            return html("li", {}, button);
-        }));
-    }
-
     drawClock({ started, starts, minutes, total, steps, number }) {
         const passed = started ? Date.now() - started : 0;
         const late = passed - (starts + minutes) * MINUTE_MS;
@@ -126,6 +109,27 @@ class Notes {
             return piece;
         }));
     }
+}
+
+/** The buttons for the class. `mute` gets the name that was clicked. */
+export function drawButtons(own, mute) {
+    const aside = byId("notes-class");
+    aside.hidden = !own;
+    if (!own) return;
+    setText(byId("notes-class-name"), own.name);
+    setText(byId("notes-count"), own.count);
+    setText(byId("notes-said"), own.said);
+    setAttribute(byId("notes-said"), "class", own.isBad ? "bad" : null);
+    setText(byId("notes-trouble"), own.trouble);
+    for (const [name, isOn] of Object.entries(own.pressed)) setAttribute(aside.querySelector(`[value=${name}]`), "aria-pressed", String(isOn));
+    const [list, names] = [byId("notes-names"), own.people.join("\n")];
+    if (list.dataset.names === names) return;
+    list.dataset.names = names;
+    list.replaceChildren(...own.people.map((name) => {
+        const button = html("button", { type: "button" }, name);
+        button.addEventListener("click", () => mute(name));
+        return html("li", {}, button);
+    }));
 }
 
 /** Shows the notes if this window is for them. Then it needs no network. */

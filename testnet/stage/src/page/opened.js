@@ -1,7 +1,7 @@
 // Shows what the user has clicked: what the hash of a block is made of, where a payment is, or how a node does.
 
 import { byId, html, rate, setAttribute, setText, zerosMarked } from "./dom.js";
-import { person, titleWithAmount, whereIs } from "./money.js";
+import { minerName, person, titleWithAmount, whereIs } from "./money.js";
 import { readHeader } from "./rawblock.js";
 import { figure, say } from "./words.js";
 
@@ -84,7 +84,7 @@ export class Opened {
             [say("block.before"), block.height === 0 ? say("block.is-first") : zerosMarked(block.prev)],
             [say("block.nonce"), header ? figure(header.nonce) : block.private ? say("block.secret") : "…"],
             [say("block.time"), this.room.clock(1000 * (header?.time ?? block.time))],
-            [say("block.miner"), block.height === 0 ? say("block.nobody") : (block.miner ?? say("block.unknown"))],
+            [say("block.miner"), block.height === 0 ? say("block.nobody") : (minerName(block.miner) ?? say("block.unknown"))],
             [say("payments.title"), this.payments(block)],
         ];
         return { name: say("block.number", { height: block.height }), rows, link: block.private ? null : this.explorer(`block/${block.hash}`) };

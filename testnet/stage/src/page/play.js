@@ -143,11 +143,14 @@ export class Play {
     async calm() {
         await this.hold(true);
         const isEqual = () => this.picture.branches[0].work === this.picture.branches[1]?.work;
+        await this.until(() => this.picture.branches.length <= 1 || isEqual());
         while (this.picture.branches.length > 1) {
             const node = this.room.tellers.find((one) => one.tip === this.picture.branches[0].tip);
             const mined = await this.control("mine", { node: node?.name ?? this.room.name(0) });
             await this.until(() => this.room.blocks.has(mined.hash));
-            await this.until(() => this.picture.branches.length === 1 || isEqual());
+            // Until the picture has the new block, it still shows the old tie.
+            const isDrawn = () => this.picture.branches.some(({ blocks }) => blocks.has(mined.hash));
+            await this.until(() => this.picture.branches.length === 1 || (isDrawn() && isEqual()));
         }
     }
 

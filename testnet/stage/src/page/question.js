@@ -131,6 +131,8 @@ export class Question {
             return true;
         }
         if (this.phase === "told" && !this.outcome.go) return false;
+        // Nobody changes a vote while the outcome can be seen.
+        if (this.phase === "counted") this.votes.send("answer", {});
         if (this.phase === "told") this.close();
         else this.phase = "away";
         this.onward();

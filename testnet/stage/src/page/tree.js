@@ -4,6 +4,7 @@
 import { byId, html, keepRows, mark, minerClass, ranges, setAttribute, setText, short, svg } from "./dom.js";
 import { HEIGHTS } from "./state.js";
 import { sort } from "./branches.js";
+import { minerName } from "./money.js";
 import { fixed, say } from "./words.js";
 
 const CELL = 38;
@@ -168,7 +169,7 @@ export class Tree {
         const { kind } = this.sorted.lanes.get(block.hash);
         const way = this.room.ways.get(block.hash);
         const parts = [say("block.number", { height: block.height }), short(block.hash)];
-        parts.push(block.height === 0 ? say("block.first") : say("block.mined-by", { miner: block.miner ?? say("block.unknown") }), say(KINDS[kind]));
+        parts.push(block.height === 0 ? say("block.first") : say("block.mined-by", { miner: minerName(block.miner) ?? say("block.unknown") }), say(KINDS[kind]));
         if (block.transactions) parts.push(block.transactions === 1 ? say("block.empty") : say("block.payments", { n: block.transactions - 1 }));
         if (block.seen_ms && block.height > 0) parts.push(say("block.seen", { time: this.room.clock(block.seen_ms) }));
         if (way) parts.push(wayInWords(way));

@@ -53,6 +53,8 @@ export class Welcome {
     forward() {
         if (this.button.disabled) return false;
         location.hash = "";
+        // A playground may be paused.
+        this.room.source.pace?.(1);
         this.card.start("payment", "showing");
         return true;
     }

@@ -41,6 +41,7 @@ Examples:
 Ctrl-C stops the node. The next `join` in the same directory continues with the same seat and the same money.")]
 pub struct JoinArgs {
     /// The address that the lecturer shows; phones open the same
+    #[arg(value_parser = parse_address)]
     pub address: SiteUrl,
     /// The nickname that the class sees [default: as last time, else your user name]
     #[arg(long)]
@@ -48,6 +49,11 @@ pub struct JoinArgs {
     /// Directory for the node and the wallet
     #[arg(long, value_name = "DIR", default_value = "testnet-class")]
     pub dir: PathBuf,
+}
+
+fn parse_address(text: &str) -> Result<SiteUrl, &'static str> {
+    text.parse()
+        .map_err(|_| "expected the whole address that the lecturer shows, such as http://192.168.1.20:8080/join")
 }
 
 /// Between two looks at the node.

@@ -6,6 +6,7 @@
 //     {id, control: {action, …}} and {id, block: HASH}       {id, answer}, with the server's JSON
 
 import { byId } from "./dom.js";
+import { drawButtons } from "./notes.js";
 import { Page } from "./page.js";
 import { say } from "./words.js";
 
@@ -78,5 +79,12 @@ window.addEventListener("message", ({ source, data }) => {
 // These open the page's address again, and a frame has none.
 byId("language").closest("label").remove();
 for (const id of ["to-lecture", "more-languages", "class-notes"]) byId(id).classList.add("cannot");
+
+// A frame can open no window, so the buttons for the class stand beside its code.
+byId("class-people").classList.add("cannot");
+byId("class-check").before(byId("notes-class"));
+for (const button of byId("notes-class").querySelectorAll("button")) button.addEventListener("click", () => page.class.press(button.value));
+setInterval(() => drawButtons(page.class.report, (name) => page.class.press("mute", name)), 250);
+page.desk.open = () => page.class.call(true);
 
 window.parent.postMessage({ ready: true }, "*");

@@ -73,6 +73,10 @@ function loadNode() {
         if (data.id) asked.get(data.id)?.(data.answer);
         asked.delete(data.id);
     });
+    // In a crowded Wi-Fi, the script itself may not arrive.
+    worker.addEventListener("error", ({ message }) => {
+        if (worker === node) stopNode(say("join.trouble", { why: message ?? "node-of-phone.js" }));
+    });
     worker.postMessage({ load: at(program) });
     return worker;
 }

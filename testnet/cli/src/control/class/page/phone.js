@@ -47,6 +47,8 @@ export class Phone {
         this.isAside = false;
         /** The number of the last question whose result has come. */
         this.lastResult = null;
+        /** The number of the last question that it could answer. */
+        this.lastOpen = null;
         /** @type {{ name: string, cable: number | null }[]} */
         this.neighbours = [];
         /** The split, from its beginning until it is clear which history stays. */
@@ -108,13 +110,17 @@ export class Phone {
         const isOpen = question.answers.length > 0 && !question.is_over;
         this.question = isOpen ? question : null;
         this.isAside &&= wasOpen;
-        if (isOpen) this.moments.delete("result");
-        if (isOpen || question.answers.length === 0 || this.lastResult === question.number) return;
+        if (isOpen) this.lastOpen = question.number;
+        // What happens next may contradict an answer that the stage has taken away.
+        if (isOpen || question.answers.length === 0) this.moments.delete("result");
+        // The vote ends before the hall sees what happens, and the answer comes after that.
+        const isAnswered = question.is_over && (question.right !== null || Boolean(question.reason));
+        if (!isAnswered || question.answers.length === 0 || this.lastResult === question.number) return;
         this.lastResult = question.number;
         const vote = this.voteOn(question);
         if (vote && question.right !== null) vote.isRight = vote.answer === question.right;
         // A newcomer has never seen this question.
-        if (vote || wasOpen) this.begin("result", { question, chosen: vote?.answer }, now);
+        if (vote || this.lastOpen === question.number) this.begin("result", { question, chosen: vote?.answer }, now);
     }
 
     hearSplit(told, now) {
@@ -122,7 +128,8 @@ export class Phone {
         if (told && !told.is_healed) {
             const isSame = split && !split.isHealed && split.side === told.side && split.since === told.since;
             this.split = isSame ? { ...split, isDoubted: false } : { side: told.side, since: told.since, at: now, isShown: false, isHealed: false };
-        } else if (!told || !split?.isShown) {
+        } else if (!told || !split?.isShown || (split.isDoubted && !split.isHealed)) {
+            // A phone that has slept through the healing does not know what its side had found.
             this.split = null;
         } else {
             if (!split.isHealed) {

@@ -124,3 +124,23 @@ test("an ordinary reorg is shown if it costs a block", () => {
     phone.dismiss("healed");
     assert.equal(phone.screen(0).name, "rest", "no feast for a block that is gone");
 });
+
+test("the vote ends before the answer, which leaves with the stage's", () => {
+    const phone = joined();
+    phone.hear(QUESTION, 0);
+    phone.hear({ ...QUESTION, is_over: true }, 1);
+    assert.equal(phone.screen(1).name, "rest");
+    phone.hear(RESULT, 2);
+    assert.equal(phone.screen(2).name, "result", "also for somebody who did not vote");
+    phone.hear({ ...QUESTION, number: 8, answers: [] }, 3);
+    assert.equal(phone.screen(3).name, "rest");
+});
+
+test("a phone that slept through the healing claims nothing about it", () => {
+    const phone = joined();
+    place(phone, {}, 0);
+    assert.equal(phone.screen(3000).name, "side");
+    phone.hear({ say: "welcome", name: "Mia" }, 60_000);
+    place(phone, { is_healed: true, agreed: 14 }, 60_000);
+    assert.equal(phone.screen(60_000).name, "rest");
+});
