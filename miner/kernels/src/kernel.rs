@@ -108,5 +108,13 @@ fn rate(kernel: &dyn Kernel) -> f64 {
     f64::from(nonces) * versions.len() as f64 / began.elapsed().as_secs_f64().max(1e-9)
 }
 
+/// A chain of rotations and additions, which take a cycle each. Its time tells the processor's clock. It is here because
+/// every build optimises this crate: without that, each step takes several cycles.
+#[inline(never)]
+pub fn spend_cycles(cycles: u32) {
+    let step = |value: u32, _| value.rotate_left(7).wrapping_add(0x9e37_79b9);
+    std::hint::black_box((0..cycles / 2).fold(std::hint::black_box(1), step));
+}
+
 #[cfg(test)]
 mod tests;

@@ -2,7 +2,6 @@
 //! slow down all of them alike. Both wall time and CPU time are measured, because only CPU time is fair on a busy machine.
 
 use std::fmt::Write;
-use std::hint::black_box;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -150,22 +149,17 @@ fn together(kernel: &dyn Kernel, version_mask: u32) -> usize {
     1 << kernel.versions().min(most).max(1).ilog2()
 }
 
-/// The processor's clock in hertz, by a chain of rotations and additions, which take a cycle each. The best of a few
-/// tries counts, because other programs can only slow it down.
+/// The processor's clock in hertz. The best of a few tries counts, because other programs can only slow it down.
 fn clock() -> f64 {
-    const STEPS: u32 = 200_000;
+    const CYCLES: u32 = 400_000;
     let seconds = (0..5)
         .map(|_| {
             let began = Instant::now();
-            let mut value = black_box(1_u32);
-            for _ in 0..STEPS {
-                value = value.rotate_left(7).wrapping_add(0x9e37_79b9);
-            }
-            black_box(value);
+            kernel::spend_cycles(CYCLES);
             began.elapsed().as_secs_f64()
         })
         .fold(f64::INFINITY, f64::min);
-    2.0 * f64::from(STEPS) / seconds
+    f64::from(CYCLES) / seconds
 }
 
 /// CPU time of this process's living threads, to the nanosecond (Linux; see proc(5), schedstat).
