@@ -31,6 +31,8 @@ struct State {
     ready: Option<Instant>,
     /// When each tip came.
     tips: Vec<(BlockHash, Instant)>,
+    /// How often the class has let it in.
+    welcomes: u32,
 }
 
 /// A page that is open on a phone. Dropping it closes it.
@@ -90,6 +92,11 @@ impl Tab {
     /// When the phone had joined: its node has peers, and follows their chain.
     pub fn ready_at(&self) -> Option<Instant> {
         lock(&self.state).ready
+    }
+
+    /// How often its connection to the class has ended, and it came back.
+    pub fn returns(&self) -> u32 {
+        lock(&self.state).welcomes.saturating_sub(1)
     }
 
     pub fn tips(&self) -> Vec<(BlockHash, Instant)> {
@@ -191,6 +198,7 @@ fn say(socket: &mut WebSocket<TcpStream>, what: &words::Phone) -> Result<(), Fai
 }
 
 fn hear(state: &mut State, said: ToPhone, name: &str) -> Result<(), Failed> {
+    state.welcomes += u32::from(matches!(said, ToPhone::Welcome { .. }));
     match &said {
         ToPhone::Welcome { network, date_ms, .. } if state.phone.is_none() => {
             let mut entropy = [0; 16];
