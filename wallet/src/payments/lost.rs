@@ -76,8 +76,11 @@ impl Wallet {
         let state = self.file.state();
         // Another copy of this wallet may have paid.
         let is_news = |record: &&Record| record.is_ours() && !state.sent.contains_key(&record.txid);
+        let mut has_seen_all = true;
         for record in snapshot.waiting.iter().filter(is_news) {
-            if let Ok(transaction) = nodes.raw_transaction(&record.txid) {
+            let fetched = fetch(nodes, &record.txid);
+            has_seen_all &= fetched.is_ok();
+            if let Ok(Some(transaction)) = fetched {
                 self.drop_paid_again(&transaction, &mut checked.changes);
                 checked.changes.merge(ChangeSet::sent(SentTransaction::new(record.time, transaction)));
             }
@@ -113,7 +116,9 @@ impl Wallet {
             newer.is_none_or(|newer| !state.sent.contains_key(&newer))
         };
         let mut wanted: Vec<Txid> = plan.resend.iter().filter(is_wanted).copied().collect();
-        self.leave_out_paid_again(nodes, &mut wanted, &mut checked.changes);
+        has_seen_all &= self.leave_out_paid_again(nodes, &mut wanted, &mut checked.changes).is_ok();
+        // A transaction that we could not see may have paid a lost payment again. The next look knows more.
+        wanted.retain(|txid| has_seen_all || !state.ended.contains_key(txid));
         self.send_again(nodes, &wanted, &seen, &mut checked);
         self.hold_unanswered(&states, &mut checked);
         self.report_returned(&states, &mut checked.changes);
@@ -205,18 +210,24 @@ impl Wallet {
     }
 
     /// Leaves out lost payments whose recipients another copy of this wallet has paid again in the meantime.
-    fn leave_out_paid_again(&self, nodes: &mut Nodes, wanted: &mut Vec<Txid>, changes: &mut ChangeSet) {
+    fn leave_out_paid_again(
+        &self,
+        nodes: &mut Nodes,
+        wanted: &mut Vec<Txid>,
+        changes: &mut ChangeSet,
+    ) -> Result<(), NoAnswer> {
         let state = self.file.state();
         // Payments that never had an answer are about to be sent, and count too.
         state.unanswered().iter().for_each(|written| self.drop_paid_again(written.transaction(), changes));
         let lost = wanted.iter().filter_map(|txid| state.ended.get(txid)).map(|ended| ended.noticed).min();
         let is_news = |record: &&Record| record.is_ours() && !state.sent.contains_key(&record.txid);
         for record in lost.into_iter().flat_map(|noticed| self.ledger.since(noticed)).filter(is_news).take(MAX_RIVALS) {
-            if let Ok(transaction) = nodes.raw_transaction(&record.txid) {
+            if let Some(transaction) = fetch(nodes, &record.txid)? {
                 self.drop_paid_again(&transaction, changes);
             }
         }
         wanted.retain(|txid| !matches!(changes.sent.get(txid), Some(None)));
+        Ok(())
     }
 
     /// Reports lost payments that are back. A replaced payment counts only when it is confirmed.
@@ -293,8 +304,9 @@ impl Wallet {
                     None => format!("`wallet cancel {txid}` takes it back"),
                 };
                 stuck.push((&payment.transaction, way_out));
-            } else if !seen.snapshot.is_behind {
-                let by = self.report_refused(nodes, payment, (&coins, parent), seen, &mut checked.changes);
+            } else if !seen.snapshot.is_behind
+                && let Ok(by) = self.report_refused(nodes, payment, (&coins, parent), seen, &mut checked.changes)
+            {
                 lost.insert(*txid, by);
             }
         }
@@ -330,7 +342,8 @@ impl Wallet {
         }
     }
 
-    /// Reports why a payment cannot be sent any more. Returns the transaction that has spent its coins, if it can be found.
+    /// Reports why a payment cannot be sent any more. Returns the transaction that has spent its coins, if it can be found. If no node answers,
+    /// the report waits for the next look: that transaction may pay the same people, and the owner must not hear that they get nothing.
     fn report_refused(
         &self,
         nodes: &mut Nodes,
@@ -338,19 +351,19 @@ impl Wallet {
         (coins, parent): (&BTreeMap<OutPoint, CoinState>, Option<Option<Txid>>),
         seen: &ChainView<'_>,
         changes: &mut ChangeSet,
-    ) -> Option<Txid> {
+    ) -> Result<Option<Txid>, NoAnswer> {
         let txid = payment.transaction.txid();
         if parent.is_none() && self.is_overtaken(seen.snapshot, &payment.transaction) {
-            let Some(rival) = self.rival_of(nodes, &payment.transaction.inputs) else {
-                self.report_lost(payment, false, changes);
+            let Some(rival) = self.rival_of(nodes, &payment.transaction.inputs)? else {
+                self.report_overtaken(payment, changes);
                 changes.merge(self.without(txid));
-                return None;
+                return Ok(None);
             };
             let by = rival.txid();
             self.report_replaced(payment, by, Some(&rival), changes);
             // Remembering both lets [`plan_resending`] keep them until one is deep in the chain.
             changes.merge(ChangeSet::sent(SentTransaction::new(UnixTime::now(), rival)));
-            return Some(by);
+            return Ok(Some(by));
         }
         let spender = |coin: &CoinState| match coin {
             CoinState::SpentBy(by) => Some(*by),
@@ -359,7 +372,7 @@ impl Wallet {
         let by = parent.unwrap_or_else(|| coins.values().find_map(spender));
         let was_in_block = coins.keys().map(|outpoint| outpoint.txid).chain([txid]);
         match by {
-            Some(by) => self.report_replaced(payment, by, nodes.raw_transaction(&by).ok().as_ref(), changes),
+            Some(by) => self.report_replaced(payment, by, fetch(nodes, &by)?.as_ref(), changes),
             None => {
                 self.report_lost(payment, was_in_block.into_iter().any(|txid| seen.vanished.contains(&txid)), changes)
             }
@@ -369,7 +382,7 @@ impl Wallet {
         if noticed.is_some_and(|noticed| noticed.saturating_add(DEEP) <= seen.snapshot.height) {
             changes.merge(self.without(txid));
         }
-        by
+        Ok(by)
     }
 
     /// The coins that a payment spends. For coins under policies a node must be asked, because they are in no snapshot.
@@ -405,7 +418,7 @@ impl Wallet {
     }
 
     /// The confirmed transaction that has spent a coin of these inputs.
-    fn rival_of(&self, nodes: &mut Nodes, inputs: &[Input]) -> Option<Transaction> {
+    fn rival_of(&self, nodes: &mut Nodes, inputs: &[Input]) -> Result<Option<Transaction>, NoAnswer> {
         let paths = inputs.iter().filter_map(|input| self.addresses.path_of(&input.witness.policy.hash())).collect();
         find_rival(nodes, inputs, self.ledger.touching(&paths, true))
     }
@@ -421,7 +434,7 @@ impl Wallet {
             payment.outputs.iter().filter_map(|output| self.addresses.path_of(&output.lock)).collect();
         let touches = |record: &&Record| record.paths.iter().any(|path| paths.contains(path));
         let waiting = waiting.iter().filter(touches).map(|record| record.txid);
-        find_rival(nodes, &payment.inputs, waiting.chain(self.ledger.touching(&paths, false)))
+        find_rival(nodes, &payment.inputs, waiting.chain(self.ledger.touching(&paths, false))).ok()?
     }
 
     /// Whether a payment can never be confirmed on this branch, because a block has spent one of its coins (a double spend). This is known only for
@@ -458,8 +471,27 @@ fn spends_any(transaction: &Transaction, inputs: &[Input]) -> bool {
 }
 
 /// The first of these transactions that spends a coin of these inputs.
-fn find_rival(nodes: &mut Nodes, inputs: &[Input], txids: impl Iterator<Item = Txid>) -> Option<Transaction> {
-    txids.take(MAX_RIVALS).find_map(|txid| nodes.raw_transaction(&txid).ok().filter(|found| spends_any(found, inputs)))
+fn find_rival(
+    nodes: &mut Nodes,
+    inputs: &[Input],
+    txids: impl Iterator<Item = Txid>,
+) -> Result<Option<Transaction>, NoAnswer> {
+    for txid in txids.take(MAX_RIVALS) {
+        if let Some(rival) = fetch(nodes, &txid)?.filter(|found| spends_any(found, inputs)) {
+            return Ok(Some(rival));
+        }
+    }
+    Ok(None)
+}
+
+/// No node could be asked. That is not the same as a node that does not know something.
+struct NoAnswer;
+
+fn fetch(nodes: &mut Nodes, txid: &Txid) -> Result<Option<Transaction>, NoAnswer> {
+    match nodes.raw_transaction(txid) {
+        Err(error) if error.is_unreachable() => Err(NoAnswer),
+        fetched => Ok(fetched.ok()),
+    }
 }
 
 /// The amount that each lock receives.
@@ -660,6 +692,18 @@ impl Wallet {
             changes.merge(self.pass_on_notes(&old.transaction, new));
         }
         changes.ended.insert(txid, Some(ended));
+    }
+
+    /// Warns once about a payment whose coin a block has spent, in a transaction that the node cannot show. The wallet forgets such a payment.
+    fn report_overtaken(&self, old: &SentTransaction, changes: &mut ChangeSet) {
+        let txid = old.transaction.txid();
+        if !self.file.state().ended.contains_key(&txid) {
+            changes.news.push(notice::as_warning(format_args!(
+                "your payment {txid} is lost: another transaction has spent its coins, and may have paid the same people. Look at `wallet history` \
+                 before you pay again"
+            )));
+            changes.ended.insert(txid, Some(self.ended(old, None)));
+        }
     }
 
     /// Warns once about a payment that spends a coin which no longer exists.

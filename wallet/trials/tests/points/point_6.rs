@@ -69,6 +69,23 @@ fn no_advice_is_given_about_a_payment_that_is_replaced_in_the_same_look() {
 }
 
 #[test]
+fn a_broken_look_calls_no_paid_payment_lost() {
+    let (mut world, alice, copy, _) = world();
+    let old = pay(&mut world, alice, &["send", &nobody(1).to_string(), "6"]);
+    let new = pay(&mut world, copy, &["bump", &old, "--yes"]);
+    world.mine(1);
+    // The connection breaks at each call in turn, also at the one that asks what has replaced the payment.
+    for call in 1..=12 {
+        let file = world.copy(alice, &format!("copy-{call}"));
+        world.fault = Some(Fault { how: Break::Before, call: Some(call), stays_down: true, has_second: false });
+        let notices = [world.run(file, &["balance"]), world.run(file, &["balance"])].map(|said| said.notices).concat();
+        assert!(!notices.iter().any(|notice| notice.contains("is lost")), "call {call}: {notices:?}");
+        let is_true = |notice: &String| notice.contains(&format!("{new}, which pays the same"));
+        assert!(notices.iter().any(is_true), "call {call}: {notices:?}");
+    }
+}
+
+#[test]
 fn forgotten_payments_from_policies_are_sent_again() {
     let (mut world, alice, _, bob) = world();
     let policy = world.ok(alice, &["policy", "add", "box", "me and after(height 5)"]);
