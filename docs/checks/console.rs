@@ -13,7 +13,7 @@
 //! - In an expected line, `…` stands for any text. A line that is `…` alone stands for any number of lines.
 //! - Spaces at the end of a printed line are not compared.
 //!
-//! The commands run in the repository's root, with the built programs first on `PATH`. `HOME` is an empty folder that is deleted afterwards, so a block may write `~/demo.wallet`.
+//! Each block gets a [`Terminal`](crate::terminal::Terminal) of its own. With `network` in the info string, a testnet runs beside it.
 
 use crate::markdown::Fence;
 
@@ -28,7 +28,12 @@ pub struct Step {
 }
 
 pub fn is_checked(fence: &Fence) -> bool {
-    is_console(fence) && fence.info.split(',').any(|word| word == "check")
+    is_console(fence) && has_word(fence, "check")
+}
+
+/// Whether the info string has this word.
+pub fn has_word(fence: &Fence, word: &str) -> bool {
+    fence.info.split(',').any(|part| part == word)
 }
 
 /// Whether a block shows a terminal.

@@ -13,10 +13,12 @@
 //! | [`markdown`] | fences, links, headings and inline code of a page |
 //! | [`console`] | `console,check` blocks: commands, the expected output, and how it is compared |
 //! | [`programs`] | the built programs, and everything their `--help` mentions |
+//! | [`terminal`] | runs a reader's commands, beside a network if they need one |
 
 pub mod console;
 pub mod manifest;
 pub mod markdown;
 pub mod programs;
 pub mod rust;
+pub mod terminal;
 pub mod workspace;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 use std::sync::OnceLock;
 
 use crate::workspace;
@@ -52,25 +52,6 @@ fn profile_folder() -> PathBuf {
     let test = env::current_exe().expect("a test knows its own path");
     let deps = test.parent().expect("a test lies in a folder");
     deps.parent().expect("deps lies in a folder").to_path_buf()
-}
-
-/// Runs a line with `sh` in the root of the repository, as a reader of the book would.
-///
-/// # Panics
-/// When `sh` does not start.
-pub fn shell(line: &str, home: &Path) -> Output {
-    let mut path = folder().as_os_str().to_owned();
-    path.push(":");
-    path.push(env::var_os("PATH").unwrap_or_default());
-    Command::new("sh")
-        .args(["-c", line])
-        .current_dir(workspace::root())
-        .env("PATH", path)
-        .env("HOME", home)
-        .env("NO_COLOR", "1")
-        .env("COLUMNS", "100")
-        .output()
-        .expect("sh starts")
 }
 
 /// The long options that `program` and all its subcommands list in their help.

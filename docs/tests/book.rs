@@ -1,19 +1,24 @@
 //! Compares the book with the repository and the programs: pages, links, commands with their output, options, RPC methods.
 
 use std::collections::BTreeSet;
-use std::fs;
-
+use std::process::Command;
 use std::sync::Mutex;
-use std::thread;
+use std::{env, fs, thread};
 
 use tally_docs::console::{self, Step};
 use tally_docs::markdown::{self, Fence};
 use tally_docs::programs;
+use tally_docs::terminal::Terminal;
 use tally_docs::workspace::{self, SourceFile};
 
 const SUMMARY: &str = "docs/src/SUMMARY.md";
+const COURSE: &str = "docs/src/course.md";
 
-/// A page explains one idea. What is only looked up belongs in the section "Reference", which has no limit.
+/// The start of an answer, which the reader must open.
+const ANSWER: &str = "<details><summary>Answer</summary>";
+
+/// A page explains one idea. What is only looked up belongs in the section "Reference", which has no limit. Answers do not count, and
+/// nobody reads the twelve lectures of the course at once.
 const MAX_WORDS: usize = 900;
 
 /// Fails with one complaint a line.
@@ -60,8 +65,10 @@ fn pages_are_short() {
     let mut complaints = Vec::new();
     for target in to_read.lines().flat_map(markdown::links) {
         let path = format!("docs/src/{target}");
-        let words = workspace::read(&path).split_whitespace().count();
-        if words > MAX_WORDS {
+        let page = workspace::read(&path);
+        let shown = page.split(ANSWER).map(|part| part.split_once("</details>").map_or(part, |(_, after)| after));
+        let words = shown.flat_map(str::split_whitespace).count();
+        if words > MAX_WORDS && path != COURSE {
             complaints.push(format!("{path}: {words} words, more than {MAX_WORDS}: two ideas, or a reference?"));
         }
     }
@@ -118,20 +125,42 @@ fn nothing_is_left_to_fill_in() {
 
 #[test]
 fn commands_print_what_the_book_says() {
+    check_commands(|page| page != COURSE);
+}
+
+/// Each lecture starts from a new network, so a lecturer can leave out any of them.
+#[test]
+fn the_course_can_be_given() {
+    let (fences, _) = markdown::split(&workspace::read(COURSE));
+    // The first block starts the network, as the terminal does. `.ci/containers` runs the commands for Docker.
+    let is_run = |fence: &Fence| console::is_checked(fence) || console::has_word(fence, "containers");
+    assert!(fences.len() > 12 && fences[1..].iter().all(is_run), "the course has commands that no test runs");
+    check_commands(|page| page == COURSE);
+}
+
+fn check_commands(is_wanted: impl Fn(&str) -> bool) {
+    let has_caddy = Command::new("caddy").arg("version").output().is_ok();
     let mut blocks = Vec::new();
-    for page in markdown::all_pages() {
+    for page in markdown::all_pages().into_iter().filter(|page| is_wanted(&page.path)) {
         let (fences, _) = markdown::split(&page.text);
-        let checked = fences.iter().filter(|fence| console::is_checked(fence));
-        blocks.extend(checked.map(|fence| (format!("{}:{}", page.path, fence.line), console::steps(fence))));
+        let up = command_lines(&fences).find_map(|line| line.strip_prefix("./testnet/up")).unwrap_or_default();
+        for fence in fences.iter().filter(|fence| console::is_checked(fence)) {
+            let place = format!("{}:{}", page.path, fence.line);
+            if console::has_word(fence, "caddy") && !has_caddy {
+                assert!(env::var_os("TALLY_REQUIRE_PROXIES").is_none_or(|value| value != "1"), "{place} needs caddy");
+                continue;
+            }
+            blocks.push((place, console::has_word(fence, "network").then(|| up.to_owned()), console::steps(fence)));
+        }
     }
     assert!(!blocks.is_empty(), "the book has no block that is checked");
     let (waiting, complaints) = (Mutex::new(blocks.into_iter()), Mutex::new(Vec::new()));
     let next = || waiting.lock().expect("nobody panics with it").next();
     let check = || {
-        while let Some((place, steps)) = next() {
-            let home = tempfile::tempdir().expect("a temporary folder can be made");
+        while let Some((place, up, steps)) = next() {
+            let terminal = Terminal::open(up.as_deref());
             for step in steps {
-                if let Some(problem) = step_problem(&step, home.path()) {
+                if let Some(problem) = step_problem(&step, &terminal) {
                     let complaint = format!("{place}: $ {}\n{problem}", step.command);
                     complaints.lock().expect("nobody panics with it").push(complaint);
                 }
@@ -146,8 +175,8 @@ fn commands_print_what_the_book_says() {
     assert_none("commands that print something else", &complaints.into_inner().expect("nobody has panicked"));
 }
 
-fn step_problem(step: &Step, home: &std::path::Path) -> Option<String> {
-    let output = programs::shell(&step.command, home);
+fn step_problem(step: &Step, terminal: &Terminal) -> Option<String> {
+    let output = terminal.run(&step.command);
     let mut text = String::from_utf8_lossy(&output.stdout).into_owned();
     text.push_str(&String::from_utf8_lossy(&output.stderr));
     let printed: Vec<String> = text.lines().map(|line| line.trim_end().to_owned()).collect();
@@ -155,6 +184,43 @@ fn step_problem(step: &Step, home: &std::path::Path) -> Option<String> {
         return Some(format!("ends with {}, the book says {}:\n{text}", output.status, step.exit_code));
     }
     (!console::matches(&step.output, &printed)).then(|| format!("prints\n{text}"))
+}
+
+#[test]
+fn every_exercise_has_an_answer() {
+    let (mut exercises, mut complaints) = (0, Vec::new());
+    for page in markdown::book_pages() {
+        let paragraphs: Vec<&str> = page.text.split("\n\n").collect();
+        for (place, _) in paragraphs.iter().enumerate().filter(|(_, text)| text.starts_with("**Exercise.**")) {
+            exercises += 1;
+            if paragraphs.get(place + 1) != Some(&ANSWER) {
+                complaints.push(page.path.clone());
+            }
+        }
+    }
+    assert_none("exercises without an answer", &complaints);
+    assert!(exercises > 50, "{exercises} exercises were found");
+}
+
+/// A reader who follows a link of the glossary must find the word there.
+#[test]
+fn words_of_the_glossary_are_on_their_pages() {
+    let glossary = workspace::read("docs/src/glossary.md");
+    let entries: Vec<(&str, &str)> =
+        glossary.lines().filter_map(|line| line.strip_prefix("- **")?.split_once("**")).collect();
+    let mut complaints = Vec::new();
+    for (words, text) in &entries {
+        let target = markdown::links(text).pop().unwrap_or_default();
+        let page =
+            workspace::read(&format!("docs/src/{}", target.split('#').next().unwrap_or_default())).to_lowercase();
+        let missing = words.split(", ").filter(|word| !page.contains(&word.to_lowercase()));
+        complaints.extend(missing.map(|word| format!("{target} does not say '{word}'")));
+    }
+    assert_none("words that lead nowhere", &complaints);
+    assert!(
+        entries.len() > 90 && entries.is_sorted_by_key(|(words, _)| words.to_lowercase()),
+        "the glossary is not in order"
+    );
 }
 
 /// The program that a command starts, if it is one of ours. `./testnet/up` passes its arguments to `testnet up`, and `tally` to the program named by its first word.

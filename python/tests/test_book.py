@@ -38,6 +38,7 @@ def test_byte_examples(capsys: pytest.CaptureFixture[str]) -> None:
         exec(example, {})
     printed = capsys.readouterr().out
     assert "IN-01\nBLK-06\nBLK-02\n" in printed
+    assert printed.endswith("HDR-05\n")
     assert "this network's with" in printed
 
 

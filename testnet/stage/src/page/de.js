@@ -564,6 +564,7 @@ export const de = {
     "lecture.stage": "Zurück zur Bühne",
     "lecture.choose": "Pläne",
     "lecture.minutes": "{n|1 Minute|# Minuten}",
+    "lecture.course": "Ein Kurs (englisch)",
     "lecture.own": "Eigener Plan",
     "lecture.start": "Starten",
     "lecture.save": "Als Datei speichern",

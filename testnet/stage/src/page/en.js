@@ -564,6 +564,7 @@ export const en = {
     "lecture.stage": "Back to the stage",
     "lecture.choose": "Plans",
     "lecture.minutes": "{n|1 minute|# minutes}",
+    "lecture.course": "A course",
     "lecture.own": "Your plan",
     "lecture.start": "Start",
     "lecture.save": "Save as a file",

@@ -2,11 +2,12 @@
 
 use maud::{Markup, html};
 
-/// The plans by their names, which are their minutes, and by their languages. English comes first: it helps out where a language has no plan.
-const PLANS: [(&str, &str, &str); 6] = [
+/// The plans by their names, most of which are their minutes, and by their languages. English comes first: it helps out where a language has no plan.
+const PLANS: [(&str, &str, &str); 7] = [
     ("15", "en", include_str!("plans/15.en.md")),
     ("45", "en", include_str!("plans/45.en.md")),
     ("90", "en", include_str!("plans/90.en.md")),
+    ("course", "en", include_str!("plans/course.en.md")),
     ("15", "de", include_str!("plans/15.de.md")),
     ("45", "de", include_str!("plans/45.de.md")),
     ("90", "de", include_str!("plans/90.de.md")),

@@ -78,7 +78,7 @@ export class Plans {
     }
 
     button(name) {
-        const text = name === OWN ? say("lecture.own") : say("lecture.minutes", { n: Math.round(this.find(name).minutes) });
+        const text = { [OWN]: say("lecture.own"), course: say("lecture.course") }[name] ?? say("lecture.minutes", { n: Number(name) });
         const button = html("button", { type: "button", "data-name": name, "aria-pressed": String(name === this.name) }, text);
         button.addEventListener("click", () => {
             this.choose(name);

@@ -100,14 +100,27 @@ test("the plans that come with the page are right in every language", () => {
         const { mistakes, minutes, steps } = readPlan(text);
         const [planned, language] = name.split(".");
         assert.deepEqual(mistakes, [], name);
-        assert.equal(minutes, Number(planned), name);
+        if (planned !== "course") assert.equal(minutes, Number(planned), name);
         assert.ok(steps.every(({ notes }) => notes), `${name} has a step without notes`);
         const shape = steps.map((step) => `${step.minutes} ${step.kind === "words" ? "words" : addressOfStep(step)}`);
         assert.deepEqual(shape, shapes.get(planned) ?? shape, `${name} has other steps than in another language`);
         shapes.set(planned, shape);
         assert.ok(language in LANGUAGES, name);
     }
-    assert.deepEqual(shipped.filter(({ name }) => name.endsWith(".en.md")).map(({ name }) => name), ["15.en.md", "45.en.md", "90.en.md"]);
+    assert.deepEqual(shipped.filter(({ name }) => name.endsWith(".en.md")).map(({ name }) => name), ["15.en.md", "45.en.md", "90.en.md", "course.en.md"]);
+});
+
+test("the course has the same lectures on the stage and in the book", () => {
+    const page = readFileSync(new URL("../../../../../docs/src/course.md", import.meta.url), "utf8");
+    const written = [...page.matchAll(/^## (\d+\. [^\n]*) \((\d+) min\)$.*?\*\*Question: (.*?)\*\*.*?#lecture=course&step=(\d+)/gms)];
+    const planned = [];
+    for (const [index, { title, minutes, what }] of readPlan(shipped.find(({ name }) => name === "course.en.md").text).steps.entries()) {
+        // A lecture begins with its question, and its scenes follow.
+        if (/^\d+\. /.test(title)) planned.push([title, 0, what, index + 1]);
+        planned.at(-1)[1] += minutes;
+    }
+    assert.equal(planned.length, 12);
+    assert.deepEqual(written.map(([, title, minutes, question, step]) => [title, Number(minutes), question, Number(step)]), planned);
 });
 
 test("the plan in the book is right", () => {
