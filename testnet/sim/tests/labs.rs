@@ -144,3 +144,11 @@ fn a_watched_lab_approaches_its_theory() {
         }
     }
 }
+
+#[test]
+fn one_rare_hit_refutes_no_theory() {
+    use tally_sim::labs::{Share, Uncertain};
+    // It comes in 7 of 100 such series, and three hits in one of 20,000.
+    assert!(Share { hits: 1, trials: 20 }.allows(0.0036));
+    assert!(!Share { hits: 3, trials: 20 }.allows(0.0036));
+}

@@ -120,6 +120,12 @@ impl Uncertain for Share {
         if self.trials == 0 { 0.0 } else { self.hits as f64 / self.trials as f64 }
     }
 
+    /// One hit is outside of the interval if far less than one was expected, although it may be no surprise.
+    fn allows(&self, theory: f64) -> bool {
+        let (low, high) = self.interval(DECIDING_CONFIDENCE);
+        (low..=high).contains(&theory) || self.is_credible(theory)
+    }
+
     /// The score interval (E. B. Wilson, "Probable inference, the law of succession, and statistical inference", 1927),
     /// which is good near 0 and 1 too.
     fn interval(&self, confidence: f64) -> (f64, f64) {
