@@ -379,19 +379,27 @@ impl Controls {
         if !self.hub.clients().iter().any(|(_, client)| is_active(client)) {
             return Err(Refusal::plain("refusal.rules-wait").into());
         }
-        let template: BlockTemplate = client.call("getblocktemplate", vec![]).map_err(failed)?;
-        let wrong = FilterCommitment::after(None, &FilterHash::default());
-        // The block has no payments, so it gets no fees.
-        let fees = Amount::checked_sum(template.transactions.iter().map(|payment| payment.fee)).unwrap_or_default();
-        let value = template.coinbasevalue.checked_sub(fees).unwrap_or_default();
-        let reward = Output { value, lock: self.settings.miner.lock };
-        let memo = name.parse::<MinerName>().map(|name| name.memo_part()).unwrap_or_default();
-        let coinbase = Transaction::coinbase(template.height, &memo, vec![reward, wrong.output()]);
-        let block = mine_alone(&template, coinbase);
-        if let Some(reason) = client.submit_block(&hex::encode(block.to_bytes())).map_err(failed)? {
-            return Err(Error::bad(format!("{name} refuses the block: {reason}")));
+        let mut tries = 0;
+        loop {
+            let template: BlockTemplate = client.call("getblocktemplate", vec![]).map_err(failed)?;
+            let wrong = FilterCommitment::after(None, &FilterHash::default());
+            // The block has no payments, so it gets no fees.
+            let fees = Amount::checked_sum(template.transactions.iter().map(|payment| payment.fee)).unwrap_or_default();
+            let value = template.coinbasevalue.checked_sub(fees).unwrap_or_default();
+            let reward = Output { value, lock: self.settings.miner.lock };
+            let memo = name.parse::<MinerName>().map(|name| name.memo_part()).unwrap_or_default();
+            let coinbase = Transaction::coinbase(template.height, &memo, vec![reward, wrong.output()]);
+            let block = mine_alone(&template, coinbase);
+            tries += 1;
+            match client.submit_block(&hex::encode(block.to_bytes())).map_err(failed)? {
+                None => {
+                    return Ok(json!({ "node": name, "hash": block.hash(), "height": template.height, "blocks": 1 }));
+                }
+                // Another miner was faster.
+                Some(reason) if NOT_FOLLOWED.contains(&reason.as_str()) && tries < MAX_WRONG_TRIES => {}
+                Some(reason) => return Err(Error::bad(format!("{name} refuses the block: {reason}"))),
+            }
         }
-        Ok(json!({ "node": name, "hash": block.hash(), "height": template.height, "blocks": 1 }))
     }
 
     /// Waits until a node answers, from another process than `before`.
@@ -546,6 +554,9 @@ impl Controls {
         answer
     }
 }
+
+/// How often a wrong block is mined again, because the chain has grown in the meantime.
+const MAX_WRONG_TRIES: u32 = 10;
 
 /// Does the work for a block without payments.
 fn mine_alone(template: &BlockTemplate, coinbase: Transaction) -> Block {
