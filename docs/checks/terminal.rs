@@ -44,7 +44,13 @@ impl Terminal {
         if let Some(options) = up {
             let line =
                 format!("exec testnet up --dir testnet/data --json --until-eof {}", options.replace(FIXED_PORTS, ""));
-            let mut up = terminal.shell(&line).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("sh starts");
+            let mut up = terminal
+                .shell(&line)
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped())
+                .stderr(Stdio::null())
+                .spawn()
+                .expect("sh starts");
             let mut report = String::new();
             BufReader::new(up.stdout.as_mut().expect("it is piped")).read_line(&mut report).expect("it can be read");
             terminal.network = Some((up, serde_json::from_str(&report).expect("the network starts")));
