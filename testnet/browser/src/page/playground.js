@@ -96,8 +96,11 @@ class Playground {
     async follow() {
         const { address, page, simulation } = this;
         const { lecture, link: home } = read(location.hash);
-        if (address.wanted) {
-            await this.open(address.wanted);
+        const { wanted } = address;
+        // At once: the next step may bring a network of its own.
+        if (lecture) address.keepHome();
+        if (wanted) {
+            await this.open(wanted);
             simulation.isGuest = lecture !== undefined;
         } else if (lecture && home && simulation.isGuest && !page.card.scene?.world) {
             // The step before had a network of its own, and the next scene needs that of the lecture.
