@@ -57,6 +57,13 @@ pub fn epochs_to_finality(stake: u32, all: u32) -> f64 {
     if is_quorum(stake, all) { share.powi(-2) + share.powi(-3) } else { f64::INFINITY }
 }
 
+/// The variance of these epochs: that of the wait for three in a row (W. Feller, 1968), less that of the wait for the first.
+fn variance(share: f64) -> f64 {
+    let (missed, run) = (1.0 - share, share.powi(3));
+    let of_three = (missed * run).powi(-2) - 7.0 / (missed * run) - share / missed.powi(2);
+    if missed > 0.0 { of_three - missed / share.powi(2) } else { 0.0 }
+}
+
 impl Lab for Votes {
     /// Validators on the smaller side.
     type Point = usize;
@@ -108,7 +115,10 @@ impl Lab for Votes {
             Row::exact(at, never, theory, is_sound && theory == never)
         } else {
             let epochs = Estimate::over(samples, |sample| sample.final_after[richer].unwrap_or(SPLIT_EPOCHS).into());
-            Row::new(at, &epochs, theory, is_sound && epochs.allows(theory))
+            // Long waits are rare. A few splits without one seem to vary less than they do, so the theory says how much.
+            let error =
+                epochs.error.max((variance(f64::from(stakes[richer]) / f64::from(all)) / samples.len() as f64).sqrt());
+            Row::new(at, &epochs, theory, is_sound && Estimate { error, ..epochs }.allows(theory))
         };
         row.with([
             ("larger_side_final", answered[0].value()),

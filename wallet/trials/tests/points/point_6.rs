@@ -72,7 +72,7 @@ fn no_advice_is_given_about_a_payment_that_is_replaced_in_the_same_look() {
 fn a_broken_look_calls_no_paid_payment_lost() {
     let (mut world, alice, copy, _) = world();
     let old = pay(&mut world, alice, &["send", &nobody(1).to_string(), "6"]);
-    let new = pay(&mut world, copy, &["bump", &old, "--yes"]);
+    let new = pay(&mut world, copy, &["bump", &old]);
     world.mine(1);
     // The connection breaks at each call in turn, also at the one that asks what has replaced the payment.
     for call in 1..=12 {
