@@ -120,13 +120,14 @@ const whereIs = ({ height, trouble }) => (height !== null ? say("join.in-block",
 const stateOf = ({ height, trouble }) => (height !== null ? "done" : trouble === "lost" ? "gone" : "open");
 
 /** @type {Draw} */
-function coin({ name, view }, { txid }) {
+function coin(phone, { txid }) {
+    const { name, view } = phone;
     const own = view.lines.find((one) => one.txid === txid);
     // It leaves with the next announcement, a moment after it was made.
     const isSending = own.trouble === "unsent" && view.peers > 0;
     const first = own.is_income ? say("join.checked") : say("join.signed");
     const steps = [own.trouble !== "lost" && item("done", first), item(stateOf(own), isSending ? say("join.waits") : whereIs(own))];
-    return { leaves: true, body: [fig(transfer(name, own)), title(payment(own)), list("steps", steps)], thumb: [purse(view)] };
+    return { leaves: true, top: banner(phone), body: [fig(transfer(name, own)), title(payment(own)), list("steps", steps)], thumb: [purse(view)] };
 }
 
 /** @type {Draw} */
