@@ -196,9 +196,13 @@ fn burst(network: &Network, tabs: &[&Tab]) -> Result<(f64, f64), Failure> {
     let (spread, began) = (began.elapsed().as_secs_f64(), Instant::now());
     network.control(&json!({ "action": "mine", "node": "node-1" }))?;
     wait_for_all(tabs, "saw their payment in a block", |view| is_confirmed(view, false))?;
+    let block = began.elapsed().as_secs_f64();
     match tabs.iter().filter(|tab| tab.returns() > 0).count() {
-        0 => Ok((spread, began.elapsed().as_secs_f64())),
-        lost => Err(format!("{lost} phones have lost their connection").into()),
+        0 => Ok((spread, block)),
+        lost => Err(format!(
+            "{lost} phones had to connect again, in {spread:.0} s of payments and {block:.0} s of their block"
+        )
+        .into()),
     }
 }
 

@@ -150,7 +150,7 @@ fn a_lecturer_edits_a_plan() {
             json!(plan)
         ));
     };
-    room.sees("the plans", || room.browser.count("#plan-names button") == 3);
+    room.sees("the plans", || room.browser.count("#plan-names button") == 4);
     write("# Mine\n\n## A question (1 min)\nwords: Why?\n\n## Secret blocks (2 min)\nscene: selfisch\n");
     let mistakes = room.browser.texts("#plan-mistakes li");
     assert!(mistakes.len() == 1 && mistakes[0].starts_with("Line 7: ") && mistakes[0].contains("selfisch"));

@@ -3,6 +3,7 @@
 use std::io::ErrorKind;
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -121,8 +122,8 @@ impl Drop for Tab {
     }
 }
 
-fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
-    state.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl State {
@@ -152,9 +153,32 @@ fn take_part(page: &str, name: &str, state: &Mutex<State>, is_over: &AtomicBool)
     socket.get_ref().set_read_timeout(Some(TICK))?;
     let key = format!("the long secret of {name}");
     say(&mut socket, &words::Phone::Hello { version: VERSION, key, name: name.to_owned() })?;
+    let socket = Mutex::new(socket);
+    let (is_connected, ended) = mpsc::channel::<()>();
+    std::thread::scope(|scope| {
+        // As in a browser, the page says that it is there while its node is busy.
+        let (socket, _is_connected) = (&socket, is_connected);
+        scope.spawn(move || {
+            while ended.recv_timeout(HERE) == Err(RecvTimeoutError::Timeout) {
+                let mut socket = lock(socket);
+                let _ = say(&mut socket, &words::Phone::Here {}).map(|()| socket.flush());
+            }
+        });
+        exchange(socket, name, state, is_over)
+    })
+}
+
+/// Passes messages between the class and the phone's node.
+fn exchange(
+    socket: &Mutex<WebSocket<TcpStream>>,
+    name: &str,
+    state: &Mutex<State>,
+    is_over: &AtomicBool,
+) -> Result<(), Failed> {
     let (mut ticked, mut here) = (Instant::now(), Instant::now());
     while !is_over.load(Ordering::Relaxed) {
-        let message = match socket.read() {
+        let read = lock(socket).read();
+        let message = match read {
             Ok(message) => Some(message),
             Err(tungstenite::Error::Io(error))
                 if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) =>
@@ -173,9 +197,15 @@ fn take_part(page: &str, name: &str, state: &Mutex<State>, is_over: &AtomicBool)
             ticked = Instant::now();
             state.phone.iter_mut().for_each(|phone| phone.tick(now_ms(), 0));
         }
-        let (out, says) = (state.phone.as_mut().map(Phone::take), std::mem::take(&mut state.says));
+        let (out, mut says) = (state.phone.as_mut().map(Phone::take), std::mem::take(&mut state.says));
         state.note(out.as_deref().unwrap_or_default());
         drop(state);
+        // The other thread may not get the socket, because this one takes it again at once.
+        if here.elapsed() >= HERE {
+            here = Instant::now();
+            says.push(words::Phone::Here {});
+        }
+        let mut socket = lock(socket);
         says.iter().try_for_each(|one| say(&mut socket, one))?;
         for one in out.unwrap_or_default() {
             match one {
@@ -183,10 +213,6 @@ fn take_part(page: &str, name: &str, state: &Mutex<State>, is_over: &AtomicBool)
                 Out::Frame(frame) => socket.write(Message::binary(frame))?,
                 Out::Keep(..) | Out::Remember(_) => {}
             }
-        }
-        if here.elapsed() >= HERE {
-            here = Instant::now();
-            say(&mut socket, &words::Phone::Here {})?;
         }
         socket.flush()?;
     }
