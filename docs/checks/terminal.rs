@@ -61,7 +61,7 @@ impl Terminal {
     /// Runs a line with `sh`.
     ///
     /// # Panics
-    /// When `sh` does not start.
+    /// If `sh` cannot be started.
     pub fn run(&self, line: &str) -> Output {
         let mut line = line.to_owned();
         for (fixed, field) in FIXED_ADDRESSES {

@@ -215,7 +215,7 @@ impl Wallet {
         nodes: &mut Nodes,
         wanted: &mut Vec<Txid>,
         changes: &mut ChangeSet,
-    ) -> Result<(), NoAnswer> {
+    ) -> Result<(), NodesError> {
         let state = self.file.state();
         // Payments that never had an answer are about to be sent, and count too.
         state.unanswered().iter().for_each(|written| self.drop_paid_again(written.transaction(), changes));
@@ -351,7 +351,7 @@ impl Wallet {
         (coins, parent): (&BTreeMap<OutPoint, CoinState>, Option<Option<Txid>>),
         seen: &ChainView<'_>,
         changes: &mut ChangeSet,
-    ) -> Result<Option<Txid>, NoAnswer> {
+    ) -> Result<Option<Txid>, NodesError> {
         let txid = payment.transaction.txid();
         if parent.is_none() && self.is_overtaken(seen.snapshot, &payment.transaction) {
             let Some(rival) = self.rival_of(nodes, &payment.transaction.inputs)? else {
@@ -418,7 +418,7 @@ impl Wallet {
     }
 
     /// The confirmed transaction that has spent a coin of these inputs.
-    fn rival_of(&self, nodes: &mut Nodes, inputs: &[Input]) -> Result<Option<Transaction>, NoAnswer> {
+    fn rival_of(&self, nodes: &mut Nodes, inputs: &[Input]) -> Result<Option<Transaction>, NodesError> {
         let paths = inputs.iter().filter_map(|input| self.addresses.path_of(&input.witness.policy.hash())).collect();
         find_rival(nodes, inputs, self.ledger.touching(&paths, true))
     }
@@ -475,7 +475,7 @@ fn find_rival(
     nodes: &mut Nodes,
     inputs: &[Input],
     txids: impl Iterator<Item = Txid>,
-) -> Result<Option<Transaction>, NoAnswer> {
+) -> Result<Option<Transaction>, NodesError> {
     for txid in txids.take(MAX_RIVALS) {
         if let Some(rival) = fetch(nodes, &txid)?.filter(|found| spends_any(found, inputs)) {
             return Ok(Some(rival));
@@ -484,12 +484,10 @@ fn find_rival(
     Ok(None)
 }
 
-/// No node could be asked. That is not the same as a node that does not know something.
-struct NoAnswer;
-
-fn fetch(nodes: &mut Nodes, txid: &Txid) -> Result<Option<Transaction>, NoAnswer> {
+/// Returns `None` if the node does not have the transaction, and fails if no node answers.
+fn fetch(nodes: &mut Nodes, txid: &Txid) -> Result<Option<Transaction>, NodesError> {
     match nodes.raw_transaction(txid) {
-        Err(error) if error.is_unreachable() => Err(NoAnswer),
+        Err(error) if error.is_unreachable() => Err(error),
         fetched => Ok(fetched.ok()),
     }
 }

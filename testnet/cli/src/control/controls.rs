@@ -382,14 +382,7 @@ impl Controls {
         let mut tries = 0;
         loop {
             let template: BlockTemplate = client.call("getblocktemplate", vec![]).map_err(failed)?;
-            let wrong = FilterCommitment::after(None, &FilterHash::default());
-            // The block has no payments, so it gets no fees.
-            let fees = Amount::checked_sum(template.transactions.iter().map(|payment| payment.fee)).unwrap_or_default();
-            let value = template.coinbasevalue.checked_sub(fees).unwrap_or_default();
-            let reward = Output { value, lock: self.settings.miner.lock };
-            let memo = name.parse::<MinerName>().map(|name| name.memo_part()).unwrap_or_default();
-            let coinbase = Transaction::coinbase(template.height, &memo, vec![reward, wrong.output()]);
-            let block = mine_alone(&template, coinbase);
+            let block = self.wrong_block(name, &template);
             tries += 1;
             match client.submit_block(&hex::encode(block.to_bytes())).map_err(failed)? {
                 None => {
@@ -400,6 +393,18 @@ impl Controls {
                 Some(reason) => return Err(Error::bad(format!("{name} refuses the block: {reason}"))),
             }
         }
+    }
+
+    /// Mines a block whose coinbase commits to the wrong filters.
+    fn wrong_block(&self, name: &str, template: &BlockTemplate) -> Block {
+        let wrong = FilterCommitment::after(None, &FilterHash::default());
+        // The block has no payments, so it gets no fees.
+        let fees = Amount::checked_sum(template.transactions.iter().map(|payment| payment.fee)).unwrap_or_default();
+        let value = template.coinbasevalue.checked_sub(fees).unwrap_or_default();
+        let reward = Output { value, lock: self.settings.miner.lock };
+        let memo = name.parse::<MinerName>().map(|name| name.memo_part()).unwrap_or_default();
+        let coinbase = Transaction::coinbase(template.height, &memo, vec![reward, wrong.output()]);
+        mine_alone(template, coinbase)
     }
 
     /// Waits until a node answers, from another process than `before`.

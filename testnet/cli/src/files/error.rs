@@ -107,7 +107,7 @@ pub enum Error {
     /// The real node of a lab does not do what the lab needs. `what` is a verb phrase.
     #[error("the lab's node {what}: {reason}")]
     LabNode { what: &'static str, reason: String },
-    #[error("the lab needs the proxy Caddy, and there is no program `caddy`")]
+    #[error("this lab needs the Caddy proxy, but `caddy` is not on the PATH")]
     NoCaddy,
     /// `what` is a verb phrase.
     #[error("the lab's proxy Caddy {what}: {reason}")]

@@ -96,17 +96,15 @@ fn experiment(program: &Program, dir: &Path, requests: usize) -> Result<Vec<Row>
     let mut rows = Vec::new();
     for (settings, theory) in [(ROUND_ROBIN, 1.0 / 3.0), ("lb_policy random", 2.0 / 9.0), ("lb_policy ip_hash", 0.0)] {
         proxy.change(&blue, settings)?;
-        rows.push(proxy.visitor.ask_while(|asked| asked < requests)?.row(rows.len(), theory));
+        rows.push(proxy.visitor.ask(requests)?.row(rows.len(), theory));
     }
 
     drop(third);
-    for (settings, theory) in [(ROUND_ROBIN, 1.0 / 3.0), (CHECKED, 0.0)] {
-        proxy.change(&blue, settings)?;
-        if settings == CHECKED {
-            proxy.wait_for_a_check()?;
-        }
-        rows.push(proxy.visitor.ask_while(|asked| asked < requests)?.row(rows.len(), theory));
-    }
+    proxy.change(&blue, ROUND_ROBIN)?;
+    rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 1.0 / 3.0));
+    proxy.change(&blue, CHECKED)?;
+    proxy.wait_for_a_check()?;
+    rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 0.0));
 
     let answers = upgrade(&mut proxy, [*first, *second], start, requests)?;
     rows.push(answers.row(rows.len(), 0.0));
@@ -176,6 +174,10 @@ impl Visitor {
             answer => answer,
         };
         answer.ok()?.body_mut().read_json::<Value>().ok()?["height"].as_u64()
+    }
+
+    fn ask(&self, requests: usize) -> Result<Answers, Error> {
+        self.ask_while(|asked| asked < requests)
     }
 
     /// `goes_on` gets the number of requests so far.

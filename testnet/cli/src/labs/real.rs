@@ -1,4 +1,4 @@
-//! Real `node` programs on devnet, for the experiments that a simulator cannot do. Each ends with the value that stands for it.
+//! Real `node` programs on devnet, for the experiments that a simulator cannot do. Dropping a [`RealNode`] kills its process.
 
 use std::net::SocketAddr;
 use std::path::Path;

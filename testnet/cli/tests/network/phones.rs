@@ -32,7 +32,7 @@ struct State {
     ready: Option<Instant>,
     /// When each tip came.
     tips: Vec<(BlockHash, Instant)>,
-    /// How often the class has let it in.
+    /// How many times this phone has joined the class.
     welcomes: u32,
 }
 

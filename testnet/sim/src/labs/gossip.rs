@@ -134,26 +134,20 @@ impl Lab for Gossip {
     fn row(&self, nodes: &usize, samples: &[Sample]) -> Row {
         let mean = |figure: fn(&Sample) -> u64| Estimate::over(samples, |sample| figure(sample) as f64).mean;
         let measured = mean(|sample| sample.flood_messages);
-        Row {
-            at: *nodes as f64,
-            measured,
-            theory: mean(Sample::flood_theory),
-            interval: (measured, measured),
-            pass: samples.iter().all(Sample::matches_theory),
-            more: vec![
-                ("links", mean(|sample| sample.links)),
-                ("flood_theory", mean(Sample::flood_theory)),
-                ("bodies", mean(|sample| sample.bodies)),
-                ("bodies_theory", mean(|sample| sample.nodes - 1)),
-                ("announcements", mean(|sample| sample.announcements)),
-                ("flood_half_ms", mean(|sample| sample.flood_ms.half)),
-                ("flood_ninety_ms", mean(|sample| sample.flood_ms.ninety)),
-                ("half_ms", mean(|sample| sample.inventory_ms.half)),
-                ("half_ms_theory", mean(|sample| sample.hops.half * TRIPS * DELAY_MS)),
-                ("ninety_ms", mean(|sample| sample.inventory_ms.ninety)),
-                ("ninety_ms_theory", mean(|sample| sample.hops.ninety * TRIPS * DELAY_MS)),
-            ],
-        }
+        let pass = samples.iter().all(Sample::matches_theory);
+        Row::exact(*nodes as f64, measured, mean(Sample::flood_theory), pass).with([
+            ("links", mean(|sample| sample.links)),
+            ("flood_theory", mean(Sample::flood_theory)),
+            ("bodies", mean(|sample| sample.bodies)),
+            ("bodies_theory", mean(|sample| sample.nodes - 1)),
+            ("announcements", mean(|sample| sample.announcements)),
+            ("flood_half_ms", mean(|sample| sample.flood_ms.half)),
+            ("flood_ninety_ms", mean(|sample| sample.flood_ms.ninety)),
+            ("half_ms", mean(|sample| sample.inventory_ms.half)),
+            ("half_ms_theory", mean(|sample| sample.hops.half * TRIPS * DELAY_MS)),
+            ("ninety_ms", mean(|sample| sample.inventory_ms.ninety)),
+            ("ninety_ms_theory", mean(|sample| sample.hops.ninety * TRIPS * DELAY_MS)),
+        ])
     }
 
     fn series(&self, rows: &[Row], _: &[Sample]) -> Vec<Series> {

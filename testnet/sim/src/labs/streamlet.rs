@@ -62,7 +62,7 @@ pub fn is_quorum(stake: u32, all: u32) -> bool {
     3 * stake >= 2 * all
 }
 
-/// What one validator knows.
+/// One validator's view of the votes and the chain.
 #[derive(Clone, Debug)]
 pub struct Validator {
     /// Who has voted for each block that is not in a notarised chain yet.

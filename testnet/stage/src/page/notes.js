@@ -14,6 +14,18 @@ const MINUTE_MS = 60_000;
 /** A lecture that is this late needs a shorter step. */
 const LATE_MS = 2 * MINUTE_MS;
 
+/** The value that each element was last filled from, by its id. */
+const built = new Map();
+
+/** Fills an element again only if its value has changed. Returns whether it did. */
+function fill(id, value, make) {
+    const key = JSON.stringify(value);
+    if (built.get(id) === key) return false;
+    built.set(id, key);
+    byId(id).replaceChildren(...make());
+    return true;
+}
+
 class Notes {
     constructor() {
         this.view = byId("view-notes");
@@ -22,8 +34,6 @@ class Notes {
         document.body.dataset.view = "notes";
         for (const one of this.view.parentElement.children) /** @type {HTMLElement} */ (one).hidden = one !== this.view;
         this.heard = 0;
-        /** What each list was last built from. @type {Map<string, string>} */
-        this.built = new Map();
         this.told = null;
         for (const button of /** @type {NodeListOf<HTMLButtonElement>} */ (this.view.querySelectorAll("button[value]"))) {
             button.addEventListener("click", () => (button.closest("aside") ? this.send("class", { button: button.value }) : this.send(button.value)));
@@ -52,15 +62,6 @@ class Notes {
         this.draw();
     }
 
-    /** Replaces the content of an element if it stands for something else now. Returns whether it did. */
-    fill(id, value, make) {
-        const key = JSON.stringify(value);
-        if (this.built.get(id) === key) return false;
-        this.built.set(id, key);
-        byId(id).replaceChildren(...make());
-        return true;
-    }
-
     draw() {
         const { told } = this;
         setAttribute(this.view, "class", !told ? "alone" : told.plan ? null : "unplanned");
@@ -83,7 +84,7 @@ class Notes {
     drawNotes(notes) {
         const write = (element, parts) => html(element, {}, ...parts.map(({ text, tag }) => (tag ? html(tag, {}, text) : text)));
         const block = ({ isList, lines }) => (isList ? html("ul", {}, ...lines.map((line) => write("li", line))) : write("p", lines[0]));
-        if (this.fill("notes-text", notes, () => readNotes(notes).map(block))) byId("notes-text").scrollTop = 0;
+        if (fill("notes-text", notes, () => readNotes(notes).map(block))) byId("notes-text").scrollTop = 0;
     }
 
     drawVotes(question) {
@@ -92,7 +93,7 @@ class Notes {
             const value = question.counts[index] ?? 0;
             return html("li", {}, html("b", { class: "letter" }, letterOf(index)), html("span", {}, text), html("meter", { value, max: Math.max(1, ...question.counts) }), html("b", {}, String(value)));
         };
-        this.fill("notes-votes", question, () => question?.answers.map(row) ?? []);
+        fill("notes-votes", question, () => question?.answers.map(row) ?? []);
     }
 
     drawClock({ started, starts, minutes, total, steps, number }) {
@@ -103,7 +104,7 @@ class Notes {
         setText(byId("notes-plan"), minutes ? say("lecture.planned", { from: starts, to: starts + minutes, total }) : say("lecture.minutes", { n: total }));
         setAttribute(byId("notes-steps"), "aria-label", say("lecture.place", { number, all: steps.length }));
         // One piece for each step, as wide as its minutes.
-        this.fill("notes-steps", [steps, number], () => steps.map((length, index) => {
+        fill("notes-steps", [steps, number], () => steps.map((length, index) => {
             const piece = html("i", { class: index + 1 < number ? "over" : index + 1 === number ? "now" : null });
             piece.style.flexGrow = String(length);
             return piece;
@@ -122,10 +123,7 @@ export function drawButtons(own, mute) {
     setAttribute(byId("notes-said"), "class", own.isBad ? "bad" : null);
     setText(byId("notes-trouble"), own.trouble);
     for (const [name, isOn] of Object.entries(own.pressed)) setAttribute(aside.querySelector(`[value=${name}]`), "aria-pressed", String(isOn));
-    const [list, names] = [byId("notes-names"), own.people.join("\n")];
-    if (list.dataset.names === names) return;
-    list.dataset.names = names;
-    list.replaceChildren(...own.people.map((name) => {
+    fill("notes-names", own.people, () => own.people.map((name) => {
         const button = html("button", { type: "button" }, name);
         button.addEventListener("click", () => mute(name));
         return html("li", {}, button);
