@@ -1,9 +1,10 @@
-//! Virtual time, the queue of events, and the log of all that happened.
+//! Virtual time, the queue of events, the log of all that happened, and what several parts draw by chance.
 
 use std::collections::VecDeque;
 use std::fmt;
 
 use serde::{Serialize, Serializer};
+use tally_node_core::input::Random;
 use tally_primitives::hash::sha256;
 use tally_primitives::units::Timestamp;
 
@@ -216,6 +217,27 @@ impl<T> Slab<T> {
 /// Hosts and connections have numbers of 32 bits. The memory ends long before these do.
 pub(crate) fn short(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
+}
+
+/// Random bytes that look like a hash.
+pub(crate) fn random_hash(random: &mut Random) -> [u8; 32] {
+    let mut bytes = [0; 32];
+    for word in bytes.chunks_exact_mut(8) {
+        word.copy_from_slice(&random.next_u64().to_le_bytes());
+    }
+    bytes
+}
+
+/// Draws a place in a list, each as often as its share says. If all shares are 0, it is the first.
+pub(crate) fn draw_by_share(shares: &[u32], random: &mut Random) -> usize {
+    let mut left = random.below(shares.iter().copied().map(u64::from).sum());
+    for (place, share) in shares.iter().enumerate() {
+        if left < u64::from(*share) {
+            return place;
+        }
+        left -= u64::from(*share);
+    }
+    0
 }
 
 /// Bytes that are collected before they are hashed. Hashing each event alone would take longer than the event.

@@ -16,6 +16,7 @@ use tally_primitives::hash::MerkleRoot;
 use tally_primitives::params::Params;
 use tally_primitives::pow::Target;
 
+use crate::events::random_hash;
 use crate::labs::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, Share, Uncertain, all_allow, whole};
 
 /// The most zero bits that can be asked for: a search takes 16 million hashes.
@@ -138,15 +139,11 @@ fn all_hashes(samples: &[Found]) -> Vec<u64> {
 
 /// Finds a new header whose hash meets the target. Returns it with the number of hashes that this took.
 fn search(target: &Target, random: &mut Random) -> (Header, u64) {
-    let mut bytes = [0; 32];
-    for word in bytes.chunks_exact_mut(8) {
-        word.copy_from_slice(&random.next_u64().to_le_bytes());
-    }
     let params = Params::mainnet();
     let mut header = Header {
         version: VERSION_TOP_BITS,
         prev_block: params.genesis_hash(),
-        merkle_root: MerkleRoot::from_bytes(bytes),
+        merkle_root: MerkleRoot::from_bytes(random_hash(random)),
         time: params.genesis_time,
         bits: target.to_compact(),
         nonce: 0,

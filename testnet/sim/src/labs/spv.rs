@@ -28,6 +28,7 @@ use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, MAX_ENCODED_SIZE, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
+use crate::events::random_hash;
 use crate::labs::{About, Axis, Estimate, Figures, Lab, Row, Run, Series};
 
 /// The most transactions that fit into a block here.
@@ -260,11 +261,7 @@ fn block_of(params: &Params, transactions: u32, random: &mut Random) -> Block {
 
 /// A signed payment of a coin that does not exist.
 fn payment(params: &Params, random: &mut Random) -> Transaction {
-    let mut txid = [0; 32];
-    for word in txid.chunks_exact_mut(8) {
-        word.copy_from_slice(&random.next_u64().to_le_bytes());
-    }
     let output = Output { value: testing::coin_value(), lock: testing::lock_of(&testing::rich_key()) };
-    let coin = (OutPoint { txid: Txid::from_bytes(txid), index: 0 }, output);
+    let coin = (OutPoint { txid: Txid::from_bytes(random_hash(random)), index: 0 }, output);
     testing::pay_on(params, &coin, random.between(300, 10_000))
 }

@@ -123,6 +123,11 @@ impl Connection {
     pub fn new(caller: usize, called: usize, one_way_micros: u64, now: VirtualTime) -> Self {
         Connection { ends: [End::new(caller, now), End::new(called, now)], one_way_micros }
     }
+
+    /// The end at one of its two hosts. A host never calls itself, so there is only one.
+    pub fn end_at(&self, host: usize) -> usize {
+        usize::from(self.ends[1].host == host)
+    }
 }
 
 /// Cuts a frame into pieces at random places.

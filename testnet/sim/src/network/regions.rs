@@ -7,6 +7,7 @@
 
 use tally_node_core::input::Random;
 
+use crate::events::draw_by_share;
 use crate::network::Bandwidth;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,7 +44,7 @@ const LINES: [(u64, u64); 6] = [
 ];
 
 /// How many of 10,000 Bitcoin nodes are in each region.
-const SHARES: [u64; 6] = [3_316, 4_998, 90, 1_177, 224, 195];
+const SHARES: [u32; 6] = [3_316, 4_998, 90, 1_177, 224, 195];
 
 impl Region {
     pub const ALL: [Region; 6] = [
@@ -61,14 +62,7 @@ impl Region {
 
     /// Draws a region, as often as Bitcoin's nodes are there.
     pub fn random(random: &mut Random) -> Region {
-        let mut left = random.below(SHARES.iter().sum());
-        for (region, share) in Region::ALL.into_iter().zip(SHARES) {
-            if left < share {
-                return region;
-            }
-            left -= share;
-        }
-        Region::Europe
+        Region::ALL[draw_by_share(&SHARES, random)]
     }
 
     pub const fn latency_ms(self, other: Region) -> u64 {

@@ -25,7 +25,9 @@ use tally_primitives::params::{Allocation, Params};
 use tally_primitives::pow::Target;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height, Timestamp};
+use tally_stage::topology::node_name;
 
+use crate::events::draw_by_share;
 use crate::play::settings::USUAL_SHARE;
 use crate::play::{Person, Refusal, Settings};
 use crate::world::World;
@@ -216,9 +218,11 @@ pub fn make_history(settings: &Settings, people: &[Person], now: Timestamp) -> H
     let mut chain = Chain::open(params.clone(), Box::new(disk.clone())).expect("an empty store opens");
     store_changes(&mut chain, &disk);
     let rewards = people.last().map_or_else(|| testing::lock_of(&testing::rich_key()), |miner| miner.lock);
-    let mut miners = Miners::new(settings);
+    let (shares, mut random) = (settings.all_shares(), Random::new(!u64::from(settings.seed)));
     for time in times {
-        let block = next_block(&chain, params.genesis_time + time, rewards, &miners.next_name());
+        // Each node found blocks as often as its hash rate says.
+        let memo = memo_of(draw_by_share(&shares, &mut random));
+        let block = next_block(&chain, params.genesis_time + time, rewards, &memo);
         let outcome = testing::add_block(&mut chain, Arc::new(block), now).expect("the store answers");
         outcome.verdict().expect("an honest block is valid");
         store_changes(&mut chain, &disk);
@@ -307,33 +311,9 @@ fn times(settings: &Settings) -> Vec<u32> {
     times.split_off(1)
 }
 
-/// The miners of the past: each node found blocks as often as its hash rate says.
-struct Miners {
-    shares: Vec<u32>,
-    random: Random,
-}
-
-impl Miners {
-    fn new(settings: &Settings) -> Miners {
-        Miners { shares: settings.all_shares(), random: Random::new(!u64::from(settings.seed)) }
-    }
-
-    fn next_name(&mut self) -> Vec<u8> {
-        let all: u64 = self.shares.iter().copied().map(u64::from).sum();
-        let mut left = self.random.below(all);
-        let found = self.shares.iter().position(|share| {
-            let share = u64::from(*share);
-            let is_here = left < share;
-            left = left.saturating_sub(share);
-            is_here
-        });
-        memo_of(found.unwrap_or(0))
-    }
-}
-
 /// What a node's miner writes into its coinbase.
 pub(super) fn memo_of(node: usize) -> Vec<u8> {
-    let name: Option<MinerName> = format!("node-{}", node + 1).parse().ok();
+    let name: Option<MinerName> = node_name(node).parse().ok();
     name.map(|name| name.memo_part()).unwrap_or_default()
 }
 

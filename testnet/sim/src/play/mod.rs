@@ -222,7 +222,7 @@ impl Play {
 
     /// What a node is called: `node-1`, or `attacker`.
     pub fn name_of(&self, node: usize) -> String {
-        if node < self.settings().nodes { format!("node-{}", node + 1) } else { "attacker".to_owned() }
+        if node < self.settings().nodes { node_name(node) } else { "attacker".to_owned() }
     }
 
     /// The links of the network, also those that are cut. The first node of each calls the second.
@@ -262,10 +262,6 @@ impl Play {
             Latency::Regions { of } => of.get(node).copied(),
             _ => None,
         }
-    }
-
-    pub fn latency_ms(&self, a: usize, b: usize) -> u64 {
-        self.world.transit.network().latency.between(a, b)
     }
 
     /// The people, and last the miner, who gets the rewards of all nodes.

@@ -182,14 +182,14 @@ impl World {
         let (peer, sender_peer) = (peer_id(number, end), peer_id(number, 1 - end));
         match self.ears {
             None => self.read_message(here, peer, message),
-            Some(_) => self.read_aloud(here, sender, message.clone(), |world| world.read_message(here, peer, message)),
+            Some(_) => self.read_aloud(here, sender, peer, message),
         }
         if all_read {
             self.with_node(sender, |node, now| node.handle_send_queue(now, sender_peer, 0));
         }
     }
 
-    fn read_message(&mut self, host: usize, peer: PeerId, message: Message) {
+    pub(crate) fn read_message(&mut self, host: usize, peer: PeerId, message: Message) {
         self.with_node(host, |node, now| node.handle_message(now, peer, message));
     }
 
@@ -252,24 +252,24 @@ impl World {
 
     /// A node closes a connection. What it sent before still arrives, and then the other side notices.
     fn close(&mut self, host: usize, peer: PeerId) {
-        let Some((number, end)) = connection_of(peer) else {
-            return;
-        };
-        if self.remove_connection(host, number) {
-            if let Some(connection) = self.connection_mut(number) {
-                connection.ends[end].open = false;
-            }
+        if let Some((number, _)) = connection_of(peer)
+            && self.remove_connection(host, number)
+        {
+            self.hang_up(host, number);
+        }
+    }
+
+    /// Closes a host's end of a connection, and tells the other end.
+    pub(crate) fn hang_up(&mut self, host: usize, number: u32) {
+        if let Some(connection) = self.connection_mut(number) {
+            let end = connection.end_at(host);
+            connection.ends[end].open = false;
             self.put_on_line(number, 1 - end, Packet::Close, 0);
         }
     }
 
-    /// The line breaks. Both sides notice, and what was on its way is lost.
-    pub(crate) fn break_connection(&mut self, number: u32) {
-        self.lose_connection(number, &[0, 1], "the line broke");
-    }
-
     /// A connection ends, and the nodes at these ends notice.
-    fn lose_connection(&mut self, number: u32, noticing: &[usize], why: &str) {
+    pub(crate) fn lose_connection(&mut self, number: u32, noticing: &[usize], why: &str) {
         let Some(connection) = self.connections.get_mut(number as usize).and_then(Option::take) else {
             return;
         };

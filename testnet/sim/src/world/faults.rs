@@ -7,7 +7,6 @@ use tally_node_core::chain::store::ChangeSet;
 
 use tally_primitives::params::Params;
 
-use crate::network::connection::Packet;
 use crate::network::{Partition, PartitionKind};
 use crate::world::{Death, Event, World};
 
@@ -29,19 +28,20 @@ impl World {
         self.log.note(self.now, 0, "split", &[]);
         self.log.trace(self.now, 0, || format!("{partition:?}"));
         if partition.kind == PartitionKind::Break {
-            for number in self.separated(&partition) {
-                self.break_connection(number);
-            }
+            self.break_connections(|a, b| partition.separates(a, b));
         }
         self.partition = Some(partition);
     }
 
-    fn separated(&self, partition: &Partition) -> Vec<u32> {
-        let separated = |number: &u32| {
-            let ends = self.connection(*number).map(|connection| &connection.ends);
-            ends.is_some_and(|[a, b]| partition.separates(a.host, b.host))
-        };
-        self.connection_numbers().filter(separated).collect()
+    /// Breaks the connections between hosts that are now apart, the oldest first. Both sides notice, and what was on its way
+    /// is lost.
+    pub(crate) fn break_connections(&mut self, are_apart: impl Fn(usize, usize) -> bool) {
+        for number in self.connection_numbers() {
+            let ends = self.connection(number).map(|connection| &connection.ends);
+            if ends.is_some_and(|[a, b]| are_apart(a.host, b.host)) {
+                self.lose_connection(number, &[0, 1], "the line broke");
+            }
+        }
     }
 
     pub(crate) fn heal(&mut self) {
@@ -50,7 +50,7 @@ impl World {
         if self.partition.take().is_none() {
             return;
         }
-        for number in self.connection_numbers().collect::<Vec<_>>() {
+        for number in self.connection_numbers() {
             for end in 0..2 {
                 let held = self.connection_mut(number).map(|connection| connection.ends[end].release());
                 for packet in held.into_iter().flatten() {
@@ -125,13 +125,7 @@ impl World {
         self.log.trace(self.now, host, || "crashes".to_owned());
         self.note_running(host, false);
         for number in self.hosts[host].crash() {
-            let Some(connection) = self.connection_mut(number) else {
-                continue;
-            };
-            // A host never calls itself, so only one end is here.
-            let end = usize::from(connection.ends[1].host == host);
-            connection.ends[end].open = false;
-            self.put_on_line(number, 1 - end, Packet::Close, 0);
+            self.hang_up(host, number);
         }
     }
 

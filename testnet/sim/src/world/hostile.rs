@@ -14,6 +14,7 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Amount;
 use tally_wire::{AddressRecord, InventoryItem, Message, Services};
 
+use crate::events::{random_hash, short};
 use crate::network::connection::peer_id;
 use crate::world::host::address_of;
 use crate::world::{Next, World};
@@ -146,14 +147,9 @@ fn orphan(params: &Params, number: u64) -> Transaction {
     testing::pay_on(params, &(outpoint, output), 5_000)
 }
 
-/// Random bytes that look like a hash.
+/// The same number gives the same bytes.
 fn noise(number: u64) -> [u8; 32] {
-    let mut random = Random::new(number);
-    let mut bytes = [0; 32];
-    for chunk in bytes.chunks_exact_mut(8) {
-        chunk.copy_from_slice(&random.next_u64().to_le_bytes());
-    }
-    bytes
+    random_hash(&mut Random::new(number))
 }
 
 impl World {
@@ -168,7 +164,7 @@ impl World {
 
     fn schedule_mischief(&mut self, host: usize) {
         let delay = self.random.exponential(MISCHIEF_MEAN_MS).max(1);
-        self.queue.push(self.now.plus_millis(delay), Next::Mischief { host: crate::events::short(host) });
+        self.queue.push(self.now.plus_millis(delay), Next::Mischief { host: short(host) });
     }
 
     pub(crate) fn do_mischief(&mut self, host: usize) {
@@ -190,8 +186,10 @@ impl World {
     /// Sends messages to all peers of a host, which have not asked for them.
     pub(crate) fn send_to_all(&mut self, host: usize, messages: &[Message]) {
         for number in self.hosts[host].connections.clone() {
-            let end = self.connection(number).map(|connection| usize::from(connection.ends[1].host == host));
-            for (end, message) in end.into_iter().flat_map(|end| messages.iter().map(move |message| (end, message))) {
+            let Some(end) = self.connection(number).map(|connection| connection.end_at(host)) else {
+                continue;
+            };
+            for message in messages {
                 self.send_now(host, peer_id(number, end), message.clone());
             }
         }

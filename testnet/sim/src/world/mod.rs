@@ -29,7 +29,7 @@ use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Timestamp;
 use tally_wire::{Message, MessageKind};
 
-use crate::events::{EventLog, EventQueue, Slab, VirtualTime};
+use crate::events::{EventLog, EventQueue, Slab, VirtualTime, short};
 use crate::network::connection::{Connection, Damage, Packet, peer_id};
 use crate::network::{Link, Network, Partition, Transit};
 use crate::world::checkers::Supply;
@@ -269,10 +269,7 @@ impl World {
     }
 
     pub fn run(&mut self, millis: u64) {
-        self.run_until(self.now.plus_millis(millis));
-    }
-
-    pub fn run_until(&mut self, end: VirtualTime) {
+        let end = self.now.plus_millis(millis);
         while self.step(end) {}
     }
 
@@ -363,8 +360,8 @@ impl World {
     }
 
     /// The open connections, oldest first.
-    pub(crate) fn connection_numbers(&self) -> impl Iterator<Item = u32> {
-        (0u32..).zip(&self.connections).filter(|(_, connection)| connection.is_some()).map(|(number, _)| number)
+    pub(crate) fn connection_numbers(&self) -> Vec<u32> {
+        (0..short(self.connections.len())).filter(|number| self.connection(*number).is_some()).collect()
     }
 }
 

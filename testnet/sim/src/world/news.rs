@@ -11,6 +11,7 @@ use tally_node_core::event::Event as NodeEvent;
 use tally_node_core::mempool::MempoolError;
 use tally_node_core::node::Node;
 use tally_node_core::node::peers::connection::{DisconnectReason, Violation};
+use tally_node_core::node::peers::peer::PeerId;
 use tally_node_core::node::witness_checks::WitnessCheck;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, Txid};
@@ -207,7 +208,7 @@ impl Ears {
 
 impl Refused {
     fn from_text(reason: &str) -> Refused {
-        let rule = tally_consensus::error::RuleId::ALL.iter().find(|rule| reason.starts_with(rule.code()));
+        let rule = RuleId::ALL.iter().find(|rule| reason.starts_with(rule.code()));
         Refused { rule: rule.copied(), text: reason.to_owned() }
     }
 
@@ -226,7 +227,7 @@ impl Refused {
         let rule = match error {
             MempoolError::AlreadyInMempool { .. } | MempoolError::AlreadyConfirmed { .. } => return None,
             MempoolError::Rule(error) | MempoolError::NotFinal { error } => Some(error.rule_id()),
-            MempoolError::MissingInputs { .. } => Some(tally_consensus::error::RuleId::In01),
+            MempoolError::MissingInputs { .. } => Some(RuleId::In01),
             _ => None,
         };
         Some(Refused { rule, text: error.to_string() })
@@ -274,12 +275,12 @@ impl World {
     }
 
     /// A host's node reads a message, with the player's ears open.
-    pub(crate) fn read_aloud(&mut self, host: usize, sender: usize, message: Message, read: impl FnOnce(&mut World)) {
+    pub(crate) fn read_aloud(&mut self, host: usize, sender: usize, peer: PeerId, message: Message) {
         let block = block_in(&message, self.node(host));
         if let Some(ears) = &mut self.ears {
             ears.reading = Some(Reading { sender, accepted: false, refused: None });
         }
-        read(self);
+        self.read_message(host, peer, message.clone());
         let (clock, now) = (self.host_time(host), self.now);
         let node = self.hosts.get(host).and_then(|machine| machine.node.as_ref());
         let Some((ears, reading)) =
@@ -305,12 +306,7 @@ impl World {
     /// Cuts the line between two hosts. Both notice, and try in vain to reach each other.
     pub(crate) fn cut_line(&mut self, (a, b): Link) {
         self.cuts.insert((a.min(b), a.max(b)));
-        for number in self.connection_numbers().collect::<Vec<_>>() {
-            let ends = self.connection(number).map(|connection| [connection.ends[0].host, connection.ends[1].host]);
-            if ends == Some([a, b]) || ends == Some([b, a]) {
-                self.break_connection(number);
-            }
-        }
+        self.break_connections(|caller, called| (caller, called) == (a, b) || (caller, called) == (b, a));
     }
 
     /// Repairs the line. The caller would wait up to a minute after its many failures, so it is told to call now.

@@ -1,6 +1,6 @@
 //! Traffic: miners, and somebody who pays.
 
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use tally_node_core::input::Random;
@@ -8,7 +8,7 @@ use tally_node_core::node::Node;
 use tally_node_core::testing;
 use tally_primitives::block::Block;
 use tally_primitives::filter_commitment::FilterCommitment;
-use tally_primitives::hash::{BlockHash, FilterHash, LockHash, Txid};
+use tally_primitives::hash::{BlockHash, FilterHash, LockHash};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
@@ -42,27 +42,23 @@ impl Miner {
 #[derive(Debug)]
 pub struct Payer {
     params: Arc<Params>,
-    coins: BTreeMap<u64, (OutPoint, Output)>,
-    next: u64,
+    coins: VecDeque<(OutPoint, Output)>,
     /// Payments that some node accepted.
-    pub paid: Vec<Txid>,
+    paid: usize,
 }
 
 impl Payer {
     /// A payer who owns the coins that genesis allocates.
     pub fn new(params: Arc<Params>) -> Payer {
-        let mut payer = Payer { coins: BTreeMap::new(), next: 0, paid: Vec::new(), params };
-        for coin in testing::allocations(&payer.params) {
-            payer.remember(coin);
-        }
+        let mut payer = Payer { coins: VecDeque::new(), paid: 0, params };
+        payer.remember(testing::allocations(&payer.params));
         payer
     }
 
     /// A payment with a coin that is unspent for this node, if the payer finds one.
     pub fn payment(&self, node: &Node, random: &mut Random) -> Option<Transaction> {
-        let numbers: Vec<u64> = self.coins.keys().copied().collect();
         for _ in 0..ATTEMPTS {
-            let coin = self.coins.get(numbers.get(random.index(numbers.len()))?)?;
+            let coin = self.coins.get(random.index(self.coins.len()))?;
             let fee = random.between(2_000, 20_000);
             let parts = random.between(1, 3);
             if is_spendable(node, &coin.0) && coin.1.value > Amount::from_notches(100 * fee) {
@@ -74,17 +70,14 @@ impl Payer {
 
     /// Remembers the outputs of an accepted payment, to spend them next.
     pub fn accepted(&mut self, transaction: &Transaction) {
-        self.paid.push(transaction.txid());
-        for coin in testing::outputs_of(transaction) {
-            self.remember(coin);
-        }
+        self.paid += 1;
+        self.remember(testing::outputs_of(transaction));
     }
 
-    fn remember(&mut self, coin: (OutPoint, Output)) {
-        self.coins.insert(self.next, coin);
-        self.next += 1;
-        if self.coins.len() > MAX_COINS {
-            self.coins.pop_first();
+    fn remember(&mut self, coins: Vec<(OutPoint, Output)>) {
+        self.coins.extend(coins);
+        while self.coins.len() > MAX_COINS {
+            self.coins.pop_front();
         }
     }
 }
@@ -95,7 +88,7 @@ impl World {
     }
 
     pub fn payments(&self) -> usize {
-        self.payer.paid.len()
+        self.payer.paid
     }
 
     pub fn start_mining(&mut self, miners: Vec<Miner>) {
