@@ -50,8 +50,7 @@ pub struct Sample {
     /// Whether each side's payment is gone afterwards.
     undone: [bool; 2],
     /// Reads and writes during the split, and those that succeeded.
-    asked: u32,
-    answered: u32,
+    answered: Share,
     /// Afterwards all nodes agree, one payment of the two is confirmed, and no other is lost.
     consistent: bool,
 }
@@ -110,7 +109,6 @@ impl Lab for Cap {
         Sample {
             seen,
             undone: clients.read_doubles(&world).map(|confirmations| confirmations == 0),
-            asked: clients.asked,
             answered: clients.answered,
             consistent: clients.is_consistent(&world),
         }
@@ -125,7 +123,9 @@ impl Lab for Cap {
         });
         let (theory, trusted) = undone(self.share(), self.blocks, *confirmations);
         let (larger_theory, _) = undone(1.0 - self.share(), self.blocks, *confirmations);
-        let is_sound = |sample: &Sample| sample.consistent && sample.answered == sample.asked && sample.asked > 0;
+        let is_sound = |sample: &Sample| {
+            sample.consistent && sample.answered.hits == sample.answered.trials && sample.answered.hits > 0
+        };
         let fits = smaller.is_credible(theory) && larger.is_credible(larger_theory);
         Row::new(f64::from(*confirmations), &smaller, theory, fits && samples.iter().all(is_sound)).with([
             ("trusted", smaller.trials as f64 / samples.len().max(1) as f64),
@@ -145,13 +145,12 @@ impl Lab for Cap {
     }
 
     fn figures(&self, _: &[Row], samples: &[Sample]) -> Figures {
-        let asked: u32 = samples.iter().map(|sample| sample.asked).sum();
-        let answered: u32 = samples.iter().map(|sample| sample.answered).sum();
+        let answered = Share::total(samples, |sample| sample.answered);
         vec![
             ("smaller_side", self.share()),
             ("blocks", f64::from(self.blocks)),
-            ("reads_and_writes", f64::from(asked)),
-            ("availability", f64::from(answered) / f64::from(asked.max(1))),
+            ("reads_and_writes", answered.trials as f64),
+            ("availability", answered.value()),
             ("availability_if_only_a_majority_answered", 0.5),
         ]
     }
@@ -172,8 +171,7 @@ struct Clients {
     doubles: [Transaction; 2],
     coins: Vec<(OutPoint, Output)>,
     written: Vec<Transaction>,
-    asked: u32,
-    answered: u32,
+    answered: Share,
 }
 
 impl Clients {
@@ -183,16 +181,11 @@ impl Clients {
         let coin = coins.pop().expect("genesis allocates coins");
         let doubles = DOUBLE_FEES.map(|fee| testing::pay_on(&params, &coin, fee));
         let hosts = [0, border];
-        let mut clients = Clients { hosts, doubles, coins, written: Vec::new(), asked: 0, answered: 0 };
+        let mut clients = Clients { hosts, doubles, coins, written: Vec::new(), answered: Share::default() };
         for (host, payment) in hosts.into_iter().zip(clients.doubles.clone()) {
-            clients.note(world.submit(host, payment));
+            clients.answered.count(world.submit(host, payment));
         }
         clients
-    }
-
-    fn note(&mut self, is_answered: bool) {
-        self.asked += 1;
-        self.answered += u32::from(is_answered);
     }
 
     /// Each client reads its balance (the coin of its payment) and the tip, and pays as long as it has coins.
@@ -203,10 +196,10 @@ impl Clients {
             let answers = world.node(host).is_some_and(|node| {
                 node.chain().coin(&coin).is_ok() && node.chain().header(&node.chain().tip().hash).is_some()
             });
-            self.note(answers);
+            self.answered.count(answers);
             if let Some(coin) = self.coins.pop() {
                 let payment = testing::pay_on(world.params(), &coin, WRITE_FEE);
-                self.note(world.submit(host, payment.clone()));
+                self.answered.count(world.submit(host, payment.clone()));
                 self.written.push(payment);
             }
         }

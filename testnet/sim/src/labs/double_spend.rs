@@ -65,10 +65,7 @@ impl Lab for DoubleSpend {
     }
 
     fn row(&self, confirmations: &u32, samples: &[Share]) -> Row {
-        let won = Share {
-            hits: samples.iter().map(|share| share.hits).sum(),
-            trials: samples.iter().map(|share| share.trials).sum(),
-        };
+        let won = Share::total(samples, |share| *share);
         let theory = self.race.success(*confirmations);
         let estimate = nakamoto(self.race.share, *confirmations);
         Row::new(f64::from(*confirmations), &won, theory, won.allows(theory))

@@ -106,11 +106,16 @@ impl Lab for Latency {
     }
 
     fn series(&self, rows: &[Row], _: &[f64]) -> Vec<Series> {
-        let (x, from, to) = (Self::ABOUT.x, 0.01, 1.5);
-        vec![
-            Series::measured(rows),
-            Series::curve("theory", x, from, to, |ratio| stale_share(MINERS, ratio)),
-            Series::curve("x / (1 + x)", x, from, to, |ratio| estimate(MINERS, ratio)),
-        ]
+        let [theory, estimate] = curves(MINERS);
+        vec![Series::measured(rows), theory, estimate]
     }
+}
+
+/// The exact share and its estimate, for a plot.
+pub(super) fn curves(miners: usize) -> [Series; 2] {
+    let (x, from, to) = (Latency::ABOUT.x, 0.01, 1.5);
+    [
+        Series::curve("theory", x, from, to, |ratio| stale_share(miners, ratio)),
+        Series::curve("x / (1 + x)", x, from, to, |ratio| estimate(miners, ratio)),
+    ]
 }

@@ -114,12 +114,7 @@ fn watch_selfish() -> Watched {
         setting: Setting { name: "gamma", label, least: 0.0, most: 1.0, step: 0.1, usual: 0.0 },
         places: POOL_SHARES.to_vec(),
         is_quick: true,
-        theory: |gamma| {
-            vec![
-                Series::curve("theory", Selfish::ABOUT.x, 0.0, 0.49, |share| selfish::revenue(share, gamma)),
-                Series::curve("honest", Selfish::ABOUT.x, 0.0, 0.49, |share| share),
-            ]
-        },
+        theory: |gamma| selfish::curves(gamma).into(),
         sample: |gamma, place, run| Selfish { gamma, blocks: SELFISH_BLOCKS }.experiment(&POOL_SHARES[place], run),
     }
 }
@@ -131,13 +126,7 @@ fn watch_latency() -> Watched {
         setting: Setting { name: "miners", label: "equal miners", least: 2.0, most: 30.0, step: 1.0, usual: 20.0 },
         places: latency::DELAYS_PER_MILLE.map(x).to_vec(),
         is_quick: false,
-        theory: |miners| {
-            let (x, miners) = (Latency::ABOUT.x, whole(miners.round()));
-            vec![
-                Series::curve("theory", x, 0.01, 1.5, |ratio| latency::stale_share(miners, ratio)),
-                Series::curve("x / (1 + x)", x, 0.01, 1.5, |ratio| latency::estimate(miners, ratio)),
-            ]
-        },
+        theory: |miners| latency::curves(whole(miners.round())).into(),
         sample: |miners, place, run| {
             latency::lost(whole(miners.round()), latency::DELAYS_PER_MILLE[place], LATENCY_BLOCKS, run.seed)
         },

@@ -35,7 +35,7 @@ use tally_primitives::units::Height;
 
 use crate::labs::intervals::exponential;
 use crate::labs::pow::chance;
-use crate::labs::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, Uncertain, whole};
+use crate::labs::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, whole};
 
 const SECONDS_PER_HOUR: f64 = 3_600.0;
 
@@ -261,11 +261,11 @@ impl Retarget {
         for block in 0..3 * WINDOW {
             let spacing = rule.difficulty() / factor;
             if block % (WINDOW / PARTS) == 0 {
-                points.push(Point { x: block as f64, y: spacing, interval: None });
+                points.push((block as f64, spacing));
             }
             rule.found_after(spacing * self.seconds());
         }
-        Series { name, points, is_line: true }
+        Series::line(name, points)
     }
 }
 

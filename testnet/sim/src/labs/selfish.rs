@@ -48,6 +48,14 @@ pub fn threshold(gamma: f64) -> f64 {
     (1.0 - gamma) / (3.0 - 2.0 * gamma)
 }
 
+/// What a selfish pool earns and what an honest one earns, for a plot.
+pub(super) fn curves(gamma: f64) -> [Series; 2] {
+    [
+        Series::curve("theory", Selfish::ABOUT.x, 0.0, 0.49, |share| revenue(share, gamma)),
+        Series::curve("honest", Selfish::ABOUT.x, 0.0, 0.49, |share| share),
+    ]
+}
+
 impl Lab for Selfish {
     type Point = f64;
     type Sample = f64;
@@ -78,13 +86,8 @@ impl Lab for Selfish {
     }
 
     fn series(&self, rows: &[Row], _: &[f64]) -> Vec<Series> {
-        let x = Self::ABOUT.x;
-        vec![
-            Series::measured(rows),
-            Series::curve("theory", x, 0.0, 0.49, |share| revenue(share, self.gamma)),
-            Series::curve("honest", x, 0.0, 0.49, |share| share),
-            Series::more(rows, "best", "the best strategy", false),
-        ]
+        let [theory, honest] = curves(self.gamma);
+        vec![Series::measured(rows), theory, honest, Series::more(rows, "best", "the best strategy", false)]
     }
 
     fn figures(&self, _: &[Row], _: &[f64]) -> Figures {

@@ -85,9 +85,13 @@ pub struct Share {
 impl Share {
     /// Counts the samples for which something is true.
     pub fn over<S>(samples: &[S], is_hit: impl Fn(&S) -> bool) -> Share {
-        let mut share = Share::default();
-        samples.iter().for_each(|sample| share.count(is_hit(sample)));
-        share
+        Share { hits: samples.iter().filter(|sample| is_hit(sample)).count(), trials: samples.len() }
+    }
+
+    /// Adds up one share of each sample.
+    pub fn total<S>(samples: &[S], share: impl Fn(&S) -> Share) -> Share {
+        let hits = samples.iter().map(|sample| share(sample).hits).sum();
+        Share { hits, trials: samples.iter().map(|sample| share(sample).trials).sum() }
     }
 
     pub fn count(&mut self, is_hit: bool) {

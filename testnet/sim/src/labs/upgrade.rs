@@ -146,8 +146,7 @@ impl Lab for Upgrade {
         let replayed = samples.iter().filter(|sample| sample.is_replayed).count();
         // The last window of each chain decided, and those before it did not.
         let windows: u32 = samples.iter().map(|sample| sample.blocks / WINDOW - 1).sum();
-        let mut decided = Share::default();
-        (0..windows as usize).for_each(|window| decided.count(window < samples.len()));
+        let decided = Share { hits: samples.len(), trials: windows as usize };
         let is_sound = splits == samples.len() && replayed == samples.len();
         let passes = is_sound && decided.is_credible(decided_by_window(f64::from(*percent) / 100.0));
         Row::new(f64::from(*percent), &blocks, theory, passes).with([
