@@ -550,12 +550,17 @@ struct Connections {
 
 impl Connections {
     fn new(links: &[Link], nodes: usize) -> Connections {
+        let all: Vec<Connection> = links.iter().map(Connection::new).collect();
+        Connections { of: Connections::by_node(&all, nodes), own: all.len(), all }
+    }
+
+    fn by_node(all: &[Connection], nodes: usize) -> Vec<Vec<usize>> {
         let mut of = vec![Vec::new(); nodes];
-        for (place, link) in links.iter().enumerate() {
+        for (place, Connection { link, .. }) in all.iter().enumerate() {
             of[link.from].push(place);
             of[link.to].push(place);
         }
-        Connections { all: links.iter().map(Connection::new).collect(), own: links.len(), of }
+        of
     }
 
     fn of(&self, node: usize) -> Vec<usize> {

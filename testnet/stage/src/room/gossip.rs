@@ -81,7 +81,7 @@ impl Gossip {
 
     /// Call this when the node that mined the block is known, or is known to be none of ours. Events of other nodes that came earlier were only faster.
     pub(super) fn began_at(&mut self, kind: PulseKind, id: &str, origin: Option<usize>) {
-        let Some(item) = self.find(kind, id).filter(|item| !item.has_origin) else {
+        let Some(item) = self.find(kind, id).map(|place| &mut self.items[place]).filter(|item| !item.has_origin) else {
             return;
         };
         item.has_origin = true;
@@ -94,7 +94,7 @@ impl Gossip {
 
     /// When the first node had it, if the room saw that.
     pub(super) fn first_ms(&self, kind: PulseKind, id: &str) -> Option<u64> {
-        self.items.iter().rev().find(|item| item.kind == kind && item.id == id).map(|item| item.first_ms)
+        self.find(kind, id).map(|place| self.items[place].first_ms)
     }
 
     pub(super) fn pulses(&mut self, now_ms: u64, connections: &Connections) -> Vec<Event> {
@@ -122,9 +122,7 @@ impl Gossip {
 
     /// The block or the payment, which may be new.
     fn item(&mut self, kind: PulseKind, id: &str, now_ms: u64) -> &mut Item {
-        // From the end, because the latest are needed most.
-        let known = self.items.iter().rposition(|item| item.kind == kind && item.id == id);
-        let place = known.unwrap_or_else(|| {
+        let place = self.find(kind, id).unwrap_or_else(|| {
             if self.items.len() == FOLLOWED {
                 self.items.pop_front();
             }
@@ -134,8 +132,9 @@ impl Gossip {
         &mut self.items[place]
     }
 
-    fn find(&mut self, kind: PulseKind, id: &str) -> Option<&mut Item> {
-        self.items.iter_mut().rev().find(|item| item.kind == kind && item.id == id)
+    /// Searches from the end, because the latest are needed most.
+    fn find(&self, kind: PulseKind, id: &str) -> Option<usize> {
+        self.items.iter().rposition(|item| item.kind == kind && item.id == id)
     }
 }
 

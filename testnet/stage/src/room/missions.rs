@@ -128,11 +128,6 @@ impl<'a> Facts<'a> {
         groups
     }
 
-    /// The height of the best chain.
-    fn height(&self) -> u32 {
-        self.room.tree.best().map_or(0, |block| block.view.height.get())
-    }
-
     fn is_fresh(&self, block: &TreeBlock) -> bool {
         block.view.seen_ms > self.since_ms
     }
@@ -218,10 +213,10 @@ impl Memory {
         let rates = rates(facts);
         // The height stays as long as it is the same miner.
         if self.leader.map(|(node, _)| node) != leader(&rates) {
-            self.leader = leader(&rates).map(|node| (node, facts.height()));
+            self.leader = leader(&rates).map(|node| (node, facts.room.tree.height()));
         }
         if self.slowest.map(|(node, _)| node) != slowest(&rates) {
-            self.slowest = slowest(&rates).map(|node| (node, facts.height()));
+            self.slowest = slowest(&rates).map(|node| (node, facts.room.tree.height()));
         }
     }
 
@@ -259,7 +254,7 @@ impl Memory {
             match payment.height {
                 Some(height) if self.lost.remove(&payment.txid).is_some() => self.found = Some(height.get()),
                 None if facts.is_agreed => {
-                    self.lost.entry(payment.txid).or_insert(facts.height());
+                    self.lost.entry(payment.txid).or_insert(facts.room.tree.height());
                 }
                 _ => {}
             }
@@ -412,7 +407,8 @@ fn pay(facts: &Facts, _: &Memory) -> Outcome {
 const DEEP: u32 = 3;
 
 fn three_blocks(facts: &Facts, _: &Memory) -> Outcome {
-    let blocks = facts.payments().filter_map(|payment| Some(facts.height() + 1 - payment.height?.get())).max();
+    let blocks =
+        facts.payments().filter_map(|payment| Some(facts.room.tree.height() + 1 - payment.height?.get())).max();
     let blocks = blocks.unwrap_or(0);
     result(blocks >= DEEP, json!({ "blocks": blocks }))
 }
@@ -473,7 +469,7 @@ fn lone_node(facts: &Facts, _: &Memory) -> Outcome {
             && is_new
         {
             let height = facts.room.nodes[node].height.map_or(0, |height| height.get());
-            loneliest = loneliest.max((facts.height().saturating_sub(height), node));
+            loneliest = loneliest.max((facts.room.tree.height().saturating_sub(height), node));
         }
     }
     let (blocks, node) = loneliest;
@@ -563,7 +559,7 @@ fn bob_loses(facts: &Facts, memory: &Memory) -> Outcome {
     let lost = facts.payments().any(|payment| {
         let is_bobs = payment.to.as_deref() == Some(BOB) && payment.from.as_deref() != Some(BOB);
         // The nodes take a payment back whose block was dropped, unless its coin was spent elsewhere. After another block they have had the time for that.
-        let is_over = memory.lost.get(&payment.txid).is_some_and(|height| facts.height() > *height);
+        let is_over = memory.lost.get(&payment.txid).is_some_and(|height| facts.room.tree.height() > *height);
         is_bobs && is_over && payment.nodes.is_empty()
     });
     result(is_attacked || lost, json!({}))

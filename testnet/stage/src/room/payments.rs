@@ -305,8 +305,7 @@ impl Owners {
     /// Names the two parties, and learns the addresses that the payment reveals.
     pub(super) fn name(&mut self, payment: &Decoded) -> Parties {
         let told = self.told.iter().rev().find(|(txid, _)| *txid == payment.txid).map(|(_, parties)| parties.clone());
-        let owner = |owners: &BTreeMap<Address, String>, address: &Address| owners.get(address).cloned();
-        let spender = payment.spends.iter().find_map(|address| owner(&self.owners, address));
+        let spender = payment.spends.iter().find_map(|address| self.owners.get(address).cloned());
         let Some(from) = told.as_ref().and_then(|told| told.from.clone()).or(spender) else {
             return self.paid_by_a_stranger(payment);
         };
@@ -320,12 +319,12 @@ impl Owners {
             }
             return told;
         }
-        let others = |(address, _): &&(Address, Amount)| owner(&self.owners, address).is_some_and(|who| who != from);
+        let others = |(address, _): &&(Address, Amount)| self.owners.get(address).is_some_and(|who| *who != from);
         let Some((address, _)) = payment.pays.iter().find(others) else {
             let amount = if let [(_, only)] = payment.pays[..] { Some(only) } else { None };
             return Parties { from: Some(from), to: None, amount };
         };
-        let to = owner(&self.owners, address).unwrap_or_default();
+        let to = self.owners.get(address).cloned().unwrap_or_default();
         let amount = self.paid_to(payment, &to);
         self.learn_change(payment, &from, &to);
         Parties { from: Some(from), to: Some(to), amount }

@@ -69,11 +69,7 @@ impl Connections {
         let connection =
             |(link, cut): &(Link, bool)| Connection { cut: *cut, connected: !cut, ..Connection::new(link) };
         self.all.extend(cables.iter().map(connection));
-        self.of = vec![Vec::new(); nodes];
-        for (place, Connection { link, .. }) in self.all.iter().enumerate() {
-            self.of[link.from].push(place);
-            self.of[link.to].push(place);
-        }
+        self.of = Connections::by_node(&self.all, nodes);
         true
     }
 }

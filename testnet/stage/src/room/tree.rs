@@ -44,7 +44,6 @@ pub struct Described {
 #[derive(Clone, Debug)]
 pub(super) struct TreeBlock {
     pub(super) view: BlockView,
-    pub(super) work: Work,
     /// How long the miners had rested when it was seen. Nobody waits for a block while they do.
     rested_ms: f64,
     /// Empty if only the header is known.
@@ -74,10 +73,14 @@ impl Tree {
         self.blocks.get(&self.best?)
     }
 
+    /// The height of the best chain.
+    pub(super) fn height(&self) -> u32 {
+        self.best().map_or(0, |block| block.view.height.get())
+    }
+
     /// Whether blocks of this height are kept.
     pub(super) fn is_recent(&self, height: Height) -> bool {
-        let top = self.best().map_or(0, |block| block.view.height.get());
-        height.get() + HEIGHTS_KEPT > top
+        height.get() + HEIGHTS_KEPT > self.height()
     }
 
     /// Goes down from a tip, and returns the first block that is missing or of which only the header is known. `None` if all blocks that the page shows
@@ -108,7 +111,7 @@ impl Tree {
         let miner = block.miner.clone().or_else(|| known.and_then(|known| known.view.miner.clone()));
         let view = BlockView {
             hash: block.hash,
-            prev: block.prev.unwrap_or(BlockHash::from_bytes([0; 32])),
+            prev: block.prev.unwrap_or(BlockHash::ZERO),
             height: block.height,
             time: block.time,
             seen_ms,
@@ -118,7 +121,7 @@ impl Tree {
             private: false,
         };
         let txids = block.txids.iter().copied().collect();
-        self.blocks.insert(block.hash, TreeBlock { view, work: block.work, rested_ms, txids });
+        self.blocks.insert(block.hash, TreeBlock { view, rested_ms, txids });
         true
     }
 
@@ -131,13 +134,14 @@ impl Tree {
     /// Chooses the best of the nodes' tips: the one with the most work, and among equals the one that was seen first. Returns whether it changed.
     pub(super) fn follow(&mut self, tips: impl Iterator<Item = BlockHash>) -> bool {
         let first_seen = |block: &TreeBlock| std::cmp::Reverse((block.view.seen_ms, block.view.hash));
-        let best = tips.filter_map(|tip| self.blocks.get(&tip)).max_by_key(|block| (block.work, first_seen(block)));
+        let best =
+            tips.filter_map(|tip| self.blocks.get(&tip)).max_by_key(|block| (block.view.work, first_seen(block)));
         let Some(best) = best.map(|block| block.view.hash) else {
             return false;
         };
         let changed = self.best.replace(best) != Some(best);
         if changed {
-            let top = self.best().map_or(0, |block| block.view.height.get());
+            let top = self.height();
             self.blocks.retain(|_, block| block.view.height.get() + HEIGHTS_KEPT > top);
         }
         changed
