@@ -19,8 +19,6 @@ use tally_stage::controls::{Action, read_amount};
 use tally_stage::model;
 use tally_stage::refusal::Refusal;
 
-use crate::inside;
-
 /// One request may mine this many blocks.
 const MOST_BLOCKS: u32 = 100;
 
@@ -122,15 +120,9 @@ const DRAFTS_KEPT: usize = 100;
 pub struct Drafts(Vec<Arc<Block>>);
 
 impl Drafts {
-    /// Asks all running nodes about a block that `change` makes from this one.
-    pub(crate) fn offer(
-        &mut self,
-        play: &Play,
-        original: &BlockHash,
-        change: impl FnOnce(Block) -> Result<Block, String>,
-    ) -> Result<Value, Refusal> {
-        let changed = change(Block::clone(&*inside::find_block(play.world(), original)?));
-        let block = Arc::new(changed.map_err(Refusal::unfit)?);
+    /// Asks all running nodes about a changed block.
+    pub(crate) fn offer(&mut self, play: &Play, block: Block) -> Value {
+        let block = Arc::new(block);
         let now = play.began_at().saturating_add_millis(play.now_ms());
         // Nodes with the same tip say the same.
         let mut known: BTreeMap<BlockHash, Option<String>> = BTreeMap::new();
@@ -149,7 +141,7 @@ impl Drafts {
             self.0.truncate(DRAFTS_KEPT - 1);
             self.0.push(block.clone());
         }
-        Ok(json!({ "ok": true, "hash": block.hash(), "verdicts": verdicts }))
+        json!({ "ok": true, "hash": block.hash(), "verdicts": verdicts })
     }
 }
 

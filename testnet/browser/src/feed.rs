@@ -12,9 +12,7 @@ use tally_primitives::units::Height;
 use tally_sim::play::{Person, Play};
 use tally_sim::world::host::address_of;
 use tally_sim::world::news::{Item, News, What};
-use tally_stage::languages::Said;
 use tally_stage::model::{Event, NetworkView, PulseKind, WalletView};
-use tally_stage::refusal::Refusal;
 use tally_stage::room::{Ask, Parties, Report, Room, Setup};
 use tally_stage::topology::Link;
 
@@ -28,7 +26,7 @@ const NETWORK: &str = "playground";
 
 /// The network as the page shows it.
 pub struct Stage {
-    room: Room,
+    pub(crate) room: Room,
     /// The nodes of the network. Those of attackers come after them, and are not on the stage.
     nodes: usize,
     /// Nodes that must be asked for their state again.
@@ -64,15 +62,6 @@ impl Stage {
         if let Some(best) = chains.max_by_key(|chain| chain.tip().work) {
             self.room.learn_rules(best.tip().height, &best.describe_deployments());
         }
-    }
-
-    /// What happens until this date does not count for missions: the link that was opened has caused it.
-    pub fn missions_begin_after(&mut self, ms: u64) {
-        self.room.missions_begin_after(ms);
-    }
-
-    pub fn reopen_missions(&mut self, play: &Play, names: &[String]) -> Result<(), Refusal> {
-        self.room.reopen_missions(names, play.date_ms(play.now_ms()))
     }
 
     /// Call this when the user has done something, with the answer.
@@ -111,10 +100,6 @@ impl Stage {
         // The state contains what these would tell.
         self.room.drain(now_ms);
         vec![Event::State(Box::new(self.room.snapshot(now_ms)))]
-    }
-
-    pub fn say(&mut self, said: Said) {
-        self.room.say(said);
     }
 
     /// Call this after an action, which may have changed hash rates or the miners' speed.

@@ -1,10 +1,11 @@
 //! A network that runs, with its stage. It does what the user wants now, and what a link says that somebody did.
 
 use serde_json::{Value, json};
+use tally_primitives::block::Block;
 use tally_sim::play::{self, Play, Settings, Story};
 use tally_stage::controls::Action;
 use tally_stage::languages::Said;
-use tally_stage::model::{self, Event};
+use tally_stage::model;
 use tally_stage::refusal::Refusal;
 
 use crate::controls::{self, Drafts};
@@ -41,27 +42,21 @@ impl Game {
 
     fn with(mut play: Play, link: Story) -> Game {
         let mut stage = Stage::new(&mut play);
-        stage.missions_begin_after(play.date_ms(link.look_at_ms));
+        // The link has caused what happens until its moment, so that does not count for missions.
+        stage.room.missions_begin_after(play.date_ms(link.look_at_ms));
         let is_other = play.differs_from(&link);
         Game { play, stage, drafts: Drafts::default(), link, is_warned: false, is_other }
     }
 
-    pub fn now_ms(&self) -> u64 {
-        self.play.now_ms()
-    }
-
-    pub fn settings(&self) -> &Settings {
-        self.play.settings()
-    }
-
-    /// The moment that the link shows.
-    pub fn look_at_ms(&self) -> u64 {
-        self.link.look_at_ms
-    }
-
-    /// The whole state, as the one event that replaces everything.
-    pub fn state(&mut self) -> Vec<Event> {
-        self.stage.state(&self.play)
+    /// The first answer: the state, the settings, and what the link says that somebody did.
+    pub(crate) fn describe(&mut self) -> Value {
+        json!({
+            "events": self.stage.state(&self.play),
+            "now_ms": self.play.now_ms(),
+            "settings": self.play.settings(),
+            "look_at_ms": self.link.look_at_ms,
+            "actions": self.in_words(&self.link.actions),
+        })
     }
 
     pub(crate) fn answer(&mut self, question: Question) -> Result<Value, Refusal> {
@@ -71,14 +66,14 @@ impl Game {
                 self.play.continue_with(&link.parse()?)?;
                 Ok(json!({}))
             }
-            Question::State {} => Ok(json!({ "events": self.state() })),
+            Question::State {} => Ok(json!({ "events": self.stage.state(&self.play) })),
             Question::Control(control) => self.control(control),
             Question::Block(hash) => Ok(model::describe_block(&*inside::find_block(self.play.world(), &hash)?)),
             Question::Link {} => Ok(self.link()),
             Question::Hash {} => Ok(json!({
                 "hash": self.play.log_hash().to_string(),
                 "events": self.play.world().steps(),
-                "now_ms": self.now_ms(),
+                "now_ms": self.play.now_ms(),
                 "is_other": self.is_other,
             })),
             Question::Inside { node } => inside::look(&self.play, node),
@@ -90,11 +85,12 @@ impl Game {
     fn control(&mut self, control: Value) -> Result<Value, Refusal> {
         let control: Action = serde_json::from_value(control).map_err(Refusal::unreadable)?;
         if let Action::Offer { block, header, coinbase, payments } = &control {
-            let change = |block| model::change_block(block, header, coinbase, payments);
-            return Ok(control.with_sentence(self.drafts.offer(&self.play, block, change)?));
+            let original = Block::clone(&*inside::find_block(self.play.world(), block)?);
+            let changed = model::change_block(original, header, coinbase, payments).map_err(Refusal::unfit)?;
+            return Ok(control.with_sentence(self.drafts.offer(&self.play, changed)));
         }
         if let Action::Reopen { missions } = &control {
-            self.stage.reopen_missions(&self.play, missions)?;
+            self.stage.room.reopen_missions(missions, self.play.date_ms(self.play.now_ms()))?;
             return Ok(control.with_sentence(json!({ "ok": true })));
         }
         let mut answer = controls::carry_out(&mut self.play, &control)?;
@@ -107,37 +103,32 @@ impl Game {
 
     fn run(&mut self, until_ms: u64, silent: bool) -> Value {
         loop {
-            let (now_ms, look_at_ms) = (self.now_ms(), self.link.look_at_ms);
+            let (now_ms, look_at_ms) = (self.play.now_ms(), self.link.look_at_ms);
             let next_ms = (now_ms + STEP_MS).min(until_ms);
             // Only at its moment a link can be compared with the network.
             self.play.run_until(if now_ms < look_at_ms { next_ms.min(look_at_ms) } else { next_ms });
             self.is_other |= self.play.differs_from(&self.link);
             self.stage.follow(&mut self.play);
-            if self.now_ms() >= until_ms {
+            if self.play.now_ms() >= until_ms {
                 break;
             }
         }
         if let Some(refusal) = self.play.refused().filter(|_| !self.is_warned) {
             // The same action was possible in the same world, so somebody has changed the link's text.
-            self.stage.say(Said::new("refusal.link-ends", json!({ "reason": refusal.said() })));
+            self.stage.room.say(Said::new("refusal.link-ends", json!({ "reason": refusal.said() })));
             self.is_warned = true;
         }
         if silent {
             // Nobody asks for them later, and in an hour they would fill the memory.
             self.stage.drain(&self.play);
-            return json!({ "now_ms": self.now_ms() });
+            return json!({ "now_ms": self.play.now_ms() });
         }
-        json!({ "now_ms": self.now_ms(), "events": self.stage.drain(&self.play) })
+        json!({ "now_ms": self.play.now_ms(), "events": self.stage.drain(&self.play) })
     }
 
     fn link(&mut self) -> Value {
         let story = self.play.checked_story();
         json!({ "link": story.to_string(), "actions": self.in_words(&story.actions) })
-    }
-
-    /// What the link says that somebody did.
-    pub(crate) fn plan(&self) -> Vec<Value> {
-        self.in_words(&self.link.actions)
     }
 
     fn in_words(&self, actions: &[(u64, play::Action)]) -> Vec<Value> {

@@ -166,7 +166,7 @@ pub fn describe_block(chain: &Chain, hash: &BlockHash) -> Option<Described> {
         work: entry.work,
         miner: transactions.first().and_then(MinerName::of_coinbase).map(String::from),
         transactions: transactions.len() as u64,
-        txids: transactions.iter().map(tally_primitives::transaction::Transaction::txid).collect(),
+        txids: transactions.iter().map(Transaction::txid).collect(),
     })
 }
 

@@ -27,10 +27,8 @@ impl Bench {
         let fresh = LiveLab::new(question, value, SEED);
         let goes_on =
             |lab: &LiveLab| asked.part > 0 && lab.question == question && lab.value.total_cmp(&fresh.value).is_eq();
-        let lab = match self.lab.take().filter(goes_on) {
-            Some(lab) => self.lab.insert(lab),
-            None => self.lab.insert(fresh),
-        };
+        let lab = self.lab.take().filter(goes_on).unwrap_or(fresh);
+        let lab = self.lab.insert(lab);
         if asked.part > 0 && lab.parts() < MAX_PARTS {
             lab.measure();
         }

@@ -36,7 +36,7 @@ pub mod lab;
 pub mod question;
 pub mod words;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use tally_stage::refusal::Refusal;
 
 use crate::game::Game;
@@ -59,21 +59,10 @@ impl Playground {
 
     fn answer(&mut self, question: Question) -> Result<Value, Refusal> {
         match question {
-            Question::New(settings) => self.begin(Game::new(settings)?),
-            Question::Open(link) => self.begin(Game::open(&link)?),
+            Question::New(settings) => Ok(self.game.insert(Game::new(settings)?).describe()),
+            Question::Open(link) => Ok(self.game.insert(Game::open(&link)?).describe()),
             Question::Lab(lab) => self.bench.measure(&lab),
             other => self.game.as_mut().ok_or(Refusal::plain("refusal.no-network"))?.answer(other),
         }
-    }
-
-    fn begin(&mut self, game: Game) -> Result<Value, Refusal> {
-        let game = self.game.insert(game);
-        Ok(json!({
-            "events": game.state(),
-            "now_ms": game.now_ms(),
-            "settings": game.settings(),
-            "look_at_ms": game.look_at_ms(),
-            "actions": game.plan(),
-        }))
     }
 }
