@@ -325,16 +325,11 @@ impl Phone {
         if self.wallet.forget_settled(self.node.chain().tip().height) {
             self.remember();
         }
-        let missing: Vec<Transaction> = self
-            .wallet
-            .missing(&self.node)
-            .into_iter()
-            .filter(|(_, is_lost)| !is_lost)
-            .map(|(one, _)| one.clone())
-            .collect();
-        for payment in missing {
-            // If the node refuses it now, the next block may change that.
-            let _ = self.node.submit_transaction(now, Arc::new(payment));
+        for (payment, is_lost) in self.wallet.missing(&self.node) {
+            if !is_lost {
+                // If the node refuses it now, the next block may change that.
+                let _ = self.node.submit_transaction(now, Arc::new(payment.clone()));
+            }
         }
         self.settle(now);
     }
