@@ -312,6 +312,10 @@ impl World {
     /// The owner does what the last notices have advised.
     pub fn follow_advice(&mut self) {
         for (wallet, command) in std::mem::take(&mut self.advice) {
+            // The paused command holds the lock, so even good advice would fail. When it ends, its own notices count.
+            if self.busy == Some(wallet) {
+                continue;
+            }
             let said = self.run(wallet, &command.iter().map(String::as_str).collect::<Vec<_>>());
             if let Some(error) = said.error() {
                 self.bad_advice.push(format!("wallet {} {}: {error}", self.name(wallet), command.join(" ")));
