@@ -37,8 +37,6 @@ pub use notes::few;
 pub use outbox::{PurposeError, just_signed, order_of};
 pub use policies::{Funds, OwnKey, POLICY_GAP, SpendableCoins, change_policy};
 pub use tally_wallet_core::{plan, selection};
-#[doc(hidden)]
-pub use {OnlineWallet as Desk, SpendableCoins as Purse};
 
 /// A node may be this many blocks behind another one without being worth a warning: the newest are still on their way.
 const USUAL_LAG: u32 = 3;

@@ -332,16 +332,6 @@ impl Wallet {
         })
     }
 
-    #[doc(hidden)]
-    pub fn purse(&mut self, nodes: &mut Nodes, name: &str, replaced: Option<Txid>) -> Result<SpendableCoins> {
-        self.spendable_under(nodes, name, replaced)
-    }
-
-    #[doc(hidden)]
-    pub fn own_purse(&mut self, snapshot: &Snapshot) -> Result<SpendableCoins> {
-        self.own_spendable(snapshot)
-    }
-
     /// The wallet's own coins that may be spent now.
     pub fn own_spendable(&mut self, snapshot: &Snapshot) -> Result<SpendableCoins> {
         Ok(SpendableCoins {

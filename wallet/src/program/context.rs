@@ -151,16 +151,6 @@ impl Context {
         self.with_nodes(self.open()?)
     }
 
-    #[doc(hidden)]
-    pub fn desk(&self) -> Result<OnlineWallet, ProgramError> {
-        self.online()
-    }
-
-    #[doc(hidden)]
-    pub fn desk_of(&self, wallet: Wallet) -> Result<OnlineWallet, ProgramError> {
-        self.with_nodes(wallet)
-    }
-
     pub fn with_nodes(&self, mut wallet: Wallet) -> Result<OnlineWallet, ProgramError> {
         wallet.is_background = self.is_background;
         Ok(OnlineWallet { nodes: self.nodes(&wallet.params)?, wallet })
