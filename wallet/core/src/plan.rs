@@ -16,7 +16,7 @@ use tally_primitives::transaction::{
 use tally_primitives::units::{Amount, FeeRate, Height};
 
 use crate::keys::{Account, KeysError};
-use crate::ledger::OwnedCoin;
+use crate::ledger::{OwnedCoin, saturating_sum, sum};
 use crate::policies::{AtHand, Way, satisfy};
 use crate::selection::{self, Candidate, LONG_TERM_RATE, SelectionError, Target};
 
@@ -125,7 +125,7 @@ impl Payment {
     /// The sum of all recipients' amounts.
     pub fn amount(&self) -> Amount {
         // Cannot overflow: coin selection has added them up before.
-        Amount::checked_sum(self.amounts.iter().copied()).unwrap_or(Amount::from_notches(u64::MAX))
+        saturating_sum(self.amounts.iter().copied())
     }
 
     pub fn rate(&self) -> FeeRate {
@@ -157,8 +157,7 @@ pub fn plan(order: &Order, coins: &[OwnedCoin]) -> Result<Payment, PaymentError>
             SendAmount::Max => {}
         }
     }
-    // Nobody has as much as a sum that overflows.
-    let exact_sum = Amount::checked_sum(exact.iter().copied()).unwrap_or(Amount::from_notches(u64::MAX));
+    let exact_sum = saturating_sum(exact.iter().copied());
     let all: Vec<(&OwnedCoin, usize)> = coins.iter().map(|coin| (coin, order.input_size)).collect();
     let payment = match order.recipients.len() - exact.len() {
         0 => {
@@ -209,13 +208,12 @@ pub fn choose(order: &Order, exact_sum: Amount, coins: &[(&OwnedCoin, usize)]) -
 }
 
 fn target(order: &Order, exact_sum: Amount, coins: &[(&OwnedCoin, usize)]) -> Target {
-    let given = order.must_spend.iter().map(|coin| coin.value);
     // The parents cost money, but they take no room in this transaction.
-    let amount = exact_sum.checked_add(order.parents.missing_fee(order.rate));
+    let amount = saturating_sum([exact_sum, order.parents.missing_fee(order.rate)]);
     let own_size = size_without_inputs(order.recipients.len(), order.memo.len());
     Target {
-        amount: amount.unwrap_or(Amount::from_notches(u64::MAX)),
-        given: Amount::checked_sum(given).unwrap_or(Amount::from_notches(u64::MAX)),
+        amount,
+        given: sum(&order.must_spend),
         fixed_size: own_size + order.must_spend.len() * order.input_size,
         change_size: output_size(),
         change_input_size: order.input_size,
@@ -255,7 +253,7 @@ impl FeeLimit {
             return Err(PaymentError::FeeAboveLimit { fee, limit });
         }
         if self == FeeLimit::Usual {
-            let fees = fee.checked_add(parents.fee).unwrap_or(Amount::from_notches(u64::MAX));
+            let fees = saturating_sum([fee, parents.fee]);
             let rate = FeeRate::of(fees, size.saturating_add(parents.size));
             if rate > ABSURD_RATE {
                 return Err(PaymentError::AbsurdRate { rate });
@@ -285,10 +283,10 @@ pub struct ToBeat {
 
 impl ToBeat {
     pub fn least_fee(&self, size: usize) -> Amount {
-        let all_and_relay = self.fees.checked_add(self.incremental.fee_for(size));
+        let all_and_relay = saturating_sum([self.fees, self.incremental.fee_for(size)]);
         // At the same rate miners would earn nothing more.
         let better_rate = FeeRate::from_notches_per_kilobyte(self.rate.to_notches_per_kilobyte().saturating_add(1));
-        all_and_relay.unwrap_or(Amount::from_notches(u64::MAX)).max(better_rate.fee_for(size))
+        all_and_relay.max(better_rate.fee_for(size))
     }
 }
 

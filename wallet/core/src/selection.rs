@@ -5,6 +5,8 @@
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate};
 
+use crate::ledger::saturating_sum;
+
 pub use tally_primitives::transaction::{DUST_LIMIT as DUST, MAX_RELAYED_SIZE as MAX_TRANSACTION_SIZE};
 
 /// The expected fee rate when a coin is spent later, like Bitcoin Core's `-consolidatefeerate`.
@@ -241,7 +243,7 @@ fn not_enough(candidates: &[Candidate], target: &Target) -> SelectionError {
     let everything: Vec<usize> = (0..candidates.len()).collect();
     let available = sum_of(candidates, target, &everything);
     SelectionError::NotEnough {
-        needed: target.amount.checked_add(fee).unwrap_or(Amount::from_notches(u64::MAX)),
+        needed: saturating_sum([target.amount, fee]),
         available,
         too_small: available.checked_sub(sum_of(candidates, target, &useful)).unwrap_or_default(),
         frozen: Amount::ZERO,
@@ -255,7 +257,7 @@ fn size_of(candidates: &[Candidate], target: &Target, chosen: &[usize]) -> usize
 /// Saturates. Coins of an honest node never overflow, and a sum that is too small only leads to an error.
 fn sum_of(candidates: &[Candidate], target: &Target, chosen: &[usize]) -> Amount {
     let values = chosen.iter().map(|position| candidates[*position].value);
-    Amount::checked_sum(values.chain([target.given])).unwrap_or(Amount::from_notches(u64::MAX))
+    saturating_sum(values.chain([target.given]))
 }
 
 fn millinotches(amount: Amount) -> i128 {

@@ -18,6 +18,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use super::{ContractError, ContractView, replacement_pays};
 use crate::files::armour::{self, ArmourError, Kind};
 use crate::files::state_file::{ContractState, Owner};
+use crate::ledger::spends;
 use crate::payments::partial::{PartialError, PartialInput, PartialTransaction};
 use crate::payments::plan::size_without_inputs;
 use crate::payments::{Setback, change_policy};
@@ -221,8 +222,7 @@ impl ChannelState {
     /// The transaction that spends the channel's coin, and its confirmations. Anybody can send other coins to the same lock: spending them does not
     /// end the channel.
     pub fn end<'a>(&self, view: &'a ContractView) -> Option<&'a (Transaction, u32)> {
-        let spends = |by: &Transaction| by.inputs.iter().any(|input| input.outpoint == self.channel.coin);
-        view.spent_by.iter().rev().find(|(by, _)| spends(by))
+        view.spent_by.iter().rev().find(|(by, _)| spends(by, self.channel.coin))
     }
 
     pub fn brings(&self, by: &Transaction) -> Amount {

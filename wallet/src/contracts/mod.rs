@@ -21,7 +21,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 
 use crate::files::armour::ArmourError;
 use crate::files::replace::FileLock;
-use crate::ledger::{CoinStatus, Snapshot};
+use crate::ledger::{CoinStatus, Snapshot, spends, spends_any};
 use crate::payments::partial::PartialInput;
 use crate::payments::plan::{self, DEFAULT_MAX_FEE, FeeLimit, Order, Recipient, SendAmount, size_without_inputs};
 use crate::payments::{OnlineWallet, Result, Setback, WalletError};
@@ -195,8 +195,7 @@ pub struct ContractView {
 impl ContractView {
     /// Whether the contract has this coin, or had it until a transaction spent it.
     pub fn has_seen(&self, coin: OutPoint) -> bool {
-        self.unspent.iter().any(|input| input.outpoint == coin)
-            || self.spent_by.iter().any(|(by, _)| by.inputs.iter().any(|input| input.outpoint == coin))
+        self.unspent.iter().any(|input| input.outpoint == coin) || self.spent_by.iter().any(|(by, _)| spends(by, coin))
     }
 
     /// The largest coin with at least `confirmations`. Not the sum: one coin has to pay everything, because taking out hundreds of small ones
@@ -245,8 +244,7 @@ impl ContractView {
 /// What `other` pays to the lock `contract`, if it has replaced `funding`: it spends one of the same coins (a double spend), so only one of the
 /// two can ever be confirmed. `wallet bump` makes such transactions.
 pub fn replacement_pays(funding: &Transaction, other: &Transaction, contract: &LockHash) -> Option<Amount> {
-    let is_spent = |outpoint| funding.inputs.iter().any(|input| input.outpoint == outpoint);
-    let is_replacement = funding.txid() != other.txid() && other.inputs.iter().any(|input| is_spent(input.outpoint));
+    let is_replacement = funding.txid() != other.txid() && spends_any(other, &funding.inputs);
     let paid = other.outputs.iter().filter(|output| output.lock == *contract).map(|output| output.value);
     paid.max().filter(|_| is_replacement)
 }

@@ -12,7 +12,7 @@ use tally_rpc::mempool::MempoolEntry;
 
 use super::ContractView;
 use crate::files::state_file::{ContractState, StateFile};
-use crate::ledger::{ChangeSet, SentTransaction};
+use crate::ledger::{ChangeSet, SentTransaction, spends};
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice};
 use crate::payments::partial::{PartialInput, PartialTransaction};
 use crate::payments::plan::{ABSURD_RATE, PaymentError, ToBeat};
@@ -300,7 +300,7 @@ impl OnlineWallet {
         let mut share = Share { input: PartialInput { outpoint, spent: *spent, height: None, policy }, child: None };
         for txid in &entry.spentby {
             let child = self.nodes.raw_transaction(txid)?;
-            if !child.inputs.iter().any(|input| input.outpoint == outpoint) {
+            if !spends(&child, outpoint) {
                 continue;
             }
             for output in &child.outputs {

@@ -22,7 +22,7 @@ use crate::files::notice;
 use crate::keys::KeyPath;
 use crate::ledger::{
     ChangeSet, CoinStatus, EndReason, EndedPayment, Ending, Entry, Net, OwnedCoin, Record, SentTransaction, Snapshot,
-    State, parents_first,
+    State, parents_first, spends_any,
 };
 use crate::policies::UnixTime;
 use crate::sources::{MAX_ADDRESSES, Nodes, NodesError, Scope, coins_at};
@@ -155,7 +155,7 @@ impl Wallet {
         for (txid, SentTransaction { transaction, .. }) in &state.sent {
             let spent = transaction.inputs.iter().map(|input| input.witness.policy.hash());
             let locks: Vec<LockHash> = spent.chain(transaction.outputs.iter().map(|output| output.lock)).collect();
-            if locks.iter().all(|lock| self.addresses.path_of(lock).is_none()) {
+            if locks.iter().all(|lock| !self.addresses.contains(lock)) {
                 foreign.insert(*txid, locks[..transaction.inputs.len()].to_vec());
             }
         }
@@ -197,7 +197,7 @@ impl Wallet {
     fn report_unless_replaced(&self, nodes: &mut Nodes, old: &Record, snapshot: &Snapshot, changes: &mut ChangeSet) {
         let noted = self.file.state().noted.get(&old.txid);
         if let Some(new) = noted.and_then(|noted| self.successor_of(nodes, &noted.transaction, &snapshot.waiting)) {
-            let received = new.outputs.iter().filter(|output| self.addresses.path_of(&output.lock).is_some());
+            let received = new.outputs.iter().filter(|output| self.addresses.contains(&output.lock));
             if Amount::checked_sum(received.map(|output| output.value)).is_some_and(|sum| sum >= old.received) {
                 return;
             }
@@ -393,7 +393,7 @@ impl Wallet {
         transaction: &Transaction,
     ) -> BTreeMap<OutPoint, CoinState> {
         let state = |spent_by: Option<Txid>| spent_by.map_or(CoinState::Free, CoinState::SpentBy);
-        let is_own = |input: &&Input| self.addresses.path_of(&input.witness.policy.hash()).is_some();
+        let is_own = |input: &&Input| self.addresses.contains(&input.witness.policy.hash());
         let (own, others): (Vec<&Input>, Vec<&Input>) = transaction.inputs.iter().partition(is_own);
         let own = own.into_iter().map(|Input { outpoint, .. }| {
             let coin = seen.snapshot.coins.iter().find(|coin| coin.outpoint == *outpoint);
@@ -444,7 +444,7 @@ impl Wallet {
         let confirmed = self.ledger.heights_of(&txids.map(|txid| (txid, ())).collect());
         let is_there = |outpoint| snapshot.coins.iter().any(|coin| coin.outpoint == outpoint);
         let is_spent = |Input { outpoint, witness }: &Input| {
-            let is_own = self.addresses.path_of(&witness.policy.hash()).is_some();
+            let is_own = self.addresses.contains(&witness.policy.hash());
             is_own && confirmed.contains_key(&outpoint.txid) && !is_there(*outpoint)
         };
         !confirmed.contains_key(&payment.txid()) && payment.inputs.iter().any(is_spent)
@@ -464,10 +464,6 @@ fn warn_of_stuck(payment: &Transaction, way_out: String, accepted: &[&Transactio
     notice::warning(format_args!(
         "no node accepts your payment {txid} now, but it will be sent again: do not pay it twice; {way_out}"
     ));
-}
-
-fn spends_any(transaction: &Transaction, inputs: &[Input]) -> bool {
-    transaction.inputs.iter().any(|input| inputs.iter().any(|other| other.outpoint == input.outpoint))
 }
 
 /// The first of these transactions that spends a coin of these inputs.
@@ -625,7 +621,7 @@ impl Wallet {
 
     fn payees(&self, transaction: &Transaction) -> Payees {
         let policies = &self.file.state().policies;
-        let is_ours = |lock: &LockHash| self.addresses.path_of(lock).is_some() || policies.contains_key(lock);
+        let is_ours = |lock: &LockHash| self.addresses.contains(lock) || policies.contains_key(lock);
         let mut payees = Payees::new();
         for output in transaction.outputs.iter().filter(|output| !is_ours(&output.lock)) {
             let sum = payees.entry(output.lock).or_default();
@@ -636,7 +632,7 @@ impl Wallet {
 
     /// Whether anybody receives something, apart from the wallet's own addresses.
     fn pays_others(&self, transaction: &Transaction) -> bool {
-        transaction.outputs.iter().any(|output| self.addresses.path_of(&output.lock).is_none())
+        transaction.outputs.iter().any(|output| !self.addresses.contains(&output.lock))
     }
 
     /// Whether a payment spends from another one that is in no block.
@@ -646,7 +642,7 @@ impl Wallet {
     }
 
     pub(super) fn ended(&self, sent: &SentTransaction, replaced_by: Option<Txid>) -> EndedPayment {
-        let is_own = |lock: &LockHash| self.addresses.path_of(lock).is_some();
+        let is_own = |lock: &LockHash| self.addresses.contains(lock);
         // From one of its own addresses to another, the wallet receives nothing. From a policy it does.
         let spends_own = sent.transaction.inputs.iter().any(|input| is_own(&input.witness.policy.hash()));
         let received = sent.transaction.outputs.iter().filter(|output| !spends_own && is_own(&output.lock));

@@ -82,7 +82,7 @@ impl Wallet {
         for old in written.payment().replaces.iter().filter_map(|old| state.sent.get(old)) {
             changes.merge(self.replaced(&old.transaction, transaction));
         }
-        for output in transaction.outputs.iter().filter(|output| self.addresses.path_of(&output.lock).is_none()) {
+        for output in transaction.outputs.iter().filter(|output| !self.addresses.contains(&output.lock)) {
             changes.merge(ChangeSet::paid(output.lock, written.payment().time));
         }
         self.drop_paid_again(transaction, &mut changes);

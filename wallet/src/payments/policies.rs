@@ -83,7 +83,7 @@ impl Wallet {
         let locks: Vec<LockHash> = partial.inputs.iter().filter(single).map(|input| input.spent.lock).collect();
         if !locks.is_empty() {
             self.derive_to(LOOK_AHEAD)?;
-            if locks.iter().any(|lock| self.addresses.path_of(lock).is_none()) {
+            if locks.iter().any(|lock| !self.addresses.contains(lock)) {
                 self.derive_to(LOOK_FAR)?;
             }
         }

@@ -178,6 +178,11 @@ impl Addresses {
     pub fn path_of(&self, lock: &LockHash) -> Option<KeyPath> {
         self.paths.get(lock).copied()
     }
+
+    /// Knows only the locks that are derived so far.
+    pub fn contains(&self, lock: &LockHash) -> bool {
+        self.paths.contains_key(lock)
+    }
 }
 
 // An account key is no secret, but it reveals all payments.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize, Serializer};
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::printable::is_misleading;
-use tally_primitives::transaction::{OutPoint, Output, Transaction};
+use tally_primitives::transaction::{Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::address::{AddressTransaction, AddressUtxo};
 
@@ -108,9 +108,22 @@ pub fn confirmations(height: Option<Height>, tip: Height) -> u32 {
     height.map_or(0, |height| (tip.get() + 1).saturating_sub(height.get()))
 }
 
+/// Nobody has as much as a sum that overflows, so the largest amount can stand for it.
+pub fn saturating_sum(amounts: impl IntoIterator<Item = Amount>) -> Amount {
+    Amount::checked_sum(amounts).unwrap_or(Amount::from_notches(u64::MAX))
+}
+
 /// Saturates, because the coins of an honest node never overflow.
 pub fn sum<'a>(coins: impl IntoIterator<Item = &'a OwnedCoin>) -> Amount {
-    Amount::checked_sum(coins.into_iter().map(|coin| coin.value)).unwrap_or(Amount::from_notches(u64::MAX))
+    saturating_sum(coins.into_iter().map(|coin| coin.value))
+}
+
+pub fn spends(transaction: &Transaction, coin: OutPoint) -> bool {
+    transaction.inputs.iter().any(|input| input.outpoint == coin)
+}
+
+pub fn spends_any(transaction: &Transaction, inputs: &[Input]) -> bool {
+    inputs.iter().any(|input| spends(transaction, input.outpoint))
 }
 
 /// Sums of coins that no payment may spend now.

@@ -15,7 +15,7 @@ use crate::keys::{Both, KeyPath, Keychain};
 
 pub use coins::{
     Balance, CoinError, CoinStatus, Details, EndReason, Ending, Entry, Net, OwnedCoin, Record, Withheld, confirmations,
-    readable, spendable, sum,
+    readable, saturating_sum, spendable, spends, spends_any, sum,
 };
 pub use state::{
     ChangeSet, EndedPayment, GAP_LIMIT, KnownPolicy, Label, LabelError, OnNetwork, PaidPurpose, Row, Rows,

@@ -26,7 +26,7 @@ use crate::files::replace::{check_place, write_atomically};
 use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
-use crate::ledger::{OwnedCoin, SentTransaction, Snapshot};
+use crate::ledger::{OwnedCoin, SentTransaction, Snapshot, spends};
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice, parse_rate};
 use crate::payments::fees::{WaitingError, list, warn_of_lost_payments};
 use crate::payments::partial::{PartialError, PartialOrder, PartialTransaction, View, Viewer, create};
@@ -494,8 +494,8 @@ fn remembered(wallet: &Wallet, snapshot: &Snapshot, coin: OutPoint) -> Vec<Txid>
         return Vec::new();
     }
     let state = wallet.file.state();
-    let spends = |payment: &SentTransaction| payment.transaction.inputs.iter().any(|input| input.outpoint == coin);
-    let sent = state.sent.iter().filter(|(txid, payment)| spends(payment) && !state.ended.contains_key(txid));
+    let sent =
+        state.sent.iter().filter(|(txid, sent)| spends(&sent.transaction, coin) && !state.ended.contains_key(txid));
     sent.map(|(txid, _)| *txid).collect()
 }
 

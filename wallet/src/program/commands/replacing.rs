@@ -15,7 +15,7 @@ use super::Printed;
 use super::paying::{Draft, describe, fee_line, settle};
 use crate::files::replace::FileLock;
 use crate::keys::Keychain;
-use crate::ledger::{OwnedCoin, Snapshot};
+use crate::ledger::{OwnedCoin, Snapshot, spends};
 use crate::payments::fees::{self, ChosenRate, RateSource};
 use crate::payments::fees::{WaitingError, WaitingPayment, warn_of_lost_payments};
 use crate::payments::plan::{self, Order, Payment, PaymentError, Recipient, SendAmount, ToBeat, plan_replacement};
@@ -116,7 +116,7 @@ fn find_coins(
         return Ok((spent, SpendableCoins { coins, change_to, ..wallet.own_spendable(snapshot)? }));
     };
     let mut spendable = wallet.spendable_under(nodes, &name, Some(waiting.txid))?;
-    let is_spent = |coin: &OwnedCoin| inputs.iter().any(|input| input.outpoint == coin.outpoint);
+    let is_spent = |coin: &OwnedCoin| spends(&waiting.transaction, coin.outpoint);
     let (spent, others): (Vec<OwnedCoin>, Vec<OwnedCoin>) = spendable.coins.into_iter().partition(is_spent);
     if spent.len() != inputs.len() {
         return Err(WaitingError::NotOurs { txid: waiting.txid }.into());
@@ -127,9 +127,8 @@ fn find_coins(
 
 /// Confirmed coins that the payment does not spend. Unconfirmed ones might depend on what the replacement throws out of the mempool.
 fn others(wallet: &Wallet, snapshot: &Snapshot, waiting: &WaitingPayment) -> Vec<OwnedCoin> {
-    let is_spent = |coin: &OwnedCoin| waiting.transaction.inputs.iter().any(|input| input.outpoint == coin.outpoint);
     let mut coins = wallet.spendable(snapshot);
-    coins.retain(|coin| coin.height.is_some() && !is_spent(coin));
+    coins.retain(|coin| coin.height.is_some() && !spends(&waiting.transaction, coin.outpoint));
     coins
 }
 

@@ -15,7 +15,7 @@ use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo, 
 use super::LightError;
 use super::chain::HeaderChain;
 use crate::keys::{Addresses, KeyPath};
-use crate::ledger::{OwnedCoin, Record, Rows, confirmations};
+use crate::ledger::{OwnedCoin, Record, Rows, confirmations, spends_any};
 use crate::policies::UnixTime;
 use crate::sources::{Parents, Relatives};
 
@@ -96,7 +96,7 @@ impl Transactions {
     fn takes_from_us(&self, transaction: &Transaction, addresses: &Addresses) -> bool {
         transaction.inputs.iter().any(|input| {
             let spent = self.output(&input.outpoint).map(|(output, _)| output.lock);
-            [Some(input.witness.policy.hash()), spent].iter().flatten().any(|lock| addresses.path_of(lock).is_some())
+            [Some(input.witness.policy.hash()), spent].iter().flatten().any(|lock| addresses.contains(lock))
         })
     }
 
@@ -134,10 +134,7 @@ impl Transactions {
 
     fn forget_replaced(&mut self, by: &Transaction) {
         let txid = by.txid();
-        let spends_the_same = |other: &&Transaction| {
-            let spent = other.inputs.iter().map(|input| input.outpoint);
-            spent.into_iter().any(|coin| by.inputs.iter().any(|input| input.outpoint == coin))
-        };
+        let spends_the_same = |other: &&Transaction| spends_any(other, &by.inputs);
         let replaced = self.pending().filter(spends_the_same).map(Transaction::txid).filter(|other| *other != txid);
         replaced.collect::<Vec<_>>().iter().for_each(|txid| self.forget(txid));
     }
