@@ -60,14 +60,10 @@ impl Cache {
         prefix: &AddressPrefix,
     ) -> (Cache, Addresses, Ledger) {
         let key = tagged_hash(TAG, &[account.key().to_string().as_bytes(), genesis.as_bytes()]);
-        let read = read_cache(wallet, &key);
-        let (addresses, ledger, details) = match read.and_then(|bytes| decode(&bytes)) {
-            Some(((locks, mut ledger), (details, reorganised))) => {
-                ledger.reorganised = reorganised;
-                (Addresses::with_locks(account, prefix.clone(), locks), ledger, details)
-            }
-            None => (Addresses::new(account, prefix.clone()), Ledger::default(), BTreeMap::new()),
-        };
+        let read = read_cache(wallet, &key).and_then(|bytes| decode(&bytes));
+        let ((locks, mut ledger), (details, reorganised)) = read.unwrap_or_default();
+        ledger.reorganised = reorganised;
+        let addresses = Addresses::with_locks(account, prefix.clone(), locks);
         let written = (addresses.count(), details.len(), ledger.blocks.last().copied());
         (Cache { key, is_noted: false, details, written }, addresses, ledger)
     }

@@ -395,40 +395,33 @@ pub enum ConfigError {
 /// cookie = "node-1/.cookie"         # or: user = "…" and password_file = "…"; or: token_file = "…"; or: certificate = "…"
 /// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(default, deny_unknown_fields)]
 pub struct Config {
     /// A network's name, or a network file.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<String>,
     /// Peers for light mode. If there are any, no node is asked.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub light: Vec<PeerAddress>,
     /// Public nodes that are asked for the way to a peer without an address.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub seed: Vec<PeerAddress>,
     /// A SOCKS5 proxy, through which light mode connects to its peers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<ProxyAddress>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rpc: Vec<RpcEntry>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(default, deny_unknown_fields)]
 pub struct RpcEntry {
     /// `http://host:port` or `https://host:port`; if empty, this machine's node.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[serde(skip_serializing_if = "String::is_empty")]
     pub url: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cookie: Option<PathBuf>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_file: Option<PathBuf>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_file: Option<PathBuf>,
     /// A certificate and its key.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<PathBuf>,
 }
 

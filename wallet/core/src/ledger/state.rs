@@ -434,7 +434,7 @@ const MAX_CHARACTERS: usize = 200;
 
 /// One line of text, not empty, and without characters that could repaint a terminal or reverse the order of letters.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[serde(try_from = "String")]
 pub struct Label(String);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -481,12 +481,6 @@ impl TryFrom<String> for Label {
     fn try_from(text: String) -> Result<Label, LabelError> {
         let is_mark = |c: char| is_misleading(c) && !c.is_control();
         text.replace(is_mark, "\u{fffd}").parse()
-    }
-}
-
-impl From<Label> for String {
-    fn from(label: Label) -> String {
-        label.0
     }
 }
 

@@ -22,7 +22,7 @@ use crate::program::args::Consent;
 use crate::program::{Context, ProgramError, Result, prompt};
 
 /// A payment that was sent, or would be.
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 pub(super) struct Sent {
     txid: Txid,
     fee: Amount,
@@ -161,22 +161,7 @@ pub(super) fn fee_line(payment: &Payment, rate: &ChosenRate) -> String {
 impl Sent {
     /// A signed payment.
     fn new(txid: Txid, fee: Amount, size: usize) -> Sent {
-        Sent {
-            txid,
-            fee,
-            size,
-            replaces: None,
-            left: None,
-            drops: Vec::new(),
-            hex: None,
-            partial: None,
-            missing: None,
-            signed: true,
-            answer: None,
-            repeated: false,
-            doubt: None,
-            summary: String::new(),
-        }
+        Sent { txid, fee, size, signed: true, ..Sent::default() }
     }
 
     /// A payment that was made before.

@@ -14,7 +14,7 @@ fn paid(text: &str) -> Result<Vec<(u64, Option<String>)>, String> {
     let payees = parse(text, &Params::devnet())?;
     let shown = |payee: Payee| {
         let SendAmount::Exactly(amount) = payee.amount else { panic!("{payee:?}") };
-        (amount.to_notches(), payee.label.map(String::from))
+        (amount.to_notches(), payee.label.map(|label| label.to_string()))
     };
     Ok(payees.into_iter().map(shown).collect())
 }
