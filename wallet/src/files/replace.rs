@@ -1,6 +1,6 @@
 //! Replacing a file of the wallet atomically: after a crash at any moment either the old file or the new one is there, complete.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use tally_primitives::text;
 use tally_process::files::{self, LockError, NewFile, beside, open_lock_file, sync_name};
-use tally_process::system::OpenOptionsExt;
 use zeroize::Zeroizing;
 
 use super::failpoint;
@@ -58,11 +57,6 @@ fn follow_link(path: &Path) -> Result<PathBuf, FileError> {
         Ok(found) if found.is_symlink() => path.canonicalize().map_err(FileError::io("follow the link", path)),
         _ => Ok(path.to_owned()),
     }
-}
-
-/// Only the owner may read and write the file, on systems that have such permissions.
-pub(crate) fn private(options: &mut OpenOptions) -> &mut OpenOptions {
-    options.mode(0o600)
 }
 
 /// Room for the usual file: a text that grows is moved in memory, and leaves copies of the secret behind.

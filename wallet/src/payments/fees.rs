@@ -72,7 +72,7 @@ pub fn choose(choice: FeeChoice, nodes: &mut Nodes) -> Result<ChosenRate, NodesE
         FeeChoice::WithinBlocks(blocks) => blocks,
     };
     if let Some(client) = nodes.light_client() {
-        return Ok(ChosenRate { rate: client.min_fee_rate()?, source: RateSource::Peers });
+        return Ok(ChosenRate { rate: client.min_fee_rate(), source: RateSource::Peers });
     }
     let minimum = nodes.ask(|node| node.mempool_info())?.mempoolminfee;
     Ok(match nodes.ask(|node| node.estimate_fee(blocks))?.feerate {

@@ -1,6 +1,5 @@
 //! The command line, the environment and the settings beside the wallet, resolved once into what commands need.
 
-use std::ffi::OsString;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::params::Params;
 use tally_primitives::text::BYTE_ORDER_MARK;
-use tally_process::files::create_directory;
+use tally_process::files::{beside, create_directory};
 use tally_process::home::expand;
 use tally_process::proxy::ProxyAddress;
 use tally_process::server::rpc_url;
@@ -103,11 +102,11 @@ impl Context {
 
     /// The network of the command line, else of the settings, else the one that `recorded` names.
     pub fn params(&self, recorded: Option<&Mark>) -> Result<Params, ProgramError> {
-        let beside = folder_of(&self.wallet);
+        let folder = folder_of(&self.wallet);
         Ok(match (&self.network, &self.config.network, recorded) {
             (Some(name), ..) => network::resolve(name, Path::new("."))?,
-            (None, Some(name), _) => network::resolve(name, &beside)?,
-            (None, None, Some(mark)) => network::resolve(&mark.network, &beside)?,
+            (None, Some(name), _) => network::resolve(name, &folder)?,
+            (None, None, Some(mark)) => network::resolve(&mark.network, &folder)?,
             (None, None, None) => Params::mainnet(),
         })
     }
@@ -225,10 +224,8 @@ pub fn command_for(wallet: &Path) -> String {
 
 /// `~/.tallystick`.
 fn home() -> Result<PathBuf, ContextError> {
-    match env::var_os("HOME") {
-        Some(home) if !home.is_empty() => Ok(PathBuf::from(home).join(".tallystick")),
-        _ => Err(ContextError::NoHome),
-    }
+    let home = arguments::variable("HOME").ok_or(ContextError::NoHome)?;
+    Ok(PathBuf::from(home).join(".tallystick"))
 }
 
 /// The nodes of the command line. One whose URL is in the settings too gets its credentials from there.
@@ -434,9 +431,7 @@ impl RpcEntry {
 impl Config {
     /// The settings of `savings` are in `savings.toml`.
     pub fn path_for(wallet: &Path) -> PathBuf {
-        let mut name: OsString = wallet.file_name().unwrap_or_default().to_owned();
-        name.push(".toml");
-        wallet.with_file_name(name)
+        beside(wallet, ".toml")
     }
 
     /// Without a file the settings are empty.

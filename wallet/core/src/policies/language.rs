@@ -327,12 +327,9 @@ fn text(policy: &SpendingPolicy, is_joined: bool, key_text: &mut dyn FnMut(&Publ
         SpendingPolicy::Opaque(hidden) => return format!("hidden({hidden})"),
         SpendingPolicy::Threshold { required, of } => (*required, of),
     };
-    let word = match joining_word(required, of.len()) {
-        Some(word) => word,
-        None => {
-            let children: Vec<String> = of.iter().map(|child| text(child, false, key_text)).collect();
-            return format!("{required} of ({})", children.join(", "));
-        }
+    let Some(word) = joining_word(required, of.len()) else {
+        let children: Vec<String> = of.iter().map(|child| text(child, false, key_text)).collect();
+        return format!("{required} of ({})", children.join(", "));
     };
     let children: Vec<String> = of.iter().map(|child| text(child, true, key_text)).collect();
     let joined = children.join(&format!(" {word} "));

@@ -23,7 +23,6 @@ use crate::contracts::{ContractError, ContractView, margin_blocks, replacement_p
 use crate::files::notice;
 use crate::files::state_file::{StateFile, StateFileError, check_free, relative};
 use crate::ledger::confirmations;
-use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice};
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{ABSURD_RATE, PaymentError};
 use crate::payments::{OnlineWallet, Wallet, just_signed};
@@ -176,7 +175,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
         payout: payout.lock,
         capacity: options.amount,
         refund_height,
-        rate: fees::choose(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut online.nodes)?.rate,
+        rate: online.market(None)?,
     };
     notice::say(format_args!(
         "Lock {} TALLY for payments to {payout}.\nThe rest comes back when the receiver closes the channel. From block {refund_height} you can take \
@@ -326,8 +325,7 @@ fn new_payment(
     online: &mut OnlineWallet,
     sum: Amount,
 ) -> Result<PartialTransaction, ContractError> {
-    let today = fees::choose(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut online.nodes);
-    let today = today.map_or(state.rate(), |today| today.rate.min(ABSURD_RATE));
+    let today = online.market(None).map_or(state.rate(), |today| today.min(ABSURD_RATE));
     let payment = state.channel.payment(sum, today).or_else(|_| state.channel.payment(sum, state.channel.terms.rate));
     payment.map_err(|error| match error {
         ContractError::Exhausted { left } => {

@@ -19,7 +19,6 @@ use crate::contracts::{ContractError, ContractView, Deadline, Rival, Taking, mar
 use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::state_file::StateFile;
-use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice};
 use crate::payments::{OnlineWallet, Setback, just_signed};
 use crate::policies::blocks_until;
 use crate::program::{Context, Result, command_for};
@@ -119,7 +118,7 @@ impl<'a> Channel<'a> {
     /// Compares the fee rate of the last transaction with what blocks ask for. This is only a warning, so an error is ignored.
     pub fn slow(&mut self, last: Option<Txid>) -> Result<Option<Slow>> {
         let online = self.wallet.online()?;
-        let Ok(wanted) = fees::choose(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut online.nodes) else {
+        let Ok(wanted) = online.market(None) else {
             return Ok(None);
         };
         let together =
@@ -128,7 +127,7 @@ impl<'a> Channel<'a> {
         let fee_rate = waiting.map_or(self.file.state.rate(), together);
         let command = command_for(&online.wallet.file.path);
         let remedy = last.map(|last| format!("{command} speed-up {last}"));
-        Ok((fee_rate < wanted.rate).then_some(Slow { fee_rate, wanted: wanted.rate, remedy }))
+        Ok((fee_rate < wanted).then_some(Slow { fee_rate, wanted, remedy }))
     }
 
     /// Refuses a payment into a channel that is over. If no node answers, nobody knows, and the receiver checks the payment anyway.

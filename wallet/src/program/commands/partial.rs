@@ -481,10 +481,10 @@ fn coins_of(params: &Params, nodes: &mut Nodes, transaction: &Transaction) -> Re
     if addresses.is_empty() {
         return Ok(Vec::new());
     }
-    match coins_at(nodes, &addresses).map_err(WalletError::from) {
+    match coins_at(nodes, &addresses) {
         Ok(answer) => Ok(answer.utxos),
-        Err(WalletError::Nodes(error)) if error.needs_node() => Ok(Vec::new()),
-        Err(error) => Err(error),
+        Err(error) if error.needs_node() => Ok(Vec::new()),
+        Err(error) => Err(error.into()),
     }
 }
 

@@ -15,12 +15,13 @@ use tally_primitives::printable::is_misleading;
 use tally_primitives::spending::{Preimage, SpendingPolicy};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
+use tally_process::system::OpenOptionsExt;
 use tally_process::tally::commands_in;
 use zeroize::Zeroizing;
 
 use super::Printed;
 use crate::files::notice;
-use crate::files::replace::{FileLock, private};
+use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::ledger::{CoinStatus, Entry, KnownPolicy, OwnedCoin, Record, sum};
 use crate::payments::{OnlineWallet, Wallet, WalletError};
@@ -136,7 +137,8 @@ struct ShownSecret<'a> {
 fn make_secret(context: &Context, file: &Path) -> Result<Printed> {
     let preimage = random_preimage()?;
     let text = Zeroizing::new(format!("{preimage}\n"));
-    let new = private(OpenOptions::new().write(true).create_new(true)).open(file);
+    // Only the owner may read and write the file, on systems that have such permissions.
+    let new = OpenOptions::new().write(true).create_new(true).mode(0o600).open(file);
     new.and_then(|mut new| new.write_all(text.as_bytes()).and_then(|()| new.sync_all()))
         .map_err(FileError::io("write", file))?;
     let hash = preimage.hash();

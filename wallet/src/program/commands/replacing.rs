@@ -163,9 +163,8 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let is_shortened = options.from_payment || pays_itself;
     let (payment, rate) =
         planned.map_err(|error| explain(error.with_frozen(old.spendable.withheld.frozen), is_shortened))?;
-    let prefix = &old.online.wallet.params.address_prefix;
     let addresses: Vec<Address> =
-        order.recipients.iter().map(|recipient| Address::new(prefix.clone(), recipient.to)).collect();
+        order.recipients.iter().map(|recipient| old.online.wallet.address_to(recipient.to)).collect();
     let mut summary = vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now", old.to_beat.rate)];
     summary.extend(describe(&payment, &addresses, &rate));
     old.settle(payment, &summary, "Replace it?")
@@ -251,12 +250,10 @@ struct Lost {
 pub(super) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
     match Replacing::open(context, options) {
         Ok(old) => replace(old),
-        Err(error) => match error {
-            ProgramError::Wallet(WalletError::Waiting(WaitingError::Ended { by, .. })) => {
-                drop_lost(context, options, by)?.ok_or(error)
-            }
-            error => Err(error),
-        },
+        Err(error @ ProgramError::Wallet(WalletError::Waiting(WaitingError::Ended { by, .. }))) => {
+            drop_lost(context, options, by)?.ok_or(error)
+        }
+        Err(error) => Err(error),
     }
 }
 

@@ -528,9 +528,9 @@ impl LightClient {
     }
 
     /// The minimum fee rate that all peers accept, as far as they have announced one.
-    pub fn min_fee_rate(&mut self) -> Result<FeeRate, LightError> {
+    pub fn min_fee_rate(&mut self) -> FeeRate {
         self.connect();
         let told = self.calls.links.iter().flatten().map(|link| link.min_fee_rate).max();
-        Ok(told.unwrap_or_default().max(USUAL_MIN_FEE_RATE))
+        told.unwrap_or_default().max(USUAL_MIN_FEE_RATE)
     }
 }

@@ -193,12 +193,8 @@ fn read(path: &Path, mark: &[u8]) -> Result<(bool, Vec<u8>), LightError> {
     let mut bytes = Vec::new();
     let Some(mut file) = open_regular(path) else { return Ok((false, bytes)) };
     let limit = MAX_HEADERS as u64 * Header::SIZE as u64;
-    let read = skip_mark(&mut file, mark).and_then(|is_marked| {
-        file.take(limit).read_to_end(&mut bytes)?;
-        Ok(is_marked)
-    });
-    match read {
-        Ok(is_marked) => Ok((is_marked, bytes)),
-        Err(source) => Err(LightError::Memory { path: path.to_owned(), source }),
-    }
+    let failed = |source| LightError::Memory { path: path.to_owned(), source };
+    let is_marked = skip_mark(&mut file, mark).map_err(failed)?;
+    file.take(limit).read_to_end(&mut bytes).map_err(failed)?;
+    Ok((is_marked, bytes))
 }

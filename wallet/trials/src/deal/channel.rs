@@ -42,9 +42,8 @@ pub fn play(world: &mut World, numbers: &mut Numbers) -> Vec<Complaint> {
     let (floor, closes) = (numbers.choose(&FLOORS), 2 + numbers.below(LATEST_CLOSE - 2));
     // At most one of them stops once the payments are over.
     let leaver = numbers.below(4);
-    let luck = [Luck::new(numbers), Luck::new(numbers)];
-    let [alices, bobs] = luck;
-    let (alice, bob) = ((alice, alices), (bob, bobs));
+    let alice = (alice, Luck::new(numbers));
+    let bob = (bob, Luck::new(numbers));
     let mut channel = Channel { world, alice, bob, promised: 0, earned: 0, is_accepted: false, old: None, lost: 0 };
     // Whether each side is finished.
     let mut is_over = [leaver == 0, leaver == 1];

@@ -8,9 +8,8 @@ use tally_primitives::filter_commitment::FilterCommitment;
 use tally_primitives::hash::{FilterHash, FilterHeader};
 use tally_primitives::units::Height;
 use tally_wire::limits::MAX_FILTER_HASHES;
-use tally_wire::{InventoryItem, Message};
 
-use super::{LightSync, Outcome, checked_filter};
+use super::{LightSync, Outcome};
 use crate::sources::light::PeerFault;
 
 /// Miners need not write a commitment. After this many blocks without one, the wallet goes on without.
@@ -113,10 +112,8 @@ impl LightSync<'_> {
         known: &mut BTreeMap<Height, FilterHash>,
     ) -> Outcome<Option<(Height, FilterCommitment)>> {
         for height in (lowest.get()..=height.get()).rev().take(MOST_BLOCKS as usize).map(Height::new) {
-            let hash = self.hash_at(height);
-            self.ask(peer, vec![Message::GetData(vec![InventoryItem::Block(hash)])])?;
-            let block = self.hear_block(height)?;
-            known.insert(height, checked_filter(height, &hash, &block)?);
+            let (block, filter) = self.fetch_block(peer, height)?;
+            known.insert(height, filter);
             if let Some(commitment) = block.transactions.first().and_then(FilterCommitment::of_coinbase) {
                 return Ok(Some((height, commitment)));
             }

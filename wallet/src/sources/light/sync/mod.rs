@@ -434,13 +434,13 @@ impl LightSync<'_> {
             }
         }
         let height = Height::new(low);
-        let truth = match self.true_filter(peers[0], height) {
+        let (_, truth) = match self.fetch_block(peers[0], height) {
             // A peer that disconnects must not help a liar to win.
             Err(Break::Fault(fault)) => {
                 self.peers[peers[0]].fault = Some(fault);
-                self.true_filter(peers[1], height)?
+                self.fetch_block(peers[1], height)?
             }
-            truth => truth?,
+            fetched => fetched?,
         };
         for (peer, claim) in peers.into_iter().zip(claims) {
             let fault = match claim {
@@ -459,11 +459,13 @@ impl LightSync<'_> {
         Ok(())
     }
 
-    fn true_filter(&mut self, peer: usize, height: Height) -> Outcome<FilterHash> {
+    /// Downloads a block of the best chain. Returns it with the hash of its filter.
+    fn fetch_block(&mut self, peer: usize, height: Height) -> Outcome<(Arc<Block>, FilterHash)> {
         let hash = self.hash_at(height);
         self.ask(peer, vec![Message::GetData(vec![InventoryItem::Block(hash)])])?;
         let block = self.hear_block(height)?;
-        Ok(checked_filter(height, &hash, &block)?)
+        let filter = checked_filter(height, &hash, &block)?;
+        Ok((block, filter))
     }
 }
 
