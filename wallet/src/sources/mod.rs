@@ -123,7 +123,7 @@ impl Nodes {
     /// other nodes are not asked for a second opinion.
     pub fn ask<T>(&mut self, call: impl Fn(&Client) -> Result<T, ClientError>) -> Result<T, NodesError> {
         match self {
-            Nodes::Rpc(nodes) => nodes.ask(call),
+            Nodes::Rpc(nodes) => nodes.ask(&call),
             Nodes::Light(_) => Err(LightError::NeedsNode.into()),
         }
     }
@@ -158,7 +158,7 @@ impl Nodes {
                 return known.cloned().ok_or_else(|| LightError::NeedsNode.into());
             }
         };
-        let hex: String = nodes.ask(|node| node.call("getrawtransaction", vec![json!(txid), json!(0)]))?;
+        let hex: String = nodes.ask(&|node| node.call("getrawtransaction", vec![json!(txid), json!(0)]))?;
         match encode::decode_hex::<Transaction>(&hex, MAX_ENCODED_SIZE) {
             Ok(transaction) if transaction.txid() == *txid => Ok(transaction),
             _ => {
@@ -174,7 +174,7 @@ impl Nodes {
             Nodes::Rpc(nodes) => nodes,
             Nodes::Light(client) => return Ok(client.transactions().and_then(|known| known.relatives(txid))),
         };
-        Ok(known(nodes.ask(|node| node.mempool_entry(txid)))?.map(|entry| {
+        Ok(known(nodes.ask(&|node| node.mempool_entry(txid)))?.map(|entry| {
             let size = usize::try_from(entry.ancestorsize).unwrap_or(usize::MAX);
             let above = Some(Parents { size, fee: entry.fees.ancestor });
             Relatives { fees_below: entry.fees.descendant, above }
@@ -184,7 +184,7 @@ impl Nodes {
     /// A transaction with the coins that it spends and its place in the chain.
     pub fn describe(&mut self, txid: &Txid) -> Result<TransactionInfo, NodesError> {
         match self {
-            Nodes::Rpc(nodes) => nodes.ask(|node| node.call("getrawtransaction", vec![json!(txid), json!(2)])),
+            Nodes::Rpc(nodes) => nodes.ask(&|node| node.call("getrawtransaction", vec![json!(txid), json!(2)])),
             Nodes::Light(client) => client.describe(txid).ok_or_else(|| LightError::NeedsNode.into()),
         }
     }
@@ -277,7 +277,7 @@ impl RpcNodes {
     /// Submits a transaction. A node that breaks off may have it all the same: then a refusal by the next one proves nothing.
     fn hand_over(&mut self, txid: Txid, arguments: &[Value]) -> Result<(), NodesError> {
         let doubts = RefCell::new(Vec::new());
-        let submitted = self.ask(|node| {
+        let submitted = self.ask(&|node| {
             // If this fails, the node has not got the transaction.
             node.block_hash(Height::GENESIS)?;
             let answer: Result<Txid, ClientError> = node.call("sendrawtransaction", arguments.to_vec());
@@ -304,7 +304,7 @@ impl RpcNodes {
         }
     }
 
-    pub(super) fn ask<T>(&mut self, call: impl Fn(&Client) -> Result<T, ClientError>) -> Result<T, NodesError> {
+    pub(super) fn ask<T>(&mut self, call: &dyn Fn(&Client) -> Result<T, ClientError>) -> Result<T, NodesError> {
         let mut reasons = Vec::new();
         let mut is_any_unreachable = self.nodes.is_empty();
         for turn in 0..if self.is_bound { self.nodes.len().min(1) } else { self.nodes.len() } {

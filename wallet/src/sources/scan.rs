@@ -46,7 +46,7 @@ trait AddressIndex {
 
 impl AddressIndex for RpcNodes {
     fn history(&mut self, of: &[Address], since: Option<BlockHash>) -> Result<Option<AddressHistory>, NodesError> {
-        match self.ask(|node| node.address_history(of, since)) {
+        match self.ask(&|node| node.address_history(of, since)) {
             Err(NodesError::Refused { source, .. }) if since.is_some() && source.code == INVALID_ADDRESS_OR_KEY => {
                 Ok(None)
             }
@@ -55,7 +55,7 @@ impl AddressIndex for RpcNodes {
     }
 
     fn coins(&mut self, of: &[Address]) -> Result<AddressUtxos, NodesError> {
-        self.ask(|node| node.address_utxos(of))
+        self.ask(&|node| node.address_utxos(of))
     }
 }
 
