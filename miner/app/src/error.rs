@@ -87,9 +87,9 @@ impl MinerError {
             MinerError::Node(ClientError::Unreachable { .. }) => {
                 Some("start the node, or check --rpc and --cookie; with --wait the miner waits for it")
             }
-            MinerError::Node(ClientError::Unauthorized { .. }) => {
-                Some("--cookie is the file .cookie in the node's data directory, --token-file that of a token")
-            }
+            MinerError::Node(ClientError::Unauthorized { .. }) => Some(
+                "--cookie is the file .cookie in the node's data directory, --token-file that of a token, --certificate one that `node user` has made",
+            ),
             MinerError::Node(ClientError::Rpc(error)) if error.code == FORBIDDEN => Some(
                 "a miner needs a user or a token with the methods `mining`: `node token --methods mining` makes one",
             ),

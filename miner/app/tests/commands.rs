@@ -5,6 +5,7 @@ use crate::support::{EASY, FakeNode, payout};
 use serde_json::Value;
 use std::fs;
 use std::io::Read;
+use std::net::TcpListener;
 use std::process::Stdio;
 use tally_primitives::address::Address;
 use tally_primitives::block::Header;
@@ -102,6 +103,16 @@ fn a_wrong_cookie_or_password_is_code_4() {
         let args: Vec<&str> = args.iter().map(String::as_str).collect();
         assert_refused(&args, 4, words);
     }
+}
+
+#[test]
+fn an_empty_certificate_is_code_4() {
+    let (listener, (_, address)) = (TcpListener::bind("127.0.0.1:0").expect("a port"), payout());
+    let url = format!("https://{}", listener.local_addr().expect("bound"));
+    let empty = tempfile::NamedTempFile::new().expect("a file");
+    let run = ["run", "--rpc", &url, "--address", &address, "--certificate", empty.path().to_str().expect("text")];
+    assert_refused(&run, 4, "there is no certificate in");
+    assert!(outcome(&run).2.contains("--certificate one that `node user` has made"));
 }
 
 #[test]

@@ -116,7 +116,7 @@ pub enum ClientError {
     /// Nobody answers there, or not in time.
     #[error("cannot reach the node at {url}: {reason}")]
     Unreachable { url: String, reason: String },
-    /// The node refuses the credentials, or the cookie file cannot be read.
+    /// The node refuses the credentials, or the file with them cannot be used.
     #[error("the node at {url} does not let us in: {reason}")]
     Unauthorized { url: String, reason: String },
     /// The node shows another certificate than the one that is known.
@@ -318,10 +318,13 @@ impl Client {
         }
         let mut response = request.send(body).map_err(|error| match error {
             ureq::Error::BadUri(_) | ureq::Error::Http(_) | ureq::Error::Protocol(_) => self.bad_answer(method, error),
-            ureq::Error::Other(error) if error.downcast_ref().is_some_and(|failure: &Failure| failure.is_distrust) => {
-                ClientError::Untrusted { url: self.url.clone(), reason: error.to_string() }
-            }
-            ureq::Error::Other(error) => self.unreachable(error),
+            ureq::Error::Other(error) => match error.downcast_ref::<Failure>() {
+                Some(Failure::Distrust(_)) => {
+                    ClientError::Untrusted { url: self.url.clone(), reason: error.to_string() }
+                }
+                Some(Failure::OwnCertificate(_)) => self.unauthorized(error.to_string()),
+                Some(Failure::Other(_)) | None => self.unreachable(error),
+            },
             error => self.unreachable(error),
         })?;
         let status = response.status().as_u16();

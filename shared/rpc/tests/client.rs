@@ -176,6 +176,17 @@ fn wrong_credentials_differ_from_a_missing_node() {
 }
 
 #[test]
+fn an_empty_certificate_is_no_missing_node() {
+    // The client reads its certificate before it sends anything, so nobody needs to answer.
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let url = format!("https://{}", listener.local_addr().expect("bound"));
+    let empty = tempfile::NamedTempFile::new().expect("a file");
+    let error = Client::new(url, Auth::Certificate(empty.path().to_owned())).block_count().expect_err("refused");
+    assert!(matches!(error, ClientError::Unauthorized { .. }), "{error}");
+    assert!(error.to_string().contains("there is no certificate in"), "{error}");
+}
+
+#[test]
 fn a_refused_host_name_is_no_wrong_password() {
     let (url, _seen) = serve(|_| (403, String::new()));
     let error = Client::new(url, user("x")).block_count().expect_err("refused").to_string();

@@ -131,6 +131,7 @@ impl CertificateFiles {
         &self,
         content: &Content,
     ) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), CertificateError> {
+        let chain = self.chain(&content.certificate)?;
         let keys = sections(&content.key, |label| label.ends_with("PRIVATE KEY"));
         // A key with a passphrase may stand beside one without.
         let key = PrivateKeyDer::pem_slice_iter(keys.as_bytes()).find_map(Result::ok).ok_or_else(|| {
@@ -143,7 +144,7 @@ impl CertificateFiles {
                 CertificateError::NoKey { path: self.key.clone() }
             }
         })?;
-        Ok((self.chain(&content.certificate)?, key))
+        Ok((chain, key))
     }
 
     /// Never empty. TLS can use the first certificate.

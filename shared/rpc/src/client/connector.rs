@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, StreamOwned};
+use tally_tls::certificate::CertificateError;
 use tally_tls::client::{Trust, configure, explain, is_distrust};
 use ureq::Error;
 use ureq::http::Uri;
@@ -23,24 +24,21 @@ pub(super) struct TlsConnector {
 }
 
 /// Why there is no TLS connection.
-#[derive(Debug)]
-pub(super) struct Failure {
-    reason: String,
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Failure {
     /// The server's certificate is not good.
-    pub(super) is_distrust: bool,
+    #[error("{0}")]
+    Distrust(String),
+    /// The user's certificate cannot be used.
+    #[error(transparent)]
+    OwnCertificate(CertificateError),
+    #[error("{0}")]
+    Other(String),
 }
 
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.reason)
-    }
-}
-
-impl std::error::Error for Failure {}
-
-impl Failure {
-    fn error(reason: impl ToString) -> Error {
-        Error::Other(Box::new(Failure { reason: reason.to_string(), is_distrust: false }))
+impl From<Failure> for Error {
+    fn from(failure: Failure) -> Error {
+        Error::Other(Box::new(failure))
     }
 }
 
@@ -52,13 +50,15 @@ impl<In: Transport> Connector<In> for TlsConnector {
         if !details.needs_tls() {
             return Ok(Some(Either::A(transport)));
         }
-        let config = configure(&self.trust, self.certificate.as_deref()).map_err(Failure::error)?;
-        let name = ServerName::try_from(bare_host(details.uri).to_owned()).map_err(Failure::error)?;
-        let mut connection = ClientConnection::new(Arc::new(config), name).map_err(Failure::error)?;
+        let config = configure(&self.trust, self.certificate.as_deref()).map_err(Failure::OwnCertificate)?;
+        let name = ServerName::try_from(bare_host(details.uri).to_owned())
+            .map_err(|error| Failure::Other(error.to_string()))?;
+        let mut connection =
+            ClientConnection::new(Arc::new(config), name).map_err(|error| Failure::Other(error.to_string()))?;
         let mut socket = TransportAdapter::new(transport.boxed(), Arc::clone(&details.current_time));
         socket.set_timeout(details.timeout);
         connection.complete_io(&mut socket).map_err(|error| {
-            Error::Other(Box::new(Failure { reason: explain(&error), is_distrust: is_distrust(&error) }))
+            if is_distrust(&error) { Failure::Distrust(explain(&error)) } else { Failure::Other(explain(&error)) }
         })?;
         let (input, output) = (details.config.input_buffer_size(), details.config.output_buffer_size());
         let stream = StreamOwned::new(connection, socket);
