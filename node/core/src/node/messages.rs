@@ -17,15 +17,14 @@ use crate::node::serve::FilterRequest;
 impl Node {
     pub fn handle_message(&mut self, now: Timestamp, id: PeerId, message: Message) {
         if let Message::Headers(headers) = &message
-            && self.is_known_tip(now, id, headers)
+            && self.is_known_tip(id, headers)
         {
             return;
         }
         self.turn(now, |node| {
-            let Some(peer) = node.net.peers.get_mut_untimed(&id) else {
+            let Some(peer) = node.net.peers.get(&id) else {
                 return;
             };
-            peer.last_message_at = now;
             let is_greeting = matches!(message, Message::Version(_) | Message::VersionAck | Message::Goodbye { .. });
             let is_early = !peer.is_ready() && !is_greeting;
             if is_early {

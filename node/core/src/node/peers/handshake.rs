@@ -61,7 +61,6 @@ impl Node {
             address,
             role,
             connected_at: now,
-            last_message_at: now,
             handshake: Handshake::AwaitsVersion,
             handshake_limit_ms: match self.config.finding.behind_proxy {
                 true => PROXY_HANDSHAKE_TIMEOUT_MS,
@@ -114,11 +113,8 @@ impl Node {
                 self.send_version(id);
             }
             self.disconnect(id, DisconnectReason::BadFrame { error });
-        } else {
-            peer.last_message_at = self.now;
-            if peer.unknown_frames.take(1, self.now) == 0 {
-                self.punish(id, Violation::UnknownFlood { max: MAX_UNKNOWN_FRAMES_PER_MINUTE });
-            }
+        } else if peer.unknown_frames.take(1, self.now) == 0 {
+            self.punish(id, Violation::UnknownFlood { max: MAX_UNKNOWN_FRAMES_PER_MINUTE });
         }
     }
 
@@ -152,7 +148,7 @@ impl Node {
     pub(crate) fn disconnect(&mut self, id: PeerId, reason: DisconnectReason) {
         // A node need not explain itself to itself, nor to those who only had to show that they are there.
         let is_said = !matches!(reason, DisconnectReason::SelfConnection | DisconnectReason::FeelerDone);
-        if is_said && self.net.peers.contains_key(&id) {
+        if is_said {
             self.send(id, reason.to_goodbye());
         }
         if let Some(address) = self.forget_peer(id, &reason) {

@@ -32,7 +32,6 @@ pub(crate) struct Peer {
     pub address: SocketAddr,
     pub role: Role,
     pub connected_at: Timestamp,
-    pub last_message_at: Timestamp,
     pub handshake: Handshake,
     /// How long the handshake may take.
     pub handshake_limit_ms: u64,

@@ -233,7 +233,7 @@ impl Node {
     ///
     /// A shortcut: a node hears a hundred times of each block that it has just connected, and nothing follows from
     /// that. Without it these messages would be the larger part of a simulated node's work.
-    pub(crate) fn is_known_tip(&mut self, now: Timestamp, id: PeerId, headers: &[Header]) -> bool {
+    pub(crate) fn is_known_tip(&mut self, id: PeerId, headers: &[Header]) -> bool {
         let index = self.chain.index();
         let best = index.best_header();
         let entry = index.get(best);
@@ -248,7 +248,6 @@ impl Node {
         if peer.headers.is_asked() || peer.headers.ask_again {
             return false;
         }
-        peer.last_message_at = now;
         peer.headers.claimed_work = Work::ZERO;
         peer.headers.note_shown(index, best);
         true
