@@ -8,7 +8,7 @@
 //! steps. So a reorganisation of any depth needs little memory, and the node can do other things in between.
 //!
 //! The step that connects is `connect_toward` in `speed.rs`. It calls `connect_block` for each block, then
-//! `commit` here. If a block breaks a rule, it marks the block invalid.
+//! `make_tip` here. If a block breaks a rule, it marks the block invalid.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -58,7 +58,7 @@ impl Chain {
             && let Some(best) = self.best_candidate()
         {
             let is_on_the_way = self.index.ancestor(best, self.tip.height) == Some(self.tip_id());
-            // `connect_toward` calls `connect_block` and `commit`, for several blocks at once if they are there.
+            // `connect_toward` calls `connect_block` and `make_tip`, for several blocks at once if they are there.
             operations +=
                 if is_on_the_way { self.connect_toward(best, &mut rejected)? } else { self.disconnect_tip()? };
         }

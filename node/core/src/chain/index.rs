@@ -16,12 +16,11 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_primitives::pow::{CompactTarget, Work};
 use tally_primitives::units::Height;
+use tally_wire::limits::MAX_LOCATOR_HASHES;
 
 use crate::chain::Tip;
 use crate::chain::store::{BlockStatus, IndexRecord};
 use crate::input::first_u64;
-
-pub use tally_wire::limits::MAX_LOCATOR_HASHES as MAX_LOCATOR;
 
 #[derive(Debug, Clone)]
 pub struct BlockIndex {
@@ -237,9 +236,8 @@ impl BlockIndex {
             let entry = self.get_mut(id);
             if parent_linked && !entry.linked && entry.status >= BlockStatus::Stored {
                 entry.linked = true;
-                self.unlinked -= 1;
-                let entry = self.get_mut(id);
                 entry.sequence = next_sequence();
+                self.unlinked -= 1;
                 linked.push(id);
                 queue.extend(self.children(id));
             }
@@ -397,7 +395,7 @@ impl BlockIndex {
         let mut locator = Vec::new();
         let mut step = 1;
         let mut walk = id;
-        while walk != self.genesis() && locator.len() < MAX_LOCATOR - 1 {
+        while walk != self.genesis() && locator.len() < MAX_LOCATOR_HASHES - 1 {
             let entry = self.get(walk);
             locator.push(entry.hash);
             if locator.len() >= 10 {
@@ -469,7 +467,7 @@ impl BlockIndex {
 }
 
 /// The work that a header adds. Bits that are not a target add none; such a header never passes HDR-02.
-fn work_of(bits: CompactTarget) -> Work {
+pub(crate) fn work_of(bits: CompactTarget) -> Work {
     bits.to_target().map_or(Work::ZERO, |target| target.work())
 }
 

@@ -215,13 +215,12 @@ impl<'a> Selection<'a> {
             while chunks.next_if(|key| self.opened.contains_key(&key.cluster)).is_some() {}
             let package = self.packages.first().copied();
             let fits = match (chunks.peek().copied(), package) {
-                (None, None) => return,
                 (Some(chunk), package) if package.is_none_or(|package| *chunk < package) => {
                     chunks.next();
                     self.take_chunk(chunk)
                 }
                 (_, Some(package)) => self.take_package(package),
-                (Some(_), None) => return,
+                (_, None) => return,
             };
             failures = if fits { 0 } else { failures + 1 };
         }

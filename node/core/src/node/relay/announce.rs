@@ -28,9 +28,7 @@ impl Node {
         if self.chain.is_syncing() {
             return;
         }
-        let Some(tip) = self.chain.index().find(&self.chain.tip().hash) else {
-            return;
-        };
+        let tip = self.chain.tip_id();
         let lack_it = self.net.peers.ready().filter(|peer| !self.has_block(peer, tip));
         let ids: Vec<PeerId> = lack_it.map(|peer| peer.id).collect();
         for id in ids {
@@ -41,8 +39,8 @@ impl Node {
     /// Tells one peer of the tip, unless it has it: by the block, if it wants that, by headers, or only by the hash.
     pub(crate) fn announce_tip_to(&mut self, id: PeerId) {
         let index = self.chain.index();
-        let tip = self.chain.tip();
-        let (Some(peer), Some(tip_id)) = (self.net.peers.get(&id), index.find(&tip.hash)) else {
+        let tip_id = self.chain.tip_id();
+        let Some(peer) = self.net.peers.get(&id) else {
             return;
         };
         if self.has_block(peer, tip_id) {
@@ -54,7 +52,7 @@ impl Node {
             return;
         }
         let Some(lowest) = lowest else {
-            return self.send(id, Message::Inventory(vec![InventoryItem::Block(tip.hash)]));
+            return self.send(id, Message::Inventory(vec![InventoryItem::Block(self.chain.tip().hash)]));
         };
         let headers = self.net.tip_headers.up_to(self.chain.index(), tip_id, lowest + 1);
         if let Some(peer) = self.net.peers.get_mut_untimed(&id) {
@@ -188,7 +186,7 @@ impl Node {
     fn push_takers(&self, hash: &BlockHash) -> Option<(EntryId, Vec<PeerId>)> {
         let index = self.chain.index();
         let id = index.find(hash)?;
-        let parent = index.parent(id).filter(|parent| index.get(*parent).hash == self.chain.tip().hash)?;
+        let parent = index.parent(id).filter(|parent| *parent == self.chain.tip_id())?;
         if self.chain.is_syncing() || index.get(id).is_invalid() {
             return None;
         }

@@ -15,7 +15,6 @@ use tally_primitives::units::Timestamp;
 use tally_wire::{CompactBlock, Message, ShortIdKey};
 
 use crate::chain::ids::{BlockIds, HashedTransaction};
-use crate::chain::store::BlockStatus;
 use crate::input::Recent;
 use crate::node::Node;
 use crate::node::limits::{
@@ -65,7 +64,7 @@ impl Node {
             }
         };
         self.note_has_block(id, hash);
-        if self.chain.index().entry(hash).is_some_and(|entry| entry.status >= BlockStatus::Stored) {
+        if self.chain.has_body(hash) {
             self.block_arrived(id, hash);
             return false;
         }

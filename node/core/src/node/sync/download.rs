@@ -9,7 +9,7 @@
 //!
 //! Blocks that our own store has lost (a damaged disk) are fetched again, from one peer after the other.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tally_primitives::block::Block;
@@ -36,7 +36,7 @@ impl Node {
         if self.chain.index().unlinked() + self.chain.lost_bodies().len() <= self.net.blocks_in_flight.len() {
             return;
         }
-        let mut asks: BTreeMap<PeerId, Vec<InventoryItem>> = BTreeMap::new();
+        let mut asks = Vec::new();
         for target in self.download_targets() {
             for (id, hash) in self.missing_toward(target) {
                 if !self.net.peers.ready().any(|peer| peer.download.has_slot()) {
@@ -48,16 +48,14 @@ impl Node {
                 match self.source_of(id, &hash) {
                     Some(BlockSource::Ask(peer)) => {
                         self.assign(peer, hash);
-                        asks.entry(peer).or_default().push(self.block_request(peer, id));
+                        asks.push((peer, self.block_request(peer, id)));
                     }
                     Some(BlockSource::KeepWaiting(peer)) => self.assign(peer, hash),
                     None => {}
                 }
             }
         }
-        for (peer, items) in asks {
-            self.send(peer, Message::GetData(items));
-        }
+        self.ask_for(asks);
     }
 
     /// The ends of the chains that peers have and that are worth having, best first.

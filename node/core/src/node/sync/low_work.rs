@@ -26,7 +26,7 @@ use tally_primitives::units::{Height, Timestamp};
 use tally_wire::limits::{MAX_HEADERS, MAX_LOCATOR_HASHES};
 
 use crate::chain::ChainError;
-use crate::chain::index::{BlockIndex, EntryId};
+use crate::chain::index::{BlockIndex, EntryId, work_of};
 use crate::node::Node;
 use crate::node::discovery::buckets::{Purpose, Secret};
 use crate::node::limits::{LOW_WORK_BLOCKS, LOW_WORK_MARK_EVERY, MAX_LOW_WORK_HELD, MAX_LOW_WORK_MARKS};
@@ -38,7 +38,7 @@ impl Node {
     fn enough_work(&self) -> Work {
         let index = self.chain.index();
         let tip = self.chain.tip();
-        let before = index.find(&tip.hash).and_then(|id| index.parent(id)).map_or(Work::ZERO, |id| index.get(id).work);
+        let before = index.parent(self.chain.tip_id()).map_or(Work::ZERO, |id| index.get(id).work);
         (tip.work - repeat_n(tip.work - before, LOW_WORK_BLOCKS).sum::<Work>()).max(self.config.minimum_chain_work)
     }
 
@@ -63,7 +63,7 @@ impl Node {
             if let Err(error) = check_header_alone(header, &limit) {
                 return Err(Box::new(Violation::Header { hash: header.hash(), error }));
             }
-            work += header.bits.to_target().map_or(Work::ZERO, |target| target.work());
+            work += work_of(header.bits);
         }
         Ok(work >= enough)
     }
@@ -274,7 +274,7 @@ impl Cursor {
         check_header(header, &context)?;
         self.hash = header.hash();
         self.height = height;
-        self.work += header.bits.to_target().map_or(Work::ZERO, |target| target.work());
+        self.work += work_of(header.bits);
         self.anchor_time = self.anchor_time.or(Some(header.time));
         if self.times.len() >= MEDIAN_TIME_SPAN {
             self.times.pop_front();
