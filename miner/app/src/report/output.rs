@@ -96,8 +96,7 @@ impl Printer {
 
 impl Drop for Printer {
     fn drop(&mut self) {
-        self.shared.lock().is_closed = true;
-        self.shared.changed.notify_all();
+        self.shared.change(|queue| queue.is_closed = true);
     }
 }
 

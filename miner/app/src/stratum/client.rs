@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tally_kernels::{CoinbaseWork, Found, Job, Report, Work};
-use tally_primitives::hash::BlockHash;
+use tally_primitives::block::Header;
+use tally_primitives::hash::{BlockHash, MerkleRoot};
 use tally_stratum::request::ROLLABLE_VERSION_BITS;
 use tally_stratum::{
     Call, Configure, Difficulty, ErrorCode, ErrorReply, ExtraNonce, Malformed, Message, Notify, Submit, message,
@@ -479,13 +480,10 @@ impl ShareWork {
         if let Some(last) = tail.last_mut() {
             *last = number.to_le_bytes()[0];
         }
-        let mut header = [0; 80];
-        header[..4].copy_from_slice(&notify.version.to_le_bytes());
-        header[4..36].copy_from_slice(notify.prev_block.as_bytes());
-        header[68..72].copy_from_slice(&notify.time.to_le_bytes());
-        header[72..76].copy_from_slice(&notify.bits.to_bits().to_le_bytes());
+        let Notify { version, prev_block, time, bits, .. } = *notify;
+        let header = Header { version, prev_block, merkle_root: MerkleRoot::ZERO, time, bits, nonce: 0 };
         let inner = CoinbaseWork {
-            header,
+            header: header.to_bytes(),
             version_mask: mask,
             target: difficulty.target().to_be_bytes(),
             coinbase_prefix: [notify.coinbase_1.as_slice(), &extra.prefix].concat(),
@@ -495,7 +493,7 @@ impl ShareWork {
         };
         // At most 64.
         let counter_bits = u32::try_from(8 * counter_size).unwrap_or(64);
-        ShareWork { inner, time: notify.time, counter_bits, tail }
+        ShareWork { inner, time, counter_bits, tail }
     }
 
     /// Splits the engine's extra nonce: the low bits are the counter, those above move the time on, in seconds.
@@ -551,11 +549,7 @@ impl ShareJob {
     /// What the engine found, as a share. `mask` has the version bits that the server reads (BIP 310). `None` if the
     /// version has other bits changed, because the server could not build the same header.
     pub fn share(&self, user: &str, found: &Found, mask: Option<u32>) -> Option<Submit> {
-        let word = |at: usize| {
-            let bytes = found.header_bytes.get(at..at + 4)?;
-            bytes.try_into().ok().map(u32::from_le_bytes)
-        };
-        let version = word(0)?;
+        let Header { version, time, nonce, .. } = Header::from_bytes(&found.header_bytes);
         if (version ^ self.notify.version) & !mask.unwrap_or(0) != 0 {
             return None;
         }
@@ -563,8 +557,8 @@ impl ShareJob {
             user: user.to_owned(),
             job: self.notify.job.clone(),
             extranonce2: self.work.extranonce2(found.extra_nonce),
-            time: word(68)?,
-            nonce: word(76)?,
+            time,
+            nonce,
             version_bits: mask.map(|mask| version & mask),
         })
     }

@@ -402,7 +402,7 @@ impl Rotation {
             self.pause = PAUSE_FIRST;
         }
         self.followed = false;
-        self.current = (self.current + 1) % self.servers;
+        self.skip();
         if self.current != 0 {
             return Duration::ZERO;
         }
