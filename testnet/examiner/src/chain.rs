@@ -22,7 +22,7 @@ use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Tr
 use tally_primitives::units::{Amount, Height};
 
 /// Coins in the genesis block, and what each is worth.
-const COINS: u32 = 100;
+const COINS: usize = 100;
 pub const COIN: Amount = Amount::from_notches(1_000 * Amount::ONE_TALLY.to_notches());
 
 /// The chain begins this long ago, so that thousands of blocks fit in at the network's pace.
@@ -69,7 +69,7 @@ pub fn network(now: u32) -> Params {
         halving_interval: 30,
         genesis_time: now - HISTORY_SECONDS - 60,
         genesis_message: "Write your own node".to_owned(),
-        allocations: vec![Allocation { address, value: COIN }; COINS as usize],
+        allocations: vec![Allocation { address, value: COIN }; COINS],
         // A student need not know how rules change.
         deployments: Vec::new(),
         ..Params::devnet()
@@ -173,18 +173,15 @@ impl Chain {
     }
 
     /// The genesis block's coin of this number.
-    pub fn allocation(&self, index: u32) -> Coin {
-        coin_of(&self.blocks[0].transactions[0], index as usize, signed())
+    pub fn allocation(&self, index: usize) -> Coin {
+        coin_of(&self.blocks[0].transactions[0], index, signed())
     }
 
     /// A right payment of all coins of the genesis block that a wrong block names.
     pub fn pay_rightly(&self, wrong: &Block) -> Option<Transaction> {
         let inputs = wrong.transactions.iter().flat_map(|transaction| &transaction.inputs);
         let named: BTreeSet<OutPoint> = inputs.map(|input| input.outpoint).collect();
-        let coins = (0..self.blocks[0].transactions[0].outputs.len()).map(|index| {
-            let index = u32::try_from(index).expect("there are few");
-            self.allocation(index)
-        });
+        let coins = (0..self.blocks[0].transactions[0].outputs.len()).map(|index| self.allocation(index));
         let coins: Vec<Coin> = coins.filter(|coin| named.contains(&coin.outpoint)).collect();
         (!coins.is_empty()).then(|| self.pay(&coins, vec![output(less(COIN, 3), &signed())]))
     }

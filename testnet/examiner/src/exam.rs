@@ -98,7 +98,7 @@ pub struct Exam {
     mines: bool,
     /// The chain that the student's node has, as far as it was told.
     pub chain: Chain,
-    coins: u32,
+    coins: usize,
     student: Option<Student>,
     nodes: u32,
 }
@@ -277,9 +277,9 @@ impl Exam {
         let failed = |why: String| Problem::NotAsked(format!("our own node does not start: {why}"));
         let mut command = tally_launch::run((self.setup.node)(), &self.network().0, &dir);
         command.arg("--plaintext-peers");
-        peers.iter().for_each(|peer| {
+        for peer in peers {
             command.arg("--connect").arg(peer.to_string());
-        });
+        }
         let log = self.dir.path().join(format!("node-{}.log", self.nodes));
         let mut process = NodeProcess::start(command, &dir, &log).map_err(|error| failed(error.to_string()))?;
         let file = process.wait_until_ready(Duration::from_secs(60)).map_err(|error| failed(error.to_string()))?;

@@ -266,11 +266,15 @@ fn reply_to(message: &Message, shelf: &mut Shelf) -> Vec<Message> {
         Message::GetHeaders { locator, stop } => vec![headers_after(&shelf.chain, locator, *stop)],
         Message::GetData(items) => {
             shelf.asked.extend(items);
-            let (found, missing): (Vec<_>, Vec<_>) =
-                items.iter().map(|item| find(shelf, item).ok_or(*item)).partition(Result::is_ok);
-            let missing: Vec<_> = missing.into_iter().filter_map(Result::err).collect();
-            let not_found = (!missing.is_empty()).then_some(Message::NotFound(missing));
-            found.into_iter().flatten().chain(not_found).collect()
+            let (mut replies, mut missing) = (Vec::new(), Vec::new());
+            for item in items {
+                match find(shelf, item) {
+                    Some(found) => replies.push(found),
+                    None => missing.push(*item),
+                }
+            }
+            replies.extend((!missing.is_empty()).then_some(Message::NotFound(missing)));
+            replies
         }
         _ => Vec::new(),
     }
@@ -285,21 +289,15 @@ fn headers_after(chain: &Chain, locator: &[BlockHash], stop: BlockHash) -> Messa
 }
 
 fn find(shelf: &Shelf, item: &InventoryItem) -> Option<Message> {
-    let payment = |is_it: &dyn Fn(&Transaction) -> bool| {
-        shelf
-            .payments
-            .iter()
-            .find(|payment| is_it(payment))
-            .map(|payment| Message::Transaction(Arc::new(payment.clone())))
-    };
-    match item {
+    let payment = match item {
         InventoryItem::Block(hash) | InventoryItem::CompactBlock(hash) => {
             let block = shelf.chain.blocks().iter().rev().find(|block| block.hash() == *hash)?;
-            Some(Message::Block(Arc::clone(block)))
+            return Some(Message::Block(Arc::clone(block)));
         }
-        InventoryItem::Transaction(wtxid) => payment(&|payment| payment.wtxid() == *wtxid),
-        InventoryItem::Parent(txid) => payment(&|payment| payment.txid() == *txid),
-    }
+        InventoryItem::Transaction(wtxid) => shelf.payments.iter().find(|payment| payment.wtxid() == *wtxid)?,
+        InventoryItem::Parent(txid) => shelf.payments.iter().find(|payment| payment.txid() == *txid)?,
+    };
+    Some(Message::Transaction(Arc::new(payment.clone())))
 }
 
 fn in_words(message: &Message) -> String {

@@ -148,7 +148,7 @@ pub const QUESTIONS: &[Question] = &[
         )
     }),
     about(RuleId::In04, "it refuses another policy than the coin's", |exam| {
-        exam.wrong_coin("that reveals another policy than the coin's", |_, coin| coin.policy = secret())
+        exam.wrong_coin("that reveals another policy than the coin's", |coin| coin.policy = secret())
     }),
     about(RuleId::In05, "it refuses a threshold with seventeen children", |exam| {
         exam.wrong_policy("whose policy is a threshold with 17 children", |_| SpendingPolicy::Threshold {
@@ -170,7 +170,7 @@ pub const QUESTIONS: &[Question] = &[
         })
     }),
     about(RuleId::In06, "it refuses a signature that does not cover the coin's value", |exam| {
-        exam.wrong_coin("whose signature covers another value than the coin's", |_, coin| {
+        exam.wrong_coin("whose signature covers another value than the coin's", |coin| {
             coin.output.value = more(COIN);
         })
     }),
@@ -203,7 +203,7 @@ fn more(amount: Amount) -> Amount {
 }
 
 /// A payment of one coin, with a change that its signature covers.
-fn pay(exam: &mut Exam, chain: &Chain, change: impl FnOnce(&mut Transaction)) -> Transaction {
+fn pay(exam: &mut Exam, chain: &Chain, change: fn(&mut Transaction)) -> Transaction {
     chain.pay_with(&[exam.coin()], vec![output(less(COIN, 1), &signed())], change)
 }
 
@@ -227,13 +227,13 @@ impl Exam {
         self.refuses(&bad, what)
     }
 
-    fn wrong_coinbase(&mut self, what: &str, change: impl FnOnce(&mut Transaction, Height)) -> Answered {
+    fn wrong_coinbase(&mut self, what: &str, change: fn(&mut Transaction, Height)) -> Answered {
         self.wrong_block(what, |_, chain| {
             chain.block_with(vec![], |transactions| change(&mut transactions[0], chain.height().next()))
         })
     }
 
-    fn wrong_payment(&mut self, what: &str, change: impl FnOnce(&mut Transaction)) -> Answered {
+    fn wrong_payment(&mut self, what: &str, change: fn(&mut Transaction)) -> Answered {
         self.wrong_block(&format!("with a payment {what}"), |exam, chain| {
             let payment = pay(exam, chain, change);
             chain.block(vec![payment])
@@ -241,17 +241,17 @@ impl Exam {
     }
 
     /// Spends a coin after a change to what the signer believes about it.
-    fn wrong_coin(&mut self, what: &str, change: impl FnOnce(&Chain, &mut Coin)) -> Answered {
+    fn wrong_coin(&mut self, what: &str, change: fn(&mut Coin)) -> Answered {
         self.wrong_block(&format!("with a payment {what}"), |exam, chain| {
             let mut coin = exam.coin();
-            change(chain, &mut coin);
+            change(&mut coin);
             let payment = chain.pay(&[coin], vec![output(less(COIN, 1), &signed())]);
             chain.block(vec![payment])
         })
     }
 
     /// Makes a coin with a policy, and spends it in the next block. The policy may depend on that block's height.
-    fn wrong_policy(&mut self, what: &str, policy: impl FnOnce(Height) -> SpendingPolicy) -> Answered {
+    fn wrong_policy(&mut self, what: &str, policy: fn(Height) -> SpendingPolicy) -> Answered {
         let chain = self.base(HEIGHT)?;
         let policy = policy(chain.height().saturating_add(2));
         let funding = chain.pay(&[self.coin()], vec![output(less(COIN, 1), &policy)]);
@@ -266,7 +266,7 @@ impl Exam {
     }
 
     /// Sends a wrong list of transactions for a good header, and later the right one.
-    fn wrong_body(&mut self, what: &str, change: impl FnOnce(&mut Block)) -> Answered {
+    fn wrong_body(&mut self, what: &str, change: fn(&mut Block)) -> Answered {
         let chain = self.base(HEIGHT)?;
         let payments = vec![pay(self, &chain, |_| {}), pay(self, &chain, |_| {})];
         let good = chain.block(payments);

@@ -52,7 +52,7 @@ fn bytes_of(peer: &Peer, message: &Message) -> Vec<u8> {
 
 impl Exam {
     /// After this, the student's node must end the connection, and still answer the next call.
-    fn hangs_up(&mut self, sent: &str, send: impl FnOnce(&mut Peer)) -> Answered {
+    fn hangs_up(&mut self, sent: &str, send: fn(&mut Peer)) -> Answered {
         let mut peer = self.dial()?;
         send(&mut peer);
         peer.must_hang_up().after(sent, "your node ends the connection")?;

@@ -85,14 +85,14 @@ impl Exam {
         Ok(())
     }
 
-    fn doubts(&mut self, what: &str, make: impl FnOnce(&Chain) -> Block) -> Answered {
+    fn doubts(&mut self, what: &str, make: fn(&Chain) -> Block) -> Answered {
         let chain = self.chain.grown(HEIGHT);
         self.doubts_after(chain, what, make)
     }
 
     /// Shows a chain that ends with a wrong header. The student's node must not ask for its block, but for that of a good
     /// one that another peer shows later.
-    fn doubts_after(&mut self, chain: Chain, what: &str, make: impl FnOnce(&Chain) -> Block) -> Answered {
+    fn doubts_after(&mut self, chain: Chain, what: &str, make: fn(&Chain) -> Block) -> Answered {
         let bad = make(&chain);
         let sent = format!("{} good headers and one {what}", chain.height());
         let mut hostile = self.call()?;

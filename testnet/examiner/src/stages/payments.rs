@@ -39,7 +39,7 @@ impl Exam {
     }
 
     /// Announces a good payment, a bad one, and another good one. Only the good ones may come out on the other side.
-    fn keeps_to_itself(&mut self, what: &str, make: impl FnOnce(&mut Exam, &Transaction) -> Transaction) -> Answered {
+    fn keeps_to_itself(&mut self, what: &str, make: fn(&mut Exam, &Transaction) -> Transaction) -> Answered {
         self.base(2)?;
         let (mut from, mut to) = (self.call()?, self.call()?);
         let first = self.payment();
