@@ -7,12 +7,11 @@ use std::hint::black_box;
 use std::sync::Arc;
 use std::time::Instant;
 
-use tally_node_core::chain::Chain;
 use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::input::Random;
 use tally_node_core::mempool::{Mempool, MempoolError, RelayPolicy};
 use tally_node_core::mining::BlockTemplate;
-use tally_node_core::testing::{self, BlockBuilder};
+use tally_node_core::testing::{self, TestChain};
 use tally_primitives::address::Address;
 use tally_primitives::block::Block;
 use tally_primitives::encode;
@@ -94,44 +93,33 @@ fn resident() -> usize {
 }
 
 struct World {
-    chain: Chain,
-    store: MemoryStore,
+    stored: TestChain,
     mempool: Mempool,
     now: Timestamp,
 }
 
 impl World {
     fn new(params: &Arc<Params>, max_bytes: usize) -> World {
-        let store = MemoryStore::new();
-        let chain = Chain::open(params.clone(), Box::new(store.clone())).expect("an empty store opens");
-        let mempool = Mempool::new(RelayPolicy { max_bytes, ..RelayPolicy::default() }, chain.tip().hash);
-        let mut world = World { chain, store, mempool, now: testing::now() };
-        world.store_changes();
-        world
-    }
-
-    fn store_changes(&mut self) {
-        while let Some(changes) = self.chain.take_changes() {
-            self.store.apply(changes).expect("change sets fit");
-        }
-        self.chain.changes_applied();
+        let stored = TestChain::open_with(params.clone(), MemoryStore::new()).expect("an empty store opens");
+        let mempool = Mempool::new(RelayPolicy { max_bytes, ..RelayPolicy::default() }, stored.chain.tip().hash);
+        World { stored, mempool, now: testing::now() }
     }
 
     fn send(&mut self, encoded: &[u8]) -> Result<(), MempoolError> {
         let transaction: Transaction = encode::decode(encoded, MAX_ENCODED_SIZE).expect("our own encoding");
-        self.mempool.accept(Arc::new(transaction), &self.chain, self.now).map(|_| ())
+        self.mempool.accept(Arc::new(transaction), &self.stored.chain, self.now).map(|_| ())
     }
 
     fn template(&self) -> BlockTemplate {
-        BlockTemplate::build(&self.chain, &self.mempool, self.now)
+        BlockTemplate::build(&self.stored.chain, &self.mempool, self.now)
     }
 
     /// Connects a block. Returns the milliseconds that the mempool needs to follow.
     fn connect(&mut self, block: Block) -> f64 {
-        testing::add_block(&mut self.chain, Arc::new(block), self.now).expect("a template is valid");
-        self.store_changes();
+        testing::add_block(&mut self.stored.chain, Arc::new(block), self.now).expect("a template is valid");
+        self.stored.store_changes();
         let started = Instant::now();
-        self.mempool.follow(&self.chain, self.now).expect("the chain reads its blocks");
+        self.mempool.follow(&self.stored.chain, self.now).expect("the chain reads its blocks");
         millis(started)
     }
 }
@@ -217,14 +205,12 @@ fn overflow(plan: &Plan, count: usize, half: usize, figures: &mut Vec<Figure>) {
     // The chain's time is the median of eleven blocks. Move it two weeks ahead.
     let later = world.now.saturating_add_millis(RelayPolicy::default().expiry_millis + 1_000);
     for seconds in 0..11 {
-        let tip = world.chain.tip();
-        let parent = world.chain.header(&tip.hash).expect("the tip has a header");
-        let block = BlockBuilder::on(&plan.params, parent, tip.height).time(later.as_seconds() + seconds).build();
-        testing::add_block(&mut world.chain, Arc::new(block), later).expect("an honest block");
+        let block = world.stored.next().time(later.as_seconds() + seconds).build();
+        testing::add_block(&mut world.stored.chain, Arc::new(block), later).expect("an honest block");
     }
     let count = world.mempool.len() as f64;
     let started = Instant::now();
-    assert_eq!(world.mempool.expire(&world.chain).len() as f64, count, "all are old");
+    assert_eq!(world.mempool.expire(&world.stored.chain).len() as f64, count, "all are old");
     figures.push(("expiry of one", millis(started) * 1_000.0 / count, "us"));
 }
 

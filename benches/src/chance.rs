@@ -6,7 +6,6 @@ pub struct Numbers(u64);
 
 impl Numbers {
     /// The seed must not be 0.
-    #[must_use]
     pub fn new(seed: u64) -> Numbers {
         Numbers(seed)
     }

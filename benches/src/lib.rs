@@ -30,7 +30,6 @@ const COUNT_SIZE: usize = 8;
 pub const MESSAGE: SigHash = SigHash::from_bytes([0x5a; 32]);
 
 /// Nearly every hash is a valid key, so this never fails in practice.
-#[must_use]
 pub fn secret_key(index: u32) -> SecretKey {
     SecretKey::from_bytes(&sha256(&index.to_le_bytes())).expect("a hash is a key")
 }
@@ -49,13 +48,11 @@ impl Spend {
         Spend { name, witness: Witness { policy, signatures, preimages } }
     }
 
-    #[must_use]
     pub fn key() -> Spend {
         Spend::new("key", key(0), &[0], Vec::new())
     }
 
     /// Two of three keys. The third key is hidden, as a wallet does it.
-    #[must_use]
     pub fn two_of_three() -> Spend {
         let hidden = SpendingPolicy::Opaque(key(2).hash());
         let policy = SpendingPolicy::Threshold { required: 2, of: vec![key(0), key(1), hidden] };
@@ -63,7 +60,6 @@ impl Spend {
     }
 
     /// A hashed time lock: either a preimage and a key, or after some time another key, which is hidden here.
-    #[must_use]
     pub fn hash_lock() -> Spend {
         let preimage = Preimage::from_bytes([7; 32]);
         let with_preimage = SpendingPolicy::Threshold {
@@ -78,13 +74,11 @@ impl Spend {
     }
 
     /// Sixteen keys that must all sign: the maximum for one level.
-    #[must_use]
     pub fn sixteen_of_sixteen() -> Spend {
         let policy = SpendingPolicy::Threshold { required: 16, of: (0..16).map(key).collect() };
         Spend::new("16 of 16", policy, &Vec::from_iter(0..16), Vec::new())
     }
 
-    #[must_use]
     pub fn all() -> Vec<Spend> {
         vec![Spend::key(), Spend::two_of_three(), Spend::hash_lock(), Spend::sixteen_of_sixteen()]
     }
@@ -95,7 +89,6 @@ fn key(index: u32) -> SpendingPolicy {
 }
 
 /// A payment with one input and two outputs. All ids depend on `index`. The signature is valid for [`MESSAGE`].
-#[must_use]
 pub fn payment(index: u32) -> Transaction {
     let lock = |way: u8| LockHash::from_bytes(sha256(&[&index.to_le_bytes()[..], &[way]].concat()));
     Transaction {
@@ -113,7 +106,6 @@ pub fn payment(index: u32) -> Transaction {
 }
 
 /// A coinbase and as many payments as possible.
-#[must_use]
 pub fn full_block() -> Block {
     let reward = Output { value: Amount::from_notches(5_000_000_000), lock: LockHash::ZERO };
     let mut transactions = vec![Transaction::coinbase(Height::new(1000), &[0; 20], vec![reward])];

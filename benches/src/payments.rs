@@ -38,7 +38,6 @@ pub struct Size {
 
 impl Size {
     /// How many coins must exist before the first payment.
-    #[must_use]
     pub fn first_coins(self) -> usize {
         self.per_block * COINS_PER_INPUT + self.payments
     }
@@ -52,7 +51,6 @@ pub struct Coin {
 }
 
 impl Coin {
-    #[must_use]
     pub fn output(&self) -> Output {
         Output { value: Amount::from_notches(self.value), lock: testing::lock_of(&testing::key(self.key)) }
     }

@@ -106,6 +106,6 @@ fn run(arguments: &Arguments) -> Result<(), Failure> {
     let cache = arguments.cache_dir.clone().or(beside).ok_or("choose a directory for the chains with --cache-dir")?;
     std::fs::create_dir_all(&cache)?;
     let report = measure::all(arguments, &node, &cache)?;
-    println!("{}", if arguments.json { report.to_json() } else { report.to_string() });
+    println!("{}", if arguments.json { serde_json::to_string_pretty(&report)? } else { report.to_string() });
     Ok(())
 }

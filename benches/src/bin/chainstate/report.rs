@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
-use tally_benches::tools::median;
+use tally_benches::tools::{Usage, median};
 
 #[derive(Clone, Copy, Debug)]
 pub enum Target {
@@ -16,9 +16,8 @@ pub enum Target {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Sample {
     pub value: f64,
-    /// The maximum memory of the process, in megabytes; 0 if it was not measured.
-    pub peak_mb: f64,
-    pub cpu_s: f64,
+    /// Zeros if it was not measured.
+    pub usage: Usage,
     pub disk_mb: f64,
 }
 
@@ -76,17 +75,13 @@ impl Report {
             at_least,
             at_most,
             pass: at_least.map(|bound| median >= bound).or(at_most.map(|bound| median <= bound)),
-            peak_mb: of(|sample| sample.peak_mb),
-            cpu_s: of(|sample| sample.cpu_s),
+            peak_mb: of(|sample| sample.usage.peak_mb),
+            cpu_s: of(|sample| sample.usage.cpu_s),
             disk_mb: of(|sample| sample.disk_mb),
             samples: values,
         };
         eprintln!("{}", line(&row));
         self.rows.push(row);
-    }
-
-    pub fn to_json(&self) -> String {
-        serde_json::to_string_pretty(self).unwrap_or_default()
     }
 }
 

@@ -14,7 +14,7 @@ use tally_rpc::client::{Client, Timeouts};
 use tempfile::TempDir;
 
 use crate::Failure;
-use crate::delay::Proxy;
+use crate::delay::start_proxy;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shape {
@@ -57,7 +57,6 @@ pub struct Cluster {
     /// In the order of their start.
     pub nodes: Vec<Node>,
     pub params: Params,
-    _proxies: Vec<Proxy>,
     _directory: TempDir,
 }
 
@@ -75,22 +74,15 @@ impl Cluster {
         let network = directory.path().join("network.toml");
         fs::write(&network, params.to_toml())?;
         let mut nodes: Vec<Node> = Vec::new();
-        let mut proxies = Vec::new();
         for number in 0..count {
             let mut connect = Vec::new();
             for called in shape.calls(number) {
-                let address = nodes[called].listen.clone();
-                if delay.is_zero() {
-                    connect.push(address);
-                } else {
-                    let proxy = Proxy::start(&address, delay)?;
-                    connect.push(proxy.address.clone());
-                    proxies.push(proxy);
-                }
+                let address = &nodes[called].listen;
+                connect.push(if delay.is_zero() { address.clone() } else { start_proxy(address, delay)? });
             }
             nodes.push(Node::start(program, &network, &directory.path().join(number.to_string()), &connect)?);
         }
-        let cluster = Cluster { nodes, params, _proxies: proxies, _directory: directory };
+        let cluster = Cluster { nodes, params, _directory: directory };
         for (number, node) in cluster.nodes.iter().enumerate() {
             let called_by = (0..count).filter(|other| shape.calls(*other).contains(&number)).count();
             let peers = shape.calls(number).len() + called_by;

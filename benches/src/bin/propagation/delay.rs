@@ -10,25 +10,18 @@ use crate::Failure;
 
 const PIECE_BYTES: usize = 64 * 1024;
 
-pub struct Proxy {
-    /// Connect here.
-    pub address: String,
-}
-
-impl Proxy {
-    /// Forwards connections to `target`, and delays the data in both directions.
-    pub fn start(target: &str, delay: Duration) -> Result<Proxy, Failure> {
-        let listener = TcpListener::bind("127.0.0.1:0")?;
-        let address = listener.local_addr()?.to_string();
-        let target = target.to_owned();
-        thread::spawn(move || {
-            for caller in listener.incoming().flatten() {
-                // After a failure the caller sees a closed connection, and connects again.
-                let _ = connect(caller, &target, delay);
-            }
-        });
-        Ok(Proxy { address })
-    }
+/// Forwards connections to `target`, and delays the data in both directions. Returns the address to connect to.
+pub fn start_proxy(target: &str, delay: Duration) -> Result<String, Failure> {
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let address = listener.local_addr()?.to_string();
+    let target = target.to_owned();
+    thread::spawn(move || {
+        for caller in listener.incoming().flatten() {
+            // After a failure the caller sees a closed connection, and connects again.
+            let _ = connect(caller, &target, delay);
+        }
+    });
+    Ok(address)
 }
 
 fn connect(caller: TcpStream, target: &str, delay: Duration) -> std::io::Result<()> {

@@ -63,6 +63,6 @@ fn run(arguments: &Arguments) -> Result<(), Failure> {
             setup.run(&node, arguments, &mut report)?;
         }
     }
-    println!("{}", if arguments.json { report.to_json() } else { report.to_string() });
+    println!("{}", if arguments.json { serde_json::to_string_pretty(&report)? } else { report.to_string() });
     Ok(())
 }

@@ -48,10 +48,6 @@ impl Report {
             samples_ms: times,
         });
     }
-
-    pub fn to_json(&self) -> String {
-        serde_json::to_string_pretty(self).unwrap_or_default()
-    }
 }
 
 impl fmt::Display for Report {

@@ -13,7 +13,7 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
-use crate::cluster::{Cluster, Shape, wait_for};
+use crate::cluster::{Cluster, Node, Shape, wait_for};
 use crate::report::Report;
 use crate::watch::Watch;
 use crate::{Arguments, Failure};
@@ -149,8 +149,7 @@ impl Bench {
         if !refused.is_null() {
             return Err(format!("the block is refused: {refused}").into());
         }
-        let arrivals = self.blocks.wait("tip_changed", &block.hash().to_string(), started)?;
-        let last = arrivals.into_iter().fold(0.0, f64::max);
+        let last = self.blocks.wait("tip_changed", &block.hash().to_string(), started)?;
         // Work that the block causes a little later counts, too.
         thread::sleep(Duration::from_millis(200));
         let cpu = self.cluster.cpu_time().saturating_sub(cpu);
@@ -170,10 +169,10 @@ impl Bench {
         let cpu = self.cluster.cpu_time();
         let started = Instant::now();
         self.cluster.nodes[0].call("sendrawtransaction", vec![raw(&payment)])?;
-        let arrivals = watch.wait("transaction_accepted", &payment.txid().to_string(), started)?;
+        let last = watch.wait("transaction_accepted", &payment.txid().to_string(), started)?;
         self.transactions = Some(watch);
         let cpu = self.cluster.cpu_time().saturating_sub(cpu);
-        Ok((arrivals.into_iter().fold(0.0, f64::max), cpu.as_secs_f64() * 1_000.0))
+        Ok((last, cpu.as_secs_f64() * 1_000.0))
     }
 
     /// One payment for each coin. Its first output is the coin for the next round.
@@ -194,22 +193,15 @@ impl Bench {
     /// Sends all payments to every node, and waits until all mempools have them.
     fn pay_everywhere(&self, payments: &[Transaction]) -> Result<(), Failure> {
         let raw: Vec<Value> = payments.iter().map(raw).collect();
+        let pay = |node: &Node| -> Result<(), Failure> {
+            for payment in &raw {
+                node.call("sendrawtransaction", vec![payment.clone()])?;
+            }
+            Ok(())
+        };
         thread::scope(|scope| {
-            let gives: Vec<_> = self
-                .cluster
-                .nodes
-                .iter()
-                .map(|node| {
-                    let raw = &raw;
-                    scope.spawn(move || -> Result<(), Failure> {
-                        for payment in raw {
-                            node.call("sendrawtransaction", vec![payment.clone()])?;
-                        }
-                        Ok(())
-                    })
-                })
-                .collect();
-            gives.into_iter().try_for_each(|give| give.join().unwrap_or_else(|_| Err("a thread ended".into())))
+            let threads: Vec<_> = self.cluster.nodes.iter().map(|node| scope.spawn(move || pay(node))).collect();
+            threads.into_iter().try_for_each(|thread| thread.join().unwrap_or_else(|_| Err("a thread ended".into())))
         })?;
         for node in &self.cluster.nodes {
             wait_for("payments", || {

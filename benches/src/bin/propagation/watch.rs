@@ -6,7 +6,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
+use serde_json::json;
 use tally_rpc::auth;
 use tungstenite::client::IntoClientRequest;
 use tungstenite::{Message, WebSocket};
@@ -42,9 +42,9 @@ impl Watch {
         Ok(Watch { said, nodes: nodes.len() })
     }
 
-    /// Waits until each node has sent an event that contains both texts. Returns the times in milliseconds after `started`.
-    pub fn wait(&self, kind: &str, id: &str, started: Instant) -> Result<Vec<f64>, Failure> {
-        let mut arrivals = vec![0.0; self.nodes];
+    /// Waits until each node has sent an event that contains both texts. Returns the time of the last one, in milliseconds after `started`.
+    pub fn wait(&self, kind: &str, id: &str, started: Instant) -> Result<f64, Failure> {
+        let mut last = started;
         let mut missing: BTreeSet<usize> = (0..self.nodes).collect();
         while !missing.is_empty() {
             let said = self.said.recv_timeout(DEADLINE).map_err(|error| match error {
@@ -52,10 +52,10 @@ impl Watch {
                 RecvTimeoutError::Disconnected => "the nodes are gone".to_owned(),
             })?;
             if said.text.contains(kind) && said.text.contains(id) && missing.remove(&said.node) {
-                arrivals[said.node] = said.at.saturating_duration_since(started).as_secs_f64() * 1_000.0;
+                last = last.max(said.at);
             }
         }
-        Ok(arrivals)
+        Ok((last - started).as_secs_f64() * 1_000.0)
     }
 }
 
@@ -63,8 +63,7 @@ fn open(node: &Node) -> Result<WebSocket<TcpStream>, Failure> {
     let stream = TcpStream::connect(&node.rpc)?;
     stream.set_nodelay(true)?;
     let mut request = format!("ws://{}/", node.rpc).into_client_request()?;
-    let authorization: Value = json!(auth::basic(&node.cookie));
-    request.headers_mut().insert("authorization", authorization.as_str().unwrap_or_default().parse()?);
+    request.headers_mut().insert("authorization", auth::basic(&node.cookie).parse()?);
     let (socket, _) = tungstenite::client(request, stream).map_err(|error| error.to_string())?;
     Ok(socket)
 }

@@ -9,12 +9,9 @@ use tally_primitives::spending::{Preimage, SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 
-use super::maker::Maker;
+use super::maker::{MAX_SPLIT, Maker};
 use super::{Chain, Figures, keep_list};
 use crate::Failure;
-
-/// The outputs of a transaction that makes coins. They fill a block.
-const MAX_SPLIT: usize = 24_000;
 
 /// The value of each first coin, in notches. It is halved many times.
 const FIRST_VALUE: u64 = 100_000_000;
@@ -69,7 +66,7 @@ fn make(directory: &Path, program: &Path, size: Size) -> Result<Figures, Failure
         let (mut transactions, mut made) = (Vec::new(), Vec::new());
         for _ in 0..size.spent {
             let coin = coins.swap_remove(numbers.below(coins.len()));
-            let (transaction, halves) = halve(&coin, &mut secrets)?;
+            let (transaction, halves) = halve(&coin, &mut secrets);
             transactions.push(transaction);
             made.extend(halves);
         }
@@ -92,7 +89,7 @@ fn locked(value: u64, number: u64) -> Output {
 }
 
 /// A payment that splits a coin into two halves.
-fn halve(coin: &Locked, secrets: &mut impl Iterator<Item = u64>) -> Result<(Transaction, Vec<Locked>), Failure> {
+fn halve(coin: &Locked, secrets: &mut impl Iterator<Item = u64>) -> (Transaction, Vec<Locked>) {
     let numbers: Vec<u64> = secrets.take(2).collect();
     let value = coin.value / 2;
     let preimage = secret(coin.secret);
@@ -109,6 +106,5 @@ fn halve(coin: &Locked, secrets: &mut impl Iterator<Item = u64>) -> Result<(Tran
     };
     let made = testing::outputs_of(&transaction).into_iter().zip(numbers);
     let made = made.map(|((outpoint, _), secret)| Locked { outpoint, value, secret });
-    let made = made.collect();
-    Ok((transaction, made))
+    (transaction, made.collect())
 }

@@ -9,17 +9,14 @@ use std::time::Duration;
 use tally_node_core::testing::{self, BlockBuilder};
 use tally_primitives::block::{Block, Header};
 use tally_primitives::params::Params;
-use tally_primitives::transaction::{OutPoint, Output, Transaction};
+use tally_primitives::transaction::Output;
 use tally_primitives::units::{Amount, Height};
 
-use super::maker::params;
-use super::peer::{Peer, Shelf};
+use super::maker::{MAX_SPLIT, params, split};
+use super::peer::{self, Shelf};
 use super::{Chain, Figures};
 use crate::Failure;
 use crate::process::Program;
-
-/// The outputs of a transaction that makes coins. They fill a block.
-const MAX_SPLIT: usize = 24_000;
 
 /// The value of each coin, in notches.
 const VALUE: u64 = 100_000;
@@ -53,7 +50,7 @@ fn make(directory: &Path, program: &Path, size: Size) -> Result<Figures, Failure
         let count = left.min(MAX_SPLIT);
         left -= count;
         let block = if count > 0 {
-            let split = split(&params, &mut rich, height.get(), count)?;
+            let split = split(&params, &mut rich, keyless_outputs(height.get(), count))?;
             BlockBuilder::on(&params, &tip, height).with(split).build()
         } else {
             empty(&params, &tip, height)
@@ -62,9 +59,9 @@ fn make(directory: &Path, program: &Path, size: Size) -> Result<Figures, Failure
         (tip, height) = (block.header, height.next());
         shelf.put(block);
     }
-    let peer = Peer::start(params, shelf)?;
+    let address = peer::start(params, shelf)?;
     let program = Program { path: program.to_owned(), network, processors: None };
-    let mut node = program.run_with(&directory.join("data"), &["--plaintext-peers", "--connect", &peer.address])?;
+    let mut node = program.run_with(&directory.join("data"), &["--plaintext-peers", "--connect", &address])?;
     let goal = u64::from(height.get());
     node.wait_until("blocks", LOOK, |node| {
         let now = node.height()?;
@@ -83,7 +80,7 @@ pub fn empty(params: &Arc<Params>, parent: &Header, parent_height: Height) -> Bl
 }
 
 /// Makes coins without a known key. Nobody can spend them, but they only have to exist.
-fn split(params: &Params, rich: &mut (OutPoint, Output), seed: u32, count: usize) -> Result<Transaction, Failure> {
+fn keyless_outputs(seed: u32, count: usize) -> Vec<Output> {
     let lock = |number: u32| {
         let mut bytes = [0x10; 32];
         bytes[..4].copy_from_slice(&seed.to_le_bytes());
@@ -91,11 +88,5 @@ fn split(params: &Params, rich: &mut (OutPoint, Output), seed: u32, count: usize
         tally_primitives::hash::LockHash::from_bytes(tally_primitives::hash::sha256(&bytes))
     };
     let value = Amount::from_notches(VALUE);
-    let mut outputs: Vec<Output> = (0u32..).take(count).map(|number| Output { value, lock: lock(number) }).collect();
-    let spent = Amount::checked_sum(outputs.iter().map(|output| output.value)).ok_or("too much")?;
-    let rest = rich.1.value.checked_sub(spent).ok_or("the rich coin is used up")?;
-    outputs.push(Output { value: rest, lock: rich.1.lock });
-    let transaction = testing::spend(params, &testing::rich_key(), &[*rich], outputs);
-    *rich = testing::outputs_of(&transaction).pop().ok_or("a split makes coins")?;
-    Ok(transaction)
+    (0u32..).take(count).map(|number| Output { value, lock: lock(number) }).collect()
 }

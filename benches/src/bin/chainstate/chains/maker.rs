@@ -23,6 +23,9 @@ const GENESIS_TIME: u32 = 1_700_000_000;
 /// The coin of [`testing::rich_key`] in the genesis block, in TALLY. It is enough for millions of coins.
 const ALLOCATION_TALLY: u64 = 10_000_000;
 
+/// The outputs of a transaction that makes coins. They fill a block.
+pub const MAX_SPLIT: usize = 24_000;
+
 /// The rules of devnet, with one large coin.
 pub fn params(name: &str) -> Arc<Params> {
     let mut params = Params::new(name, GENESIS_TIME);
@@ -30,6 +33,16 @@ pub fn params(name: &str) -> Arc<Params> {
     let value = Amount::from_notches(ALLOCATION_TALLY * Amount::ONE_TALLY.to_notches());
     params.allocations = vec![Allocation { address, value }];
     Arc::new(params)
+}
+
+/// Pays these outputs from the large coin. The change is the last output, and the large coin from now on.
+pub fn split(params: &Params, rich: &mut (OutPoint, Output), mut outputs: Vec<Output>) -> Result<Transaction, Failure> {
+    let spent = Amount::checked_sum(outputs.iter().map(|output| output.value)).ok_or("too much")?;
+    let rest = rich.1.value.checked_sub(spent).ok_or("the rich coin is used up")?;
+    outputs.push(Output { value: rest, lock: rich.1.lock });
+    let transaction = testing::spend(params, &testing::rich_key(), &[*rich], outputs);
+    *rich = testing::outputs_of(&transaction).pop().ok_or("a split makes coins")?;
+    Ok(transaction)
 }
 
 pub struct Maker {
@@ -95,14 +108,11 @@ impl Maker {
 
     /// Makes coins from the large one, in a block. Returns them with their outpoints.
     pub fn split(&mut self, outputs: Vec<Output>) -> Result<Vec<(OutPoint, Output)>, Failure> {
-        let spent = Amount::checked_sum(outputs.iter().map(|output| output.value)).ok_or("too much")?;
-        let rest = self.rich.1.value.checked_sub(spent).ok_or("the rich coin is used up")?;
-        let change = Output { value: rest, lock: self.rich.1.lock };
-        let all = [outputs, vec![change]].concat();
-        let transaction = testing::spend(&self.params, &testing::rich_key(), &[self.rich], all);
+        let transaction = split(&self.params, &mut self.rich, outputs)?;
         let mut made = testing::outputs_of(&transaction);
+        // The last one is the change.
+        made.pop();
         self.extend(vec![transaction])?;
-        self.rich = made.pop().ok_or("a split makes coins")?;
         Ok(made)
     }
 

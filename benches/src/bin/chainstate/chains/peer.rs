@@ -26,7 +26,6 @@ const PIECE_BYTES: usize = 64 * 1024;
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// A chain in memory: all headers, and the blocks with more than a coinbase.
-#[derive(Clone)]
 pub struct Shelf {
     params: Arc<Params>,
     headers: Vec<Header>,
@@ -92,30 +91,23 @@ impl ChainStore for Shelf {
     }
 }
 
-/// A peer that accepts one connection after the other.
-pub struct Peer {
-    pub address: String,
-}
-
-impl Peer {
-    /// Starts a peer with this chain. It does not encrypt connections.
-    pub fn start(params: Arc<Params>, shelf: Shelf) -> Result<Peer, Failure> {
-        let listener = TcpListener::bind("127.0.0.1:0")?;
-        let address = listener.local_addr()?.to_string();
-        let magic = params.magic;
-        let mut node = Node::new(NodeConfig::default(), params, Box::new(shelf), 1, now())?;
-        thread::spawn(move || {
-            for (number, stream) in (1..).zip(listener.incoming()) {
-                let id = PeerId(number);
-                let outcome = stream.map_err(Failure::from).and_then(|stream| serve(&mut node, id, stream, magic));
-                if let Err(error) = outcome {
-                    eprintln!("the peer: {error}");
-                }
-                node.handle_peer_gone(now(), id, "the connection has ended");
+/// Starts a peer with this chain, and returns its address. It accepts one connection after the other, and does not encrypt them.
+pub fn start(params: Arc<Params>, shelf: Shelf) -> Result<String, Failure> {
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let address = listener.local_addr()?.to_string();
+    let magic = params.magic;
+    let mut node = Node::new(NodeConfig::default(), params, Box::new(shelf), 1, now())?;
+    thread::spawn(move || {
+        for (number, stream) in (1..).zip(listener.incoming()) {
+            let id = PeerId(number);
+            let outcome = stream.map_err(Failure::from).and_then(|stream| serve(&mut node, id, stream, magic));
+            if let Err(error) = outcome {
+                eprintln!("the peer: {error}");
             }
-        });
-        Ok(Peer { address })
-    }
+            node.handle_peer_gone(now(), id, "the connection has ended");
+        }
+    });
+    Ok(address)
 }
 
 fn now() -> Timestamp {

@@ -35,7 +35,8 @@ pub fn measure(bench: &mut Bench<'_>, size: Size) -> Result<(), Failure> {
         let started = Instant::now();
         let answers = requests.iter().map(|request| connection.post(request)).collect::<Result<Vec<_>, _>>()?;
         let seconds = started.elapsed().as_secs_f64();
-        let usage = node.usage();
+        let mut usage = node.usage();
+        usage.cpu_s -= cpu_before;
         node.kill()?;
         for answer in &answers {
             let answer: serde_json::Value = serde_json::from_slice(answer)?;
@@ -43,12 +44,7 @@ pub fn measure(bench: &mut Bench<'_>, size: Size) -> Result<(), Failure> {
                 return Err(format!("a block is refused: {answer}").into());
             }
         }
-        samples.push(Sample {
-            value: seconds,
-            peak_mb: usage.peak_mb,
-            cpu_s: usage.cpu_s - cpu_before,
-            disk_mb: disk_mb(&directory)?,
-        });
+        samples.push(Sample { value: seconds, usage, disk_mb: disk_mb(&directory)? });
         let height = u64::from(bench.chain.figures.height) + blocks.len() as u64;
         let mut node = program.run(&directory, &[])?;
         // The node already answers while it connects some blocks again.
@@ -62,7 +58,7 @@ pub fn measure(bench: &mut Bench<'_>, size: Size) -> Result<(), Failure> {
         node.stop()?;
         bench.drop_directory(&directory)?;
     }
-    let memory: Vec<Sample> = samples.iter().map(|sample| Sample::of(sample.peak_mb)).collect();
+    let memory: Vec<Sample> = samples.iter().map(|sample| Sample::of(sample.usage.peak_mb)).collect();
     bench.report.add(format!("{name}, each durable"), "s", Target::AtMost(10.0), &samples);
     bench.report.add(format!("{name}: peak memory"), "MB", Target::AtMost(400.0), &memory);
     bench.report.add(format!("{name}: lost by kill -9"), "blocks", Target::AtMost(0.0), &lost);

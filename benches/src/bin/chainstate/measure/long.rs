@@ -17,13 +17,7 @@ pub fn measure(bench: &mut Bench<'_>) -> Result<(), Failure> {
         if node.first_height != u64::from(bench.chain.figures.height) {
             return Err(format!("the node starts at height {}", node.first_height).into());
         }
-        let usage = node.usage();
-        starts.push(Sample {
-            value: node.first_answer.as_secs_f64(),
-            peak_mb: usage.peak_mb,
-            cpu_s: usage.cpu_s,
-            disk_mb: disk_mb(&data)?,
-        });
+        starts.push(Sample { value: node.first_answer.as_secs_f64(), usage: node.usage(), disk_mb: disk_mb(&data)? });
         thread::sleep(bench.rest);
         memory.push(Sample::of(node.usage().resident_mb));
         node.stop()?;

@@ -34,13 +34,9 @@ pub fn measure(bench: &mut Bench<'_>) -> Result<(), Failure> {
             let node = bench.program(Some(2)).run(&directory, &[])?;
             let before = node.usage().cpu_s;
             let seconds = send(&node, &payments, way)?;
-            let usage = node.usage();
-            samples.push(Sample {
-                value: payments.len() as f64 / seconds,
-                peak_mb: usage.peak_mb,
-                cpu_s: usage.cpu_s - before,
-                disk_mb: 0.0,
-            });
+            let mut usage = node.usage();
+            usage.cpu_s -= before;
+            samples.push(Sample { value: payments.len() as f64 / seconds, usage, disk_mb: 0.0 });
             drop(node);
             bench.drop_directory(&directory)?;
         }

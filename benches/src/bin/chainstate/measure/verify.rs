@@ -18,12 +18,8 @@ pub fn reindex(bench: &mut Bench<'_>) -> Result<(), Failure> {
         for _ in 0..bench.rounds {
             let directory = bench.blocks()?;
             let finished = bench.program(Some(processors)).reindex(&directory)?;
-            samples.push(Sample {
-                value: bench.chain.figures.inputs as f64 / finished.seconds,
-                peak_mb: finished.usage.peak_mb,
-                cpu_s: finished.usage.cpu_s,
-                disk_mb: disk_mb(&directory)?,
-            });
+            let value = bench.chain.figures.inputs as f64 / finished.seconds;
+            samples.push(Sample { value, usage: finished.usage, disk_mb: disk_mb(&directory)? });
             bench.drop_directory(&directory)?;
         }
         bench.report.add(format!("reindex, {name}"), "inputs/s", Target::AtLeast(at_least), &samples);
@@ -55,8 +51,7 @@ pub fn sync(bench: &mut Bench<'_>) -> Result<(), Failure> {
         node.stop()?;
         samples.push(Sample {
             value: bench.chain.figures.inputs as f64 / seconds,
-            peak_mb: usage.peak_mb,
-            cpu_s: usage.cpu_s,
+            usage,
             disk_mb: disk_mb(&directory)?,
         });
         bench.drop_directory(&directory)?;
@@ -69,6 +64,6 @@ pub fn sync(bench: &mut Bench<'_>) -> Result<(), Failure> {
 }
 
 fn add_memory(bench: &mut Bench<'_>, name: &str, samples: &[Sample]) {
-    let memory: Vec<Sample> = samples.iter().map(|sample| Sample::of(sample.peak_mb)).collect();
+    let memory: Vec<Sample> = samples.iter().map(|sample| Sample::of(sample.usage.peak_mb)).collect();
     bench.report.add(name, "MB", Target::AtMost(MEMORY_MB), &memory);
 }
