@@ -56,7 +56,7 @@ pub enum Do {
     ReportOverload,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct Limits {
     /// Seats of the class, with those that are asleep.
     pub seats: usize,
@@ -165,6 +165,7 @@ pub struct News {
     pub from: Option<End>,
 }
 
+#[derive(Default)]
 pub struct Class {
     limits: Limits,
     network: String,
@@ -213,38 +214,7 @@ pub struct Class {
 impl Class {
     /// `network` is the network file, `nodes` how many nodes of the lecturer take part.
     pub fn new(limits: Limits, network: String, nodes: usize) -> Class {
-        Class {
-            limits,
-            network,
-            date_ahead_ms: 0,
-            nodes,
-            seats: Vec::new(),
-            by_key: BTreeMap::new(),
-            callers: BTreeMap::new(),
-            strangers: BTreeMap::new(),
-            others: Vec::new(),
-            cables: BTreeMap::new(),
-            next_cable: 1,
-            walls: Vec::new(),
-            halves: None,
-            cuts: BTreeSet::new(),
-            severed: BTreeSet::new(),
-            slow: BTreeMap::new(),
-            delayed: BTreeMap::new(),
-            question: Question::default(),
-            votes: BTreeMap::new(),
-            refusers: BTreeSet::new(),
-            taps: false,
-            speed: 1_000,
-            is_locked: false,
-            attackers: BTreeSet::new(),
-            changed: BTreeSet::new(),
-            miners_told: 0,
-            collect_until_ms: 0,
-            todo: Vec::new(),
-            news: Vec::new(),
-            version: 0,
-        }
+        Class { limits, network, nodes, next_cable: 1, speed: 1_000, ..Class::default() }
     }
 
     /// Gives the seats of an earlier lesson back to their phones.
@@ -509,10 +479,8 @@ impl Class {
 
     fn tell_miners(&mut self) {
         self.miners_told = self.miners();
-        let callers: Vec<(Caller, usize)> = self.callers.iter().map(|(caller, seat)| (*caller, *seat)).collect();
-        for (caller, seat) in callers {
-            let mining = self.mining(seat);
-            self.say(caller, &mining);
+        for (caller, seat) in self.callers.clone() {
+            self.say(caller, &self.mining(seat));
         }
     }
 
@@ -553,9 +521,7 @@ impl Class {
                 self.say_here(caller, seat, now_ms);
             }
         }
-        let late = self.strangers.iter().filter(|(_, since)| now_ms.saturating_sub(**since) >= HELLO_MS);
-        for caller in late.map(|(caller, _)| *caller).collect::<Vec<_>>() {
-            self.strangers.remove(&caller);
+        for (caller, _) in self.strangers.extract_if(.., |_, since| now_ms.saturating_sub(*since) >= HELLO_MS) {
             self.todo.push(Do::Leave { to: caller });
         }
         let changed = std::mem::take(&mut self.changed);

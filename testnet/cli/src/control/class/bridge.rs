@@ -94,6 +94,7 @@ pub struct ClassBridge {
     runtime: OnceLock<Handle>,
 }
 
+#[derive(Default)]
 struct State {
     class: Class,
     lines: BTreeMap<Caller, Line>,
@@ -130,20 +131,7 @@ impl ClassBridge {
         class.set_others(entries(&plan.people));
         let program = find_program();
         let view = ClassView { name: plan.name.clone(), has_program: program.is_some(), ..ClassView::default() };
-        let state = State {
-            class,
-            lines: BTreeMap::new(),
-            to_nodes: BTreeMap::new(),
-            strangers: BTreeMap::new(),
-            offered: None,
-            next_caller: 0,
-            on_stage,
-            view,
-            warnings: BTreeMap::new(),
-            shown: (u64::MAX, 0),
-            saved: None,
-            saved_ms: 0,
-        };
+        let state = State { class, on_stage, view, shown: (u64::MAX, 0), ..State::default() };
         let (hub, file) = (Arc::clone(hub), layout.class());
         Ok(Arc::new(ClassBridge {
             plan,
