@@ -12,7 +12,7 @@ mod screen;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use serde::Serialize;
 use serde_json::Value;
@@ -68,8 +68,7 @@ pub struct Record {
 
 impl Record {
     pub fn new(layout: &Layout, terms: Terms) -> Record {
-        let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let started_ms = u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX);
+        let started_ms = u64::try_from(network::since_epoch().as_millis()).unwrap_or(u64::MAX);
         let now = Standing::new(terms, probability(&terms), started_ms);
         Record { now, path: layout.attack(), written: None }
     }

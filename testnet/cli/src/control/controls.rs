@@ -202,7 +202,7 @@ impl Controls {
             last = client.generate_one(MINE_LIMIT, &self.settings.miner).map_err(failed)?;
             mined += 1;
         }
-        let ahead = self.supervisor().advance_clock(0);
+        let ahead = self.supervisor().clock_ahead_seconds();
         save_date(&self.layout, ahead)?;
         let hash = last.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
         self.hub.with(|room, _| room.ordered(hash, mined));

@@ -13,7 +13,7 @@ pub(crate) mod visitors;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::Instant;
 
 use serde_json::Value;
 use tally_rpc::client::{Auth, Client};
@@ -29,7 +29,7 @@ use tokio::sync::broadcast;
 use crate::attack::waits_for_somebody;
 use crate::control::class::{ClassBridge, ClassPlan};
 use crate::files::{self, Error, Layout};
-use crate::network::{Conditions, NodeState, Person, Programs, Settings, State, people, rules};
+use crate::network::{Conditions, NodeState, Person, Programs, Settings, State, people, rules, since_epoch};
 use crate::nodes::{Supervisor, clients, lock};
 use access::ControlFile;
 use controls::{AttackProcess, Controls, RecordWatch, is_finished};
@@ -217,7 +217,6 @@ pub(crate) struct Hub {
 
 impl Hub {
     pub fn new(setup: Setup, auth: impl Fn(&str) -> Auth + Send + Sync + 'static) -> Arc<Hub> {
-        let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         Arc::new(Hub {
             room: Mutex::new(Room::new(setup)),
             nodes: Mutex::default(),
@@ -225,14 +224,20 @@ impl Hub {
             batches: broadcast::channel(BATCHES_KEPT).0,
             is_closing: AtomicBool::new(false),
             opened: Instant::now(),
-            opened_ms: u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX),
+            opened_ms: u64::try_from(since_epoch().as_millis()).unwrap_or(u64::MAX),
         })
     }
 
-    /// Reads or changes the room. `action` also gets the time, in milliseconds since the Unix epoch.
-    pub fn with<R>(&self, action: impl FnOnce(&mut Room, u64) -> R) -> R {
+    /// The time, in milliseconds since the Unix epoch.
+    pub fn now_ms(&self) -> u64 {
         let passed = u64::try_from(self.opened.elapsed().as_millis()).unwrap_or(u64::MAX);
-        action(&mut lock(&self.room), self.opened_ms.saturating_add(passed))
+        self.opened_ms.saturating_add(passed)
+    }
+
+    /// Reads or changes the room. `action` also gets the time.
+    pub fn with<R>(&self, action: impl FnOnce(&mut Room, u64) -> R) -> R {
+        let now_ms = self.now_ms();
+        action(&mut lock(&self.room), now_ms)
     }
 
     pub fn nodes(&self) -> Vec<NodeState> {

@@ -75,7 +75,7 @@ impl Controls {
     /// Tells the phones the network's date. Blocks on demand move it forward.
     pub fn tell_date(&self) {
         if let Some(bridge) = &self.bridge {
-            let ahead = self.supervisor().advance_clock(0);
+            let ahead = self.supervisor().clock_ahead_seconds();
             bridge.with(|class, now_ms| class.set_date(u64::from(ahead) * 1_000, now_ms));
         }
     }

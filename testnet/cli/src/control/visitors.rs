@@ -3,7 +3,6 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use axum::http::header;
 use axum::http::request::Parts;
@@ -15,6 +14,7 @@ use tally_web::door::Porter;
 
 use super::access::{self, TOKEN_HEADER, same_token};
 use crate::files::{self, Error, Layout};
+use crate::network::now_seconds;
 
 /// How long a browser stays logged in that has the token of the controls.
 const OWNERS_SECONDS: u32 = 30 * 24 * 60 * 60;
@@ -48,14 +48,9 @@ fn distribute(layout: &Layout, nodes: usize, key: &str) -> Result<(), Error> {
 pub fn invite(layout: &Layout, user: &str, seconds: u32) -> Result<(String, Claims), Error> {
     let room = access::of_running(layout)?;
     let key = TokenKey::read(&layout.token_key()).ok_or_else(|| Error::NotClosed { dir: layout.dir().to_owned() })?;
-    let claims = Claims { user: user.to_owned(), rights: Rights::pages(), end: now().saturating_add(seconds) };
+    let claims = Claims { user: user.to_owned(), rights: Rights::pages(), end: now_seconds().saturating_add(seconds) };
     let token = key.sign(&claims).map_err(Error::system("write JSON"))?;
     Ok((format!("{}/#token={token}", room.for_others()), claims))
-}
-
-fn now() -> u32 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u32::try_from(since.as_secs()).unwrap_or(u32::MAX)
 }
 
 /// Lets visitors into a closed control room, and its owner, who has the token of the controls.
@@ -72,11 +67,11 @@ impl Visitors {
     fn open(&self, token: &str) -> Result<String, TokenError> {
         let key = TokenKey::read(&self.key).ok_or(TokenError::Foreign)?;
         if same_token(token, &self.owners_token) {
-            let end = now().saturating_add(OWNERS_SECONDS);
+            let end = now_seconds().saturating_add(OWNERS_SECONDS);
             let claims = Claims { user: "owner".to_owned(), rights: Rights::pages(), end };
             return key.sign(&claims).map_err(|_| TokenError::Malformed);
         }
-        key.for_pages(token, now())
+        key.for_pages(token, now_seconds())
     }
 }
 

@@ -12,7 +12,7 @@ use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::panic::resume_unwind;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -42,6 +42,16 @@ pub const MAX_DELAY: Duration = Duration::from_secs(5);
 
 /// What alice and bob have at the start.
 const FIRST_TALLY: u64 = 1_000;
+
+/// The machine's clock: the time since 1970.
+pub fn since_epoch() -> Duration {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
+}
+
+/// The same in seconds, as blocks and tokens have it.
+pub fn now_seconds() -> u32 {
+    u32::try_from(since_epoch().as_secs()).unwrap_or(u32::MAX)
+}
 
 /// How large a network is. Hash rates are in H/s.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

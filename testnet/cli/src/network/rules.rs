@@ -1,7 +1,6 @@
 //! The network file. Each network has a genesis block of its own, a difficulty that fits the hash rate, and coins for the first wallets.
 
 use std::path::Path;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use tally_primitives::address::Address;
 use tally_primitives::deployment::{Deployment, RuleChange};
@@ -10,6 +9,7 @@ use tally_primitives::pow::{CompactTarget, Target};
 use tally_primitives::text;
 use tally_primitives::units::{Amount, Height};
 
+use super::now_seconds;
 use crate::files::{self, Error, Layout};
 
 /// Of one person in the genesis block.
@@ -28,7 +28,6 @@ const MESSAGE: &str = "made by testnet up, ";
 /// The rules of a new network, without coins: the wallets that get them do not exist yet.
 pub fn fresh(hashrate: u64, spacing_seconds: u32) -> Result<Params, Error> {
     let magic = getrandom::u32().map_err(Error::system("get random numbers"))?;
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let devnet = Params::devnet();
     Ok(Params {
         // A program that starts without `--data-dir` or `--wallet` finds its files by this name.
@@ -41,7 +40,7 @@ pub fn fresh(hashrate: u64, spacing_seconds: u32) -> Result<Params, Error> {
         peer_port: DEFAULT_PORT,
         rpc_port: DEFAULT_PORT + 1,
         web_port: DEFAULT_PORT + 2,
-        genesis_time: u32::try_from(now.as_secs()).unwrap_or(u32::MAX),
+        genesis_time: now_seconds(),
         genesis_message: format!("{MESSAGE}{magic:08x}"),
         deployments: vec![new_rules()],
         ..devnet

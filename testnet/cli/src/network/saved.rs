@@ -10,7 +10,6 @@
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Component, Path, PathBuf};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use flate2::Compression;
 use flate2::bufread::GzDecoder;
@@ -26,7 +25,7 @@ use tally_stage::topology::node_name;
 use tar::{Archive, Builder, Entry, Header, HeaderMode};
 
 use super::people::{self, parse_name};
-use super::{MAX_DELAY, MAX_RATE, Settings, rules, wallets};
+use super::{MAX_DELAY, MAX_RATE, Settings, rules, since_epoch, wallets};
 use crate::files::{self, Error, Layout, MINER, PEOPLE};
 
 /// A [`Head`]. It is the first entry, unless somebody packed the archive again.
@@ -97,8 +96,7 @@ impl Conditions {
 
 /// The date of nodes that are this far ahead of the machine's clock.
 pub fn date(ahead_seconds: u32) -> u64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    now.as_secs().saturating_add(ahead_seconds.into())
+    since_epoch().as_secs().saturating_add(ahead_seconds.into())
 }
 
 #[derive(Serialize, Deserialize)]

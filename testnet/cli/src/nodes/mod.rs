@@ -320,7 +320,12 @@ impl Supervisor {
         !self.nodes.is_empty() && !self.nodes.iter().any(makes_blocks)
     }
 
-    /// Moves the network's date forward, and returns how far it is ahead of the machine's clock. The nodes do not know it yet.
+    /// How far the network's date is ahead of the machine's clock.
+    pub fn clock_ahead_seconds(&self) -> u32 {
+        self.clock_ahead_seconds
+    }
+
+    /// Moves the network's date forward, and returns how far it is ahead now. The nodes do not know it yet.
     ///
     /// Blocks on demand take hardly any time, but their timestamps must be as far apart as those of usual blocks: otherwise the difficulty would double
     /// with every forty of them, and time locks would not open.

@@ -240,7 +240,7 @@ impl Run {
         self.supervisor().state().save(&self.layout)?;
         self.wait_until_ready(end)?;
         let state = self.state_changed()?;
-        set_date_of_all(&self.layout, &state.nodes, self.supervisor().advance_clock(0));
+        set_date_of_all(&self.layout, &state.nodes, self.supervisor().clock_ahead_seconds());
         if !args.no_web {
             let room = self.open_room(args)?;
             self.conditions.as_ref().map_or(Ok(()), |conditions| room.resume(conditions))?;
@@ -400,7 +400,7 @@ impl Run {
             if let Notice::Ready { before: Some(before) } = notice {
                 let wiring = self.supervisor().wiring().clone();
                 links::renew(&self.layout, &state.nodes, *node, before, &wiring);
-                let ahead = self.supervisor().advance_clock(0);
+                let ahead = self.supervisor().clock_ahead_seconds();
                 set_date_of_all(&self.layout, &state.nodes[*node..=*node], ahead);
             }
             let said = output::describe(notice, &state.nodes[*node]);
@@ -445,7 +445,7 @@ impl Run {
         crate::files::remove_if_there(&self.layout.state())?;
         crate::files::remove_if_there(&self.layout.entrance())?;
         // A control that was interrupted while it mined did not save the date of its blocks.
-        let ahead = self.supervisor().advance_clock(0);
+        let ahead = self.supervisor().clock_ahead_seconds();
         if ahead > self.settings.clock_ahead_seconds {
             save_date(&self.layout, ahead)?;
         }

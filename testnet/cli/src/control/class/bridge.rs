@@ -126,7 +126,7 @@ impl ClassBridge {
         }
         let on_stage = (0..seats.len()).filter(|seat| seats[*seat].lock.is_some()).collect();
         class.restore(seats);
-        let now_ms = hub.with(|_, now_ms| now_ms);
+        let now_ms = hub.now_ms();
         class.count_questions_from(u32::try_from(now_ms % u64::from(u32::MAX)).unwrap_or_default());
         class.set_others(entries(&plan.people));
         let program = find_program();
@@ -188,13 +188,13 @@ impl ClassBridge {
     }
 
     pub fn warn(&self, warning: ClassWarning) {
-        let now_ms = self.hub.with(|_, now_ms| now_ms);
+        let now_ms = self.hub.now_ms();
         lock(&self.state).warn(warning, now_ms);
     }
 
     /// Changes the class, and carries out what follows.
     pub fn with<R>(self: &Arc<ClassBridge>, act: impl FnOnce(&mut Class, u64) -> R) -> R {
-        let now_ms = self.hub.with(|_, now_ms| now_ms);
+        let now_ms = self.hub.now_ms();
         let mut state = lock(&self.state);
         let result = act(&mut state.class, now_ms);
         loop {
@@ -260,7 +260,7 @@ impl ClassBridge {
 
     /// A phone's connection began.
     pub fn came(&self, line: Line) -> Caller {
-        let now_ms = self.hub.with(|_, now_ms| now_ms);
+        let now_ms = self.hub.now_ms();
         let mut state = lock(&self.state);
         state.next_caller += 1;
         let caller = state.next_caller;
@@ -337,7 +337,7 @@ impl ClassBridge {
 
     /// Tells the stage what has changed.
     fn show(&self) {
-        let now_ms = self.hub.with(|_, now_ms| now_ms);
+        let now_ms = self.hub.now_ms();
         let (news, report) = {
             let mut state = lock(&self.state);
             state.end_warnings(now_ms);
@@ -366,7 +366,7 @@ impl ClassBridge {
 
     /// Keeps the seats for the next lesson. If this fails, the next change tries again.
     fn save(&self) {
-        let now_ms = self.hub.with(|_, now_ms| now_ms);
+        let now_ms = self.hub.now_ms();
         let mut state = lock(&self.state);
         if now_ms < state.saved_ms + SAVE_MS {
             return;

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tally_class::words::SeatState;
@@ -24,7 +24,7 @@ use tally_rpc::network::PeerInfo;
 use crate::control::access::new_token;
 use crate::files::{self, Error, Layout};
 use crate::network::wallets::{self, RpcEndpoint};
-use crate::network::{Addresses, Programs, Wallet, rules};
+use crate::network::{self, Addresses, Programs, Wallet, rules};
 use crate::nodes::processes::End;
 use crate::nodes::{end_ours, signal};
 use crate::terminal::{Interrupts, print_line};
@@ -199,7 +199,7 @@ impl Computer {
 
     /// A node that misses this learns the date with the next block that the lecturer orders.
     pub fn set_date(&self, since_epoch: Duration) {
-        let ahead = since_epoch.saturating_sub(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default());
+        let ahead = since_epoch.saturating_sub(network::since_epoch());
         let _ = self.client.set_clock_ahead(u32::try_from(ahead.as_secs()).unwrap_or(u32::MAX));
     }
 
