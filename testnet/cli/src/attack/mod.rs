@@ -23,7 +23,7 @@ use tally_sim::labs::statistics::usual_hits;
 use tally_sim::labs::whole;
 use tally_stage::attack::{Standing, Terms, Verdict};
 
-use crate::files::{self, Error, Layout, MINER, PEOPLE, TemporaryDir};
+use crate::files::{self, Error, FIRST_OWNERS, Layout, TemporaryDir};
 use crate::network::{self, NetworkSize, Programs, rules, wallets};
 use crate::nodes::{Plan, Supervisor, Watch, Wiring, links, missing};
 use crate::terminal::Interrupts;
@@ -167,7 +167,7 @@ impl OwnNetwork {
         }
         let state = self.supervisor.state();
         state.save(&self.layout)?;
-        wallets::configure(&self.layout, &[PEOPLE[0], PEOPLE[1], MINER], &wallets::endpoints(&self.layout, &state))?;
+        wallets::configure(&self.layout, &FIRST_OWNERS, &wallets::endpoints(&self.layout, &state))?;
         links::make_all(&self.layout, &state.nodes, &Wiring::default())
             .map_err(|source| Error::Node { name: "an honest node".to_owned(), source })?;
         let mut watch = Watch::default();

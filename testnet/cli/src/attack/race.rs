@@ -90,7 +90,7 @@ struct Race<'a, 'r> {
 impl<'a, 'r> Race<'a, 'r> {
     fn prepare(setting: Setting<'a>, dir: AttackersDir, record: &'r mut Record) -> Result<Race<'a, 'r>, Error> {
         record.save()?;
-        let settings = Settings::load(setting.layout)?.ok_or_else(|| setting.layout.not_running())?;
+        let settings = Settings::of_existing(setting.layout)?;
         let honest = Honest::find(setting.layout, &State::of_running(setting.layout)?)?;
         let others_rate = honest.hash_rate()?;
         let pace = Pace::load(setting.layout);

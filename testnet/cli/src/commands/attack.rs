@@ -84,9 +84,7 @@ pub fn run(args: &AttackArgs) -> Result<(), Error> {
     let outcome = match &args.dir {
         Some(dir) => {
             let layout = Layout::open(Some(dir))?;
-            if !layout.is_locked()? {
-                return Err(layout.not_running());
-            }
+            layout.require_running()?;
             let (programs, interrupts, screen) = (&programs, &interrupts, &mut screen);
             let look_after = &mut || Ok(());
             let steps = args.steps;

@@ -12,7 +12,7 @@ use tally_process::system::End;
 use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 
 use super::DirArgs;
-use crate::files::{self, Error, Layout, MINER, PEOPLE};
+use crate::files::{self, Error, FIRST_OWNERS, Layout};
 use crate::network::people::Added;
 use crate::network::{self, people, wallets};
 use crate::nodes::{end_attackers, end_ours, our_processes, remove_traces, signal};
@@ -113,7 +113,7 @@ fn permission(args: &DownArgs, added: &[String]) -> Result<Option<bool>, Error> 
     if !args.delete || args.yes || args.json || !io::stdin().is_terminal() {
         return Ok(Some(args.yes));
     }
-    let names: Vec<&str> = PEOPLE.into_iter().chain([MINER]).chain(added.iter().map(String::as_str)).collect();
+    let names: Vec<&str> = FIRST_OWNERS.into_iter().chain(added.iter().map(String::as_str)).collect();
     let question = format!("Delete the chain and the wallets of {} for good?", names.join(", "));
     Ok(confirm(&question)?.then_some(true))
 }
@@ -184,12 +184,8 @@ fn end_attack(layout: &Layout) -> Result<(), Error> {
 
 /// The nodes that have a directory in the network's.
 fn node_names(layout: &Layout) -> Result<Vec<String>, Error> {
-    let entries = fs::read_dir(layout.dir()).map_err(Error::file("read", layout.dir()))?;
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    Ok(entries
-        .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
-        .filter(|name| name.strip_prefix("node-").is_some_and(is_number))
-        .collect())
+    Ok(layout.names()?.into_iter().filter(|name| name.strip_prefix("node-").is_some_and(is_number)).collect())
 }
 
 /// Removes the chain, which is every node's directory, and the payment channels on it.
@@ -217,14 +213,9 @@ pub fn delete(layout: &Layout) -> Result<(), Error> {
         layout.saved(),
         layout.class(),
     ];
-    let entries = fs::read_dir(layout.dir()).map_err(Error::file("read", layout.dir()))?;
-    let is_made_by_up = |owner: &str| PEOPLE.contains(&owner) || owner == MINER;
     // A copy that the user made has another ending, and stays.
-    let of_a_wallet = |name: &str| wallets::owner_of(name).is_some_and(is_made_by_up);
-    files.extend(entries.filter_map(|entry| {
-        let path = entry.ok()?.path();
-        of_a_wallet(path.file_name()?.to_str()?).then_some(path)
-    }));
+    let of_a_wallet = |name: &String| wallets::owner_of(name).is_some_and(|owner| FIRST_OWNERS.contains(&owner));
+    files.extend(layout.names()?.into_iter().filter(of_a_wallet).map(|name| layout.dir().join(name)));
     // A wallet that somebody brought along has settings of ours only if it had none.
     let brought = people::added_names(layout)?.into_iter().filter(|name| Added::has_brought(layout, name));
     files.extend(

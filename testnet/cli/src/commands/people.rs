@@ -12,7 +12,7 @@ use tally_stage::words::short_amount;
 use super::CommonArgs;
 use super::down::{clean_up, delete_nodes, take_over};
 use crate::control::class::bridge;
-use crate::files::{self, Error, Layout, MINER, PEOPLE};
+use crate::files::{self, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
 use crate::network::people::{self, Added, parse_name};
 use crate::network::{self, Programs, Settings, State, Wallet, rules, wallets};
 use crate::terminal::{print_done, print_json, print_line};
@@ -53,9 +53,7 @@ struct Introduced {
 
 pub fn add_person(args: &PersonArgs) -> Result<(), Error> {
     let layout = args.common.dir.open()?;
-    if !layout.is_locked()? {
-        return Err(layout.not_running());
-    }
+    layout.require_running()?;
     let state = State::of_running(&layout)?;
     let programs = Programs::find()?;
     let known = Added::load(&layout, &args.name)?;
@@ -164,7 +162,7 @@ struct Reset {
 pub fn reset(args: &ResetArgs) -> Result<(), Error> {
     let layout = args.common.dir.open()?;
     network::refuse_strangers(&layout)?;
-    let mut settings = Settings::load(&layout)?.ok_or_else(|| layout.not_running())?;
+    let mut settings = Settings::of_existing(&layout)?;
     let old = rules::load(&layout)?;
     // A damaged file is reported before anything stops.
     people::added(&layout)?;
@@ -174,7 +172,7 @@ pub fn reset(args: &ResetArgs) -> Result<(), Error> {
     clean_up(&layout)?;
     let params = rules::again(old, settings.made_for_hashrate, args.spacing)?;
     let spacing_seconds = params.spacing_seconds;
-    for name in PEOPLE.into_iter().chain([MINER]) {
+    for name in FIRST_OWNERS {
         Wallet::of(&programs.wallet, &layout, name).renew()?;
     }
     let params = network::with_money(params, &layout, &programs.wallet, [&settings.alice, &settings.bob])?;

@@ -42,7 +42,7 @@ struct Saved<'a> {
 
 pub fn run(args: &SaveArgs) -> Result<(), Error> {
     let layout = args.common.dir.open()?;
-    let settings = Settings::load(&layout)?.ok_or_else(|| layout.not_running())?;
+    let settings = Settings::of_existing(&layout)?;
     saved::refuse_to_replace(&args.file)?;
     match layout.lock(Duration::ZERO) {
         Ok(_lock) => {

@@ -189,9 +189,7 @@ pub fn look(layout: &Layout) -> Result<Snapshot, Error> {
 
 /// The control room of a network that runs.
 pub fn of_running(layout: &Layout) -> Result<ControlFile, Error> {
-    if !layout.is_locked()? {
-        return Err(layout.not_running());
-    }
+    layout.require_running()?;
     ControlFile::load(layout)?.ok_or_else(|| Error::NoControls { dir: layout.dir().to_owned() })
 }
 

@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use tally_primitives::printable::one_line;
 use tally_primitives::text;
 use tally_process::disks;
-use tally_process::files::{self, FileLock, LockError, Readers, open_lock_file};
+use tally_process::files::{self, FileLock, LockError, Readers, is_lock_file, open_lock_file};
 use tally_process::system::DirBuilderExt;
 use tally_rpc::token::TOKEN_KEY_FILE;
 
@@ -25,6 +25,9 @@ pub const PEOPLE: [&str; 2] = ["alice", "bob"];
 
 /// The owner of the wallet that receives the nodes' rewards.
 pub const MINER: &str = "miner";
+
+/// The owners of the wallets that `up` makes.
+pub const FIRST_OWNERS: [&str; 3] = [PEOPLE[0], PEOPLE[1], MINER];
 
 const CLASS_FILE: &str = "class.json";
 
@@ -83,6 +86,19 @@ impl Layout {
         Ok(names)
     }
 
+    /// The name of something in the directory that is neither its lock nor allowed.
+    pub fn find_other_file(&self, is_allowed: fn(&str) -> bool) -> Result<Option<String>, Error> {
+        let entries = fs::read_dir(&self.dir).map_err(Error::file("read", &self.dir))?;
+        for entry in entries.flatten() {
+            let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+            let is_lock = path == self.lock_file() && is_lock_file(&path);
+            if !is_lock && !is_allowed(&name) {
+                return Ok(Some(name));
+            }
+        }
+        Ok(None)
+    }
+
     /// Locks the directory, as soon as it is free. Fails with [`Error::InUse`] if it is still in use after this time.
     pub fn lock(&self, limit: Duration) -> Result<FileLock, Error> {
         let path = self.lock_file();
@@ -101,6 +117,11 @@ impl Layout {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
             Err(error) => Err(Error::file("open", path)(error)),
         }
+    }
+
+    /// Fails unless an `up` uses the directory.
+    pub fn require_running(&self) -> Result<(), Error> {
+        if self.is_locked()? { Ok(()) } else { Err(self.not_running()) }
     }
 
     pub fn not_running(&self) -> Error {

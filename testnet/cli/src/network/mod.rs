@@ -8,7 +8,6 @@ pub mod saved;
 pub(crate) mod wallets;
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::panic::resume_unwind;
 use std::thread;
@@ -23,7 +22,7 @@ use tally_process::files::is_lock_file;
 use tally_rpc::node_file::NodeFile;
 use tally_stage::refusal::Refusal;
 
-use crate::files::{self, Error, Layout, MINER, PEOPLE, json_in, load_json, save_json};
+use crate::files::{self, Error, FIRST_OWNERS, Layout, json_in, load_json, save_json};
 use crate::routers::Router;
 
 pub use people::Person;
@@ -73,9 +72,7 @@ pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSi
     let [alice, bob, miner] = thread::scope(|scope| {
         // At the same time, because each waits for the disk.
         let create = |person| scope.spawn(move || Wallet::of(wallet, layout, person).create());
-        [PEOPLE[0], PEOPLE[1], MINER]
-            .map(create)
-            .map(|created| created.join().unwrap_or_else(|panic| resume_unwind(panic)))
+        FIRST_OWNERS.map(create).map(|created| created.join().unwrap_or_else(|panic| resume_unwind(panic)))
     });
     let (alice, bob, miner) = (alice?, bob?, miner?);
     let params = with_money(params, layout, wallet, [&alice, &bob])?;
@@ -140,16 +137,11 @@ fn is_network(layout: &Layout) -> Result<bool, Error> {
 }
 
 /// Fails if the directory contains anything but the lock and files with allowed names.
-fn refuse_other_files(layout: &Layout, is_allowed: impl Fn(&str) -> bool) -> Result<(), Error> {
-    let entries = fs::read_dir(layout.dir()).map_err(Error::file("read", layout.dir()))?;
-    for path in entries.filter_map(|entry| Some(entry.ok()?.path())) {
-        let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let is_lock = path == layout.lock_file() && is_lock_file(&layout.lock_file());
-        if !is_lock && !is_allowed(&name) {
-            return Err(Error::NotOurs { dir: layout.dir().to_owned(), found: name });
-        }
+fn refuse_other_files(layout: &Layout, is_allowed: fn(&str) -> bool) -> Result<(), Error> {
+    match layout.find_other_file(is_allowed)? {
+        Some(found) => Err(Error::NotOurs { dir: layout.dir().to_owned(), found }),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 /// `settings.json`: what the network was made with, and the options of the last `up`.
@@ -185,6 +177,11 @@ impl Settings {
             }
             _ => Ok(settings),
         }
+    }
+
+    /// Fails if the network is not made yet.
+    pub fn of_existing(layout: &Layout) -> Result<Settings, Error> {
+        Settings::load(layout)?.ok_or_else(|| layout.not_running())
     }
 
     pub fn save(&self, layout: &Layout) -> Result<(), Error> {

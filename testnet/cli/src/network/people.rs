@@ -11,7 +11,7 @@ use tally_primitives::units::Amount;
 use super::Program;
 use super::wallets::Wallet;
 use super::{Settings, State};
-use crate::files::{self, ATTACKER, Error, Layout, MINER, PEOPLE};
+use crate::files::{self, ATTACKER, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
 
 /// The ending of an added person's file.
 const ENDING: &str = ".person.json";
@@ -74,7 +74,7 @@ pub fn parse_name(text: &str) -> Result<String, String> {
 
 /// Whether `up` or an attack makes a wallet of this name.
 pub fn is_reserved(name: &str) -> bool {
-    PEOPLE.contains(&name) || name == MINER || name == ATTACKER
+    FIRST_OWNERS.contains(&name) || name == ATTACKER
 }
 
 /// The person's name, if this is the name of an added person's file.
@@ -87,10 +87,11 @@ pub fn added_names(layout: &Layout) -> Result<Vec<String>, Error> {
 }
 
 pub fn added(layout: &Layout) -> Result<Vec<(String, Added)>, Error> {
-    let load = |name: String| -> Result<Option<(String, Added)>, Error> {
-        Ok(Added::load(layout, &name)?.map(|added| (name, added)))
-    };
-    added_names(layout)?.into_iter().filter_map(|name| load(name).transpose()).collect()
+    let mut people = Vec::new();
+    for name in added_names(layout)? {
+        people.extend(Added::load(layout, &name)?.map(|added| (name, added)));
+    }
+    Ok(people)
 }
 
 /// All people: alice, bob, the miner, then the others by name.

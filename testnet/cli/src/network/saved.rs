@@ -17,7 +17,7 @@ use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tally_primitives::date::utc;
-use tally_process::files::{NewFile, is_lock_file};
+use tally_process::files::NewFile;
 use tally_process::shell;
 use tally_process::system::OpenOptionsExt;
 use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
@@ -26,7 +26,7 @@ use tar::{Archive, Builder, Entry, Header, HeaderMode};
 
 use super::people::{self, parse_name};
 use super::{MAX_DELAY, MAX_RATE, Settings, rules, since_epoch, wallets};
-use crate::files::{self, Error, Layout, MINER, PEOPLE};
+use crate::files::{self, Error, FIRST_OWNERS, Layout};
 
 /// A [`Head`]. It is the first entry, unless somebody packed the archive again.
 const HEAD: &str = "tallystick-network.json";
@@ -174,7 +174,7 @@ pub fn save(
     path: &Path,
     go_on: impl Fn() -> Result<(), Error>,
 ) -> Result<(), Error> {
-    let settings = Settings::load(layout)?.ok_or_else(|| layout.not_running())?;
+    let settings = Settings::of_existing(layout)?;
     let mut inside = vec![layout.network_file(), layout.settings(), layout.channels(), layout.class()];
     for name in owners(layout)?.0 {
         inside.extend([layout.wallet(&name), people::file_of(layout, &name)]);
@@ -230,7 +230,7 @@ fn belongs(path: &Path) -> bool {
     let Some(parts) = parts.collect::<Option<Vec<&str>>>() else {
         return false;
     };
-    let is_person = |name: &str| PEOPLE.contains(&name) || name == MINER || parse_name(name).is_ok();
+    let is_person = |name: &str| FIRST_OWNERS.contains(&name) || parse_name(name).is_ok();
     match parts[..] {
         ["network.toml" | "settings.json" | "class.json"] => true,
         [file] => people::name_in(file).is_some() || file.strip_suffix(".wallet").is_some_and(is_person),
@@ -247,15 +247,10 @@ fn is_node(name: &str) -> bool {
 
 /// Fails if the directory contains anything but the lock, and what an interrupted [`unpack`] left behind.
 pub fn refuse_unless_empty(layout: &Layout) -> Result<(), Error> {
-    let entries = fs::read_dir(layout.dir()).map_err(Error::file("read", layout.dir()))?;
-    for path in entries.filter_map(|entry| Some(entry.ok()?.path())) {
-        let is_lock = path == layout.lock_file() && is_lock_file(&path);
-        if !is_lock && path != layout.dir().join(UNPACKING) {
-            let found = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            return Err(Error::NotEmpty { dir: layout.dir().to_owned(), found });
-        }
+    match layout.find_other_file(|name| name == UNPACKING)? {
+        Some(found) => Err(Error::NotEmpty { dir: layout.dir().to_owned(), found }),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 /// Puts a saved network into its new directory, which must be empty and locked. Everything is unpacked and checked first, in a directory of its own.
@@ -416,7 +411,7 @@ fn check(path: &Path, dir: &Path, conditions: &Conditions) -> Result<(), Error> 
     rules::load(&layout).map_err(bad)?;
     people::added(&layout).map_err(bad)?;
     let mut settings = Settings::load(&layout).map_err(bad)?.ok_or_else(|| not_saved(path, "it has no settings"))?;
-    if let Some(name) = [PEOPLE[0], PEOPLE[1], MINER].into_iter().find(|name| !layout.wallet(name).is_file()) {
+    if let Some(name) = FIRST_OWNERS.into_iter().find(|name| !layout.wallet(name).is_file()) {
         return Err(not_saved(path, format!("the wallet of {name} is missing")));
     }
     // The date never moves back: blocks that are dated in the future would be refused.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
-use tally_process::files::sync_name;
+use tally_process::files::{beside, sync_name};
 use tally_process::system::replace_file;
 use tally_stage::topology::home;
 
@@ -64,8 +64,8 @@ impl<'a> Wallet<'a> {
     /// Makes it ask this node first, and the others if it does not answer.
     pub fn by_way_of(mut self, nodes: &[NodeState], first: usize) -> Wallet<'a> {
         let (before, from_first) = nodes.split_at(first.min(nodes.len()));
-        for node in from_first.iter().chain(before).filter(|node| node.pid.is_some()) {
-            if let Some(addresses) = node.addresses {
+        for node in from_first.iter().chain(before) {
+            if let Some(addresses) = node.reachable() {
                 let cookie = self.layout.cookie(&node.name).display().to_string();
                 self.nodes.extend(["--rpc".to_owned(), addresses.rpc_url(), "--cookie".to_owned(), cookie]);
             }
@@ -272,8 +272,7 @@ fn forget_chain(layout: &Layout, person: &str) -> Result<(), Error> {
 
 /// Removes those files of a person's wallet that have these endings.
 pub fn remove(layout: &Layout, person: &str, endings: &[&str]) -> Result<(), Error> {
-    let path = |ending: &&str| PathBuf::from(format!("{}{ending}", layout.wallet(person).display()));
-    endings.iter().try_for_each(|ending| files::remove_if_there(&path(ending)))
+    endings.iter().try_for_each(|ending| files::remove_if_there(&beside(&layout.wallet(person), ending)))
 }
 
 /// The configuration beside a wallet. Its paths are relative to the network's directory, so that the directory may move.
