@@ -23,7 +23,7 @@ use tally_stage::topology;
 
 use crate::files::{self, ATTACKER, Error, Layout};
 use crate::network::{self, NodeState, Program, Programs, Settings, State};
-use crate::nodes::{Plan, Supervisor, end_attackers, end_child, links, patient_client};
+use crate::nodes::{Plan, Supervisor, end_attackers, end_child, links, patient_client, raw_block};
 use crate::terminal::Interrupts;
 
 /// A node with the name that errors give it.
@@ -313,7 +313,7 @@ impl Attacker {
             hash = prev;
         }
         for hash in missing.iter().rev() {
-            let block: String = from.ask(|client| client.call("getblock", vec![json!(hash), json!(0)]))?;
+            let block = from.ask(|client| raw_block(client, hash))?;
             self.node.ask(|client| client.submit_block(&block))?;
         }
         Ok(())

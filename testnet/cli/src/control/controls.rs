@@ -32,7 +32,7 @@ use crate::network::people::{self, Person};
 use crate::network::{Conditions, MAX_RATE, NodeState, Pace, Programs, Settings, Wallet, rules, saved};
 use crate::nodes::{
     Cable, Supervisor, Wiring, change_settings, client, delay, end_attackers, end_child, links, lock, patient_client,
-    save_date, set_date_of_all,
+    raw_block, save_date, set_date_of_all,
 };
 
 pub(super) const MINE_LIMIT: Duration = Duration::from_secs(120);
@@ -103,8 +103,9 @@ impl Controls {
                 Ok(self.with_obstacle(json!({ "factor": factor })))
             }
             Action::Offer { block, header, coinbase, payments } => {
-                let change = |block| model::change_block(block, header, coinbase, payments).map_err(Error::bad);
-                offer_block(&self.hub.clients(), *block, change)
+                let clients = self.hub.clients();
+                let changed = model::change_block(find_block(&clients, *block)?, header, coinbase, payments);
+                Ok(offer_block(&clients, &changed.map_err(Error::bad)?))
             }
             Action::Sign { from, to, amount, by } => self.sign(from, to, amount, by.as_deref().unwrap_or(from)),
             Action::Reopen { missions } => {
@@ -169,6 +170,17 @@ impl Controls {
 
     pub(super) fn supervisor(&self) -> MutexGuard<'_, Supervisor> {
         lock(&self.supervisor)
+    }
+
+    /// Both as they are at one moment.
+    fn wiring_and_nodes(&self) -> (Wiring, Vec<NodeState>) {
+        let supervisor = self.supervisor();
+        (supervisor.wiring().clone(), supervisor.state().nodes)
+    }
+
+    /// A person's wallet, which asks the first node that answers.
+    pub(super) fn wallet<'a>(&'a self, person: &'a str) -> Wallet<'a> {
+        Wallet::of(&self.programs.wallet, &self.layout, person).by_way_of(&self.supervisor().state().nodes, 0)
     }
 
     pub(super) fn node(&self, name: &str) -> Result<(usize, NodeState), Error> {
@@ -299,13 +311,16 @@ impl Controls {
 
     fn partition(&self, side: &[String]) -> Result<Value, Error> {
         let side = side.iter().map(|name| Ok(self.node(name)?.0)).collect::<Result<Vec<usize>, Error>>()?;
-        let all = self.supervisor().links();
-        let between: Vec<Link> =
-            all.into_iter().filter(|link| side.contains(&link.from) != side.contains(&link.to)).collect();
+        let between = self.links_around(|node| side.contains(&node));
         if between.is_empty() {
             return Err(Refusal::plain("refusal.one-side").into());
         }
         Ok(self.set_cut(&between, true))
+    }
+
+    /// The links between the nodes of one side and all others.
+    pub(super) fn links_around(&self, is_inside: impl Fn(usize) -> bool) -> Vec<Link> {
+        self.supervisor().links().into_iter().filter(|link| is_inside(link.from) != is_inside(link.to)).collect()
     }
 
     /// Repairs links that are not as they should be. Call it regularly.
@@ -313,16 +328,13 @@ impl Controls {
         let wrong = {
             let supervisor = self.supervisor();
             self.hub.with(|room, now_ms| {
-                room.cut_only(supervisor.cut());
+                room.cut_only(&supervisor.wiring().cut);
                 room.slow_only(&supervisor.wiring().slow());
                 room.wrong_links(now_ms)
             })
         };
         for link in wrong {
-            let (wiring, nodes) = {
-                let supervisor = self.supervisor();
-                (supervisor.wiring().clone(), supervisor.state().nodes)
-            };
+            let (wiring, nodes) = self.wiring_and_nodes();
             // If this fails, the link is found again at a later call.
             let _ = links::set_cut(&self.layout, &nodes, &wiring, link, wiring.cut.contains(&link));
         }
@@ -418,10 +430,7 @@ impl Controls {
         let values = json!({ "name": name, "seconds": START_LIMIT.as_secs(), "log": log });
         let late = || Refusal::new("refusal.not-back", values).with_hint("hint.see-file").with_code(5);
         let pid = self.wait(START_LIMIT, ready).ok_or_else(late)?;
-        let (wiring, nodes) = {
-            let supervisor = self.supervisor();
-            (supervisor.wiring().clone(), supervisor.state().nodes)
-        };
+        let (wiring, nodes) = self.wiring_and_nodes();
         let runs = |node: usize| nodes.get(node).is_some_and(|node| node.pid.is_some());
         for link in wiring.slow().into_keys().filter(|link| [link.from, link.to].contains(&index)) {
             if !wiring.cut.contains(&link) && runs(link.from) && runs(link.to) {
@@ -533,10 +542,8 @@ impl Controls {
     /// Has the wallet `by` sign a payment from another wallet, or from the same one.
     fn sign(&self, from: &str, to: &str, amount: &str, by: &str) -> Result<Value, Error> {
         let (payer, receiver, signer) = (self.person(from)?, self.person(to)?, self.person(by)?);
-        let nodes = self.supervisor().state().nodes;
-        let wallet = |person| Wallet::of(&self.programs.wallet, &self.layout, person).by_way_of(&nodes, 0);
-        let unsigned = wallet(&payer.name).prepare(&receiver.address, amount)?;
-        match wallet(&signer.name).sign(&unsigned) {
+        let unsigned = self.wallet(&payer.name).prepare(&receiver.address, amount)?;
+        match self.wallet(&signer.name).sign(&unsigned) {
             Ok(signed) => {
                 let signed = encode::decode_hex(&signed, MAX_ENCODED_SIZE);
                 let signed = signed.map_err(|error| Error::bad(format!("cannot read the signed payment: {error}")))?;
@@ -576,8 +583,7 @@ fn mine_alone(template: &BlockTemplate, coinbase: Transaction) -> Block {
 const NOT_FOLLOWED: [&str; 3] = ["inconclusive", "duplicate", "duplicate-inconclusive"];
 
 fn find_block(clients: &[(String, Client)], hash: BlockHash) -> Result<Block, Error> {
-    let text =
-        clients.iter().find_map(|(_, client)| client.call::<String>("getblock", vec![json!(hash), json!(0)]).ok());
+    let text = clients.iter().find_map(|(_, client)| raw_block(client, &hash).ok());
     let text = text.ok_or_else(|| Refusal::new("refusal.block", json!({ "hash": hash })))?;
     encode::decode_hex(&text, MAX_BLOCK_SIZE)
         .map_err(|error| Error::bad(format!("cannot read the block {hash}: {error}")))
@@ -587,13 +593,8 @@ pub fn describe_block(clients: &[(String, Client)], hash: BlockHash) -> Result<V
     Ok(model::describe_block(&find_block(clients, hash)?))
 }
 
-/// Changes a block, submits it to all nodes, and returns each node's answer.
-fn offer_block(
-    clients: &[(String, Client)],
-    was: BlockHash,
-    change: impl FnOnce(Block) -> Result<Block, Error>,
-) -> Result<Value, Error> {
-    let block = change(find_block(clients, was)?)?;
+/// Submits a block to all nodes, and returns each node's answer.
+fn offer_block(clients: &[(String, Client)], block: &Block) -> Value {
     let text = hex::encode(block.to_bytes());
     let verdicts = clients.iter().filter_map(|(name, client)| {
         let reason = match client.submit_block(&text) {
@@ -605,7 +606,7 @@ fn offer_block(
         Some(json!({ "node": name, "reason": reason }))
     });
     let verdicts: Vec<Value> = verdicts.collect();
-    Ok(json!({ "hash": block.hash(), "verdicts": verdicts }))
+    json!({ "hash": block.hash(), "verdicts": verdicts })
 }
 
 /// Asks the first node that answers whether it would accept a payment.

@@ -30,7 +30,7 @@ use crate::attack::waits_for_somebody;
 use crate::control::class::{ClassBridge, ClassPlan};
 use crate::files::{self, Error, Layout};
 use crate::network::{Conditions, NodeState, Person, Programs, Settings, State, people, rules, since_epoch};
-use crate::nodes::{Supervisor, clients, lock};
+use crate::nodes::{Supervisor, client_with, lock};
 use access::ControlFile;
 use controls::{AttackProcess, Controls, RecordWatch, is_finished};
 use observe::{ask_wallets, observe};
@@ -258,7 +258,11 @@ impl Hub {
 
     /// The names of the nodes that run, each with a client.
     pub fn clients(&self) -> Vec<(String, Client)> {
-        clients(&self.nodes(), &self.auth)
+        let client = |node: NodeState| {
+            let client = client_with(&node.reachable()?, (self.auth)(&node.name));
+            Some((node.name, client))
+        };
+        self.nodes().into_iter().filter_map(client).collect()
     }
 
     /// Ends the threads that feed the room, soon.

@@ -13,7 +13,6 @@ use tally_primitives::units::Amount;
 use tally_stage::controls::Action;
 use tally_stage::model::change_payment;
 use tally_stage::refusal::Refusal;
-use tally_stage::topology::Link;
 
 use super::controls::{Controls, MINE_LIMIT};
 use crate::control::class::ClassBridge;
@@ -28,21 +27,19 @@ impl Controls {
     /// Carries out what concerns the class. `None` if the action is about the network's own nodes alone.
     pub(super) fn with_phones(&self, action: &Action) -> Option<Result<Value, Error>> {
         let bridge = self.bridge.as_ref()?;
-        let phone = |name: &str| bridge.end_called(name);
-        let pair =
-            |a: &str, b: &str| (phone(a).is_some() || phone(b).is_some()).then_some((a.to_owned(), b.to_owned()));
+        let phone = |name: &str| bridge.seat_called(name);
+        let has_phone = |a: &str, b: &str| phone(a).is_some() || phone(b).is_some();
         match action {
-            Action::Mine { node, .. } => phone(node).map(|end| self.mine_on_phone(bridge, node, end)),
-            Action::Cut { a, b } => pair(a, b)
-                .map(|(a, b)| self.between(bridge, &a, &b, |bridge, a, b| bridge.with(|class, _| class.cut(a, b)))),
-            Action::Slow { a, b, seconds } => pair(a, b).map(|(a, b)| {
-                let delay_ms = u64::try_from(delay(*seconds)?.as_millis()).unwrap_or(u64::MAX);
-                self.between(bridge, &a, &b, |bridge, a, b| bridge.with(|class, _| class.slow(a, b, delay_ms)))
-            }),
+            Action::Mine { node, .. } => phone(node).map(|seat| self.mine_on_phone(bridge, node, seat)),
+            Action::Cut { a, b } if has_phone(a, b) => Some(self.between(bridge, a, b, Class::cut)),
+            Action::Slow { a, b, seconds } if has_phone(a, b) => Some(delay(*seconds).and_then(|delay| {
+                let delay_ms = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
+                self.between(bridge, a, b, |class, a, b| class.slow(a, b, delay_ms))
+            })),
             Action::Heal { a: Some(a), b: Some(b) } => {
-                let healed = self.between(bridge, a, b, |bridge, a, b| bridge.with(|class, _| class.heal(a, b)));
+                let healed = self.between(bridge, a, b, Class::heal);
                 // A link between two of the network's nodes is healed as usual, too.
-                pair(a, b).map(|_| healed)
+                has_phone(a, b).then_some(healed)
             }
             Action::Heal { a: None, b: None } => {
                 bridge.with(|class, _| class.heal_all());
@@ -58,7 +55,7 @@ impl Controls {
             Action::Lock { locked } => change(bridge, |class| class.lock(*locked)),
             Action::Tap { taps } => change(bridge, |class| class.set_taps(*taps)),
             Action::Arm { side } => {
-                let seats = side.iter().filter_map(|name| seat(phone(name)?)).collect();
+                let seats = side.iter().filter_map(|name| phone(name)).collect();
                 change(bridge, |class| class.set_attackers(seats))
             }
             Action::Mute { name } => Some(self.end(bridge, name).map(|end| {
@@ -82,7 +79,10 @@ impl Controls {
 
     /// One of the network's nodes or a phone.
     fn end(&self, bridge: &ClassBridge, name: &str) -> Result<End, Error> {
-        bridge.end_called(name).map_or_else(|| self.node(name).map(|(index, _)| End::Node(index)), Ok)
+        match bridge.seat_called(name) {
+            Some(seat) => Ok(End::Seat(seat)),
+            None => Ok(End::Node(self.node(name)?.0)),
+        }
     }
 
     fn between(
@@ -90,17 +90,17 @@ impl Controls {
         bridge: &Arc<ClassBridge>,
         a: &str,
         b: &str,
-        act: impl FnOnce(&Arc<ClassBridge>, End, End),
+        act: impl FnOnce(&mut Class, End, End),
     ) -> Result<Value, Error> {
-        act(bridge, self.end(bridge, a)?, self.end(bridge, b)?);
+        let (one, other) = (self.end(bridge, a)?, self.end(bridge, b)?);
+        bridge.with(|class, _| act(class, one, other));
         let link = json!([{ "a": a, "b": b }]);
         Ok(json!({ "cut": link, "healed": link, "a": a, "b": b }))
     }
 
     /// Has a phone find a block now. The date moves on by the spacing, as for other blocks on demand.
-    fn mine_on_phone(&self, bridge: &Arc<ClassBridge>, name: &str, end: End) -> Result<Value, Error> {
-        let height =
-            |bridge: &Arc<ClassBridge>| bridge.with(|class, _| seat(end).map(|seat| class.seats()[seat].state.height));
+    fn mine_on_phone(&self, bridge: &Arc<ClassBridge>, name: &str, seat: usize) -> Result<Value, Error> {
+        let state = || bridge.with(|class, _| class.seats()[seat].state.clone());
         let spacing = rules::load(&self.layout)?.spacing_seconds;
         let (ahead, nodes) = {
             let mut supervisor = self.supervisor();
@@ -108,22 +108,19 @@ impl Controls {
         };
         set_date_of_all(&self.layout, &nodes, ahead);
         self.tell_date();
-        let before = height(bridge);
-        if !bridge.with(|class, _| seat(end).is_some_and(|seat| class.mine_now(seat))) {
+        let before = state().height;
+        if !bridge.with(|class, _| class.mine_now(seat)) {
             return Err(Error::node_down(name));
         }
-        let mined = self.wait(MINE_LIMIT, || height(bridge).filter(|now| Some(*now) > before));
+        let mined = self.wait(MINE_LIMIT, || Some(state().height).filter(|now| *now > before));
         let height = mined.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
-        let hash = bridge.with(|class, _| seat(end).map(|seat| class.seats()[seat].state.tip));
-        Ok(json!({ "node": name, "hash": hash, "height": height, "blocks": 1 }))
+        Ok(json!({ "node": name, "hash": state().tip, "height": height, "blocks": 1 }))
     }
 
     /// Cuts all links and cables between these and the others.
     fn part(&self, bridge: &Arc<ClassBridge>, side: &[String]) -> Result<Value, Error> {
         let ends = side.iter().map(|name| self.end(bridge, name)).collect::<Result<BTreeSet<End>, Error>>()?;
-        let all = self.supervisor().links();
-        let is_between = |link: &Link| ends.contains(&End::Node(link.from)) != ends.contains(&End::Node(link.to));
-        let between: Vec<Link> = all.into_iter().filter(is_between).collect();
+        let between = self.links_around(|node| ends.contains(&End::Node(node)));
         if between.is_empty() && ends.iter().all(|end| seat(*end).is_none()) {
             return Err(Refusal::plain("refusal.one-side").into());
         }
@@ -145,8 +142,7 @@ impl Controls {
 
     /// Alice pays what the class gets.
     fn alice(&self) -> Wallet<'_> {
-        let nodes = self.supervisor().state().nodes;
-        Wallet::of(&self.programs.wallet, &self.layout, PEOPLE[0]).by_way_of(&nodes, 0)
+        self.wallet(PEOPLE[0])
     }
 
     fn give_coins(&self, bridge: &Arc<ClassBridge>, amount: &str) -> Result<Value, Error> {
@@ -168,7 +164,7 @@ impl Controls {
         let second = encode::decode_hex(&second?, MAX_ENCODED_SIZE).map_err(|error| Error::bad(error.to_string()))?;
         let clients = self.hub.clients();
         let (name, client) = clients.first().ok_or_else(|| self.layout.not_running())?;
-        client.call::<Value>("sendrawtransaction", vec![json!(first?)]).map_err(|error| Error::node(name, error))?;
+        client.send_raw_transaction(&first?).map_err(|error| Error::node(name, error))?;
         bridge.offer(second);
         Ok(json!({}))
     }

@@ -167,10 +167,8 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        if let Some(stop) = self.stop.take() {
-            // Fails if the thread ended by itself.
-            let _ = stop.send(());
-        }
+        // The thread ends when this sender is gone.
+        self.stop = None;
         if let Some(thread) = self.thread.take() {
             let _ = thread.join();
         }

@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use clap::Args as ClapArgs;
-use serde_json::Value;
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
@@ -27,6 +26,7 @@ use super::measure::{MeasureArgs, on_all_cores};
 use super::real::{Ended, LIMIT, RealNode, catch_ctrl_c, known_address, refused, run_offline, wait};
 use crate::files::{Error, TemporaryDir};
 use crate::network::{Program, Programs};
+use crate::nodes::raw_block;
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -303,10 +303,6 @@ fn make_chain(client: &Client) -> Result<Truth, Error> {
         Ok(Truth { tip, blocks, coins: coins(client)? })
     };
     made().map_err(refused)
-}
-
-fn raw_block(client: &Client, hash: &BlockHash) -> Result<String, ClientError> {
-    client.call("getblock", vec![Value::from(hash.to_string()), Value::from(0)])
 }
 
 fn coins(client: &Client) -> Result<(u64, Amount, String), ClientError> {

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::thread;
 use std::time::Duration;
 
+use serde_json::json;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
@@ -185,10 +186,9 @@ pub fn set_date_of_all(layout: &Layout, nodes: &[NodeState], ahead_seconds: u32)
     }
 }
 
-/// The names of the nodes that run, each with a client.
-pub fn clients(nodes: &[NodeState], auth: impl Fn(&str) -> Auth) -> Vec<(String, Client)> {
-    let client = |node: &NodeState| Some((node.name.clone(), client_with(&node.reachable()?, auth(&node.name))));
-    nodes.iter().filter_map(client).collect()
+/// The bytes of a block, in hex.
+pub fn raw_block(client: &Client, hash: &BlockHash) -> Result<String, ClientError> {
+    client.call("getblock", vec![json!(hash), json!(0)])
 }
 
 fn health(client: &Client) -> Result<Health, ClientError> {

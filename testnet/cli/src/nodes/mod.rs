@@ -6,7 +6,6 @@ pub mod links;
 mod plan;
 pub mod processes;
 
-use std::collections::BTreeSet;
 use std::process::ExitStatus;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -22,7 +21,7 @@ use crate::network::{Addresses, Conditions, NodeState, Settings, State};
 
 pub use cables::{Cable, Wiring, delay};
 pub use homes::Homes;
-pub use links::{Health, Watch, client, client_with, clients, missing, patient_client, set_date_of_all};
+pub use links::{Health, Watch, client, client_with, missing, patient_client, raw_block, set_date_of_all};
 pub use plan::{Mining, Plan, Ports};
 pub use processes::{end_attackers, end_child, end_ours, our_processes, signal};
 
@@ -351,10 +350,6 @@ impl Supervisor {
             false => self.wiring.cut.remove(*link) | self.wiring.make_quick(**link),
         };
         links.iter().filter(change).copied().collect()
-    }
-
-    pub fn cut(&self) -> &BTreeSet<Link> {
-        &self.wiring.cut
     }
 
     pub fn wiring(&self) -> &Wiring {

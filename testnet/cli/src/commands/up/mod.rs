@@ -345,7 +345,7 @@ impl Run {
             self.handle_notices()?;
             let state = self.supervisor().state();
             let (calls, health) = (calls(&self.layout, &state), self.watch.ask(&self.layout, &state.nodes));
-            let mut absent = self.supervisor().cut().clone();
+            let mut absent = self.supervisor().wiring().cut.clone();
             let open = calls.iter().find(|call| !call.is_settled() && !absent.contains(&call.link));
             absent.extend(calls.iter().filter(|call| call.reached_by.is_none()).map(|call| call.link));
             absent.retain(|link| topology::links(state.nodes.len()).contains(link));

@@ -395,9 +395,9 @@ impl ClassBridge {
         self.with(|class, _| class.set_speed(u64::try_from(share.as_millis()).unwrap_or(u64::MAX)));
     }
 
-    /// The end with this name; `None` for a name that is no phone's.
-    pub fn end_called(&self, name: &str) -> Option<End> {
-        lock(&self.state).class.seat_called(name).map(End::Seat)
+    /// The seat of the phone with this name.
+    pub fn seat_called(&self, name: &str) -> Option<usize> {
+        lock(&self.state).class.seat_called(name)
     }
 }
 
