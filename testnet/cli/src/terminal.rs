@@ -92,7 +92,7 @@ pub fn written(result: io::Result<()>) -> Result<(), Error> {
 }
 
 /// The lines of a table, with two spaces between the columns. Some are aligned to the right, as numbers are.
-pub fn aligned<R: AsRef<[String]>>(table: &[R], is_right: impl Fn(usize) -> bool) -> Vec<String> {
+pub fn aligned<R: AsRef<[String]>>(table: &[R], is_right: fn(usize) -> bool) -> Vec<String> {
     let cells = |column: usize| table.iter().filter_map(move |row| row.as_ref().get(column));
     let line = |row: &R| {
         let cells = row.as_ref().iter().enumerate().map(|(column, cell)| {
@@ -102,6 +102,15 @@ pub fn aligned<R: AsRef<[String]>>(table: &[R], is_right: impl Fn(usize) -> bool
         cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
     };
     table.iter().map(line).collect()
+}
+
+/// Minutes and seconds, such as `1:05`.
+pub fn clock(time: Duration) -> String {
+    format!("{}:{:02}", time.as_secs() / 60, time.as_secs() % 60)
+}
+
+pub fn pass_or_fail(pass: bool) -> &'static str {
+    if pass { "PASS" } else { "FAIL" }
 }
 
 /// Styles for a terminal. Without a terminal, all texts stay plain.
@@ -298,6 +307,11 @@ impl Interrupts {
     /// Waits for this time. Fails at once if there is an interrupt.
     pub fn pause(&self, time: Duration) -> Result<(), Error> {
         if self.wait(time) { Err(Error::Interrupted) } else { Ok(()) }
+    }
+
+    /// Returns at the next interrupt.
+    pub fn wait_forever(&self) {
+        while !self.wait(Duration::from_secs(60)) {}
     }
 
     /// Waits for this time. Returns true at once if there is an interrupt.

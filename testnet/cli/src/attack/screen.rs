@@ -9,7 +9,7 @@ use tally_stage::attack::{Phase, Standing};
 use tally_stage::words::counted;
 
 use crate::files::Error;
-use crate::terminal::{Colours, Screen, Size, tell_line, written};
+use crate::terminal::{Colours, Screen, Size, clock, tell_line, written};
 
 enum Mode {
     Live(Box<Screen<Stdout>>),
@@ -59,8 +59,7 @@ impl AttackScreen {
 
     /// Prints a line that stays.
     pub(super) fn tell(&mut self, text: &str) -> Result<(), Error> {
-        let seconds = self.started.elapsed().as_secs();
-        let line = format!("{}:{:02}  {text}", seconds / 60, seconds % 60);
+        let line = format!("{}  {text}", clock(self.started.elapsed()));
         self.hear();
         match &mut self.mode {
             Mode::Live(screen) => {

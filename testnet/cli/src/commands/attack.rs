@@ -13,7 +13,7 @@ use crate::attack::{self, AttackScreen, Make, Outcome, OwnNetwork, Series};
 use crate::files::{Error, Layout};
 use crate::labs::number_in;
 use crate::network::Programs;
-use crate::terminal::{Interrupts, print_json, print_line, tell_line};
+use crate::terminal::{Interrupts, pass_or_fail, print_json, print_line, tell_line};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -141,7 +141,7 @@ fn series(
     let (low, high) = series.interval;
     print_line(&format!(
         "{}: {} of {} attacks succeeded; at a probability of {:.4} each, 99 of 100 such series have {low} to {high} successes",
-        if series.pass { "PASS" } else { "FAIL" },
+        pass_or_fail(series.pass),
         series.double_spends,
         series.runs,
         series.probability_by_theory,

@@ -125,9 +125,6 @@ pub struct WatchArgs {
     pub certificate: CertificateArgs,
 }
 
-/// One wait for a signal. Only a signal ends the command.
-const A_WHILE: Duration = Duration::from_secs(60);
-
 pub fn run(args: &WatchArgs) -> Result<(), Error> {
     let interrupts = Interrupts::catch()?;
     show_warnings();
@@ -148,7 +145,7 @@ pub fn run(args: &WatchArgs) -> Result<(), Error> {
         }
     });
     tell_line(server.url())?;
-    while !interrupts.wait(A_WHILE) {}
+    interrupts.wait_forever();
     hub.close();
     Ok(())
 }

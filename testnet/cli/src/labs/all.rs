@@ -13,7 +13,7 @@ use tally_process::tally::typed;
 use super::balancer;
 use crate::files::Error;
 use crate::network::programs;
-use crate::terminal::{print_json, print_line};
+use crate::terminal::{pass_or_fail, print_json, print_line};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -119,8 +119,7 @@ pub(super) fn run(args: &AllArgs) -> Result<(), Error> {
         let pass = failed.is_empty();
         print_json(&Summary { seed: args.seed, quick: args.quick, pass, failed, seconds, labs })?;
     } else {
-        let verdict = if bad == 0 { "PASS" } else { "FAIL" };
-        print_line(&format!("{verdict}: {} of {count} labs in {seconds:.1} s", count - bad))?;
+        print_line(&format!("{}: {} of {count} labs in {seconds:.1} s", pass_or_fail(bad == 0), count - bad))?;
     }
     if bad == 0 { Ok(()) } else { Err(Error::LabsFailed { failed: bad, labs: count }) }
 }
@@ -161,8 +160,7 @@ impl Entry {
 }
 
 fn print_result(ran: &Ran) -> Result<(), Error> {
-    let verdict = if ran.pass { "PASS" } else { "FAIL" };
-    print_line(&format!("{verdict}  {:<13}{:>6.1} s", ran.lab, ran.seconds))?;
+    print_line(&format!("{}  {:<13}{:>6.1} s", pass_or_fail(ran.pass), ran.lab, ran.seconds))?;
     let Some(error) = &ran.error else {
         return Ok(());
     };

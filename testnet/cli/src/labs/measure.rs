@@ -11,7 +11,7 @@ use tally_sim::labs::{Effort, Lab, LabReport, Measurement, Row, whole};
 
 use super::plot;
 use crate::files::{self, Error};
-use crate::terminal::{aligned, print_json, print_line, progress_bar};
+use crate::terminal::{aligned, pass_or_fail, print_json, print_line, progress_bar};
 
 /// Does something for each number on all cores. The results are in order, so the number of threads changes nothing.
 pub(super) fn on_all_cores<T: Send, C: FromParallelIterator<T>>(
@@ -154,15 +154,20 @@ fn print_report(report: &LabReport, notes: &[String]) -> Result<(), Error> {
     let mut table: Vec<Vec<String>> = vec![heading.map(str::to_owned).to_vec()];
     for row in &report.rows {
         let interval = format!("{} … {}", number(row.interval.0), number(row.interval.1));
-        let cells =
-            [point_of(report, row), number(row.measured), interval, number(row.theory), verdict(row.pass).to_owned()];
+        let cells = [
+            point_of(report, row),
+            number(row.measured),
+            interval,
+            number(row.theory),
+            pass_or_fail(row.pass).to_owned(),
+        ];
         table.push(cells.to_vec());
     }
     aligned(&table, |_| true).iter().try_for_each(|line| print_line(line))?;
     print_further_figures(report)?;
     report.figures.iter().try_for_each(|(name, value)| print_line(&format!("{name}: {}", number(*value))))?;
     notes.iter().try_for_each(|note| print_line(note))?;
-    print_line(&format!("{}: {}", verdict(report.pass()), report.rule))
+    print_line(&format!("{}: {}", pass_or_fail(report.pass()), report.rule))
 }
 
 /// Rows with more figures than this are printed as columns.
@@ -189,10 +194,6 @@ fn print_further_figures(report: &LabReport) -> Result<(), Error> {
 fn transposed(table: &[Vec<String>]) -> Vec<Vec<String>> {
     let columns = 0..table.first().map_or(0, Vec::len);
     columns.map(|column| table.iter().filter_map(|row| row.get(column).cloned()).collect()).collect()
-}
-
-fn verdict(pass: bool) -> &'static str {
-    if pass { "PASS" } else { "FAIL" }
 }
 
 /// Four significant digits.

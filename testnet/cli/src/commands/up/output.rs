@@ -20,7 +20,7 @@ use crate::files::{Error, Layout, usual_dir};
 use crate::network::people::balances;
 use crate::network::{NodeState, Person, Programs, Settings};
 use crate::nodes::Notice;
-use crate::terminal::{Colours, Screen, Size, to_json};
+use crate::terminal::{Colours, Screen, Size, clock, to_json};
 
 /// Lines of notices that stay on the screen: the latest ones.
 const NOTICES_SHOWN: usize = 6;
@@ -216,10 +216,6 @@ pub(super) fn describe(notice: &Notice, node: &NodeState) -> Said {
             Said::new("notice.not-started", json!({ "name": name, "reason": reason, "pause": seconds(pause) }))
         }
     }
-}
-
-fn clock(time: Duration) -> String {
-    format!("{}:{:02}", time.as_secs() / 60, time.as_secs() % 60)
 }
 
 /// People whose money is shown. A class has more.

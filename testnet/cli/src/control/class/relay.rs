@@ -199,7 +199,6 @@ async fn refuse(mut socket: WebSocket) {
 }
 
 pub fn run(args: &RelayArgs) -> Result<(), Error> {
-    const A_WHILE: Duration = Duration::from_secs(60);
     let interrupts = Interrupts::catch()?;
     show_warnings();
     raise_open_files(u64::from(args.phones) * u64::from(args.classes) + 100);
@@ -229,7 +228,7 @@ pub fn run(args: &RelayArgs) -> Result<(), Error> {
         server.serve(protect_site(routes(relay), hosts), std::future::pending()).await;
     });
     tell_line(&format!("{scheme}://{address}"))?;
-    while !interrupts.wait(A_WHILE) {}
+    interrupts.wait_forever();
     runtime.shutdown_background();
     Ok(())
 }
