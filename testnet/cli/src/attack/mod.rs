@@ -162,7 +162,7 @@ impl OwnNetwork {
         let count = self.supervisor.state().nodes.len();
         while self.supervisor.ready() < count {
             self.check()?;
-            self.in_time(end, || "not all nodes answer".to_owned())?;
+            self.in_time(end, "not all nodes answer")?;
             interrupts.pause(PAUSE)?;
         }
         let state = self.supervisor.state();
@@ -173,17 +173,17 @@ impl OwnNetwork {
         let mut watch = Watch::default();
         while let Some(text) = missing(&watch.ask(&self.layout, &state.nodes), &BTreeSet::new()) {
             self.check()?;
-            self.in_time(end, || text)?;
+            self.in_time(end, &text)?;
             interrupts.pause(PAUSE)?;
         }
         Ok(())
     }
 
-    fn in_time(&self, end: Instant, missing: impl FnOnce() -> String) -> Result<(), Error> {
+    fn in_time(&self, end: Instant, missing: &str) -> Result<(), Error> {
         if Instant::now() < end {
             return Ok(());
         }
-        Err(self.layout.not_in_step(START_LIMIT, missing()))
+        Err(self.layout.not_in_step(START_LIMIT, missing.to_owned()))
     }
 }
 

@@ -217,7 +217,6 @@ pub(super) struct Attacker {
     supervisor: Supervisor,
     pub(super) node: NamedNode,
     miner: Option<Child>,
-    links: Vec<SocketAddr>,
     dir: AttackersDir,
 }
 
@@ -244,7 +243,7 @@ impl Attacker {
         // Blocks on demand may be dated ahead of the machine's clock. Without the same date the node would refuse them.
         let ahead = Settings::load(net)?.map_or(0, |settings| settings.clock_ahead_seconds);
         node.ask(|client| client.set_clock_ahead(ahead))?;
-        Ok(Attacker { supervisor, node, miner: None, links: Vec::new(), dir })
+        Ok(Attacker { supervisor, node, miner: None, dir })
     }
 
     /// Fails if the node or the miner has ended: there is no race without them.
@@ -257,10 +256,9 @@ impl Attacker {
         Err(Error::NodeFailed { name: "the attacker's miner".to_owned(), how: format!("ended: {status}"), log })
     }
 
-    pub(super) fn link(&mut self, honest: &Honest) -> Result<(), Error> {
+    pub(super) fn link(&self, honest: &Honest) -> Result<(), Error> {
         for address in honest.addresses() {
             self.node.ask(|client| links::add(client, address))?;
-            self.links.push(address);
         }
         Ok(())
     }
@@ -284,8 +282,8 @@ impl Attacker {
     }
 
     /// Removes all links, and waits until the connections have ended.
-    pub(super) fn cut_off(&mut self, interrupts: &Interrupts) -> Result<(), Error> {
-        for address in std::mem::take(&mut self.links) {
+    pub(super) fn cut_off(&mut self, honest: &Honest, interrupts: &Interrupts) -> Result<(), Error> {
+        for address in honest.addresses() {
             self.node.ask(|client| links::remove(client, address))?;
         }
         while self.node.ask(Client::connection_count)? > 0 {

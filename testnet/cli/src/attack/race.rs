@@ -108,7 +108,7 @@ impl<'a, 'r> Race<'a, 'r> {
         attacker.follow(&honest, setting.interrupts)?;
         let wallet = Wallet::of(&setting.programs.wallet, setting.layout, PEOPLE[0]);
         let payments = sign_payments(&wallet, &settings.bob, &attacker, setting.interrupts)?;
-        attacker.cut_off(setting.interrupts)?;
+        attacker.cut_off(&honest, setting.interrupts)?;
         attacker.node.ask(|client| client.send_raw_transaction(&payments.conflict.hex))?;
         let mut race = Race {
             setting,

@@ -51,7 +51,7 @@ pub fn run(args: &SaveArgs) -> Result<(), Error> {
             }
             let interrupts = Interrupts::catch()?;
             let conditions = Conditions::of_stopped(&settings);
-            saved::save(&layout, &conditions, &args.file, || interrupts.pause(Duration::ZERO))?;
+            saved::save(&layout, &conditions, &args.file, &|| interrupts.pause(Duration::ZERO))?;
         }
         Err(Error::InUse { .. }) => save_running(&layout, &args.file)?,
         Err(error) => return Err(error),

@@ -9,6 +9,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_process::lines::say;
 use tally_process::shell;
+use tally_stage::words::short;
 
 use super::CommonArgs;
 use super::control::ATTACK_WAITS;
@@ -19,8 +20,6 @@ use crate::network::{NodeState, State, people};
 use crate::nodes::homes::{Call, calls};
 use crate::nodes::{Health, Watch, our_processes};
 use crate::terminal::{Colours, Size, aligned, print_json, print_line};
-
-pub use tally_stage::words::short;
 
 pub fn run(args: &CommonArgs) -> Result<(), Error> {
     let layout = args.dir.open()?;
@@ -184,7 +183,7 @@ fn without_machine(row: &mut [String; 7]) {
 }
 
 /// The tip that most nodes have.
-pub fn common_tip(report: &Report) -> Option<tally_primitives::hash::BlockHash> {
+pub fn common_tip(report: &Report) -> Option<BlockHash> {
     let tips = report.nodes.iter().filter_map(|node| node.tip);
     tips.max_by_key(|tip| report.nodes.iter().filter(|node| node.tip == Some(*tip)).count())
 }

@@ -149,7 +149,7 @@ impl Controls {
             // Until the end: nobody may start a node now.
             let mut supervisor = self.supervisor();
             let conditions = supervisor.conditions();
-            supervisor.while_stopped(|| saved::save(&self.layout, &conditions, &self.layout.saved(), || Ok(())))
+            supervisor.while_stopped(|| saved::save(&self.layout, &conditions, &self.layout.saved(), &|| Ok(())))
         };
         for node in ran {
             self.wait_until_ready(node, &topology::node_name(node), None)?;

@@ -106,7 +106,7 @@ fn experiment(program: &Program, dir: &Path, requests: usize) -> Result<Vec<Row>
     proxy.wait_for_a_check()?;
     rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 0.0));
 
-    let answers = upgrade(&mut proxy, [*first, *second], start, requests)?;
+    let answers = upgrade(&mut proxy, [first, second], start, requests)?;
     rows.push(answers.row(rows.len(), 0.0));
     Ok(rows)
 }
@@ -116,7 +116,7 @@ fn experiment(program: &Program, dir: &Path, requests: usize) -> Result<Vec<Row>
 fn upgrade(
     proxy: &mut Proxy,
     blue: [RealNode; 2],
-    start: impl Fn(&str, Option<&RealNode>) -> Result<Box<RealNode>, Error>,
+    start: impl Fn(&str, Option<&RealNode>) -> Result<RealNode, Error>,
     requests: usize,
 ) -> Result<Answers, Error> {
     let (visitor, so_far, last) = (proxy.visitor.clone(), AtomicUsize::new(0), AtomicUsize::new(usize::MAX));

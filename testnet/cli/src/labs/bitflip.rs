@@ -272,11 +272,11 @@ const FEE: u64 = 10_000;
 
 /// What the node answered before any damage.
 struct Truth {
-    pub tip: BlockHash,
+    tip: BlockHash,
     /// The hash and the bytes of every block, from genesis on.
-    pub blocks: Vec<(BlockHash, String)>,
+    blocks: Vec<(BlockHash, String)>,
     /// The number of all coins, their sum, and the hash of the whole set.
-    pub coins: (u64, Amount, String),
+    coins: (u64, Amount, String),
 }
 
 fn make_chain(client: &Client) -> Result<Truth, Error> {

@@ -83,7 +83,7 @@ impl RealNode {
         program: &Program,
         data: &Path,
         connect: Option<SocketAddr>,
-    ) -> Result<Result<Box<RealNode>, Ended>, Error> {
+    ) -> Result<Result<RealNode, Ended>, Error> {
         let mut command = tally_launch::run(node_command(program), "devnet", data);
         command.args(["--log", "warn", "--web-listen", "127.0.0.1:0"]);
         if let Some(peer) = connect {
@@ -98,14 +98,14 @@ impl RealNode {
             if let Some(file) = process.ready() {
                 let client = process.client(&file, Timeouts::default());
                 let web = file.web.ok_or_else(|| node_failed("has no explorer", &process.log()))?;
-                return Ok(Ok(Box::new(RealNode { process, client, listen: file.listen, web })));
+                return Ok(Ok(RealNode { process, client, listen: file.listen, web }));
             }
             wait(end, "does not start")?;
         }
     }
 
     /// Starts a node whose store has no damage, so that it is an error if the node ends.
-    pub fn start_sound(program: &Program, data: &Path, connect: Option<SocketAddr>) -> Result<Box<RealNode>, Error> {
+    pub fn start_sound(program: &Program, data: &Path, connect: Option<SocketAddr>) -> Result<RealNode, Error> {
         RealNode::start(program, data, connect)?.map_err(|ended| node_failed("does not start", &ended.errors))
     }
 

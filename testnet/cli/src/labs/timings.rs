@@ -75,7 +75,7 @@ pub fn run(args: &TimingsArgs) -> Result<(), Error> {
     let mut measured = vec![("a synced write", time_synced_write(args)?)];
     measured.extend(time_processor());
     let dir = TemporaryDir::new("timings", false)?;
-    let mut line: Vec<Box<RealNode>> = Vec::new();
+    let mut line: Vec<RealNode> = Vec::new();
     for name in ["first", "second", "third"] {
         line.push(RealNode::start_sound(&program, &dir.path().join(name), line.last().map(|node| node.listen))?);
     }

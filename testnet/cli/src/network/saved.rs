@@ -172,7 +172,7 @@ pub fn save(
     layout: &Layout,
     conditions: &Conditions,
     path: &Path,
-    go_on: impl Fn() -> Result<(), Error>,
+    go_on: &dyn Fn() -> Result<(), Error>,
 ) -> Result<(), Error> {
     let settings = Settings::of_existing(layout)?;
     let mut inside = vec![layout.network_file(), layout.settings(), layout.channels(), layout.class()];

@@ -26,12 +26,8 @@ pub struct Paper<'a> {
 }
 
 impl Paper<'_> {
-    fn say(&self, key: &str, values: &Value) -> String {
-        self.language.say(key, values)
-    }
-
     fn plain(&self, key: &str) -> String {
-        self.say(key, &Value::Null)
+        self.language.say(key, &Value::Null)
     }
 
     fn page(&self, title: &str, content: &Markup) -> Markup {

@@ -80,7 +80,7 @@ impl From<Error> for Ended {
 
 pub fn run(args: &JoinArgs) -> Result<(), Error> {
     let interrupts = Interrupts::catch()?;
-    let user = || ["USER", "USERNAME"].into_iter().find_map(arguments::variable)?.into_string().ok();
+    let user = ["USER", "USERNAME"].into_iter().find_map(arguments::variable).and_then(|user| user.into_string().ok());
     let desk = Desk::open(&args.dir, args.name.clone(), user)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
     let runtime = runtime.map_err(Error::system("start threads"))?;

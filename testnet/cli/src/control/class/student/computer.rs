@@ -58,7 +58,7 @@ pub struct Desk {
 }
 
 impl Desk {
-    pub fn open(dir: &Path, name: Option<String>, usual_name: impl FnOnce() -> Option<String>) -> Result<Desk, Error> {
+    pub fn open(dir: &Path, name: Option<String>, usual_name: Option<String>) -> Result<Desk, Error> {
         let (programs, layout) = (Programs::find()?, Layout::create(Some(dir))?);
         let (shown, path) = (layout.dir().display(), layout.dir().join(SEAT_FILE));
         let other_dir = |problem: &str| Error::bad(format!("{shown} {problem}: choose another --dir"));
@@ -71,7 +71,7 @@ impl Desk {
         })?;
         let mut seat = match files::read_if_there(&path)? {
             Some(text) => serde_json::from_str(&text).map_err(|_| other_dir(&format!("has a damaged {SEAT_FILE}")))?,
-            None => Seat { key: new_token()?, name: usual_name().unwrap_or_default(), address: None },
+            None => Seat { key: new_token()?, name: usual_name.unwrap_or_default(), address: None },
         };
         seat.name = name.unwrap_or(seat.name);
         let desk = Desk { seat, layout, programs, _lock: lock };
