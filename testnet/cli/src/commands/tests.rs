@@ -1,6 +1,7 @@
 use clap::{CommandFactory, Parser};
 
 use super::{Args, Command, parse_hash_rate};
+use crate::routers::Router;
 
 #[test]
 fn the_command_line_is_valid() {
@@ -48,4 +49,18 @@ fn a_port_alone_is_an_address() {
 fn down_reset_means_down_delete() {
     let args = Args::try_parse_from(["testnet", "down", "--reset"]).expect("good arguments");
     assert!(matches!(args.command, Command::Down(down) if down.delete));
+}
+
+#[test]
+fn an_empty_kind_of_router_is_named() {
+    const KINDS: &str = "none, cone, address, port, symmetric";
+    let up = |routers: &str| Args::try_parse_from(["testnet", "up", "--routers", routers]);
+    for routers in ["cone,,port", "cone,", ",cone"] {
+        let error = up(routers).expect_err("an empty kind").to_string();
+        assert!(error.contains("one of the kinds is empty") && error.contains(KINDS), "{error}");
+    }
+    let error = up("cone,castle").expect_err("an unknown kind").to_string();
+    assert!(error.contains(&format!("[possible values: {KINDS}]")) && !error.contains("empty"), "{error}");
+    let args = up("cone,port").expect("good arguments");
+    assert!(matches!(args.command, Command::Up(up) if up.routers == [Router::Cone, Router::Port]));
 }

@@ -8,7 +8,8 @@ use std::sync::mpsc::Receiver;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use clap::Args as ClapArgs;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::{Args as ClapArgs, ValueEnum};
 use tally_primitives::params::Params;
 use tally_process::listen::ListenAddress;
 use tally_stage::topology::{self, Link};
@@ -77,7 +78,7 @@ pub struct UpArgs {
     pub old_rules: Option<u8>,
     /// Start one public node, and one behind each of these home routers: none, cone, address, port or symmetric, from
     /// open to strict; needs Linux and root
-    #[arg(long, value_name = "KIND,…", value_delimiter = ',', hide_possible_values = true)]
+    #[arg(long, value_name = "KIND,…", value_delimiter = ',', value_parser = router_kind(), hide_possible_values = true)]
     #[arg(conflicts_with_all = ["nodes", "from", "stratum_listen"])]
     pub routers: Vec<Router>,
     /// Let people join with their phones: serves the control room and a page for phones in the local network
@@ -122,6 +123,17 @@ pub struct UpArgs {
     /// When all nodes are in step, print what `status --json` prints, and nothing else on standard output
     #[arg(long)]
     pub json: bool,
+}
+
+/// Reads one kind of router. For an empty one, as in `cone,,port`, clap itself would say that no value was given.
+fn router_kind() -> impl TypedValueParser<Value = Router> {
+    let kinds = Router::value_variants().iter().filter_map(Router::to_possible_value);
+    let kind_or_empty = PossibleValuesParser::new(kinds.chain([PossibleValue::new("").hide(true)]));
+    kind_or_empty.try_map(|kind| {
+        let names: Vec<String> = Router::value_variants().iter().map(Router::to_string).collect();
+        Router::from_str(&kind, false)
+            .map_err(|_| format!("one of the kinds is empty; the kinds are {}", names.join(", ")))
+    })
 }
 
 /// How long the nodes may take until they are in step. At the start they read the whole chain, which may be long.
