@@ -64,3 +64,9 @@ fn an_empty_kind_of_router_is_named() {
     let args = up("cone,port").expect("good arguments");
     assert!(matches!(args.command, Command::Up(up) if up.routers == [Router::Cone, Router::Port]));
 }
+
+#[test]
+fn join_shows_an_address_of_a_class() {
+    let error = Args::try_parse_from(["testnet", "join", "room 7"]).expect_err("not an address").to_string();
+    assert!(error.contains("that the lecturer shows") && error.contains(":8080/join"), "{error}");
+}
