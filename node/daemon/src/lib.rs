@@ -8,7 +8,7 @@
 //!
 //! | room | what |
 //! |---|---|
-//! | [`machine`] | what the other rooms need of the machine: small files, the clock, open files, errors of commands |
+//! | [`machine`] | what the other rooms need of the machine: small files, the clock, tasks, open files, errors of commands |
 //! | [`store`] | the chain on disk: files of blocks, and the index that is derived from them |
 //! | [`network`] | encrypted connections to peers, and nodes on the LAN |
 //! | [`driver`] | the thread that owns the node's state machine, and the handle for all other threads |
@@ -19,7 +19,6 @@
 
 pub mod commands;
 pub mod driver;
-
 pub mod machine;
 pub mod mining;
 pub mod network;

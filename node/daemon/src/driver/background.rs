@@ -25,10 +25,11 @@ use tally_primitives::transaction::MAX_ENCODED_SIZE;
 use tally_primitives::units::{Height, Timestamp};
 use tally_process::files::{NewFile, Readers, replace};
 use tokio::sync::Mutex;
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::{NodeHandle, Stopped, WorkStamp};
+use crate::machine::task::blocking;
 use crate::machine::{FEES_FILE, MEMPOOL_FILE, refusal_to_read};
 use crate::store::Store;
 use crate::store::filters::Filters;
@@ -130,14 +131,14 @@ impl Keeper {
         let genesis = self.genesis;
         let saved = self.node.call(move |core, _| core.node.mempool().save_estimates(genesis)).await?;
         let path = self.directory.join(FEES_FILE);
-        blocking(&path, move |path| replace(path, &saved.encode(), Readers::Owner)).await
+        write_at(&path, move |path| replace(path, &saved.encode(), Readers::Owner)).await
     }
 
     async fn save_mempool(&self, written: &mut Option<WorkStamp>) -> Result<PathBuf, KeepError> {
         let path = self.directory.join(MEMPOOL_FILE);
         let stamp = *self.node.work().borrow();
         let writer = self.write_pool(&path, |_| ()).await?;
-        blocking(&path, move |_| writer.finish()).await?;
+        write_at(&path, move |_| writer.finish()).await?;
         *written = Some(stamp);
         Ok(path)
     }
@@ -149,7 +150,7 @@ impl Keeper {
         let (genesis, mut ids) = (self.genesis, BTreeSet::new());
         let note = |page: &[KeptTransaction]| ids.extend(page.iter().map(|kept| kept.transaction.wtxid()));
         let writer = self.write_pool(&path, note).await?;
-        blocking(&path, move |path| writer.finish_with_old(path, genesis, &ids)).await?;
+        write_at(&path, move |path| writer.finish_with_old(path, genesis, &ids)).await?;
         Ok(path)
     }
 
@@ -160,7 +161,7 @@ impl Keeper {
         mut look: impl FnMut(&[KeptTransaction]) + Send,
     ) -> Result<MempoolWriter, KeepError> {
         let genesis = self.genesis;
-        let mut writer = blocking(path, move |path| MempoolWriter::create(path, genesis)).await?;
+        let mut writer = write_at(path, move |path| MempoolWriter::create(path, genesis)).await?;
         let mut after = 0;
         loop {
             let page = self.node.call(move |core, _| {
@@ -174,7 +175,7 @@ impl Keeper {
             }
             look(&page);
             after = last;
-            writer = blocking(path, move |_| writer.put(&page).map(|()| writer)).await?;
+            writer = write_at(path, move |_| writer.put(&page).map(|()| writer)).await?;
         }
     }
 
@@ -184,7 +185,7 @@ impl Keeper {
         let genesis = self.genesis;
         let shown = path.display().to_string();
         self.wait_until_readable(&path).await?;
-        let opened = tokio::task::spawn_blocking(move || MempoolReader::open(&path, genesis)).await;
+        let opened = blocking(move || MempoolReader::open(&path, genesis)).await;
         let mut reader = match opened.map_err(|error| error.to_string()).flatten() {
             Ok(Some(reader)) => reader,
             Ok(None) => return Ok(()),
@@ -195,7 +196,7 @@ impl Keeper {
         };
         let (mut taken, mut refused) = (0_usize, 0_usize);
         loop {
-            let read = tokio::task::spawn_blocking(move || (reader.next(READ_AT_A_TIME), reader)).await;
+            let read = blocking(move || (reader.next(READ_AT_A_TIME), reader)).await;
             let Ok((page, again)) = read else {
                 return Ok(());
             };
@@ -265,12 +266,12 @@ fn restore_now(node: &mut Node, now: Timestamp, page: Vec<KeptTransaction>) -> R
     Ok(page.into_iter().filter_map(|kept| node.restore_transaction(now, kept).ok()).count())
 }
 
-async fn blocking<R: Send + 'static>(
+async fn write_at<R: Send + 'static>(
     path: &Path,
     work: impl FnOnce(&Path) -> io::Result<R> + Send + 'static,
 ) -> Result<R, KeepError> {
     let (path, at) = (path.to_owned(), path.to_owned());
-    let written = tokio::task::spawn_blocking(move || work(&at)).await.map_err(io::Error::other).flatten();
+    let written = blocking(move || work(&at)).await.map_err(io::Error::other).flatten();
     written.map_err(|error| KeepError::Write { path, reason: error.to_string() })
 }
 
@@ -480,7 +481,7 @@ async fn make_filters(store: &Store, node: &NodeHandle) -> io::Result<()> {
         };
         let blocks = blocks?.unwrap_or_default();
         let asked = blocks.len();
-        let made = spawn_blocking(move || make_batch(&from, &blocks)).await.map_err(io::Error::other)??;
+        let made = blocking(move || make_batch(&from, &blocks)).await.map_err(io::Error::other)??;
         // If a block is missing, the node is downloading it again. The next attempt is after the next block.
         if made == 0 || made < asked {
             return Ok(());

@@ -55,6 +55,7 @@ use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::machine::clock;
+use crate::machine::task::{Packed, unpack};
 use crate::network::{INBOX_EVENTS, Link, PeerEvent, Traffic, Transport, TransportConfig};
 use crate::store::flat::Kind;
 use crate::store::index::NICENESS;
@@ -440,6 +441,8 @@ const ASK_AGAIN: Duration = Duration::from_secs(1);
 /// Sends the reply of a call. It runs when the results of the call are stored.
 type Answer = Box<dyn FnOnce() + Send>;
 
+type Closure = Box<dyn FnOnce(&mut Core, Timestamp) -> Packed + Send>;
+
 type Task = Box<dyn FnOnce(&mut Core, Timestamp) -> Answer + Send>;
 
 enum Call {
@@ -515,6 +518,12 @@ impl NodeHandle {
         &self,
         call: impl FnOnce(&mut Core, Timestamp) -> R + Send + 'static,
     ) -> Result<R, Stopped> {
+        let call: Closure = Box::new(move |core, now| Box::new(call(core, now)));
+        Ok(unpack(self.call_boxed(call).await?))
+    }
+
+    /// The part of a call that is compiled only once.
+    async fn call_boxed(&self, call: Closure) -> Result<Packed, Stopped> {
         let (sender, receiver) = oneshot::channel();
         let run = move |core: &mut Core, now: Timestamp| -> Answer {
             let result = call(core, now);

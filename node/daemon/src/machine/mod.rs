@@ -1,5 +1,5 @@
-//! What the other rooms need of the machine: small files, clocks, and the limits of open files. Also the error of a
-//! command.
+//! What the other rooms need of the machine: small files, clocks, tasks, and the limits of open files. Also the error
+//! of a command.
 //!
 //! The system may **refuse** to do something: because too many files are open, the disk is full, or a directory belongs
 //! to another user. That does not mean that data are damaged. So a refusal never leads to a repair or a deletion. The
@@ -8,6 +8,7 @@
 
 pub mod clock;
 pub mod failpoint;
+pub mod task;
 
 use std::fmt::Display;
 use std::fs::{self, File};

@@ -25,6 +25,7 @@ use tokio::sync::watch;
 
 use crate::driver::background::Keeper;
 use crate::driver::{NodeHandle, Stopped};
+use crate::machine::task::{ThreadEnded, blocking};
 use crate::mining::{MinerStatus, Stratum};
 use crate::network::Transport;
 use crate::store::Store;
@@ -70,7 +71,7 @@ impl Context {
     /// Reads from the store on another thread, so that other requests are not blocked.
     pub(crate) async fn read<R: Send + 'static>(&self, read: impl FnOnce(&Store) -> R + Send + 'static) -> Result<R> {
         let store = self.store.clone();
-        blocking(move || read(&store)).await
+        Ok(blocking(move || read(&store)).await?)
     }
 
     pub async fn stopping(&self) {
@@ -80,9 +81,10 @@ impl Context {
     }
 }
 
-/// Runs slow work on another thread, so that other requests are not blocked.
-pub(crate) async fn blocking<R: Send + 'static>(work: impl FnOnce() -> R + Send + 'static) -> Result<R> {
-    tokio::task::spawn_blocking(work).await.map_err(|error| RpcError::internal(error.to_string()))
+impl From<ThreadEnded> for RpcError {
+    fn from(error: ThreadEnded) -> Self {
+        Self::internal(error.to_string())
+    }
 }
 
 impl From<Stopped> for RpcError {

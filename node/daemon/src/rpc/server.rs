@@ -37,7 +37,8 @@ use tungstenite::error::ProtocolError;
 use super::access::{Caller, Guard};
 use super::methods::transactions::{MAX_GROUP, SEND_METHOD, send_group};
 use super::methods::{Answer, call};
-use super::{Context, MAX_BATCH, MAX_BODY_BYTES, blocking, reports_damage};
+use super::{Context, MAX_BATCH, MAX_BODY_BYTES, reports_damage};
+use crate::machine::task::blocking;
 use crate::machine::{HTTP_CONNECTIONS, share_descriptors};
 use crate::rpc::Result;
 
@@ -173,7 +174,7 @@ pub(super) async fn parse(body: Bytes) -> Result<Incoming, jsonrpc::Response> {
         return Incoming::parse(&body, MAX_BATCH);
     }
     let parsed = blocking(move || Incoming::parse(&body, MAX_BATCH)).await;
-    parsed.unwrap_or_else(|error| Err(jsonrpc::Response::failure(Version::Two, Value::Null, error)))
+    parsed.unwrap_or_else(|error| Err(jsonrpc::Response::failure(Version::Two, Value::Null, error.into())))
 }
 
 fn status_of(answer: &jsonrpc::Response) -> StatusCode {
@@ -554,7 +555,7 @@ pub(super) async fn write(answer: jsonrpc::Response<Answer>, max: usize) -> Writ
     }
     let (version, id) = (answer.version, answer.id.clone());
     let written = blocking(move || write_now(&answer, max)).await;
-    written.unwrap_or_else(|error| write_now(&jsonrpc::Response { version, id, outcome: Err(error) }, max))
+    written.unwrap_or_else(|error| write_now(&jsonrpc::Response { version, id, outcome: Err(error.into()) }, max))
 }
 
 fn write_now(answer: &jsonrpc::Response<Answer>, max: usize) -> Written {

@@ -20,6 +20,7 @@ use tally_web::page::{Frame, Link};
 use super::EXPLORER_STYLE;
 use crate::driver::Stopped;
 use crate::machine::clock;
+use crate::machine::task::ThreadEnded;
 use crate::rpc::{reports_damage, store_error};
 
 pub(super) type Result<T, E = Failure> = std::result::Result<T, E>;
@@ -88,6 +89,12 @@ impl Failure {
 impl From<Stopped> for Failure {
     fn from(stopped: Stopped) -> Self {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, stopped.to_string())
+    }
+}
+
+impl From<ThreadEnded> for Failure {
+    fn from(error: ThreadEnded) -> Self {
+        RpcError::from(error).into()
     }
 }
 

@@ -32,6 +32,7 @@ use super::{Bar, start_logging};
 use crate::driver::background::{self, Keeper, restore};
 use crate::driver::onion::{self, OnionConfig};
 use crate::driver::{Driver, DriverError, Kept, NodeHandle};
+use crate::machine::task::blocking;
 use crate::machine::{CommandError, LastRun, Replaceable, Result, clock, lock, random_bytes};
 use crate::mining::{Miner, MinerStatus, Stratum};
 use crate::network::quic::UseQuic;
@@ -40,7 +41,7 @@ use crate::rpc::{self, Coinbases, Context};
 use crate::store::Store;
 use crate::store::directory::RULES_FILE;
 use crate::web;
-use supervise::{Ended, Listening, Process, STOP_LIMIT, Sockets, Survivors, hosts, off_thread, open_socket};
+use supervise::{Ended, Listening, Process, STOP_LIMIT, Sockets, Survivors, hosts, open_socket};
 
 pub fn run(args: &RunArgs) -> Result<()> {
     let config = Config::resolve(args)?;
@@ -91,7 +92,7 @@ async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) ->
     if is_handed_over && matches!(served, Ok((true, _))) {
         process.nothing_to_lose.notify_one();
     }
-    let outcome = off_thread(move || Ok(driver.join())).await?;
+    let outcome = blocking(move || driver.join()).await?;
     let (_, miner) = served?;
     // Requests that are being answered get a moment to finish.
     let _ = timeout(STOP_LIMIT, async { while tasks.join_next().await.is_some() {} }).await;
@@ -120,7 +121,7 @@ async fn make_node(
     let listen_port = sockets.peers.1.port();
     let transport_services = Services::PIECES.with(if sockets.udp.is_some() { Services::QUIC } else { Services::NONE });
     let (process, store) = (Arc::clone(process), store.clone());
-    off_thread(move || {
+    blocking(move || {
         let (location, usual) = (&process.config.location, process.config.node.clone());
         background::open_filters(&store);
         let (last_run, replaceable) = LastRun::read(location.data_dir(), location.params.genesis_hash());
@@ -162,7 +163,7 @@ async fn make_node(
             }
         }
     })
-    .await
+    .await?
 }
 
 fn log_start(process: &Process, node: &Node) {

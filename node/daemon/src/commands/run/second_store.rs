@@ -30,6 +30,7 @@ use crate::commands::Bar;
 use crate::commands::config::{Config, Location};
 use crate::commands::store::{has_second, open_store, refuse_to_change_engine};
 use crate::driver::{Driver, NodeHandle, Stopped};
+use crate::machine::task::blocking;
 use crate::machine::{CommandError, Result, clock};
 use crate::network::connection::open_key;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
@@ -110,7 +111,7 @@ async fn verify(
     let location = second(&config.location);
     let (params, data_dir) = (Arc::clone(&location.params), location.data_dir().to_owned());
     let stopping = stop.clone();
-    let opening = tokio::task::spawn_blocking(move || open_store(&location, &Bar::new(true), || !*stopping.borrow()));
+    let opening = blocking(move || open_store(&location, &Bar::new(true), || !*stopping.borrow()));
     let store = opening.await.map_err(CommandError::failure)??;
     let node_config = NodeConfig {
         relay: RelayPolicy { max_bytes: MEMPOOL_BYTES, ..RelayPolicy::default() },
@@ -150,7 +151,7 @@ async fn verify(
         }
     };
     handle.stop().await;
-    let ended = tokio::task::spawn_blocking(move || driver.join()).await.map_err(CommandError::failure)?;
+    let ended = blocking(move || driver.join()).await.map_err(CommandError::failure)?;
     ended.map_err(CommandError::failure)?;
     drop(store);
     if let Some(verdict) = verdict {
@@ -182,7 +183,7 @@ async fn check(store: &Store, handle: &NodeHandle, base: SnapshotBase, work: Wor
         Ok(None) | Err(Stopped) => return Ok(None),
     }
     let store = store.clone();
-    let found = tokio::task::spawn_blocking(move || coins_at(&store, base.height)).await;
+    let found = blocking(move || coins_at(&store, base.height)).await;
     match found.map_err(CommandError::failure)? {
         Ok((block, digest)) if block == base.block => {
             Ok(Some(if digest == base.digest { Verdict::Right } else { Verdict::Wrong }))

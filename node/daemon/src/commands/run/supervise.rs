@@ -35,6 +35,7 @@ use crate::commands::Bar;
 use crate::commands::config::Config;
 use crate::commands::store::open_store_to_run;
 use crate::driver::Kept;
+use crate::machine::task::{ThreadEnded, blocking};
 use crate::machine::{self, CommandError, PrivateFile, Result, lock};
 use crate::network::connection::open_key;
 use crate::network::quic::UseQuic;
@@ -194,13 +195,13 @@ fn watch_signals(stop: watch::Sender<bool>) -> Result<()> {
 /// one may replace it.
 async fn open(config: &Config, bar: &Bar, stop: &watch::Receiver<bool>) -> Result<Store> {
     let (config, bar, stop) = (config.clone(), bar.clone(), stop.clone());
-    off_thread(move || {
+    blocking(move || {
         let go_on = || !*stop.borrow();
         close_data_dir(&config)?;
         second_store::take_over_if_due(&config.location, &bar, go_on)?;
         open_store_to_run(&config.location, &bar, go_on)
     })
-    .await
+    .await?
 }
 
 /// Closes the data directory to other users. A configuration file with a password is the user's own file, so it is only
@@ -240,12 +241,8 @@ pub(super) async fn run_once(process: &Arc<Process>, store: Store, sockets: &Arc
         .build()
         .map_err(cannot_start)?;
     let run = runtime.spawn(run_node(Arc::clone(process), store, Arc::clone(sockets)));
-    let outcome = run.await.unwrap_or_else(|error| Err(thread_ended(&error)));
-    off_thread(move || {
-        runtime.shutdown_timeout(STOP_LIMIT);
-        Ok(())
-    })
-    .await?;
+    let outcome = run.await.unwrap_or_else(|error| Err(ThreadEnded::from(error).into()));
+    blocking(move || runtime.shutdown_timeout(STOP_LIMIT)).await?;
     outcome
 }
 
@@ -311,15 +308,6 @@ pub(super) async fn nothing_to_wait_for(nothing_to_lose: &Notify, data_dir: &Pat
         // The process must not end here: the verdict on the snapshot is reported at its end.
         pending::<()>().await;
     }
-}
-
-/// Runs slow work on another thread, so that it does not block connections.
-pub(super) async fn off_thread<R: Send + 'static>(work: impl FnOnce() -> Result<R> + Send + 'static) -> Result<R> {
-    tokio::task::spawn_blocking(work).await.map_err(|error| thread_ended(&error))?
-}
-
-fn thread_ended(error: &tokio::task::JoinError) -> CommandError {
-    CommandError::failure(format!("a thread ended: {error}"))
 }
 
 fn cannot_start(error: std::io::Error) -> CommandError {

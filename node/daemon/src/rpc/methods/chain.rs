@@ -28,7 +28,8 @@ use tally_rpc::transaction::TransactionInfo;
 use super::transactions::{Details, transaction_info};
 use super::{Answer, json_of};
 use crate::driver::{Core, Glance};
-use crate::rpc::{Context, Result, blocking, chain_error, reports_damage, store_error, unknown_block};
+use crate::machine::task::blocking;
+use crate::rpc::{Context, Result, chain_error, reports_damage, store_error, unknown_block};
 use crate::store::Store;
 use crate::store::records::SnapshotBase;
 
@@ -202,7 +203,7 @@ pub(super) async fn getblock(context: &Context, arguments: &Arguments) -> Result
         let miner = block.transactions.first().and_then(MinerName::of_coinbase);
         Box::new(BlockInfo { header, size: block.encoded_size() as u64, miner, tx })
     };
-    blocking(describe).await.map(Answer::Block)
+    Ok(Answer::Block(blocking(describe).await?))
 }
 
 fn describe_all(block: &Block, undo: Option<&BlockUndo>, params: &Params) -> Vec<TransactionInfo> {

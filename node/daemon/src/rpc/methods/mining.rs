@@ -33,7 +33,8 @@ use super::json_of;
 use super::transactions::decode_transaction;
 use crate::driver::pump::describe_warning;
 use crate::driver::{Stopped, WorkStamp};
-use crate::rpc::{Context, Result, blocking, chain_error, undecodable};
+use crate::machine::task::blocking;
+use crate::rpc::{Context, Result, chain_error, undecodable};
 
 pub(super) async fn getmininginfo(context: &Context) -> Result<Value> {
     let miner = context.miner.as_ref().map(|status| status.read());

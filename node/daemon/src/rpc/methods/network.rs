@@ -25,9 +25,10 @@ use tally_wire::stand_in::is_stand_in;
 
 use super::json_of;
 use crate::driver::Core;
+use crate::machine::task::blocking;
 use crate::machine::{self, BANS_FILE, clock};
 use crate::network::link::Route;
-use crate::rpc::{Context, Result, blocking};
+use crate::rpc::{Context, Result};
 
 const DEFAULT_BAN_SECONDS: u64 = 24 * 60 * 60;
 

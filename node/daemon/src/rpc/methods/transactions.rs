@@ -30,7 +30,8 @@ use tally_rpc::transaction::{
 use super::chain::{body, no_body, undo, verbosity};
 use super::json_of;
 use crate::driver::{Core, NodeHandle, Stopped};
-use crate::rpc::{Context, Result, blocking, mempool_error, store_error, undecodable, unknown_block};
+use crate::machine::task::blocking;
+use crate::rpc::{Context, Result, mempool_error, store_error, undecodable, unknown_block};
 use crate::store::records::fee;
 
 pub(super) fn decoderawtransaction(context: &Context, arguments: &Arguments) -> Result<Value> {

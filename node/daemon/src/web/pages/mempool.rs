@@ -13,7 +13,7 @@ use tokio::sync::Mutex;
 
 use super::App;
 use crate::driver::{Core, NodeHandle, Stopped, WorkStamp};
-use crate::rpc::blocking;
+use crate::machine::task::blocking;
 use crate::rpc::methods::transactions::unconfirmed;
 use crate::web::parts::{self, MAX_TILES, Page, Piece, Pieces, Result, drawing, sum};
 
