@@ -29,7 +29,7 @@ use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::{NodeHandle, Stopped, WorkStamp};
-use crate::machine::task::blocking;
+use crate::machine::task::{blocking, boxed};
 use crate::machine::{FEES_FILE, MEMPOOL_FILE, refusal_to_read};
 use crate::store::Store;
 use crate::store::filters::Filters;
@@ -445,7 +445,7 @@ pub fn open_filters(store: &Store) {
 
 pub fn start_filters(store: &Store, node: &NodeHandle, tasks: &mut JoinSet<()>) {
     if store.filters().is_some() {
-        tasks.spawn(follow(store.clone(), node.clone()));
+        tasks.spawn(boxed(follow(store.clone(), node.clone())));
     }
 }
 

@@ -7,7 +7,7 @@ mod control;
 
 use std::mem::discriminant;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tally_process::server::ServerAddress;
@@ -60,10 +60,10 @@ pub struct TorControl {
     pub target: Option<ServerAddress>,
 }
 
-pub struct OnionConfig<'a> {
+pub struct OnionConfig {
     pub control: TorControl,
     /// The service's key is kept here.
-    pub data_dir: &'a Path,
+    pub data_dir: PathBuf,
     /// The port of the service.
     pub port: u16,
     /// Where the node accepts peers.
@@ -72,7 +72,7 @@ pub struct OnionConfig<'a> {
 
 /// Keeps the hidden service open until the node ends. Tor may start later than the node, or start again. The log names
 /// each state once.
-pub async fn keep_open(config: OnionConfig<'_>, node: NodeHandle) {
+pub async fn keep_open(config: OnionConfig, node: NodeHandle) {
     let (control, port) = (&config.control.address, config.port);
     let (mut trouble, mut pause) = (None, MIN_PAUSE);
     loop {
@@ -102,7 +102,7 @@ pub async fn keep_open(config: OnionConfig<'_>, node: NodeHandle) {
     }
 }
 
-async fn open(config: &OnionConfig<'_>) -> Result<(Control, OnionAddress), OnionError> {
+async fn open(config: &OnionConfig) -> Result<(Control, OnionAddress), OnionError> {
     let mut control = Control::connect(&config.control.address).await?;
     let target = match &config.control.target {
         Some(target) => target.place(config.listen.port()),
@@ -112,12 +112,12 @@ async fn open(config: &OnionConfig<'_>) -> Result<(Control, OnionAddress), Onion
         }
     };
     control.log_in(config.control.password.as_deref()).await?;
-    let known = read_key(config.data_dir)?;
+    let known = read_key(&config.data_dir)?;
     let key = known.clone().unwrap_or_else(|| format!("NEW:{KEY_KIND}"));
     let answer = control.ask(&format!("ADD_ONION {key} Port={},{target}", config.port)).await?;
     let part = |name: &str| answer.iter().find_map(|line| line.strip_prefix(name));
     if let (None, Some(key)) = (known, part("PrivateKey=")) {
-        machine::write_checked(config.data_dir, ONION_KEY_FILE, &format!("{key}\n"))
+        machine::write_checked(&config.data_dir, ONION_KEY_FILE, &format!("{key}\n"))
             .map_err(|error| OnionError::Key { reason: error.message })?;
     }
     let name = part("ServiceID=").map(|id| format!("{id}.onion")).unwrap_or_default();

@@ -22,6 +22,7 @@ use tally_wire::{Message, Services};
 use tokio::time::Instant;
 
 use super::{DriverError, Glance, Loop, SHOW_PAUSE};
+use crate::machine::task::boxed;
 use crate::machine::{clock, save_addresses};
 use crate::network::{Backlog, PeerEvent, TOTAL_QUEUE_BYTES, Transport, dial, resolve_seeds};
 
@@ -41,7 +42,7 @@ impl Loop {
                     Output::Send { peer, message } => cut_off.extend(self.send(peer, message)),
                     Output::Dial { address } => self.dial(address),
                     Output::ResolveSeeds { names } => {
-                        tokio::spawn(resolve_seeds(self.transport.clone(), names));
+                        tokio::spawn(boxed(resolve_seeds(self.transport.clone(), names)));
                     }
                     Output::KeepAddresses { book } => {
                         if let Some(directory) = &self.addresses_in {
@@ -77,7 +78,7 @@ impl Loop {
         }
         // A seed tells no services, so only a peer that we have met is known not to speak it.
         let may_speak_quic = book.services_if_tried(address).is_none_or(|services| services.contains(Services::QUIC));
-        tokio::spawn(dial(self.transport.clone(), address, may_speak_quic));
+        tokio::spawn(boxed(dial(self.transport.clone(), address, may_speak_quic)));
     }
 
     /// Others can ask a node for its meeting points. So peers for blocks only, which must stay unknown, are none.

@@ -4,10 +4,19 @@
 //! a node has over a hundred of those. So they go into boxes first: then there is one type, and the build is shorter.
 
 use std::any::Any;
+use std::pin::Pin;
 
 use tokio::task::{JoinError, spawn_blocking};
 
 use super::CommandError;
+
+pub type Boxed<'a, R = ()> = Pin<Box<dyn Future<Output = R> + Send + 'a>>;
+
+/// Inlined, so that each future is compiled with its own module, and the modules in parallel.
+#[inline]
+pub fn boxed<'a, R>(future: impl Future<Output = R> + Send + 'a) -> Boxed<'a, R> {
+    Box::pin(future)
+}
 
 /// The result of a closure, on its way back from another thread.
 pub type Packed = Box<dyn Any + Send>;

@@ -38,6 +38,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::driver::{Core, NodeHandle, Stopped};
+use crate::machine::task::boxed;
 use crate::machine::{clock, lock, share_descriptors};
 use crate::network::caller;
 
@@ -315,8 +316,8 @@ impl Stratum {
             door: Mutex::new(Door { gate, next: 1, inside: BTreeMap::new(), gone: Counts::default() }),
             turned_away: AtomicU64::new(0),
         });
-        tasks.spawn(feed_work(Arc::clone(&server), stop.clone()));
-        tasks.spawn(accept_miners(Arc::clone(&server), listener, stop));
+        tasks.spawn(boxed(feed_work(Arc::clone(&server), stop.clone())));
+        tasks.spawn(boxed(accept_miners(Arc::clone(&server), listener, stop)));
         server
     }
 
@@ -426,7 +427,7 @@ async fn accept_miners(server: Arc<Stratum>, listener: TcpListener, mut stop: wa
             () = stopping(&mut stop) => break,
         };
         if let Some(ticket) = server.admit(clock::now(), caller(peer)) {
-            connections.spawn(serve_miner(Arc::clone(&server), stream, ticket, stop.clone()));
+            connections.spawn(boxed(serve_miner(Arc::clone(&server), stream, ticket, stop.clone())));
         }
     }
     drop(listener);
@@ -450,7 +451,7 @@ async fn serve_miner(server: Arc<Stratum>, stream: TcpStream, ticket: Ticket, mu
     let _ = stream.set_nodelay(true);
     let (read, write) = stream.into_split();
     let (queue, lines) = mpsc::channel(QUEUE_LINES);
-    let writing = tokio::spawn(write_lines(write, lines));
+    let writing = tokio::spawn(boxed(write_lines(write, lines)));
     let connection = Connection { server: &server, ticket: &ticket, queue };
     let reason = tokio::select! {
         served = connection.serve(read) => served.err().unwrap_or(DisconnectReason::Gone),

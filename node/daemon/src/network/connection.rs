@@ -28,6 +28,7 @@ use tokio::time::{sleep, timeout};
 
 use super::link::{Carrier, Link, QueueState, Queued, Queues, ReachedBy, Route, Traffic, is_urgent};
 use super::{AcceptPlaintext, INBOX_BYTES_PER_PEER, PeerEvent, ROOM_UNIT, Transport};
+use crate::machine::task::boxed;
 use crate::machine::{self, CommandError, KEY_FILE, clock, lock};
 
 /// What carries a connection.
@@ -76,7 +77,7 @@ pub(super) async fn start(
     let (registered, go) = oneshot::channel::<()>();
     let connection = Connection { transport: transport.clone(), peer, address, direction, traffic, waiting };
     let link = Link::new(Arc::clone(&connection.traffic), Arc::clone(&connection.waiting), |queues, closed| {
-        let task = tokio::spawn(async move {
+        let task = tokio::spawn(boxed(async move {
             // Reads and computes nothing before the driver knows the connection.
             if go.await.is_ok() {
                 let reason = match line {
@@ -86,7 +87,7 @@ pub(super) async fn start(
                 connection.gone(reason).await;
             }
             drop(slot);
-        });
+        }));
         task.abort_handle()
     });
     let connected = PeerEvent::Connected { peer, address, direction, link };
@@ -158,12 +159,12 @@ type Closed = oneshot::Receiver<()>;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 fn write_until(closed: Closed, writing: impl Future<Output = ()> + Send + 'static) {
-    tokio::spawn(async move {
+    tokio::spawn(boxed(async move {
         tokio::select! {
             () = writing => {}
             () = async { let _ = closed.await; sleep(CLOSE_TIMEOUT).await; } => {}
         }
-    });
+    }));
 }
 
 const NOISE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -33,6 +33,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 
+use crate::machine::task::boxed;
 use crate::machine::{CommandError, SPARE_INBOUND, clock, lock, share_descriptors};
 use connection::{Line, Unfinished};
 use proxy::Proxy;
@@ -300,7 +301,7 @@ pub async fn listen(transport: Transport, listener: TcpListener) {
         };
         let (stream, address) = listener.next().await;
         let (line, address) = (Line::Tcp(stream), caller(address));
-        tokio::spawn(connection::start(transport.clone(), line, address, Direction::Inbound, Some(slot)));
+        tokio::spawn(boxed(connection::start(transport.clone(), line, address, Direction::Inbound, Some(slot))));
     }
 }
 

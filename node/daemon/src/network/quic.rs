@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use super::Transport;
 use super::connection::{self, Line};
 use crate::machine::lock;
+use crate::machine::task::boxed;
 
 /// What a node uses QUIC for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -71,7 +72,7 @@ impl Transport {
         });
         meeting_point.inspect(|address| self.wait_at(*address));
         let transport = self.clone();
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             while let Some(streams) = called.recv().await {
                 // Callers over TCP and QUIC share the slots. Without one, the connection ends here.
                 if let Ok(slot) = Arc::clone(&transport.inbound).try_acquire_owned() {
@@ -79,7 +80,7 @@ impl Transport {
                     connection::start(transport.clone(), line, address, Direction::Inbound, Some(slot)).await;
                 }
             }
-        });
+        }));
         Ok(())
     }
 
@@ -95,10 +96,10 @@ impl Transport {
         let is_wanted = |quic: &&QuicPeers| quic.meeting_point.is_none_or(|chosen| chosen == address);
         if let Some(quic) = self.quic.get().filter(is_wanted).filter(|_| !is_stand_in(address.ip())) {
             let (port, has_anchor) = (quic.port.clone(), quic.has_anchor.clone());
-            tokio::spawn(async move {
+            tokio::spawn(boxed(async move {
                 port.add_anchor(address).await;
                 has_anchor.send_replace(true);
-            });
+            }));
         }
     }
 

@@ -38,7 +38,7 @@ use super::access::{Caller, Guard};
 use super::methods::transactions::{MAX_GROUP, SEND_METHOD, send_group};
 use super::methods::{Answer, call};
 use super::{Context, MAX_BATCH, MAX_BODY_BYTES, reports_damage};
-use crate::machine::task::blocking;
+use crate::machine::task::{Boxed, blocking, boxed};
 use crate::machine::{HTTP_CONNECTIONS, share_descriptors};
 use crate::rpc::Result;
 
@@ -62,7 +62,8 @@ pub async fn serve(
         websockets: Arc::new(Semaphore::new(MAX_WEBSOCKETS)),
     };
     let router = Router::new().fallback(any(answer)).with_state(app);
-    run_apart("rpc", server(listener, guard, encryption).serve(router, async move { context.stopping().await })).await
+    let serving = server(listener, guard, encryption).serve(router, async move { context.stopping().await });
+    run_apart("rpc", boxed(serving)).await
 }
 
 /// During a repair: answers all requests with code -28, which Bitcoin Core uses while it starts. Runs until it is
@@ -221,7 +222,7 @@ impl Drop for Threads {
 
 /// Runs a server on threads of its own with this name, until it ends or this is dropped. So nothing that its clients ask
 /// for can delay the threads that carry the connections to peers.
-pub(crate) async fn run_apart(name: &str, server: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
+pub(crate) async fn run_apart(name: &str, server: Boxed<'static>) -> io::Result<()> {
     let runtime = Builder::new_multi_thread()
         .worker_threads(THREADS)
         .max_blocking_threads(SLOW_THREADS)
@@ -414,7 +415,7 @@ impl Session {
         };
         let context = Arc::clone(&self.context);
         let answers = self.answers_in.clone();
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             let text = match incoming {
                 Incoming::Single(request) => answer_request(&context, request).await.map(|answer| answer.text),
                 Incoming::Batch(requests) => answer_batch(&context, requests).await,
@@ -424,7 +425,7 @@ impl Session {
                 // The connection may have ended.
                 let _ = answers.send(text).await;
             }
-        });
+        }));
     }
 
     fn subscribe(&mut self, request: &jsonrpc::Request) -> Result<Value> {

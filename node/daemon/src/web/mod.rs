@@ -30,6 +30,7 @@ use tally_web::server::{Encryption, Server};
 use tokio::net::TcpListener;
 
 use crate::driver::Core;
+use crate::machine::task::boxed;
 use crate::machine::{HTTP_CONNECTIONS, clock, share_descriptors};
 use crate::rpc::methods::chain::difficulty;
 use crate::rpc::methods::network::count_peers;
@@ -81,7 +82,8 @@ pub async fn serve(
     // Load balancers have no token.
     let router = router.merge(Router::new().route("/health", get(health)).with_state(Arc::clone(&context)));
     let server = Server::new(Limited::new(listener, share_descriptors(HTTP_CONNECTIONS))).encrypted(encryption);
-    run_apart("explorer", server.serve(protect_site(router, hosts), async move { context.stopping().await })).await
+    let serving = server.serve(protect_site(router, hosts), async move { context.stopping().await });
+    run_apart("explorer", boxed(serving)).await
 }
 
 async fn metrics(State(context): State<Arc<Context>>, headers: HeaderMap) -> Response {

@@ -14,6 +14,7 @@ use tokio::task::JoinHandle;
 use super::supervise::{Ended, Process, Sockets, guard, run_once};
 use crate::commands::Bar;
 use crate::commands::config::Config;
+use crate::machine::task::boxed;
 use crate::machine::{CommandError, Result};
 use crate::network::Pins;
 use crate::network::connection::open_key;
@@ -106,7 +107,7 @@ impl InProcess {
             nothing_to_lose: Notify::new(),
         });
         let (store, sockets) = (self.store.clone(), Arc::clone(&self.sockets));
-        let ended = self.runtime.spawn(async move { run_once(&process, store, &sockets).await });
+        let ended = self.runtime.spawn(boxed(async move { run_once(&process, store, &sockets).await }));
         self.run = Some(Run { stop, ended });
     }
 }

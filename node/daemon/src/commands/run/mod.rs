@@ -32,7 +32,7 @@ use super::{Bar, start_logging};
 use crate::driver::background::{self, Keeper, restore};
 use crate::driver::onion::{self, OnionConfig};
 use crate::driver::{Driver, DriverError, Kept, NodeHandle};
-use crate::machine::task::blocking;
+use crate::machine::task::{blocking, boxed};
 use crate::machine::{CommandError, LastRun, Replaceable, Result, clock, lock, random_bytes};
 use crate::mining::{Miner, MinerStatus, Stratum};
 use crate::network::quic::UseQuic;
@@ -223,7 +223,7 @@ async fn serve(
     let survivors = std::mem::take(&mut *lock(&process.survivors));
     restore_state(survivors.node, handle);
 
-    tokio::spawn(listen(transport.clone(), peers));
+    tokio::spawn(boxed(listen(transport.clone(), peers)));
     connect_to_peers(process, handle, &transport);
     open_hidden_service(config, handle, listen_address);
     let _lan = discover_lan(config, &process.key, listen_address, &transport);
@@ -249,7 +249,7 @@ async fn serve(
         stop,
     });
     start_servers(process, &context, sockets, tasks)?;
-    tasks.spawn(show_progress(handle.clone(), process.bar.clone()));
+    tasks.spawn(boxed(show_progress(handle.clone(), process.bar.clone())));
 
     let is_told_to_stop = tokio::select! {
         () = context.stopping() => true,
@@ -283,11 +283,11 @@ fn start_quic(process: &Process, sockets: &Sockets, transport: &Transport) {
 /// If the process stops, so does this run. A run may also stop alone, when a repair follows.
 fn forward_stop(process: &Process, stop: watch::Sender<bool>) {
     let mut asked = process.stop.subscribe();
-    tokio::spawn(async move {
+    tokio::spawn(boxed(async move {
         // An error means that the process ends anyway.
         let _ = asked.wait_for(|asked| *asked).await;
         stop.send_replace(true);
-    });
+    }));
 }
 
 /// After a repair: restores the peers that the operator added, and the mempool.
@@ -296,7 +296,7 @@ fn restore_state(Kept { added_nodes, transactions }: Kept, handle: &NodeHandle) 
         return;
     }
     let handle = handle.clone();
-    tokio::spawn(async move {
+    tokio::spawn(boxed(async move {
         // A node that stops needs neither.
         let add_nodes = handle.call(move |core, now| {
             for address in added_nodes {
@@ -306,14 +306,14 @@ fn restore_state(Kept { added_nodes, transactions }: Kept, handle: &NodeHandle) 
         if add_nodes.await.is_ok() {
             let _ = restore(&handle, transactions).await;
         }
-    });
+    }));
 }
 
 fn start_keeper(config: &Config, handle: &NodeHandle, replaceable: Replaceable) -> Arc<Keeper> {
     let (params, data_dir) = (&config.location.params, config.location.data_dir());
     let (genesis, persists) = (params.genesis_hash(), config.persist_mempool);
     let keeper = Arc::new(Keeper::new(handle.clone(), data_dir, genesis, persists, replaceable.estimates));
-    tokio::spawn(Arc::clone(&keeper).run());
+    tokio::spawn(boxed(Arc::clone(&keeper).run()));
     keeper
 }
 
@@ -326,7 +326,7 @@ fn connect_to_peers(process: &Process, handle: &NodeHandle, transport: &Transpor
     // Friends share one list of their identities.
     for peer in process.config.connect.iter().filter(|peer| peer.identity_alone() != Some(process.key.id())) {
         let (peer, handle, transport) = (peer.clone(), handle.clone(), transport.clone());
-        tokio::spawn(async move {
+        tokio::spawn(boxed(async move {
             let mut is_reported = false;
             let address = loop {
                 match transport.resolve(&peer).await {
@@ -342,7 +342,7 @@ fn connect_to_peers(process: &Process, handle: &NodeHandle, transport: &Transpor
             transport.set_pin(address, peer.identity());
             // It fails if two names have the same address, or if the node stops: both are fine.
             let _ = handle.call(move |core, now| core.node.add_node(now, address)).await;
-        });
+        }));
     }
 }
 
@@ -351,11 +351,8 @@ fn open_hidden_service(config: &Config, handle: &NodeHandle, listen: SocketAddr)
     let Some(control) = config.onion.clone() else {
         return;
     };
-    let (location, handle) = (config.location.clone(), handle.clone());
-    tokio::spawn(async move {
-        let (data_dir, port) = (location.data_dir(), location.params.peer_port);
-        onion::keep_open(OnionConfig { control, data_dir, port, listen }, handle).await;
-    });
+    let (data_dir, port) = (config.location.data_dir().to_owned(), config.location.params.peer_port);
+    tokio::spawn(boxed(onion::keep_open(OnionConfig { control, data_dir, port, listen }, handle.clone())));
 }
 
 /// Announces the node on the LAN, if the configuration asks for that. A node also works without.
@@ -384,7 +381,7 @@ fn start_miner(
     let (miner, found, status) = Miner::start(&mine, config.mine_name.as_ref(), node.clone(), random_bytes()?)
         .map_err(|error| CommandError::usage(format!("--mine: {error}")))?;
     tracing::info!(address = %mine.address, threads = mine.threads, limit = mine.limit, "mining");
-    tasks.spawn(miner.run(found, Arc::clone(&status)));
+    tasks.spawn(boxed(miner.run(found, Arc::clone(&status))));
     Ok(Some(status))
 }
 
@@ -403,14 +400,15 @@ fn start_stratum(
 fn start_servers(process: &Process, context: &Arc<Context>, sockets: &Sockets, tasks: &mut JoinSet<()>) -> Result<()> {
     let (rpc, rpc_address) = open_socket(&sockets.rpc)?;
     let encryption = process.encryption(process.guard.knows_certificates());
-    tasks.spawn(log_failure("RPC", rpc::serve(rpc, Arc::clone(context), Arc::clone(&process.guard), encryption)));
+    let serving = rpc::serve(rpc, Arc::clone(context), Arc::clone(&process.guard), encryption);
+    tasks.spawn(boxed(log_failure("RPC", serving)));
     if let Some(socket) = &sockets.web {
         let (web, _) = open_socket(socket)?;
         let guard = process.config.web_closed.then(|| Arc::clone(&process.guard));
         // An open explorer has no use for certificates of visitors.
         let encryption = process.encryption(guard.as_ref().is_some_and(|guard| guard.knows_certificates()));
-        tasks
-            .spawn(log_failure("web", web::serve(web, Arc::clone(context), hosts(&process.config), guard, encryption)));
+        let serving = web::serve(web, Arc::clone(context), hosts(&process.config), guard, encryption);
+        tasks.spawn(boxed(log_failure("web", serving)));
     }
     let web_address = sockets.web.as_ref().map(|(_, address)| *address);
     let stratum = context.stratum.as_ref().map(|stratum| stratum.listen);

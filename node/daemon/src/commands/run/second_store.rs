@@ -30,7 +30,7 @@ use crate::commands::Bar;
 use crate::commands::config::{Config, Location};
 use crate::commands::store::{has_second, open_store, refuse_to_change_engine};
 use crate::driver::{Driver, NodeHandle, Stopped};
-use crate::machine::task::blocking;
+use crate::machine::task::{blocking, boxed};
 use crate::machine::{CommandError, Result, clock};
 use crate::network::connection::open_key;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
@@ -56,7 +56,7 @@ pub const WRONG: &str = "wrong";
 pub fn start(config: &Config, store: &Store, node: &NodeHandle, stop: &watch::Sender<bool>, tasks: &mut JoinSet<()>) {
     match store.meta().snapshot {
         Some(base) => {
-            tasks.spawn(verify_and_report(config.clone(), base, node.clone(), store.clone(), stop.clone()));
+            tasks.spawn(boxed(verify_and_report(config.clone(), base, node.clone(), store.clone(), stop.clone())));
         }
         None => clean_up(config.location.data_dir()),
     }

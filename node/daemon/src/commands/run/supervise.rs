@@ -35,7 +35,7 @@ use crate::commands::Bar;
 use crate::commands::config::Config;
 use crate::commands::store::open_store_to_run;
 use crate::driver::Kept;
-use crate::machine::task::{ThreadEnded, blocking};
+use crate::machine::task::{ThreadEnded, blocking, boxed};
 use crate::machine::{self, CommandError, PrivateFile, Result, lock};
 use crate::network::connection::open_key;
 use crate::network::quic::UseQuic;
@@ -240,7 +240,7 @@ pub(super) async fn run_once(process: &Arc<Process>, store: Store, sockets: &Arc
         .enable_all()
         .build()
         .map_err(cannot_start)?;
-    let run = runtime.spawn(run_node(Arc::clone(process), store, Arc::clone(sockets)));
+    let run = runtime.spawn(boxed(run_node(Arc::clone(process), store, Arc::clone(sockets))));
     let outcome = run.await.unwrap_or_else(|error| Err(ThreadEnded::from(error).into()));
     blocking(move || runtime.shutdown_timeout(STOP_LIMIT)).await?;
     outcome
