@@ -126,12 +126,12 @@ fn unknown_block(hash: impl std::fmt::Display) -> RpcError {
     RpcError::not_found(format!("no block {hash} is known"))
 }
 
-fn chain_error(error: &ChainError) -> RpcError {
+fn chain_error(error: ChainError) -> RpcError {
     match error {
         ChainError::UnknownBlock { hash } => unknown_block(hash),
         ChainError::GenesisIsValid => RpcError::invalid_parameter(error.to_string()),
         ChainError::TooDeep { .. } | ChainError::Interrupted { .. } => RpcError::new(MISC_ERROR, error.to_string()),
-        ChainError::Store(error) => store_error(error.clone()),
+        ChainError::Store(error) => store_error(error),
         ChainError::Inconsistent { .. } | ChainError::WrongGenesis { .. } => {
             RpcError::new(DATABASE_ERROR, error.to_string())
         }
@@ -146,7 +146,7 @@ fn mempool_error(error: &MempoolError) -> RpcError {
         MempoolError::AlreadyConfirmed { .. } => RpcError::new(VERIFY_ALREADY_IN_CHAIN, text),
         // With this code, a wallet tries another node, or the same one later.
         MempoolError::ReorgUnderway => RpcError::new(IN_WARMUP, text),
-        MempoolError::Chain(error) => chain_error(error),
+        MempoolError::Chain(error) => chain_error(error.clone()),
         MempoolError::Rule(error) | MempoolError::NotFinal { error } => {
             with_rule(RpcError::new(VERIFY_REJECTED, text), Some(error.rule_id()))
         }

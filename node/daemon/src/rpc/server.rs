@@ -19,11 +19,9 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use serde::Serialize;
 use serde_json::Value;
-use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{FORBIDDEN, IN_WARMUP, INVALID_REQUEST, METHOD_NOT_FOUND, OUT_OF_MEMORY, PARSE_ERROR, RpcError};
 use tally_rpc::events::{Event, Topic};
 use tally_rpc::jsonrpc::{self, Incoming, Version};
-use tally_rpc::methods;
 use tally_web::listener::Limited;
 use tally_web::pieces::{PIECE_BYTES, Pieces};
 use tally_web::server::{Encryption, Server};
@@ -36,17 +34,17 @@ use tungstenite::error::ProtocolError;
 
 use super::access::{Caller, Guard};
 use super::methods::transactions::{MAX_GROUP, SEND_METHOD, send_group};
-use super::methods::{Answer, call};
+use super::methods::{Answer, arguments_of, call};
 use super::{Context, MAX_BATCH, MAX_BODY_BYTES, reports_damage};
 use crate::machine::task::{Boxed, blocking, boxed};
 use crate::machine::{HTTP_CONNECTIONS, share_descriptors};
 use crate::rpc::Result;
 
 #[derive(Clone)]
-pub(super) struct App {
-    pub(super) context: Arc<Context>,
-    pub(super) guard: Arc<Guard>,
-    pub(super) websockets: Arc<Semaphore>,
+struct App {
+    context: Arc<Context>,
+    guard: Arc<Guard>,
+    websockets: Arc<Semaphore>,
 }
 
 /// Answers requests until the node must stop, and finishes those that it has begun.
@@ -155,11 +153,7 @@ async fn answer_body(app: &App, caller: &Caller, body: Bytes) -> Response {
     let written = match parse(body).await.map_err(Some).and_then(|all| caller.check_all(all)) {
         Err(Some(refused)) => return json(status_of(&refused), &refused),
         Err(None) => None,
-        Ok(Incoming::Single(request)) => {
-            let answer = answer_request(&app.context, request).await;
-            answer.map(|answer| (status(answer.version, answer.code), answer.text))
-        }
-        Ok(Incoming::Batch(requests)) => answer_batch(&app.context, requests).await.map(|list| (StatusCode::OK, list)),
+        Ok(incoming) => answer_incoming(&app.context, incoming).await,
     };
     let Some((status, mut text)) = written else {
         return StatusCode::NO_CONTENT.into_response();
@@ -170,7 +164,7 @@ async fn answer_body(app: &App, caller: &Caller, body: Bytes) -> Response {
 
 /// Reads requests. Long ones are read on another thread, so that others do not wait.
 #[allow(clippy::result_large_err)] // The error is the answer.
-pub(super) async fn parse(body: Bytes) -> Result<Incoming, jsonrpc::Response> {
+async fn parse(body: Bytes) -> Result<Incoming, jsonrpc::Response> {
     if body.len() <= LONG_BODY {
         return Incoming::parse(&body, MAX_BATCH);
     }
@@ -234,7 +228,7 @@ pub(crate) async fn run_apart(name: &str, server: Boxed<'static>) -> io::Result<
     Ok(running.await?)
 }
 
-pub(super) const MAX_WEBSOCKETS: usize = 64;
+const MAX_WEBSOCKETS: usize = 64;
 
 /// Requests of one connection that are answered at the same time, so that a long poll does not block the others.
 const REQUESTS_AT_ONCE: usize = 8;
@@ -251,7 +245,7 @@ const SEND_LIMIT: Duration = Duration::from_secs(30);
 /// How long the client has to read why its connection ends.
 const CLOSE_LIMIT: Duration = Duration::from_secs(1);
 
-pub(super) fn open_websocket(app: App, caller: Caller, upgrade: WebSocketUpgrade) -> Response {
+fn open_websocket(app: App, caller: Caller, upgrade: WebSocketUpgrade) -> Response {
     let Ok(slot) = Arc::clone(&app.websockets).try_acquire_owned() else {
         return (StatusCode::SERVICE_UNAVAILABLE, "too many WebSockets\n").into_response();
     };
@@ -416,12 +410,9 @@ impl Session {
         let context = Arc::clone(&self.context);
         let answers = self.answers_in.clone();
         tokio::spawn(boxed(async move {
-            let text = match incoming {
-                Incoming::Single(request) => answer_request(&context, request).await.map(|answer| answer.text),
-                Incoming::Batch(requests) => answer_batch(&context, requests).await,
-            };
+            let written = answer_incoming(&context, incoming).await;
             drop(permit);
-            if let Some(text) = text {
+            if let Some((_, text)) = written {
                 // The connection may have ended.
                 let _ = answers.send(text).await;
             }
@@ -429,9 +420,7 @@ impl Session {
     }
 
     fn subscribe(&mut self, request: &jsonrpc::Request) -> Result<Value> {
-        let method =
-            methods::Method::find(&request.method).ok_or_else(|| RpcError::method_not_found(&request.method))?;
-        let arguments = Arguments::new(method, request.params.clone())?;
+        let arguments = arguments_of(&request.method, request.params.clone())?;
         if request.method == "unsubscribe" {
             self.topics.clear();
         } else {
@@ -453,13 +442,23 @@ impl Session {
     }
 }
 
-/// Answers one request; `None` if the client wants no answer.
-pub(super) async fn answer_request(context: &Arc<Context>, request: jsonrpc::Request) -> Option<Written> {
-    let _turn = turn(&request.method).await;
-    Some(write(result_of(context, request).await?, MAX_ANSWER_BYTES).await)
+/// Answers a request or a batch, with the status for HTTP; `None` if the client wants no answer.
+///
+/// Without the box, all methods would be compiled twice: for HTTP and for WebSocket.
+fn answer_incoming(context: &Context, incoming: Incoming) -> Boxed<'_, Option<(StatusCode, Pieces)>> {
+    boxed(async move {
+        match incoming {
+            Incoming::Single(request) => {
+                let _turn = turn(&request.method).await;
+                let answer = write(result_of(context, request).await?, MAX_ANSWER_BYTES).await;
+                Some((status(answer.version, answer.code), answer.text))
+            }
+            Incoming::Batch(requests) => Some((StatusCode::OK, answer_batch(context, requests).await?)),
+        }
+    })
 }
 
-async fn result_of(context: &Arc<Context>, mut request: jsonrpc::Request) -> Option<jsonrpc::Response<Answer>> {
+async fn result_of(context: &Context, mut request: jsonrpc::Request) -> Option<jsonrpc::Response<Answer>> {
     let params = std::mem::take(&mut request.params);
     let result = call(context, &request.method, params).await;
     conclude(context, &request, result)
@@ -481,10 +480,7 @@ fn conclude(
 
 /// Answers the requests of a batch, one after another; `None` if the client wants no answer. Consecutive transactions
 /// are submitted together.
-pub(super) async fn answer_batch(
-    context: &Arc<Context>,
-    requests: Vec<Result<jsonrpc::Request, jsonrpc::Response>>,
-) -> Option<Pieces> {
+async fn answer_batch(context: &Context, requests: Vec<Result<jsonrpc::Request, jsonrpc::Response>>) -> Option<Pieces> {
     let mut list = List::new(MAX_ANSWER_BYTES);
     let mut requests = requests.into_iter().peekable();
     while let Some(request) = requests.next() {
@@ -516,7 +512,7 @@ pub(super) async fn answer_batch(
     list.finish()
 }
 
-async fn answer_group(context: &Arc<Context>, mut group: Vec<jsonrpc::Request>) -> Vec<jsonrpc::Response<Answer>> {
+async fn answer_group(context: &Context, mut group: Vec<jsonrpc::Request>) -> Vec<jsonrpc::Response<Answer>> {
     let params = group.iter_mut().map(|request| std::mem::take(&mut request.params)).collect();
     let results = send_group(context, params).await;
     let answers = group.iter().zip(results);
@@ -524,7 +520,7 @@ async fn answer_group(context: &Arc<Context>, mut group: Vec<jsonrpc::Request>) 
 }
 
 /// Maximum length of an answer in bytes, for all requests of a batch together. The entries of a full mempool have less.
-pub(super) const MAX_ANSWER_BYTES: usize = 256 << 20;
+const MAX_ANSWER_BYTES: usize = 256 << 20;
 
 /// Maximum length of all answers that clients have not read yet, in bytes.
 const MAX_UNREAD_BYTES: usize = 512 << 20;
@@ -537,20 +533,20 @@ const LONG: [&str; 4] = ["getaddresshistory", "getaddressutxos", "getblock", "ge
 static TURNS: Semaphore = Semaphore::const_new(2);
 
 /// Waits until a long answer may be made, and keeps others waiting until the permit is dropped.
-pub(super) async fn turn(method: &str) -> Option<SemaphorePermit<'static>> {
+async fn turn(method: &str) -> Option<SemaphorePermit<'static>> {
     // This cannot fail, because the semaphore is never closed.
     if LONG.contains(&method) { TURNS.acquire().await.ok() } else { None }
 }
 
-pub(super) struct Written {
-    pub(super) version: Version,
-    pub(super) code: Option<i32>,
-    pub(super) text: Pieces,
+struct Written {
+    version: Version,
+    code: Option<i32>,
+    text: Pieces,
     /// Set if the answer did not fit. Then the text is this error.
     too_long: Option<RpcError>,
 }
 
-pub(super) async fn write(answer: jsonrpc::Response<Answer>, max: usize) -> Written {
+async fn write(answer: jsonrpc::Response<Answer>, max: usize) -> Written {
     if matches!(answer.outcome, Err(_) | Ok(Answer::Value(_))) {
         return write_now(&answer, max);
     }
@@ -579,7 +575,7 @@ fn too_long(what: &str, max: usize) -> RpcError {
     RpcError::new(OUT_OF_MEMORY, format!("{what} may have {} MiB: ask for less at once", max >> 20))
 }
 
-pub(super) struct List {
+struct List {
     text: Pieces,
     max: usize,
     /// Why the node does nothing more for this batch.
@@ -587,12 +583,12 @@ pub(super) struct List {
 }
 
 impl List {
-    pub(super) fn new(max: usize) -> Self {
+    fn new(max: usize) -> Self {
         Self { text: Pieces::new(Arc::clone(&ROOM), max), max, full: None }
     }
 
     /// Adds an answer. If it does not fit, it becomes an error, and the list is full.
-    pub(super) async fn add(&mut self, answer: jsonrpc::Response<Answer>) {
+    async fn add(&mut self, answer: jsonrpc::Response<Answer>) {
         let left = self.max.saturating_sub(self.text.length());
         // Short answers always fit, because they may report something that has happened.
         let written = write(answer, left.max(PIECE_BYTES)).await;
@@ -604,12 +600,12 @@ impl List {
         }
     }
 
-    pub(super) fn full(&self) -> Option<RpcError> {
+    fn full(&self) -> Option<RpcError> {
         self.full.clone()
     }
 
     /// The whole list; `None` if there are no answers.
-    pub(super) fn finish(mut self) -> Option<Pieces> {
+    fn finish(mut self) -> Option<Pieces> {
         if self.text.length() == 0 {
             return None;
         }

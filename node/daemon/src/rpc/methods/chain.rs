@@ -142,7 +142,7 @@ pub(crate) async fn body(context: &Context, hash: BlockHash) -> Result<Option<Ar
     if stored.is_some() {
         return Ok(stored);
     }
-    context.ask(move |chain| chain.block(&hash)).await?.map_err(|error| chain_error(&error))
+    context.ask(move |chain| chain.block(&hash)).await?.map_err(chain_error)
 }
 
 /// The undo data of a block, from the store or from the blocks that are not stored yet.
@@ -151,7 +151,7 @@ pub(crate) async fn undo(context: &Context, hash: BlockHash) -> Result<Option<Ar
     if let Some(undo) = stored {
         return Ok(Some(Arc::new(undo)));
     }
-    context.ask(move |chain| chain.undo(&hash)).await?.map_err(|error| chain_error(&error))
+    context.ask(move |chain| chain.undo(&hash)).await?.map_err(chain_error)
 }
 
 pub(super) async fn getblockheader(context: &Context, arguments: &Arguments) -> Result<Value> {
@@ -236,7 +236,7 @@ pub(super) async fn judge(
 ) -> Result<Value> {
     let hash: BlockHash = arguments.required("blockhash")?;
     let outcome = context.node.call(move |core, now| change(&mut core.node, now, &hash)).await?;
-    outcome.map(|_| Value::Null).map_err(|error| chain_error(&error))
+    outcome.map(|_| Value::Null).map_err(chain_error)
 }
 
 pub(super) async fn gettxout(context: &Context, arguments: &Arguments) -> Result<Value> {
@@ -244,7 +244,7 @@ pub(super) async fn gettxout(context: &Context, arguments: &Arguments) -> Result
     let outpoint = OutPoint { txid, index: arguments.required("n")? };
     let include_mempool = arguments.optional("include_mempool")?.unwrap_or(true);
     let found = context.node.call(move |core, _| look_up(core, &outpoint, include_mempool)).await;
-    json_of(&found?.map_err(|error| chain_error(&error))?)
+    json_of(&found?.map_err(chain_error)?)
 }
 
 fn look_up(core: &Core, outpoint: &OutPoint, include_mempool: bool) -> Result<Option<TxOut>, ChainError> {
@@ -412,6 +412,6 @@ async fn rewind_some(context: &Context, mut rewind: Rewind, until: Height, down:
     });
     steps.await?.map_err(|error| match error {
         ChainError::Inconsistent { what } => store_error(StoreError::Damaged { what }),
-        error => chain_error(&error),
+        error => chain_error(error),
     })
 }

@@ -339,7 +339,7 @@ fn refusal(error: &ChainError) -> Result<String> {
         // The text of a rule begins with its ID.
         (ChainError::Rule { error, .. }, Some(rule)) => Ok(format!("{}: {error}", word(rule))),
         (other, Some(rule)) => Ok(format!("{}: {rule}: {other}", word(rule))),
-        (other, None) => Err(chain_error(other)),
+        (other, None) => Err(chain_error(other.clone())),
     }
 }
 
@@ -417,7 +417,7 @@ pub(super) async fn generateblock(context: &Context, arguments: &Arguments) -> R
         block.header.merkle_root = block.merkle_root();
         core.node.chain().check_proposal(&block, now).map(|()| (template, block))
     });
-    let (template, block) = prepared.await?.map_err(|error| chain_error(&error))?;
+    let (template, block) = prepared.await?.map_err(chain_error)?;
     check_effort(&template)?;
     let mut search = Search::new(block, template.target);
     let block = loop {
@@ -510,7 +510,7 @@ fn check_effort(template: &CoreTemplate) -> Result<()> {
 async fn submit(context: &Context, block: Block) -> Result<Option<BlockHash>> {
     let hash = block.hash();
     let fate = context.node.submit_block(Arc::new(block)).await?;
-    let fate = fate.map_err(|error| chain_error(&error))?;
+    let fate = fate.map_err(chain_error)?;
     Ok((fate == BlockFate::Connected).then_some(hash))
 }
 

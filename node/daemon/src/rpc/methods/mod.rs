@@ -7,8 +7,6 @@ pub(crate) mod mining;
 pub(crate) mod network;
 pub(crate) mod transactions;
 
-use std::sync::Arc;
-
 use serde::Serialize;
 use serde_json::Value;
 use tally_node_core::chain::Chain;
@@ -24,10 +22,9 @@ use tally_rpc::methods::Method;
 use super::Context;
 use crate::rpc::Result;
 
-pub(super) async fn call(context: &Arc<Context>, name: &str, params: Params) -> Result<Answer> {
-    let method = Method::find(name).ok_or_else(|| RpcError::method_not_found(name))?;
-    let arguments = Arguments::new(method, params)?;
-    let c = context.as_ref();
+pub(super) async fn call(context: &Context, name: &str, params: Params) -> Result<Answer> {
+    let arguments = arguments_of(name, params)?;
+    let c = context;
     let a = &arguments;
     let value = match name {
         "getbestblockhash" => json_of(&c.node.glance()?.tip.hash),
@@ -82,6 +79,12 @@ pub(super) async fn call(context: &Arc<Context>, name: &str, params: Params) -> 
         _ => Err(RpcError::method_not_found(name)),
     };
     value.map(Answer::Value)
+}
+
+/// Finds a method, and matches the parameters of a request with its own.
+pub(super) fn arguments_of(name: &str, params: Params) -> Result<Arguments> {
+    let method = Method::find(name).ok_or_else(|| RpcError::method_not_found(name))?;
+    Arguments::new(method, params)
 }
 
 #[derive(Serialize)]

@@ -22,13 +22,12 @@ use tally_rpc::jsonrpc;
 use tally_rpc::mempool::{
     EntryFees, FeeEstimate, MempoolChunk, MempoolCluster, MempoolEntry, MempoolInfo, RawMempool, SavedMempool,
 };
-use tally_rpc::methods::Method;
 use tally_rpc::transaction::{
     AcceptVerdict, BaseFee, InputInfo, OutputInfo, SpendInfo, TransactionInfo, TransactionPlace,
 };
 
 use super::chain::{body, no_body, undo, verbosity};
-use super::json_of;
+use super::{arguments_of, json_of};
 use crate::driver::{Core, NodeHandle, Stopped};
 use crate::machine::task::blocking;
 use crate::rpc::{Context, Result, mempool_error, store_error, undecodable, unknown_block};
@@ -424,8 +423,7 @@ async fn send_all(context: &Context, requests: Vec<jsonrpc::Params>) -> Result<V
 }
 
 fn parse(params: jsonrpc::Params) -> Result<Given> {
-    let method = Method::find(SEND_METHOD).ok_or_else(|| RpcError::method_not_found(SEND_METHOD))?;
-    read(&Arguments::new(method, params)?)
+    read(&arguments_of(SEND_METHOD, params)?)
 }
 
 /// Submits a transaction to the node, unless its fee is far too high.
