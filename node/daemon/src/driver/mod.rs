@@ -55,7 +55,7 @@ use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::machine::clock;
-use crate::machine::task::{Packed, unpack};
+use crate::machine::task::{Packed, unpack, until_set};
 use crate::network::{INBOX_EVENTS, Link, PeerEvent, Traffic, Transport, TransportConfig};
 use crate::store::flat::Kind;
 use crate::store::index::NICENESS;
@@ -622,9 +622,7 @@ impl NodeHandle {
     }
 
     pub async fn ended(&self) {
-        let mut ended = self.ended.clone();
-        // An error means that the sender is gone, and so is the thread.
-        let _ = ended.wait_for(|ended| *ended).await;
+        until_set(&mut self.ended.clone()).await;
     }
 }
 

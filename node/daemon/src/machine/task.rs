@@ -6,6 +6,7 @@
 use std::any::Any;
 use std::pin::Pin;
 
+use tokio::sync::watch;
 use tokio::task::{JoinError, spawn_blocking};
 
 use super::CommandError;
@@ -40,4 +41,9 @@ impl From<ThreadEnded> for CommandError {
 pub async fn blocking<R: Send + 'static>(work: impl FnOnce() -> R + Send + 'static) -> Result<R, ThreadEnded> {
     let work: Box<dyn FnOnce() -> Packed + Send> = Box::new(move || Box::new(work()));
     Ok(unpack(spawn_blocking(work).await?))
+}
+
+/// Waits until a flag is true, or until its sender is gone: then the thing that it belongs to has ended.
+pub async fn until_set(flag: &mut watch::Receiver<bool>) {
+    let _ = flag.wait_for(|is_set| *is_set).await;
 }

@@ -38,7 +38,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::driver::{Core, NodeHandle, Stopped};
-use crate::machine::task::boxed;
+use crate::machine::task::{boxed, until_set};
 use crate::machine::{clock, lock, share_descriptors};
 use crate::network::caller;
 
@@ -410,11 +410,6 @@ fn worker(peer: SocketAddr, status: Status) -> StratumWorker {
     }
 }
 
-async fn stopping(stop: &mut watch::Receiver<bool>) {
-    // An error means that the node has ended already.
-    let _ = stop.wait_for(|stop| *stop).await;
-}
-
 /// Accepts connections until the node stops, and then waits until the last one has ended.
 async fn accept_miners(server: Arc<Stratum>, listener: TcpListener, mut stop: watch::Receiver<bool>) {
     let listener = Accepting::new(listener, "miners");
@@ -424,7 +419,7 @@ async fn accept_miners(server: Arc<Stratum>, listener: TcpListener, mut stop: wa
             accepted = listener.next() => accepted,
             // This removes connections that have ended.
             Some(_) = connections.join_next() => continue,
-            () = stopping(&mut stop) => break,
+            () = until_set(&mut stop) => break,
         };
         if let Some(ticket) = server.admit(clock::now(), caller(peer)) {
             connections.spawn(boxed(serve_miner(Arc::clone(&server), stream, ticket, stop.clone())));
@@ -455,7 +450,7 @@ async fn serve_miner(server: Arc<Stratum>, stream: TcpStream, ticket: Ticket, mu
     let connection = Connection { server: &server, ticket: &ticket, queue };
     let reason = tokio::select! {
         served = connection.serve(read) => served.err().unwrap_or(DisconnectReason::Gone),
-        () = stopping(&mut stop) => DisconnectReason::Stopping,
+        () = until_set(&mut stop) => DisconnectReason::Stopping,
         () = ticket.displaced.notified() => DisconnectReason::MadeRoom,
     };
     drop(connection);
@@ -566,7 +561,7 @@ async fn feed_work(server: Arc<Stratum>, mut stop: watch::Receiver<bool>) {
     tokio::select! {
         // This also ends when the node ends.
         _ = feed(&server) => {}
-        () = stopping(&mut stop) => {}
+        () = until_set(&mut stop) => {}
     }
 }
 

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::Transport;
 use super::connection::{self, Line};
 use crate::machine::lock;
-use crate::machine::task::boxed;
+use crate::machine::task::{boxed, until_set};
 
 /// What a node uses QUIC for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -116,7 +116,7 @@ impl QuicPeers {
         // At the start, the node has no peer yet that it could ask.
         if matches!(called, Err(QuicError::NoWay(NoWay::NobodyToAsk))) && !lock(&self.failures).contains_key(&id) {
             let mut has_anchor = self.has_anchor.subscribe();
-            let _ = timeout(FIRST_PEER_PATIENCE, has_anchor.wait_for(|has| *has)).await;
+            let _ = timeout(FIRST_PEER_PATIENCE, until_set(&mut has_anchor)).await;
             called = self.port.call_identity(id).await;
         }
         let mut failures = lock(&self.failures);

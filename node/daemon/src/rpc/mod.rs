@@ -25,7 +25,7 @@ use tokio::sync::watch;
 
 use crate::driver::background::Keeper;
 use crate::driver::{NodeHandle, Stopped};
-use crate::machine::task::{ThreadEnded, blocking};
+use crate::machine::task::{ThreadEnded, blocking, until_set};
 use crate::mining::{MinerStatus, Stratum};
 use crate::network::Transport;
 use crate::store::Store;
@@ -75,9 +75,7 @@ impl Context {
     }
 
     pub async fn stopping(&self) {
-        let mut stop = self.stop.subscribe();
-        // An error means that the sender is gone, and so is the node.
-        let _ = stop.wait_for(|stop| *stop).await;
+        until_set(&mut self.stop.subscribe()).await;
     }
 }
 

@@ -32,7 +32,7 @@ use super::{Bar, start_logging};
 use crate::driver::background::{self, Keeper, restore};
 use crate::driver::onion::{self, OnionConfig};
 use crate::driver::{Driver, DriverError, Kept, NodeHandle};
-use crate::machine::task::{blocking, boxed};
+use crate::machine::task::{blocking, boxed, until_set};
 use crate::machine::{CommandError, LastRun, Replaceable, Result, clock, lock, random_bytes};
 use crate::mining::{Miner, MinerStatus, Stratum};
 use crate::network::quic::UseQuic;
@@ -284,8 +284,7 @@ fn start_quic(process: &Process, sockets: &Sockets, transport: &Transport) {
 fn forward_stop(process: &Process, stop: watch::Sender<bool>) {
     let mut asked = process.stop.subscribe();
     tokio::spawn(boxed(async move {
-        // An error means that the process ends anyway.
-        let _ = asked.wait_for(|asked| *asked).await;
+        until_set(&mut asked).await;
         stop.send_replace(true);
     }));
 }

@@ -30,7 +30,7 @@ use crate::commands::Bar;
 use crate::commands::config::{Config, Location};
 use crate::commands::store::{has_second, open_store, refuse_to_change_engine};
 use crate::driver::{Driver, NodeHandle, Stopped};
-use crate::machine::task::{blocking, boxed};
+use crate::machine::task::{blocking, boxed, until_set};
 use crate::machine::{CommandError, Result, clock};
 use crate::network::connection::open_key;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
@@ -147,7 +147,7 @@ async fn verify(
         }
         tokio::select! {
             () = sleep(PAUSE) => {}
-            _ = stop.wait_for(|stop| *stop) => break None,
+            () = until_set(&mut stop) => break None,
         }
     };
     handle.stop().await;
