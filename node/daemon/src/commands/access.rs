@@ -9,7 +9,7 @@ use clap::Args;
 use tally_primitives::text;
 use tally_process::{files, lines};
 use tally_rpc::methods::METHODS;
-use tally_rpc::rights::{Rights, RightsError};
+use tally_rpc::rights::Rights;
 use tally_rpc::token::{self, Claims, KEY_BYTES, TOKEN_KEY_FILE, TokenKey, parse_time};
 use tally_tls::certificate::CertificateFiles;
 
@@ -36,7 +36,7 @@ pub struct UserArgs {
     /// The user's name
     pub name: String,
     /// What the user may call: read, wallet, mining, all, pages, or names of methods with commas between
-    #[arg(long, value_name = "WORDS", default_value = "all", value_parser = rights)]
+    #[arg(long, value_name = "WORDS", default_value = "all")]
     pub methods: Rights,
     /// Ask for a password instead of making one; without a terminal, read it from standard input
     #[arg(long)]
@@ -44,10 +44,6 @@ pub struct UserArgs {
     /// Let the user log in with the certificate in this file; without the file, make it for the user
     #[arg(long, value_name = "FILE", conflicts_with = "ask")]
     pub certificate: Option<PathBuf>,
-}
-
-fn rights(text: &str) -> Result<Rights, RightsError> {
-    text.parse()
 }
 
 /// A password that is made has 144 random bits: nobody can guess it, even with its hash.
@@ -134,7 +130,7 @@ pub struct TokenArgs {
     #[arg(long = "for", value_name = "TIME", default_value = "8h", value_parser = parse_time)]
     pub valid_for: u32,
     /// What it allows: read, wallet, mining, all, pages, or names of methods with commas between
-    #[arg(long, value_name = "WORDS", default_value = "read", value_parser = rights)]
+    #[arg(long, value_name = "WORDS", default_value = "read")]
     pub methods: Rights,
     /// Who uses it; messages to them and the log show this name
     #[arg(long, value_name = "NAME", default_value = "guest")]
@@ -174,7 +170,7 @@ pub fn token(args: &TokenArgs) -> Result<()> {
 }
 
 /// The key of this node, or a new one if `is_valid` refuses its text.
-fn open_key(path: &Path, is_valid: impl Fn(&str) -> bool) -> Result<TokenKey> {
+fn open_key(path: &Path, is_valid: fn(&str) -> bool) -> Result<TokenKey> {
     let new = TokenKey::new(random_bytes::<KEY_BYTES>()?).to_file();
     let failed = |error| CommandError::failure(format!("cannot use {}: {error}", path.display()));
     let text = files::shared_secret(path, &new, is_valid).map_err(failed)?;

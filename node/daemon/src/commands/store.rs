@@ -31,14 +31,14 @@ use crate::store::{OpenError, Opened, Store, StoreConfig};
 
 /// Opens the store, and connects the blocks that it has not connected: the newest if a node was killed, or all if its
 /// index was lost or damaged. In between it asks `go_on` whether to continue.
-pub fn open_store(location: &Location, bar: &Bar, go_on: impl Fn() -> bool) -> Result<Store> {
+pub fn open_store(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<Store> {
     let store = open_logged(location)?.store;
     connect_blocks(&store, location, bar, go_on)?;
     Ok(store)
 }
 
 /// As [`open_store`], for a node. After a kill, it connects the blocks while it runs and answers.
-pub fn open_store_to_run(location: &Location, bar: &Bar, go_on: impl Fn() -> bool) -> Result<Store> {
+pub fn open_store_to_run(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<Store> {
     let opened = open_logged(location)?;
     if opened.rebuild.is_some() && !opened.interrupted {
         let CaughtUp { blocks, unusable, tip } = connect_blocks(&opened.store, location, bar, go_on)?;
@@ -62,7 +62,7 @@ fn open_logged(location: &Location) -> Result<Opened> {
     Ok(opened)
 }
 
-pub fn connect_blocks(store: &Store, location: &Location, bar: &Bar, go_on: impl Fn() -> bool) -> Result<CaughtUp> {
+pub fn connect_blocks(store: &Store, location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<CaughtUp> {
     let outcome = store.catch_up(&location.params, |done, total| {
         bar.set("connecting blocks", done, total);
         if go_on() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
@@ -376,7 +376,7 @@ pub fn reindex(args: &ReindexArgs) -> Result<()> {
     refuse_to_lose_coins(config)?;
     refuse_to_lose_blocks(config, &bar)?;
     let opened = Store::open_for_reindex(config)?;
-    let CaughtUp { blocks, unusable, tip } = connect_blocks(&opened.store, &location, &bar, || true)?;
+    let CaughtUp { blocks, unusable, tip } = connect_blocks(&opened.store, &location, &bar, &|| true)?;
     let seconds = begun.elapsed().as_secs_f64();
     let outcome = Reindexed { blocks, unusable, height: tip.height, tip: tip.hash, seconds };
     if args.json {
@@ -483,7 +483,7 @@ fn write(args: &SnapshotWriteArgs) -> Result<()> {
     if Store::inspect(config)?.is_some() {
         refuse_to_lose_coins(config)?;
     }
-    let store = open_store(&location, &bar, || true)?;
+    let store = open_store(&location, &bar, &|| true)?;
     let mut progress = |done, total| bar.set("writing coins", done, total);
     let outcome = snapshot::write(&store, &args.file, args.depth, &mut progress);
     bar.clear();

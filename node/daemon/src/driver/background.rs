@@ -137,7 +137,7 @@ impl Keeper {
     async fn save_mempool(&self, written: &mut Option<WorkStamp>) -> Result<PathBuf, KeepError> {
         let path = self.directory.join(MEMPOOL_FILE);
         let stamp = *self.node.work().borrow();
-        let writer = self.write_pool(&path, |_| ()).await?;
+        let writer = self.write_pool(&path, &mut |_| ()).await?;
         write_at(&path, move |_| writer.finish()).await?;
         *written = Some(stamp);
         Ok(path)
@@ -148,8 +148,8 @@ impl Keeper {
     async fn add_news(&self) -> Result<PathBuf, KeepError> {
         let path = self.directory.join(MEMPOOL_FILE);
         let (genesis, mut ids) = (self.genesis, BTreeSet::new());
-        let note = |page: &[KeptTransaction]| ids.extend(page.iter().map(|kept| kept.transaction.wtxid()));
-        let writer = self.write_pool(&path, note).await?;
+        let mut note = |page: &[KeptTransaction]| ids.extend(page.iter().map(|kept| kept.transaction.wtxid()));
+        let writer = self.write_pool(&path, &mut note).await?;
         write_at(&path, move |path| writer.finish_with_old(path, genesis, &ids)).await?;
         Ok(path)
     }
@@ -158,7 +158,7 @@ impl Keeper {
     async fn write_pool(
         &self,
         path: &Path,
-        mut look: impl FnMut(&[KeptTransaction]) + Send,
+        look: &mut (dyn FnMut(&[KeptTransaction]) + Send),
     ) -> Result<MempoolWriter, KeepError> {
         let genesis = self.genesis;
         let mut writer = write_at(path, move |path| MempoolWriter::create(path, genesis)).await?;

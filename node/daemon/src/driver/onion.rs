@@ -144,7 +144,7 @@ fn read_key(directory: &Path) -> Result<Option<String>, OnionError> {
         let path = directory.join(ONION_KEY_FILE);
         OnionError::Key { reason: format!("{}: {reason}; remove it to get a new address", path.display()) }
     };
-    match machine::read_checked(directory, ONION_KEY_FILE, is_key) {
+    match machine::read_checked(directory, ONION_KEY_FILE, &is_key) {
         Ok(Some(text)) if is_key(&text) => Ok(Some(text.trim_end().to_owned())),
         Ok(_) => Err(wrong("it has no key in it".to_owned())),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),

@@ -138,14 +138,14 @@ pub struct CommandError {
 
 impl CommandError {
     pub fn failure(message: impl Display) -> Self {
-        Self::new(exit_code::FAILURE, message)
+        Self::new(exit_code::FAILURE, &message)
     }
 
     pub fn usage(message: impl Display) -> Self {
-        Self::new(exit_code::USAGE, message)
+        Self::new(exit_code::USAGE, &message)
     }
 
-    pub fn new(code: u8, message: impl Display) -> Self {
+    pub fn new(code: u8, message: &dyn Display) -> Self {
         Self { message: shortened(one_line(message.to_string().trim())), hint: None, code }
     }
 
@@ -268,7 +268,7 @@ pub fn open_checked(bytes: &[u8]) -> Opened {
 /// Reads a file of a data directory. Writes it again if it was repaired, or if it has no checksum yet and `accept` is
 /// true for its text.
 /// If it cannot be written, that is only logged.
-pub fn read_checked(directory: &Path, name: &str, accept: impl Fn(&str) -> bool) -> std::io::Result<Option<String>> {
+pub fn read_checked(directory: &Path, name: &str, accept: &dyn Fn(&str) -> bool) -> io::Result<Option<String>> {
     let path = directory.join(name);
     let opened = open_checked(&std::fs::read(&path)?);
     let text = match opened {
@@ -376,7 +376,7 @@ fn report_refusal(path: &Path, what: &str, error: io::Error) -> io::Error {
 fn read_bans(directory: &Path) -> io::Result<Vec<Ban>> {
     let path = directory.join(BANS_FILE);
     let bans_of = |text: &str| serde_json::from_str::<Vec<Ban>>(text);
-    let text = match read_checked(directory, BANS_FILE, |text| bans_of(text).is_ok()) {
+    let text = match read_checked(directory, BANS_FILE, &|text| bans_of(text).is_ok()) {
         Ok(text) => text,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) if is_refusal(&error) => return Err(report_refusal(&path, "the list of bans", error)),

@@ -537,7 +537,7 @@ pub fn open_key(directory: &Path) -> Result<NodeKey, CommandError> {
         let mut private = [0; KEY_BYTES];
         hex::decode_to_slice(text.trim(), &mut private).is_ok().then_some(private)
     };
-    let text = match machine::read_checked(directory, KEY_FILE, |text| private_of(text).is_some()) {
+    let text = match machine::read_checked(directory, KEY_FILE, &|text| private_of(text).is_some()) {
         Ok(text) => text,
         Err(error) if error.kind() == ErrorKind::NotFound => {
             let key = NodeKey::generate().map_err(CommandError::failure)?;

@@ -84,32 +84,30 @@ impl Proxy {
             None => (address.to_string(), ADDRESS_PATIENCE),
         };
         let hint = if target.contains(".onion:") { "; at first, Tor may need two minutes for this" } else { "" };
-        self.report(address, Progress::Calling, || format!("calling {target} through the proxy{hint}"));
+        self.report(address, Progress::Calling, &format!("calling {target} through the proxy{hint}"));
         let connected = self.address.connect(&target, patience).await;
         match &connected {
             Err(error) if error.is_general() => self.report_trouble(Some(error)),
             Err(error) => {
                 self.report_trouble(None);
-                self.report(address, Progress::Failed, || {
-                    format!("cannot reach {target}, and will try again: {error}")
-                });
+                self.report(address, Progress::Failed, &format!("cannot reach {target}, and will try again: {error}"));
             }
             Ok(_) => {
                 self.report_trouble(None);
-                self.report(address, Progress::Reached, || format!("the proxy has reached {target}"));
+                self.report(address, Progress::Reached, &format!("the proxy has reached {target}"));
             }
         }
         Ok(connected?)
     }
 
     /// Logs how the calls to a host go, if that has changed.
-    fn report(&self, address: SocketAddr, progress: Progress, text: impl FnOnce() -> String) {
+    fn report(&self, address: SocketAddr, progress: Progress, text: &str) {
         let mut hosts = lock(&self.hosts);
         let Some(shown) = hosts.get_mut(&address).and_then(|host| host.shown.as_mut()) else { return };
         let is_next_try = progress == Progress::Calling && *shown != Progress::Nothing;
         if *shown != progress && !is_next_try {
             *shown = progress;
-            tracing::info!("{}", text());
+            tracing::info!("{text}");
         }
     }
 

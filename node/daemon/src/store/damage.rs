@@ -122,15 +122,15 @@ impl Store {
     }
 
     /// Reads every block and its undo data. `progress` receives the number of records that are done, and of all.
-    pub fn check_bodies(&self, progress: impl FnMut(u64, u64)) -> Result<u64> {
-        self.read_bodies(progress, |_, _, error| Err(error.into()))
+    pub fn check_bodies(&self, mut progress: impl FnMut(u64, u64)) -> Result<u64> {
+        self.read_bodies(&mut progress, &mut |_, _, error| Err(error.into()))
     }
 
     /// The same, where `failed` decides whether an unreadable record ends the check.
-    pub fn read_bodies(
+    fn read_bodies(
         &self,
-        mut progress: impl FnMut(u64, u64),
-        mut failed: impl FnMut(Kind, &BlockHash, FlatError) -> Result<()>,
+        progress: &mut dyn FnMut(u64, u64),
+        failed: &mut dyn FnMut(Kind, &BlockHash, FlatError) -> Result<()>,
     ) -> Result<u64> {
         let inner = self.inner.as_ref();
         let mut places = Vec::new();
@@ -184,9 +184,9 @@ impl Store {
 
     /// Reads every record of the flat files, and removes the damaged ones from the index. The next start finds them
     /// missing, and repairs them. Returns the number of good records, and the errors of the others.
-    pub fn drop_damaged(&self, progress: impl FnMut(u64, u64)) -> Result<(u64, Vec<FlatError>)> {
+    pub fn drop_damaged(&self, mut progress: impl FnMut(u64, u64)) -> Result<(u64, Vec<FlatError>)> {
         let (mut batch, mut lost) = (IndexBatch::default(), Vec::new());
-        let read = self.read_bodies(progress, |kind, hash, error| {
+        let read = self.read_bodies(&mut progress, &mut |kind, hash, error| {
             if !matches!(error, FlatError::Damaged { .. }) {
                 return Err(error.into());
             }
@@ -215,9 +215,9 @@ impl Store {
     }
 
     /// The same, and blocks of the active chain that are damaged in the files. Reads all of them.
-    pub fn unreadable_blocks(&self, progress: impl FnMut(u64, u64)) -> Result<Vec<(Height, BlockHash)>> {
+    pub fn unreadable_blocks(&self, mut progress: impl FnMut(u64, u64)) -> Result<Vec<(Height, BlockHash)>> {
         let mut unreadable = self.missing_blocks()?;
-        self.read_bodies(progress, |kind, hash, error| {
+        self.read_bodies(&mut progress, &mut |kind, hash, error| {
             if !matches!(error, FlatError::Damaged { .. }) {
                 return Err(error.into());
             }

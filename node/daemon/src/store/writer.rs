@@ -524,24 +524,19 @@ impl StoreWriter {
         *lock(&store.inner.progress) = Progress { delay, ..Progress::default() };
         // From here, dropping the writer also ends threads that have started.
         let mut writer = Self { store, threads: Vec::new() };
-        writer.spawn("sync", &failed, |store| work(store, Progress::next_sync))?;
-        writer.spawn("store", &failed, move |store| {
-            be_less_urgent(niceness);
-            work(store, Progress::next_flush)
-        })?;
+        writer.spawn("sync", &failed, Progress::next_sync, None)?;
+        writer.spawn("store", &failed, Progress::next_flush, Some(niceness))?;
         Ok((writer, failure))
     }
 
-    fn spawn(
-        &mut self,
-        name: &str,
-        failed: &Failure,
-        work: impl FnOnce(&Store) -> Result<()> + Send + 'static,
-    ) -> std::io::Result<()> {
+    fn spawn(&mut self, name: &str, failed: &Failure, next: Next, niceness: Option<i32>) -> std::io::Result<()> {
         let (store, failed) = (self.store.clone(), Arc::clone(failed));
         let thread = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
             let mut guard = FailUnlessDone { inner: &store.inner, done: false };
-            match work(&store) {
+            if let Some(niceness) = niceness {
+                be_less_urgent(niceness);
+            }
+            match work(&store, next) {
                 Ok(()) => guard.done = true,
                 Err(error) => {
                     let first = lock(&failed).take();

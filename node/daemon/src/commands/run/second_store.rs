@@ -111,7 +111,7 @@ async fn verify(
     let location = second(&config.location);
     let (params, data_dir) = (Arc::clone(&location.params), location.data_dir().to_owned());
     let stopping = stop.clone();
-    let opening = blocking(move || open_store(&location, &Bar::new(true), || !*stopping.borrow()));
+    let opening = blocking(move || open_store(&location, &Bar::new(true), &|| !*stopping.borrow()));
     let store = opening.await.map_err(CommandError::failure)??;
     let node_config = NodeConfig {
         relay: RelayPolicy { max_bytes: MEMPOOL_BYTES, ..RelayPolicy::default() },
@@ -238,7 +238,7 @@ pub fn clean_up(data_dir: &Path) {
 
 /// Before a node starts: replaces the first store by the second, if there is a verdict, or if the first one cannot be
 /// used.
-pub fn take_over_if_due(location: &Location, bar: &Bar, go_on: impl Fn() -> bool) -> Result<()> {
+pub fn take_over_if_due(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<()> {
     let data_dir = location.data_dir();
     refuse_foreign_files(data_dir)?;
     let is_decided = data_dir.join(DIRECTORY).join(VERDICT_FILE).exists();
@@ -257,7 +257,7 @@ pub fn take_over_if_due(location: &Location, bar: &Bar, go_on: impl Fn() -> bool
 
 /// Replaces the first store, which must not be open, by the second. A kill at any step is harmless: the next start
 /// continues.
-pub fn take_over(location: &Location, bar: &Bar, go_on: impl Fn() -> bool) -> Result<()> {
+pub fn take_over(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<()> {
     let data_dir = location.data_dir();
     let second = second(location);
     let verdict_file = second.data_dir().join(VERDICT_FILE);

@@ -198,8 +198,8 @@ async fn open(config: &Config, bar: &Bar, stop: &watch::Receiver<bool>) -> Resul
     blocking(move || {
         let go_on = || !*stop.borrow();
         close_data_dir(&config)?;
-        second_store::take_over_if_due(&config.location, &bar, go_on)?;
-        open_store_to_run(&config.location, &bar, go_on)
+        second_store::take_over_if_due(&config.location, &bar, &go_on)?;
+        open_store_to_run(&config.location, &bar, &go_on)
     })
     .await?
 }

@@ -410,17 +410,24 @@ fn guarded_by<T, E: Display>(call: impl FnOnce() -> Result<T, E>, judge: impl Fn
     // After a panic the index is dropped, so nothing uses what the closure may have left half changed.
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(Ok(value)) => Ok(value),
-        Ok(Err(error)) => Err(match judge(&error) {
-            Cause::Refusal => refused(&error),
-            Cause::Stopped => IndexError::Stopped { reason: error.to_string() },
-            Cause::Damage => IndexError::Engine { reason: error.to_string() },
-        }),
-        Err(panic) => {
-            let reason = panic_text(panic.as_ref());
-            // Some engines panic if the system refuses, for example a thread.
-            Err(if is_refusal_text(&reason) { refused(&reason) } else { IndexError::Panicked { reason } })
-        }
+        Ok(Err(error)) => Err(error_of(judge(&error), &error)),
+        Err(panic) => Err(error_of_panic(panic.as_ref())),
     }
+}
+
+fn error_of(cause: Cause, error: &dyn Display) -> IndexError {
+    match cause {
+        Cause::Refusal => refused(error),
+        Cause::Stopped => IndexError::Stopped { reason: error.to_string() },
+        Cause::Damage => IndexError::Engine { reason: error.to_string() },
+    }
+}
+
+fn error_of_panic(panic: &(dyn Any + Send)) -> IndexError {
+    let text = panic.downcast_ref::<&str>().copied().or(panic.downcast_ref::<String>().map(String::as_str));
+    let reason = text.unwrap_or("no message").to_owned();
+    // Some engines panic if the system refuses, for example a thread.
+    if is_refusal_text(&reason) { refused(&reason) } else { IndexError::Panicked { reason } }
 }
 
 fn refused(reason: &dyn Display) -> IndexError {
@@ -437,12 +444,6 @@ fn drop_guarded(call: impl FnOnce()) {
     if let Err(error) = outcome {
         tracing::warn!(%error, "cannot close the index cleanly");
     }
-}
-
-fn panic_text(panic: &(dyn Any + Send)) -> String {
-    let text =
-        panic.downcast_ref::<&str>().map(|text| (*text).to_owned()).or_else(|| panic.downcast_ref::<String>().cloned());
-    text.unwrap_or_else(|| "no message".to_owned())
 }
 
 fn io_error(action: &'static str, path: &Path, source: io::Error) -> IndexError {
