@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::{Arc, Weak};
 
-use tally_node_core::chain::store::{BlockStatus, BlockUndo, ChangeSet, CoinStats, IndexRecord, StoreError};
+use tally_node_core::chain::store::{BlockStatus, BlockUndo, ChangeSet, CoinStats, IndexRecord};
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::transaction::{Coin, OutPoint};
@@ -17,7 +17,7 @@ use tally_primitives::units::Height;
 use super::flat::{FlatError, Kind, Place};
 use super::index::{IndexBatch, Table};
 use super::records::{self, HistoryRow, Meta, TransactionPlace};
-use super::{Inner, Result, Store};
+use super::{Inner, Result, Store, damaged};
 use crate::machine::lock;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -152,10 +152,6 @@ impl Store {
         }
         Ok(total)
     }
-}
-
-fn damaged(what: &str) -> StoreError {
-    StoreError::Damaged { what: what.to_owned() }
 }
 
 /// Reports that the driver has not taken yet.

@@ -145,9 +145,9 @@ pub fn refuse_foreign_files(directory: &Path) -> Result<(), OpenError> {
     }
 }
 
-pub fn holds_chain(directory: &Path, genesis: BlockHash) -> bool {
-    let text = fs::read_to_string(directory.join(GENESIS_FILE)).unwrap_or_default();
-    text.trim().parse::<BlockHash>().is_ok_and(|found| found == genesis)
+/// The chain that a data directory belongs to, if its genesis file says that.
+pub fn genesis_in(directory: &Path) -> Option<BlockHash> {
+    fs::read_to_string(directory.join(GENESIS_FILE)).ok()?.trim().parse().ok()
 }
 
 /// Whether a directory belongs to a node. One sign is enough, because the others may be damaged or deleted: the genesis

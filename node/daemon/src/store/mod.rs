@@ -248,8 +248,12 @@ impl Inner {
     }
 }
 
+fn damaged(what: &str) -> StoreError {
+    StoreError::Damaged { what: what.to_owned() }
+}
+
 fn damaged_body(what: &str, hash: &BlockHash, error: &encode::DecodeError) -> StoreError {
-    StoreError::Damaged { what: format!("the {what} of {hash} does not decode: {error}") }
+    damaged(&format!("the {what} of {hash} does not decode: {error}"))
 }
 
 /// Size of all files in a directory and its subdirectories; 0 if it cannot be read.

@@ -10,7 +10,7 @@ use tally_primitives::units::{Amount, Height};
 
 use super::index::{Range, Table, end_of};
 use super::records::{self, HistoryRow, Meta, TransactionPlace};
-use super::{Inner, Result, Store};
+use super::{Inner, Result, Store, damaged};
 
 /// What transactions did to a lock, with their places in the chain.
 type Rows = Vec<(TransactionPlace, HistoryRow)>;
@@ -127,10 +127,8 @@ impl View<'_> {
         outpoints.truncate(max);
         let mut coins = Vec::with_capacity(outpoints.len());
         for outpoint in outpoints {
-            let coin = self.coin(&outpoint)?.ok_or_else(|| StoreError::Damaged {
-                what: format!("the coin {outpoint} has a row by lock, but is missing"),
-            })?;
-            coins.push((outpoint, coin));
+            let missing = || damaged(&format!("the coin {outpoint} has a row by lock, but is missing"));
+            coins.push((outpoint, self.coin(&outpoint)?.ok_or_else(missing)?));
         }
         Ok((coins, more))
     }
@@ -205,7 +203,7 @@ impl View<'_> {
 }
 
 fn odd_key(table: Table, key: &[u8]) -> StoreError {
-    StoreError::Damaged { what: format!("key {} of the index's table {:?} is invalid", hex::encode(key), table.name()) }
+    damaged(&format!("key {} of the index's table {:?} is invalid", hex::encode(key), table.name()))
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ use tally_primitives::units::{Amount, Height};
 use super::flat::{Kind, Position};
 use super::index::{IndexBatch, IndexStore, Table};
 use super::writer::Move;
-use super::{Inner, Result};
+use super::{Inner, Result, damaged};
 
 /// The version of the index's format. An index of another version is dropped and rebuilt.
 pub const INDEX_VERSION: u32 = 4;
@@ -88,10 +88,8 @@ pub struct TransactionPlace {
 }
 
 /// The checksum does not match, or the content cannot be decoded.
-fn damaged(table: Table, key: &[u8]) -> StoreError {
-    StoreError::Damaged {
-        what: format!("record {} of the index's table {:?} is damaged", hex::encode(key), table.name()),
-    }
+fn damaged_record(table: Table, key: &[u8]) -> StoreError {
+    damaged(&format!("record {} of the index's table {:?} is damaged", hex::encode(key), table.name()))
 }
 
 fn checksum(table: Table, key: &[u8], content: &[u8]) -> [u8; CHECKSUM_SIZE] {
@@ -110,11 +108,11 @@ fn seal<T: Serialize>(table: Table, key: &[u8], content: &T, bytes: &mut Vec<u8>
 
 /// The content of a record's value, if the checksum matches.
 pub fn open<T: DeserializeOwned>(table: Table, key: &[u8], value: &[u8]) -> Result<T> {
-    let (content, sum) = value.split_last_chunk().ok_or_else(|| damaged(table, key))?;
+    let (content, sum) = value.split_last_chunk().ok_or_else(|| damaged_record(table, key))?;
     if checksum(table, key, content) != *sum {
-        return Err(damaged(table, key));
+        return Err(damaged_record(table, key));
     }
-    encode::decode(content, content.len()).map_err(|_| damaged(table, key))
+    encode::decode(content, content.len()).map_err(|_| damaged_record(table, key))
 }
 
 pub fn read<T: DeserializeOwned>(index: &dyn IndexStore, table: Table, key: &[u8]) -> Result<Option<T>> {
@@ -190,7 +188,6 @@ pub fn history_place(key: &[u8]) -> Option<TransactionPlace> {
 /// coins.
 pub(super) fn write_block_rows(batch: &mut IndexBatch, store: &Inner, step: &Move) -> Result<()> {
     let hash = &step.hash;
-    let damaged = |what: &str| StoreError::Damaged { what: what.to_owned() };
     let missing = |what: &str| damaged(&format!("the {what} of block {hash} is not in the store"));
     let block = match &step.block {
         Some(block) => Arc::clone(block),

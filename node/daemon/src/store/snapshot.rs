@@ -23,13 +23,13 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height, Timestamp};
 use tally_process::files::sync_name;
 
-use super::Store;
 use super::directory::{INDEX_DIRECTORY, is_empty};
 use super::flat::{FlatError, Kind};
 use super::index::{IndexBatch, Table};
 use super::open::{OpenError, StoreConfig};
 use super::query::View;
 use super::records::{self, Meta, Rebuilding, SnapshotBase};
+use super::{Store, damaged};
 
 type Result<T, E = SnapshotError> = std::result::Result<T, E>;
 
@@ -99,7 +99,7 @@ pub fn write(store: &Store, path: &Path, depth: u32, progress: Progress<'_>) -> 
     let meta = store.meta();
     let view = store.view();
     let tip = meta.tip.ok_or(SnapshotError::TooShort { height: Height::GENESIS, depth })?;
-    let top = height_of(&view, &tip)?;
+    let top = header(&view, &tip)?.height;
     let height = top.checked_sub_blocks(depth).ok_or(SnapshotError::TooShort { height: top, depth })?;
     let (mut older, mut stats) = (Older::new(), meta.stats);
     walk_back(store, &view, height..=top, &mut stats, |outpoint, coin| {
@@ -128,7 +128,7 @@ pub fn coins_at(store: &Store, height: Height) -> Result<(BlockHash, SetDigest)>
     let (meta, view) = consistent_view(store);
     let too_short = |top| SnapshotError::TooShort { height: top, depth: height.get() };
     let tip = meta.tip.ok_or(too_short(Height::GENESIS))?;
-    let top = height_of(&view, &tip)?;
+    let top = header(&view, &tip)?.height;
     if top < height {
         return Err(too_short(top));
     }
@@ -189,8 +189,7 @@ fn write_headers(view: &View<'_>, file: &mut ChunkWriter, height: Height) -> Res
         let mut chunk = Vec::with_capacity(part.len() * Header::SIZE);
         for at in part {
             let hash = active(view, Height::new(*at))?;
-            let record = view.header(&hash)?.ok_or_else(|| damaged(format!("block {hash} has no header")))?;
-            chunk.extend_from_slice(&record.header.to_bytes());
+            chunk.extend_from_slice(&header(view, &hash)?.header.to_bytes());
         }
         file.put(HEADERS, &chunk)?;
     }
@@ -242,16 +241,11 @@ fn write_coins(view: &View<'_>, older: Older, mut chunks: CoinChunks<'_, '_>) ->
 }
 
 fn active(view: &View<'_>, height: Height) -> Result<BlockHash> {
-    Ok(view.active(height)?.ok_or_else(|| damaged(format!("the chain has no block at height {height}")))?)
+    Ok(view.active(height)?.ok_or_else(|| damaged(&format!("the chain has no block at height {height}")))?)
 }
 
-fn height_of(view: &View<'_>, hash: &BlockHash) -> Result<Height> {
-    let record = view.header(hash)?.ok_or_else(|| damaged(format!("block {hash} has no header")))?;
-    Ok(record.height)
-}
-
-fn damaged(what: String) -> StoreError {
-    StoreError::Damaged { what }
+fn header(view: &View<'_>, hash: &BlockHash) -> Result<IndexRecord> {
+    Ok(view.header(hash)?.ok_or_else(|| damaged(&format!("block {hash} has no header")))?)
 }
 
 /// Fills an empty data directory with the coins from a file. If `expect` is given, the coins must have this digest.

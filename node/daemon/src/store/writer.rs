@@ -121,10 +121,6 @@ struct Log {
 }
 
 impl Buffer {
-    pub fn since(&self) -> Option<Instant> {
-        self.since
-    }
-
     pub fn bytes(&self) -> usize {
         self.coins.len() * COIN_BYTES + self.log.transactions * TRANSACTION_BYTES
     }
@@ -645,7 +641,7 @@ impl Inner {
         // index was lost.
         let is_first = self.read_meta().tip.is_none();
         let buffers = lock(&self.buffers);
-        let since = buffers.current.since();
+        let since = buffers.current.since;
         since.is_some_and(|since| is_first || since.elapsed() >= FLUSH_INTERVAL) || self.is_full(&buffers.current)
     }
 

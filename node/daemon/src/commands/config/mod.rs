@@ -45,7 +45,7 @@ use crate::network::proxy::Proxy;
 use crate::network::quic::UseQuic;
 use crate::rpc::access::accounts::{Account, AccountError};
 use crate::store::StoreConfig;
-use crate::store::directory::{GENESIS_FILE, holds_chain};
+use crate::store::directory::genesis_in;
 use file::{ConfigFile, MAX_CONFIG_BYTES};
 use settings::{LocationArgs, RunArgs, Settings, StoreArgs};
 
@@ -448,7 +448,6 @@ fn confusions(Location { params, store }: &Location, network_file: &Path) -> Vec
     if Params::by_name(&network_file.display().to_string()).is_some() {
         return Vec::new();
     }
-    let genesis_in = |directory: &Path| fs::read_to_string(directory.join(GENESIS_FILE)).ok()?.trim().parse().ok();
     if let Some(spelling) = genesis_in(&store.directory).and_then(|found| twins::explain_spelling(params, found)) {
         return vec![format!("the chain in {} is of another network: {spelling}", store.directory.display())];
     }
@@ -462,7 +461,7 @@ fn chain_beside(data_dir: &Path, params: &Params) -> Option<String> {
     let usual = default_data_dir(params).ok().filter(|usual| is_same(usual, data_dir))?;
     let others = fs::read_dir(usual.parent()?).ok()?.flatten().map(|entry| entry.path());
     let genesis = params.genesis_hash();
-    let twin = others.filter(|other| *other != usual && holds_chain(other, genesis)).min()?;
+    let twin = others.filter(|other| *other != usual && genesis_in(other) == Some(genesis)).min()?;
     Some(twins::twin_warning(&params.name, &format!("the chain in {}", twin.display())))
 }
 
@@ -504,7 +503,7 @@ fn beside_or_elsewhere(file: &ConfigFile, params: &Params, usual: PathBuf, notic
         return usual;
     }
     let genesis = params.genesis_hash();
-    if holds_chain(&usual, genesis) && !holds_chain(&wanted, genesis) {
+    if genesis_in(&usual) == Some(genesis) && genesis_in(&wanted) != Some(genesis) {
         let place = file.place_of(key).unwrap_or_else(|| key.to_owned());
         notices.push(format!(
             "{place} is ignored, because the chain is already in {usual}; to use {wanted}, stop the node and move everything but {CONFIG_FILE} there",

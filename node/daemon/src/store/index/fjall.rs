@@ -29,12 +29,12 @@ use fjall::config::{
     PinningPolicy,
 };
 use fjall::{AbstractTree, CompressionType, Database, Keyspace, KeyspaceCreateOptions, PersistMode};
-use tally_process::system::{be_less_urgent, sync_directory};
+use tally_process::system::be_less_urgent;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::{
     Cause, IndexBatch, IndexError, IndexStore, NICENESS, Range, Result, Table, Visitor, drop_guarded, guarded,
-    guarded_by, io_error, prefixed, read_error, without_table,
+    guarded_by, io_error, prefixed, read_error, sync_with_parent, without_table,
 };
 use crate::machine::{self, failpoint, lock};
 
@@ -112,9 +112,7 @@ impl FjallIndex {
         write_all(&mut overlay, &replayed.writes);
         let overlay_bytes = replayed.writes.bytes();
         if is_new {
-            sync_directory(directory)
-                .and_then(|()| sync_directory(directory.parent().unwrap_or(directory)))
-                .map_err(|source| io_error("syncing", directory, source))?;
+            sync_with_parent(directory)?;
         }
         Ok(Self {
             tables: Some(tables),

@@ -23,6 +23,7 @@ use std::sync::{Arc, Mutex};
 use std::{fmt, io};
 
 use serde::Deserialize;
+use tally_process::system::sync_directory;
 
 use self::fjall::{FjallIndex, Limits};
 use self::redb::{FILE, RedbIndex};
@@ -444,6 +445,13 @@ fn drop_guarded(call: impl FnOnce()) {
     if let Err(error) = outcome {
         tracing::warn!(%error, "cannot close the index cleanly");
     }
+}
+
+/// Makes the names in a directory durable, and its own name.
+fn sync_with_parent(directory: &Path) -> Result<()> {
+    sync_directory(directory)
+        .and_then(|()| sync_directory(directory.parent().unwrap_or(directory)))
+        .map_err(|source| io_error("syncing", directory, source))
 }
 
 fn io_error(action: &'static str, path: &Path, source: io::Error) -> IndexError {

@@ -13,11 +13,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{PoisonError, RwLock};
 
 use redb::{Database, ReadOnlyTable, ReadableDatabase, TableDefinition, WriteTransaction};
-use tally_process::system::sync_directory;
 
 use super::{
     Cause, IndexBatch, IndexError, IndexStore, Range, Result, Table, Visitor, drop_guarded, guarded_by, io_error,
-    prefixed, without_table,
+    prefixed, sync_with_parent, without_table,
 };
 use crate::machine::failpoint;
 
@@ -47,9 +46,7 @@ impl RedbIndex {
             guarded(|| write.open_table(RECORDS).map(drop))?;
             guarded(|| write.commit())?;
         }
-        sync_directory(directory)
-            .and_then(|()| sync_directory(directory.parent().unwrap_or(directory)))
-            .map_err(|source| io_error("syncing", directory, source))?;
+        sync_with_parent(directory)?;
         Ok(Self { database: Some(RwLock::new(database)), is_damaged: AtomicBool::new(false) })
     }
 

@@ -17,10 +17,10 @@ use std::time::{Duration, Instant};
 
 use sled::Transactional;
 use sled::transaction::{ConflictableTransactionError, TransactionError, TransactionalTree};
-use tally_process::system::sync_directory;
 
 use super::{
     Cause, IndexBatch, IndexError, IndexStore, Range, Result, Table, Visitor, drop_guarded, guarded_by, io_error,
+    sync_with_parent,
 };
 use crate::machine::failpoint;
 
@@ -57,11 +57,8 @@ impl SledIndex {
         let path = directory.join("db");
         // Windows only syncs files that are open for writing.
         let log = OpenOptions::new().write(true).open(&path).map_err(|source| io_error("opening", &path, source))?;
-        let parent = directory.parent().unwrap_or(directory);
-        log.sync_all()
-            .and_then(|()| sync_directory(directory))
-            .and_then(|()| sync_directory(parent))
-            .map_err(|source| io_error("syncing", directory, source))?;
+        log.sync_all().map_err(|source| io_error("syncing", directory, source))?;
+        sync_with_parent(directory)?;
         Ok(Self { database: Some(database), trees, directory: directory.to_owned(), log })
     }
 
