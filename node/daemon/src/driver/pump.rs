@@ -284,9 +284,7 @@ impl Loop {
             tracing::warn!("{}", describe_warning(warning));
         }
     }
-}
 
-impl Loop {
     /// Logs how far changes of the rules are, whenever one has moved on.
     fn log_deployments(&mut self) {
         let chain = self.core.node.chain();

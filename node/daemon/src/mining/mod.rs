@@ -68,7 +68,8 @@ const TAG_SIZE: usize = 8;
 const RATE_WINDOW: Duration = Duration::from_secs(2);
 
 pub struct Miner {
-    engine: Arc<Engine>,
+    found: mpsc::Receiver<Found>,
+    pub status: Arc<MinerStatus>,
     node: NodeHandle,
     payout: LockHash,
     /// The miner's name, as it follows the height in the coinbase's memo.
@@ -80,7 +81,7 @@ pub struct Miner {
 
 /// The state of the miner for `getmininginfo`, and its limit for `setmininglimit`.
 pub struct MinerStatus {
-    engine: Arc<Engine>,
+    engine: Engine,
     name: Option<MinerName>,
     threads: u32,
     limit: Mutex<Option<f64>>,
@@ -119,9 +120,8 @@ impl Miner {
         name: Option<&MinerName>,
         node: NodeHandle,
         tag: [u8; TAG_SIZE],
-    ) -> Result<(Self, mpsc::Receiver<Found>, Arc<MinerStatus>), EngineError> {
+    ) -> Result<Self, EngineError> {
         let (engine, results) = Engine::start(EngineConfig { threads: config.threads, ..EngineConfig::default() })?;
-        let engine = Arc::new(engine);
         let (sender, found) = mpsc::channel(16);
         std::thread::spawn(move || {
             // Ends when the engine is dropped, or when nothing receives results any more.
@@ -132,7 +132,7 @@ impl Miner {
             }
         });
         let status = Arc::new(MinerStatus {
-            engine: Arc::clone(&engine),
+            engine,
             name: name.cloned(),
             threads: u32::try_from(config.threads).unwrap_or(u32::MAX),
             limit: Mutex::new(None),
@@ -142,17 +142,16 @@ impl Miner {
         status.set_limit(config.limit)?;
         let payout = config.address.lock;
         let (name, tag) = (name.map(MinerName::memo_part).unwrap_or_default(), u64::from_le_bytes(tag));
-        let miner = Self { engine, node, payout, name, tag, jobs: VecDeque::new(), next_job: 1 };
-        Ok((miner, found, status))
+        Ok(Self { found, status, node, payout, name, tag, jobs: VecDeque::new(), next_job: 1 })
     }
 
-    pub async fn run(mut self, found: mpsc::Receiver<Found>, status: Arc<MinerStatus>) {
-        self.work(found, &status).await;
+    pub async fn run(mut self) {
+        self.work().await;
         // `MinerStatus` keeps the engine alive, so it must be told to stop.
-        self.engine.set_job(None);
+        self.status.engine.set_job(None);
     }
 
-    async fn work(&mut self, mut found: mpsc::Receiver<Found>, status: &MinerStatus) {
+    async fn work(&mut self) {
         let mut measured = (Instant::now(), 0u64);
         loop {
             let stamp = *self.node.work().borrow();
@@ -163,7 +162,7 @@ impl Miner {
             let mut refresh = Instant::now() + REFRESH;
             loop {
                 tokio::select! {
-                    result = found.recv() => {
+                    result = self.found.recv() => {
                         let Some(result) = result else { return };
                         if self.submit(&result).await.is_none() {
                             return;
@@ -175,21 +174,21 @@ impl Miner {
                         Ok(()) => break,
                         Err(Stopped) => return,
                     },
-                    () = sleep(RATE_WINDOW) => measured = self.measure(status, measured),
+                    () = sleep(RATE_WINDOW) => measured = self.measure(measured),
                 }
             }
-            measured = self.measure(status, measured);
+            measured = self.measure(measured);
         }
     }
 
-    fn measure(&self, status: &MinerStatus, last: (Instant, u64)) -> (Instant, u64) {
-        let hashes = self.engine.hashes();
+    fn measure(&self, last: (Instant, u64)) -> (Instant, u64) {
+        let hashes = self.status.engine.hashes();
         let elapsed = last.0.elapsed();
         if elapsed < RATE_WINDOW {
             return last;
         }
         let rate = hashes.saturating_sub(last.1) as f64 / elapsed.as_secs_f64();
-        status.rate_bits.store(rate.to_bits(), Ordering::Relaxed);
+        self.status.rate_bits.store(rate.to_bits(), Ordering::Relaxed);
         (Instant::now(), hashes)
     }
 
@@ -198,14 +197,14 @@ impl Miner {
         let template =
             self.node.call(|core, now| NoWork::of(&core.node, now).is_none().then(|| core.node.template(now)));
         let Some(template) = template.await.ok()? else {
-            self.engine.set_job(None);
+            self.status.engine.set_job(None);
             return Some(());
         };
         let template = Arc::new(template);
         let id = self.next_job;
         self.next_job += 1;
         let work = coinbase_work(&template, self.payout, &self.start_of(id));
-        self.engine.set_job(Some(Job { id, report: Report::First, work: Arc::new(work) }));
+        self.status.engine.set_job(Some(Job { id, report: Report::First, work: Arc::new(work) }));
         self.jobs.push_back((id, template));
         if self.jobs.len() > JOBS_KEPT {
             self.jobs.pop_front();

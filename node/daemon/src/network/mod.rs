@@ -364,7 +364,7 @@ const SERVICE: &str = "_tallystick._tcp.local.";
 
 const GENESIS_KEY: &str = "genesis";
 
-/// Number of these digits, enough to tell networks apart.
+/// Number of digits of the genesis hash in an announcement, enough to tell networks apart.
 const GENESIS_DIGITS: usize = 16;
 
 /// Number of digits of a node's identity in its name, enough to tell the nodes of a LAN apart.

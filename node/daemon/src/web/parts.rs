@@ -155,7 +155,7 @@ fn html_page(network: &str, status: StatusCode, title: &str, here: &str, content
     let site = format!("Tallystick {network}");
     let frame = Frame { site: &site, title, links: &LINKS, here, script: None, style: Some(EXPLORER_STYLE) };
     let content = html! {
-        (search_form(""))
+        (search_form())
         h1 { (title) }
         (content)
     };
@@ -172,11 +172,11 @@ fn json_answer(status: StatusCode, answer: &impl Serialize) -> Response {
     }
 }
 
-pub(super) fn search_form(asked: &str) -> Markup {
+fn search_form() -> Markup {
     html! {
         form.search role="search" action="/search" {
             label for="q" { "Find a block, transaction or address" }
-            input #q name="q" value=(asked) placeholder="height, first digits of a hash, or address" autocomplete="off" spellcheck="false" maxlength="200" required;
+            input #q name="q" value="" placeholder="height, first digits of a hash, or address" autocomplete="off" spellcheck="false" maxlength="200" required;
             button { "Find" }
         }
     }
@@ -207,6 +207,10 @@ fn short_link(href: &str, text: &str, beginning: usize) -> Markup {
 pub(super) fn block(hash: &BlockHash) -> Markup {
     let hash = hash.to_string();
     short_link(&format!("/block/{hash}"), &hash, HASH_BEGINNING)
+}
+
+pub(super) fn block_at(height: Height) -> Markup {
+    html! { a href={ "/block/" (height) } { (height) } }
 }
 
 pub(super) fn whole_block(hash: &BlockHash) -> Markup {

@@ -377,10 +377,11 @@ fn start_miner(
         return Ok(None);
     };
     mine.limit = limit.unwrap_or(mine.limit);
-    let (miner, found, status) = Miner::start(&mine, config.mine_name.as_ref(), node.clone(), random_bytes()?)
+    let miner = Miner::start(&mine, config.mine_name.as_ref(), node.clone(), random_bytes()?)
         .map_err(|error| CommandError::usage(format!("--mine: {error}")))?;
     tracing::info!(address = %mine.address, threads = mine.threads, limit = mine.limit, "mining");
-    tasks.spawn(boxed(miner.run(found, Arc::clone(&status))));
+    let status = Arc::clone(&miner.status);
+    tasks.spawn(boxed(miner.run()));
     Ok(Some(status))
 }
 

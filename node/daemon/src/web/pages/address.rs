@@ -254,7 +254,7 @@ impl AddressPage {
                 tr {
                     td { (parts::transaction(&coin.outpoint.txid, None)) " output " (coin.outpoint.index) @if coin.coinbase { " " span.faint { "coinbase" } } }
                     td.number { (coin.value) }
-                    td.number { a href={ "/block/" (coin.height) } { (coin.height) } }
+                    td.number { (parts::block_at(coin.height)) }
                     td { @if let Some(spender) = &coin.spent_by { "by " (parts::transaction(spender, None)) ", " span.warn { "unconfirmed" } } @else { "no" } }
                 }
             }
@@ -273,7 +273,7 @@ fn table(rows: &[HistoryRow]) -> Markup {
         @for row in rows {
             tr {
                 td { (parts::transaction(&row.txid, None)) }
-                td.number { @match &row.height { Some(height) => { a href={ "/block/" (height) } { (height) } } None => { span.warn { "unconfirmed" } } } }
+                td.number { @match &row.height { Some(height) => { (parts::block_at(*height)) } None => { span.warn { "unconfirmed" } } } }
                 (parts::time_cell(row.time))
                 td.number { @if row.received > Amount::ZERO { span.good { "+" (row.received) } } }
                 td.number { @if row.spent > Amount::ZERO { span.bad { "−" (row.spent) } } }

@@ -139,7 +139,7 @@ impl Page for MempoolPage {
                     dt { "Bytes" } dd { (parts::grouped(self.bytes as u64)) ", in memory " (parts::grouped(self.memory as u64)) }
                     dt { "Fees" } dd { (parts::amount(self.fees)) }
                     dt { "Minimum rate" } dd { (parts::rate(self.min_fee_rate)) " notch/byte" }
-                    dt { "Tip" } dd { "block " a href={ "/block/" (self.height) } { (self.height) } }
+                    dt { "Tip" } dd { "block " (parts::block_at(self.height)) }
                 }
             }
             h2 { "By fee rate" }

@@ -174,7 +174,7 @@ impl Page for TipPage {
         let rows = html! {
             @for block in &self.blocks {
                 tr {
-                    td.number { a href={ "/block/" (block.height) } { (block.height) } }
+                    td.number { (parts::block_at(block.height)) }
                     td { (parts::block(&block.hash)) }
                     (parts::time_cell(block.time))
                     td.number { (parts::grouped(block.transactions as u64)) }
@@ -375,7 +375,7 @@ impl Page for ForksPage {
                     dl {
                         dt { "Tip" } dd { (parts::whole_block(&branch.tip.hash)) }
                         @if let Some(fork) = &branch.fork {
-                            dt { "Forks at" } dd { "block " a href={ "/block/" (fork.height) } { (fork.height) } }
+                            dt { "Forks at" } dd { "block " (parts::block_at(fork.height)) }
                             dt { "Own blocks" } dd {
                                 (branch.tip.branchlen) ": "
                                 @for (index, hash) in branch.blocks.iter().enumerate() { @if index > 0 { ", " } (parts::block(hash)) }

@@ -266,7 +266,7 @@ impl TransactionPage {
                 Status::Confirmed { block, height, time, confirmations, .. } => {
                     p {
                         span.good { (parts::count(usize::try_from(*confirmations).unwrap_or(0), "confirmation")) }
-                        ": in block " a href={ "/block/" (height) } { (height) } " (" (parts::block(block)) "), " (parts::time(*time))
+                        ": in block " (parts::block_at(*height)) " (" (parts::block(block)) "), " (parts::time(*time))
                     }
                 }
                 Status::Stale { block, height, .. } => {
@@ -320,7 +320,7 @@ impl InputRow {
                     @match &self.coin {
                         Some(coin) => {
                             (parts::amount(coin.value)) " of " (parts::address(&coin.address))
-                            ", a coin from height " a href={ "/block/" (coin.height) } { (coin.height) }
+                            ", a coin from height " (parts::block_at(coin.height))
                             @if coin.coinbase { " (coinbase)" }
                         }
                         None => { span.warn { "an unknown coin" } }
