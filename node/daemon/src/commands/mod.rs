@@ -119,7 +119,8 @@ pub fn execute(cli: Cli) -> Result<()> {
         Some(Command::Inspect(what)) => inspect::run(&what),
         Some(Command::Check(args)) => store::check_store(&args),
         Some(Command::Reindex(args)) => store::reindex(&args),
-        Some(Command::Snapshot(what)) => store::run_snapshot(&what),
+        Some(Command::Snapshot(SnapshotCommand::Write(args))) => store::write_snapshot(&args),
+        Some(Command::Snapshot(SnapshotCommand::Load(args))) => store::load_snapshot(&args),
         Some(Command::Rpc(args)) => rpc::run(&args),
         Some(Command::Peers(args)) => rpc::peers(&args),
         Some(Command::User(args)) => access::make_user(&args),
@@ -168,7 +169,7 @@ fn print_json(value: &impl serde::Serialize) -> Result<()> {
 pub fn start_logging(config: &LogConfig, bar: &Bar) -> Result<()> {
     let filter = EnvFilter::try_new(&config.filter)
         .map_err(|error| CommandError::usage(format!("the log filter {:?}: {error}", config.filter)))?;
-    let writer = AboveBar { bar: bar.clone(), is_json: config.json };
+    let writer = AboveBar { bar: bar.bar.clone(), is_json: config.json };
     // An error message about a lost line would go to the same closed output, and end the program.
     let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(writer).log_internal_errors(false);
     // A second start in one process, as in tests, keeps the first subscriber.
@@ -209,7 +210,7 @@ fn write_field(writer: &mut Writer<'_>, field: &Field, value: &dyn fmt::Debug) -
 /// Writes lines above the progress bar. If nobody reads the output any more, lines are lost and the node continues.
 #[derive(Clone)]
 struct AboveBar {
-    bar: Bar,
+    bar: ProgressBar,
     is_json: bool,
 }
 
@@ -286,11 +287,6 @@ impl Bar {
             self.bar.reset();
         }
         *lock(&self.last_line) = None;
-    }
-
-    /// Hides the bar while `write` writes to the terminal.
-    pub fn suspend<T>(&self, write: impl FnOnce() -> T) -> T {
-        self.bar.suspend(write)
     }
 }
 

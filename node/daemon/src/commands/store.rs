@@ -464,14 +464,7 @@ pub struct SnapshotLoadArgs {
     pub json: bool,
 }
 
-pub fn run_snapshot(what: &SnapshotCommand) -> Result<()> {
-    match what {
-        SnapshotCommand::Write(args) => write(args),
-        SnapshotCommand::Load(args) => load(args),
-    }
-}
-
-fn write(args: &SnapshotWriteArgs) -> Result<()> {
+pub fn write_snapshot(args: &SnapshotWriteArgs) -> Result<()> {
     // The index keeps its engine, whichever is configured for the next run.
     let mut location = Location::resolve(&args.location)?;
     location.store.engine = None;
@@ -487,11 +480,10 @@ fn write(args: &SnapshotWriteArgs) -> Result<()> {
     let mut progress = |done, total| bar.set("writing coins", done, total);
     let outcome = snapshot::write(&store, &args.file, args.depth, &mut progress);
     bar.clear();
-    let head = outcome?;
-    show(&head, args.json, "written")
+    show(&outcome?, args.json, "written")
 }
 
-fn load(args: &SnapshotLoadArgs) -> Result<()> {
+pub fn load_snapshot(args: &SnapshotLoadArgs) -> Result<()> {
     let location = Location::resolve(&args.location)?.with_store(&args.store);
     let parse = |text: &String| text.trim().parse().map_err(|error| CommandError::usage(format!("--expect: {error}")));
     let expect: Option<SetDigest> = args.expect.as_ref().map(parse).transpose()?;
@@ -501,8 +493,7 @@ fn load(args: &SnapshotLoadArgs) -> Result<()> {
     let config = &location.store;
     let outcome = snapshot::load(config, &location.params, &args.file, expect.as_ref(), clock::date(), &mut progress);
     bar.clear();
-    let head = outcome?;
-    show(&head, args.json, "loaded")
+    show(&outcome?, args.json, "loaded")
 }
 
 #[derive(Debug, Serialize)]

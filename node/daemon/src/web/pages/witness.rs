@@ -11,8 +11,7 @@ use tally_consensus::inputs::{
 };
 use tally_consensus::{RuleError, RuleId};
 use tally_primitives::hash::{LockHash, SigHash};
-use tally_primitives::keys::Signature;
-use tally_primitives::spending::{Preimage, SpendContext, SpendingPolicy, Witness};
+use tally_primitives::spending::{SpendContext, SpendingPolicy, Witness};
 use tally_primitives::transaction::Coin;
 use tally_primitives::units::Height;
 
@@ -221,8 +220,7 @@ fn judge_shown<T: std::fmt::Display>(
 
 /// Checks a time lock with the consensus code.
 fn time(policy: &SpendingPolicy, facts: Facts<'_>) -> Judged {
-    let alone =
-        Witness { policy: policy.clone(), signatures: Vec::<Signature>::new(), preimages: Vec::<Preimage>::new() };
+    let alone = Witness { policy: policy.clone(), signatures: Vec::new(), preimages: Vec::new() };
     let Facts { coin, sighash, height } = facts;
     let outcome = alone.evaluate(&SpendContext { height, coin_height: coin.height, sighash });
     let holds = outcome.is_ok();
