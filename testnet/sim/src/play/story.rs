@@ -321,7 +321,7 @@ fn read_shares(text: &str) -> Result<Vec<u32>, Refusal> {
     for group in text.split(',') {
         let (share, times) = group.split_once('x').unwrap_or((group, "1"));
         let times: usize = number(times)?;
-        if shares.len() + times > crate::play::settings::MAX_NODES {
+        if times.saturating_add(shares.len()) > crate::play::settings::MAX_NODES {
             return Err(damaged(group, "there are more hash rates than a network can have nodes"));
         }
         shares.extend(std::iter::repeat_n(number::<u32>(share)?, times));

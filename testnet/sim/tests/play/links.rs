@@ -153,6 +153,7 @@ fn a_wrong_link_names_its_fault() {
         ("v1&nodes=501", "nodes must be from 1 to 500, not 501"),
         ("v1&nodes=3&shares=1,2", "2 shares of the hash rate for 3 nodes"),
         ("v1&shares=1x4000000000", "more hash rates"),
+        ("v1&shares=1,1x18446744073709551615", "more hash rates"),
         ("v1&do=5:dance", "not an action"),
         ("v1&do=mine-1", "not an action"),
         ("v1&do=5:mine-0", "not an action"),
