@@ -147,7 +147,7 @@ def peak_memory(process: subprocess.Popen[bytes]) -> float:
     """The most memory that was ever resident, in megabytes; 0 if the process has ended."""
     with contextlib.suppress(OSError):
         found = re.search(r"^VmHWM:\s*(\d+) kB", Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8"), re.MULTILINE)
-        return int(found[1]) / 1e3 if found else 0.0
+        return int(found[1]) * 1024 / 1e6 if found else 0.0
     return 0.0
 
 
