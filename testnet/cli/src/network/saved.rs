@@ -387,7 +387,8 @@ fn write_entry(path: &Path, from: &mut impl Read, to: &Path) -> Result<u64, Erro
         files::make_private_directory(dir)?;
     }
     let mut file = File::options().write(true).create_new(true).mode(0o600).open(to).map_err(cannot_write())?;
-    let mut piece = vec![0; 64 << 10];
+    let zeros = vec![0; 64 << 10];
+    let mut piece = zeros.clone();
     let mut length = 0;
     loop {
         let read = from.read(&mut piece).map_err(|error| unreadable(path, &error))?;
@@ -395,7 +396,7 @@ fn write_entry(path: &Path, from: &mut impl Read, to: &Path) -> Result<u64, Erro
             return file.set_len(length).map(|()| length).map_err(cannot_write());
         }
         length += read as u64;
-        let written = match piece[..read].iter().all(|byte| *byte == 0) {
+        let written = match piece[..read] == zeros[..read] {
             true => file.seek(SeekFrom::Start(length)).map(drop),
             false => file.write_all(&piece[..read]),
         };
