@@ -18,7 +18,7 @@ use super::controls::{Controls, MINE_LIMIT};
 use crate::control::class::ClassBridge;
 use crate::files::{Error, PEOPLE};
 use crate::network::{Wallet, rules};
-use crate::nodes::{delay, set_date_of_all};
+use crate::nodes::{delay, save_date, set_date_of_all};
 
 /// What a fraud is about, in TALLY.
 const PRICE: &str = "5";
@@ -107,6 +107,7 @@ impl Controls {
             (supervisor.advance_clock(spacing), supervisor.state().nodes)
         };
         set_date_of_all(&self.layout, &nodes, ahead);
+        save_date(&self.layout, ahead)?;
         self.tell_date();
         let before = state().height;
         if !bridge.with(|class, _| class.mine_now(seat)) {

@@ -10,6 +10,7 @@ use tally_class::frames::{self, MAX_PIECE_BYTES, Relayed};
 use tally_phone::view::{Catch, Fraud};
 use tally_primitives::params::{Allocation, Params};
 use tally_primitives::units::Amount;
+use tally_testnet::network::Settings;
 use tally_tls::certificate::CertificateFiles;
 use tungstenite::{Message, WebSocket};
 
@@ -111,7 +112,10 @@ fn take_part(class: &Class) {
     class.control(&json!({ "action": "speed", "factor": 1 }));
 
     let before = height(mia);
+    let saved_date = || Settings::load(&class.net.layout).expect("settings").map(|saved| saved.clock_ahead_seconds);
+    let date_before = saved_date();
     let mined = class.control(&json!({ "action": "mine", "node": "Ben" }));
+    assert!(saved_date() > date_before, "a node that starts later gets the new date");
     assert!(mined["height"].as_u64() > Some(before.into()), "{mined}");
     until("Mia sees Ben's block", || {
         let blocks = mia.view().map(|view| view.blocks).unwrap_or_default();
