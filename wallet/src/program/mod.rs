@@ -341,7 +341,7 @@ fn for_nodes(error: &NodesError) -> Option<&'static str> {
         NodesError::Unreachable { is_testnet: true, .. } => "start it again with `testnet up --dir` and that directory",
         NodesError::Unreachable { .. } => "start a node, or name one with --rpc URL --cookie FILE",
         NodesError::Unauthorized { .. } => {
-            "name the node's cookie with --cookie FILE (it is in the node's data directory), or a token with --token-file FILE"
+            "name the node's cookie with --cookie FILE (it is in the node's data directory), a token with --token-file FILE, or a certificate of `node user`"
         }
         NodesError::Refused { source, .. } if source.code == FORBIDDEN => {
             "a wallet needs a user or a token with the methods `wallet`: `node token --methods wallet` makes one"

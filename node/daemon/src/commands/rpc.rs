@@ -120,7 +120,7 @@ fn failure(error: &ClientError) -> CommandError {
     match error {
         ClientError::Rpc(refused) => CommandError::new(exit_code::REFUSED, refused),
         ClientError::Unauthorized { .. } => CommandError::new(exit_code::REFUSED, error)
-            .with_hint("give --user and --password, or a token: its owner makes one with `node token`"),
+            .with_hint("give --user and --password, a token (`node token` makes one), or a certificate (`node user` makes one)"),
         ClientError::Unreachable { .. } => CommandError::new(exit_code::UNREACHABLE, error)
             .with_hint("is the node running, with this --network and --data-dir? If it has an --rpc-user, give --user and --password"),
         ClientError::Untrusted { .. } => CommandError::new(exit_code::REFUSED, error),
