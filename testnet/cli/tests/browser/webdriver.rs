@@ -20,6 +20,8 @@ const STARTS: usize = 10;
 const START_LIMIT: Duration = Duration::from_secs(120);
 /// How often we ask whether a driver listens that does not say so.
 const PAUSE: Duration = Duration::from_millis(20);
+/// Chromium draws parts of its own window as web pages, and prepares them at its start. That would be half of the start's processor time.
+const UNSEEN_PAGES: &str = "InitialWebUI,PreloadTopChromeWebUI,SpareRendererForSitePerProcess,WebUIOmniboxAimPopup,WebUIOmniboxPopup,WebUIReloadButton";
 const WIDTH: u32 = 1400;
 const HEIGHT: u32 = 1000;
 
@@ -105,6 +107,7 @@ impl Installed {
                     format!("--window-size={WIDTH},{HEIGHT}"),
                     "--disable-dev-shm-usage".to_owned(),
                     "--no-first-run".to_owned(),
+                    format!("--disable-features={UNSEEN_PAGES}"),
                     format!("--user-data-dir={}", profile.display()),
                 ];
                 // Chromium's sandbox does not work for root, which is the usual user in a container.
