@@ -11,6 +11,7 @@ use tally_primitives::units::{Amount, FeeRate};
 use tally_wallet::payments::selection::{Candidate, DUST, Target, select};
 
 use super::{INPUT, OUTPUT};
+use crate::rounds::rounds;
 
 /// The library's search limit. With a much higher one its figures change by half a percent.
 const ROUNDS: usize = 500;
@@ -173,8 +174,8 @@ fn life(seed: u64, choose: fn(&[Candidate], &Target) -> Option<Choice>) -> u64 {
 
 #[test]
 fn a_wallet_s_whole_life_costs_less() {
-    let total = |choose| (0..5).map(|seed| life(seed, choose)).sum::<u64>();
+    let total = |choose| (0..rounds(5)).map(|seed| life(seed.into(), choose)).sum::<u64>();
     let (our, their) = (total(ours), total(theirs));
-    println!("1,000 payments of five wallets: ours {our}, theirs {their}");
+    println!("fees of all lives: ours {our}, theirs {their}");
     assert!(our <= their, "{our} {their}");
 }
