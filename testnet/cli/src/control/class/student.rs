@@ -30,7 +30,7 @@ use super::relay::MEETING_HEADER;
 use crate::files::Error;
 use crate::terminal::{Interrupts, print_line};
 use cables::Cables;
-use computer::{Computer, Desk};
+use computer::{Computer, StudentDir};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -81,10 +81,10 @@ impl From<Error> for Ended {
 pub fn run(args: &JoinArgs) -> Result<(), Error> {
     let interrupts = Interrupts::catch()?;
     let user = ["USER", "USERNAME"].into_iter().find_map(arguments::variable).and_then(|user| user.into_string().ok());
-    let desk = Desk::open(&args.dir, args.name.clone(), user)?;
+    let dir = StudentDir::open(&args.dir, args.name.clone(), user)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
     let runtime = runtime.map_err(Error::system("start threads"))?;
-    let mut student = Student { address: args.address.clone(), interrupts, computer: None, desk, problem: None };
+    let mut student = Student { address: args.address.clone(), interrupts, computer: None, dir, problem: None };
     loop {
         let Err(ended) = runtime.block_on(student.visit());
         match ended {
@@ -108,7 +108,7 @@ struct Student {
     interrupts: Interrupts,
     /// As soon as the class has said which network it has.
     computer: Option<Computer>,
-    desk: Desk,
+    dir: StudentDir,
     /// What the user last read about a lost connection.
     problem: Option<String>,
 }
@@ -117,7 +117,7 @@ impl Student {
     /// Takes part until the connection ends.
     async fn visit(&mut self) -> Result<std::convert::Infallible, Ended> {
         let (mut socket, headers) = open_socket(&self.address, "socket", None).await.map_err(Ended::Lost)?;
-        let (key, name) = (self.desk.seat.key.clone(), self.desk.seat.name.clone());
+        let (key, name) = (self.dir.seat.key.clone(), self.dir.seat.name.clone());
         say(&mut socket, &Phone::Hello { version: VERSION, key, name }).await?;
         let (name, network, date_ms) = match welcome(&mut socket).await? {
             ToPhone::Welcome { name, network, date_ms } => (one_line(&name), network, date_ms),
@@ -127,13 +127,13 @@ impl Student {
             }
             _ => return Err(self.refused("it runs another version of Tallystick").into()),
         };
-        let (params, welcomed) = (self.desk.accept_network(&network)?, Instant::now());
+        let (params, welcomed) = (self.dir.accept_network(&network)?, Instant::now());
         let computer = match &mut self.computer {
             Some(computer) => computer,
             empty => {
                 let port = headers.get(MEETING_HEADER).and_then(|port| port.to_str().ok()?.parse().ok());
                 let meeting_point = meeting_point(&self.address, port).await;
-                empty.insert(Computer::start(&mut self.desk, &params, &name, meeting_point, &self.interrupts)?)
+                empty.insert(Computer::start(&mut self.dir, &params, &name, meeting_point, &self.interrupts)?)
             }
         };
         computer.set_date(Duration::from_millis(date_ms).saturating_add(welcomed.elapsed()));
@@ -145,7 +145,7 @@ impl Student {
         self.problem = None;
         let cables = Cables::new(Arc::clone(&computer.client), computer.listen);
         let (people, state) = (BTreeMap::new(), SeatState::default());
-        Visit { socket, computer, desk: &self.desk, cables, people, state }.attend(&self.interrupts).await
+        Visit { socket, computer, dir: &self.dir, cables, people, state }.attend(&self.interrupts).await
     }
 
     fn refused(&self, reason: &str) -> Error {
@@ -183,7 +183,7 @@ const MAX_PEOPLE: usize = 2_000;
 struct Visit<'a> {
     socket: Socket,
     computer: &'a mut Computer,
-    desk: &'a Desk,
+    dir: &'a StudentDir,
     cables: Cables,
     people: BTreeMap<LockHash, String>,
     /// What the class last heard about the node.
@@ -232,7 +232,7 @@ impl Visit<'_> {
             ToPhone::People { people } => {
                 let room = MAX_PEOPLE.saturating_sub(self.people.len());
                 self.people.extend(people.into_iter().take(room).map(|entry| (entry.lock, one_line(&entry.name))));
-                self.desk.list_people(&self.people, &self.computer.address)?;
+                self.dir.list_people(&self.people, &self.computer.address)?;
             }
             ToPhone::Mine { rate, taps } => self.computer.set_rate(if taps { 0 } else { rate }),
             ToPhone::MineNow {} => self.computer.mine_now(),

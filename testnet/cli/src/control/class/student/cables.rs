@@ -49,7 +49,7 @@ type Piece = (u32, Vec<u8>);
 #[derive(Default)]
 struct Cable {
     direct: Option<Direct>,
-    plug: Option<Plug>,
+    tunnel: Option<Tunnel>,
 }
 
 /// A classmate whom the node calls by identity.
@@ -61,7 +61,8 @@ struct Direct {
     seen: Instant,
 }
 
-struct Plug {
+/// A connection to the node, whose bytes go through the class.
+struct Tunnel {
     /// The address under which the node lists this peer.
     peer: SocketAddr,
     to_node: Sender<Vec<u8>>,
@@ -97,8 +98,8 @@ impl Cables {
     }
 
     pub fn close(&mut self, number: u32) {
-        let Some(Cable { direct, plug }) = self.all.remove(&number) else { return };
-        plug.inspect(|plug| plug.task.abort());
+        let Some(Cable { direct, tunnel }) = self.all.remove(&number) else { return };
+        tunnel.inspect(|tunnel| tunnel.task.abort());
         // This fails only if the node hangs or has ended.
         let _ = direct.map(|direct| links::remove(&self.node, direct.identity));
     }
@@ -106,11 +107,11 @@ impl Cables {
     /// Passes a frame of the class on to the node.
     pub fn carry(&mut self, frame: &[u8]) {
         let Some((number, bytes)) = frames::split(frame) else { return };
-        if self.all.get(&number).is_some_and(|cable| cable.plug.is_none()) {
+        if self.all.get(&number).is_some_and(|cable| cable.tunnel.is_none()) {
             self.plug_in(number, false);
         }
-        let plug = self.all.get(&number).and_then(|cable| cable.plug.as_ref());
-        if plug.is_some_and(|plug| plug.to_node.try_send(bytes.to_vec()).is_err()) {
+        let tunnel = self.all.get(&number).and_then(|cable| cable.tunnel.as_ref());
+        if tunnel.is_some_and(|tunnel| tunnel.to_node.try_send(bytes.to_vec()).is_err()) {
             self.break_off(number);
         }
     }
@@ -122,7 +123,7 @@ impl Cables {
 
     /// The cables that have ended on this side. The class must hear of them.
     pub fn take_broken(&mut self) -> Vec<u32> {
-        let has_ended = |cable: &Cable| cable.plug.as_ref().is_some_and(|plug| plug.task.is_finished());
+        let has_ended = |cable: &Cable| cable.tunnel.as_ref().is_some_and(|tunnel| tunnel.task.is_finished());
         let ended: Vec<u32> =
             self.all.iter().filter(|(_, cable)| has_ended(cable)).map(|(number, _)| *number).collect();
         ended.into_iter().for_each(|number| self.break_off(number));
@@ -132,16 +133,17 @@ impl Cables {
     /// Looks after the direct connections, and returns news for the user.
     pub fn follow(&mut self, peers: &[PeerInfo]) -> Vec<String> {
         let (mut news, mut late) = (Vec::new(), Vec::new());
-        for (number, Cable { direct, plug }) in &mut self.all {
+        for (number, Cable { direct, tunnel }) in &mut self.all {
             let Some(direct) = direct else { continue };
-            let is_plug = |peer: &PeerInfo| plug.as_ref().is_some_and(|plug| plug.peer.to_string() == peer.addr);
-            let peer = peers.iter().find(|peer| peer.node_id.as_ref() == Some(&direct.identity) && !is_plug(peer));
+            let is_tunnel =
+                |peer: &PeerInfo| tunnel.as_ref().is_some_and(|tunnel| tunnel.peer.to_string() == peer.addr);
+            let peer = peers.iter().find(|peer| peer.node_id.as_ref() == Some(&direct.identity) && !is_tunnel(peer));
             if let Some(peer) = peer {
                 news.extend(
                     (!direct.is_connected).then(|| format!("{} is connected directly, at {}.", direct.name, peer.addr)),
                 );
                 direct.seen = Instant::now();
-            } else if plug.is_none() && direct.seen.elapsed() > DIRECT_PATIENCE {
+            } else if tunnel.is_none() && direct.seen.elapsed() > DIRECT_PATIENCE {
                 news.push(format!("{} is not reached directly, so the relay carries this connection.", direct.name));
                 late.push(*number);
             }
@@ -155,7 +157,7 @@ impl Cables {
     pub fn sender_of_tip(&self, peers: &[PeerInfo]) -> Option<u32> {
         let sender = peers.iter().filter(|peer| peer.last_block > 0).max_by_key(|peer| peer.last_block)?;
         let leads_there = |cable: &Cable| {
-            cable.plug.as_ref().is_some_and(|plug| plug.peer.to_string() == sender.addr)
+            cable.tunnel.as_ref().is_some_and(|tunnel| tunnel.peer.to_string() == sender.addr)
                 || cable.direct.as_ref().is_some_and(|direct| sender.node_id.as_ref() == Some(&direct.identity))
         };
         self.all.iter().find(|(_, cable)| leads_there(cable)).map(|(number, _)| *number)
@@ -167,20 +169,20 @@ impl Cables {
     }
 
     fn plug_in(&mut self, number: u32, node_calls: bool) {
-        let plug = self.all.contains_key(&number).then(|| self.connect(number, node_calls));
-        match (plug, self.all.get_mut(&number)) {
-            (Some(Ok(plug)), Some(cable)) => cable.plug = Some(plug),
+        let tunnel = self.all.contains_key(&number).then(|| self.connect(number, node_calls));
+        match (tunnel, self.all.get_mut(&number)) {
+            (Some(Ok(tunnel)), Some(cable)) => cable.tunnel = Some(tunnel),
             _ => self.break_off(number),
         }
     }
 
-    fn connect(&self, number: u32, node_calls: bool) -> io::Result<Plug> {
+    fn connect(&self, number: u32, node_calls: bool) -> io::Result<Tunnel> {
         let ((to_node, waiting), from_node) = (channel(MOST_WAITING), self.from_node.0.clone());
         if !node_calls {
             let stream = std::net::TcpStream::connect_timeout(&self.listen, CONNECT_LIMIT)?;
             stream.set_nonblocking(true)?;
             let (peer, stream) = (stream.local_addr()?, TcpStream::from_std(stream)?);
-            return Ok(Plug { peer, to_node, task: tokio::spawn(pass_on(number, stream, waiting, from_node)) });
+            return Ok(Tunnel { peer, to_node, task: tokio::spawn(pass_on(number, stream, waiting, from_node)) });
         }
         let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         listener.set_nonblocking(true)?;
@@ -191,7 +193,7 @@ impl Cables {
                 pass_on(number, stream, waiting, from_node).await;
             }
         });
-        Ok(Plug { peer, to_node, task })
+        Ok(Tunnel { peer, to_node, task })
     }
 }
 

@@ -50,15 +50,15 @@ pub struct Seat {
 }
 
 /// The directory, for this process alone.
-pub struct Desk {
+pub struct StudentDir {
     pub seat: Seat,
     layout: Layout,
     programs: Programs,
     _lock: FileLock,
 }
 
-impl Desk {
-    pub fn open(dir: &Path, name: Option<String>, usual_name: Option<String>) -> Result<Desk, Error> {
+impl StudentDir {
+    pub fn open(dir: &Path, name: Option<String>, usual_name: Option<String>) -> Result<StudentDir, Error> {
         let (programs, layout) = (Programs::find()?, Layout::create(Some(dir))?);
         let (shown, path) = (layout.dir().display(), layout.dir().join(SEAT_FILE));
         let other_dir = |problem: &str| Error::bad(format!("{shown} {problem}: choose another --dir"));
@@ -74,10 +74,10 @@ impl Desk {
             None => Seat { key: new_token()?, name: usual_name.unwrap_or_default(), address: None },
         };
         seat.name = name.unwrap_or(seat.name);
-        let desk = Desk { seat, layout, programs, _lock: lock };
-        desk.save()?;
-        end_ours(&desk.layout, STOP_LIMIT);
-        Ok(desk)
+        let dir = StudentDir { seat, layout, programs, _lock: lock };
+        dir.save()?;
+        end_ours(&dir.layout, STOP_LIMIT);
+        Ok(dir)
     }
 
     fn save(&self) -> Result<(), Error> {
@@ -134,14 +134,14 @@ pub struct Computer {
 
 impl Computer {
     pub fn start(
-        desk: &mut Desk,
+        dir: &mut StudentDir,
         params: &Params,
         name: &str,
         meeting_point: Option<SocketAddr>,
         interrupts: &Interrupts,
     ) -> Result<Computer, Error> {
-        let (address, miner_name) = (desk.address(params)?, name.parse::<MinerName>().ok());
-        let Desk { layout, programs, .. } = &*desk;
+        let (address, miner_name) = (dir.address(params)?, name.parse::<MinerName>().ok());
+        let StudentDir { layout, programs, .. } = &*dir;
         let mut command = programs.node.command();
         command.arg("run").arg("--network").arg(layout.network_file()).arg("--data-dir").arg(layout.node_dir(NODE));
         command.args(["--rpc-listen", "127.0.0.1:0", "--web-listen", "127.0.0.1:0", "--max-outbound", "0"]);
