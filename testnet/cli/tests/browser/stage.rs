@@ -88,3 +88,14 @@ fn a_guest_is_beside_the_node_that_it_called() {
     drop(guest);
     room.sees("it has left", || names().is_empty());
 }
+
+/// A smooth one would make the browser draw the page sixty times a second, for a whole lecture.
+#[test]
+fn endless_animations_go_in_steps() {
+    let Some(room) = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]) else { return };
+    let easings = "document.getAnimations().filter((one) => one.effect.getTiming().iterations === Infinity)\
+                   .map((one) => one.effect.getKeyframes()[0].easing)";
+    room.sees("the next block pulse", || room.browser.eval(easings) != json!([]));
+    let easings: Vec<String> = serde_json::from_value(room.browser.eval(easings)).expect("texts");
+    assert!(easings.iter().all(|easing| easing.starts_with("steps(")), "{easings:?}");
+}
