@@ -116,6 +116,8 @@ pub struct Seat {
     /// Of a computer's node, which others can call directly.
     identity: Option<String>,
     pub state: SeatState,
+    /// The last block that it has found itself.
+    pub found: Option<(Height, BlockHash)>,
     /// Whether the lecturer has replaced its name.
     pub is_muted: bool,
     cables: usize,
@@ -359,6 +361,10 @@ impl Class {
         if before.tip != state.tip {
             let from = state.from.and_then(|cable| self.other_end(cable, End::Seat(seat)));
             self.news.push(News { seat, tip: state.tip, height: state.height, from });
+            // A computer only guesses the sender, so each new tip counts.
+            if state.from.is_none() || self.seats[seat].identity.is_some() {
+                self.seats[seat].found = Some((state.height, state.tip));
+            }
         }
         self.seats[seat].state = state;
         self.version += 1;

@@ -405,6 +405,18 @@ fn report(class: &mut Class, caller: Caller, height: u32, tip: u8, refusals: u32
 }
 
 #[test]
+fn a_received_block_is_not_a_found_one() {
+    let mut class = class(&["Mia", "Ben"]);
+    report(&mut class, 0, 7, 1, 0);
+    let own = Some((class.seats()[0].state.height, class.seats()[0].state.tip));
+    assert_eq!(class.seats()[0].found, own);
+    let (tip, from) = (BlockHash::from_bytes([2; 32]), Some(cable_between_phones(&class)));
+    let state = Phone::State(SeatState { height: Height::new(8), tip, from, ..SeatState::default() });
+    class.hear(0, &json!(state).to_string(), 0);
+    assert_eq!((class.seats()[0].state.tip, class.seats()[0].found), (tip, own));
+}
+
+#[test]
 fn only_neighbours_hear_of_a_new_name() {
     let names: Vec<String> = (0..20).map(|number| format!("phone {number}")).collect();
     let mut class = class(&names.iter().map(String::as_str).collect::<Vec<_>>());

@@ -100,7 +100,7 @@ impl Controls {
 
     /// Has a phone find a block now. The date moves on by the spacing, as for other blocks on demand.
     fn mine_on_phone(&self, bridge: &Arc<ClassBridge>, name: &str, seat: usize) -> Result<Value, Error> {
-        let state = || bridge.with(|class, _| class.seats()[seat].state.clone());
+        let found = || bridge.with(|class, _| class.seats()[seat].found);
         let spacing = rules::load(&self.layout)?.spacing_seconds;
         let (ahead, nodes) = {
             let mut supervisor = self.supervisor();
@@ -109,13 +109,14 @@ impl Controls {
         set_date_of_all(&self.layout, &nodes, ahead);
         save_date(&self.layout, ahead)?;
         self.tell_date();
-        let before = state().height;
+        let before = found();
         if !bridge.with(|class, _| class.mine_now(seat)) {
             return Err(Error::node_down(name));
         }
-        let mined = self.wait(MINE_LIMIT, || Some(state().height).filter(|now| *now > before));
-        let height = mined.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
-        Ok(json!({ "node": name, "hash": state().tip, "height": height, "blocks": 1 }))
+        // A block of somebody else may reach the phone first.
+        let mined = self.wait(MINE_LIMIT, || found().filter(|now| Some(*now) != before));
+        let (height, hash) = mined.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
+        Ok(json!({ "node": name, "hash": hash, "height": height, "blocks": 1 }))
     }
 
     /// Cuts all links and cables between these and the others.

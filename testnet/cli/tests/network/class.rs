@@ -109,8 +109,8 @@ fn take_part(class: &Class) {
     until("the lecturer hears of it", || (class.state()["class"]["refused"].as_u64()? > 0).then_some(()));
     class.control(&json!({ "action": "cheat" }));
     finds("the class finds the double spend", &|catch| catch.twice_by.is_some());
-    class.control(&json!({ "action": "speed", "factor": 1 }));
 
+    // The miners still pause, so Ben has the same chain as Mia, and his block has no rival.
     let before = height(mia);
     let saved_date = || Settings::load(&class.net.layout).expect("settings").map(|saved| saved.clock_ahead_seconds);
     let date_before = saved_date();
@@ -119,8 +119,12 @@ fn take_part(class: &Class) {
     assert!(mined["height"].as_u64() > Some(before.into()), "{mined}");
     until("Mia sees Ben's block", || {
         let blocks = mia.view().map(|view| view.blocks).unwrap_or_default();
-        blocks.iter().any(|block| block.miner.as_deref() == Some("Ben")).then_some(())
+        blocks
+            .iter()
+            .any(|block| block.miner.as_deref() == Some("Ben") && json!(block.hash) == mined["hash"])
+            .then_some(())
     });
+    class.control(&json!({ "action": "speed", "factor": 1 }));
 
     class.control(&json!({ "action": "partition", "side": ["node-1", "node-2", "Mia"] }));
     let orange = json!(["node-1", "node-2", "Mia"]);
