@@ -110,20 +110,7 @@ fn take_part(class: &Class) {
     class.control(&json!({ "action": "cheat" }));
     finds("the class finds the double spend", &|catch| catch.twice_by.is_some());
 
-    // The miners still pause, so Ben has the same chain as Mia, and his block has no rival.
-    let before = height(mia);
-    let saved_date = || Settings::load(&class.net.layout).expect("settings").map(|saved| saved.clock_ahead_seconds);
-    let date_before = saved_date();
-    let mined = class.control(&json!({ "action": "mine", "node": "Ben" }));
-    assert!(saved_date() > date_before, "a node that starts later gets the new date");
-    assert!(mined["height"].as_u64() > Some(before.into()), "{mined}");
-    until("Mia sees Ben's block", || {
-        let blocks = mia.view().map(|view| view.blocks).unwrap_or_default();
-        blocks
-            .iter()
-            .any(|block| block.miner.as_deref() == Some("Ben") && json!(block.hash) == mined["hash"])
-            .then_some(())
-    });
+    ben_mines(class, mia);
     class.control(&json!({ "action": "speed", "factor": 1 }));
 
     class.control(&json!({ "action": "partition", "side": ["node-1", "node-2", "Mia"] }));
@@ -143,6 +130,23 @@ fn take_part(class: &Class) {
     shown.sort_unstable();
     assert_eq!(shown, ["<b>Ada< b>", "Ben", "Mia"]);
     opens_in_wallet(class, mia);
+}
+
+/// The miners must pause, so that Ben has the same chain as Mia, and his block has no rival.
+fn ben_mines(class: &Class, mia: &Tab) {
+    let before = height(mia);
+    let saved_date = || Settings::load(&class.net.layout).expect("settings").map(|saved| saved.clock_ahead_seconds);
+    let date_before = saved_date();
+    let mined = class.control(&json!({ "action": "mine", "node": "Ben" }));
+    assert!(saved_date() > date_before, "a node that starts later gets the new date");
+    assert!(mined["height"].as_u64() > Some(before.into()), "{mined}");
+    until("Mia sees Ben's block", || {
+        let blocks = mia.view().map(|view| view.blocks).unwrap_or_default();
+        blocks
+            .iter()
+            .any(|block| block.miner.as_deref() == Some("Ben") && json!(block.hash) == mined["hash"])
+            .then_some(())
+    });
 }
 
 /// The words of a phone open the same money in the wallet.
