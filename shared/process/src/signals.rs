@@ -7,7 +7,7 @@ use tokio::runtime::Builder;
 
 use crate::system::{Stop, StopSignals, has_terminal};
 
-#[doc(hidden)]
+/// The same as [`on_stop`], for programs that were written when services had a function of their own.
 pub use on_stop as on_stop_of_service;
 
 /// Calls `react` on a thread of its own, each time that the program is asked to stop. Both system and shell send a
