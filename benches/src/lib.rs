@@ -8,6 +8,7 @@
 //! - [`chance`]: numbers that are the same in every run, and the coins that they choose
 //! - [`tools`]: medians, the resources of a process, files, and how a benchmark starts and ends
 //! - [`payments`]: who pays whom in the chains that real nodes are measured on
+//! - [`phones`]: the phones of a class, without a browser
 //! - `benches/hashing.rs`: kernels, header hashes, Merkle roots
 //! - `benches/checking.rs`: signatures, policies, encoding, ids
 
@@ -21,6 +22,7 @@ use tally_primitives::units::{Amount, Height};
 
 pub mod chance;
 pub mod payments;
+pub mod phones;
 pub mod tools;
 
 /// The encoded length of a list, in bytes.

@@ -1,4 +1,4 @@
-//! Runs the `console,check` blocks of the book and compares their output.
+//! Reads the `console,check` blocks of the book and compares their output.
 //!
 //! A block looks like a terminal. A line that starts with `$ ` is a command for `sh`. The lines up to the next command are its output, standard error after standard output:
 //!
@@ -13,7 +13,7 @@
 //! - In an expected line, `…` stands for any text. A line that is `…` alone stands for any number of lines.
 //! - Spaces at the end of a printed line are not compared.
 //!
-//! Each block gets a [`Terminal`](crate::terminal::Terminal) of its own. With `network` in the info string, a testnet runs beside it.
+//! The system tests give each block a terminal of its own. With `network` in the info string, a testnet runs beside it.
 
 use crate::markdown::Fence;
 
@@ -97,4 +97,12 @@ fn line_matches(expected: &str, printed: &str) -> bool {
         rest = &rest[at + part.len()..];
     }
     rest.ends_with(last)
+}
+
+/// The commands of all terminal blocks, checked or not.
+pub fn command_lines(fences: &[Fence]) -> impl Iterator<Item = &str> {
+    fences.iter().filter(|fence| is_console(fence)).flat_map(|fence| {
+        let lines = fence.lines.iter();
+        lines.filter_map(|line| line.strip_prefix("$ "))
+    })
 }

@@ -3,7 +3,7 @@
 //! The book itself is `docs/src` (mdBook); this crate builds no part of it. Its tests read the repository as text and run the built programs:
 //! `tests/tidy.rs` checks what CONTRIBUTING.md asks for, `tests/book.rs` compares the book with the programs.
 //!
-//! What it forbids: being imported.
+//! What it forbids: being imported by anything but tests.
 //!
 //! | module | content |
 //! |---|---|
@@ -13,12 +13,10 @@
 //! | [`markdown`] | fences, links, headings and inline code of a page |
 //! | [`console`] | `console,check` blocks: commands, the expected output, and how it is compared |
 //! | [`programs`] | the built programs, and everything their `--help` mentions |
-//! | [`terminal`] | runs a reader's commands, beside a network if they need one |
 
 pub mod console;
 pub mod manifest;
 pub mod markdown;
 pub mod programs;
 pub mod rust;
-pub mod terminal;
 pub mod workspace;

@@ -59,6 +59,10 @@ impl Manifest {
         self.table["package"].get("description").and_then(Value::as_str)
     }
 
+    pub fn is_published(&self) -> bool {
+        self.table["package"].get("publish").and_then(Value::as_bool) != Some(false)
+    }
+
     /// Whether the lints are the workspace's.
     pub fn has_workspace_lints(&self) -> bool {
         self.table.get("lints").and_then(|lints| lints.get("workspace")).and_then(Value::as_bool) == Some(true)

@@ -1,57 +1,15 @@
 //! The programs as they are built now, and everything their `--help` mentions.
 
 use std::collections::BTreeSet;
-use std::env;
-use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
-use std::sync::OnceLock;
-
-use crate::workspace;
 
 /// The programs of the workspace.
 pub const NAMES: [&str; 4] = ["miner", "node", "testnet", "wallet"];
 
-/// The folder with the built programs. The first call builds what is missing or out of date.
-///
-/// These tests need programs of other crates, and Cargo has no such kind of dependency. So this repeats the build of `cargo test --workspace`. After that command it has
-/// nothing to do, and under `cargo test -p tally-docs` it builds the programs.
-///
-/// # Panics
-/// When the build fails.
-pub fn folder() -> &'static Path {
-    static FOLDER: OnceLock<PathBuf> = OnceLock::new();
-    FOLDER.get_or_init(|| {
-        let folder = profile_folder();
-        let mut build = Command::new(env!("CARGO"));
-        build.args(["test", "--workspace", "--no-run", "--quiet"]).current_dir(workspace::root());
-        if let Some(target) = folder.parent() {
-            build.arg("--target-dir").arg(target);
-        }
-        // Cargo tells a test which package it belongs to. Some build scripts ask for the same variables, so that with them nearly
-        // everything would be built again, and again by the next `cargo test`.
-        let names = env::vars_os().map(|(name, _)| name);
-        let is_of_this_test = |name: &OsString| {
-            let name = name.to_string_lossy();
-            name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")
-        };
-        for name in names.filter(is_of_this_test) {
-            build.env_remove(name);
-        }
-        if folder.ends_with("release") {
-            build.arg("--release");
-        }
-        let output = build.output().expect("cargo starts");
-        assert!(output.status.success(), "cargo: {}", String::from_utf8_lossy(&output.stderr));
-        folder
-    })
-}
-
-/// `target/debug` of `target/debug/deps/book-0123456789abcdef`.
-fn profile_folder() -> PathBuf {
-    let test = env::current_exe().expect("a test knows its own path");
-    let deps = test.parent().expect("a test lies in a folder");
-    deps.parent().expect("deps lies in a folder").to_path_buf()
+/// The folder with the built programs.
+pub fn folder() -> PathBuf {
+    tally_testing::programs::folder_with(&NAMES)
 }
 
 /// The long options that `program` and all its subcommands list in their help.

@@ -1,14 +1,11 @@
-//! Compares the book with the repository and the programs: pages, links, commands with their output, options, RPC methods.
+//! Compares the book with the repository and the programs: pages, links, options, RPC methods. The system tests run its commands.
 
 use std::collections::BTreeSet;
-use std::process::Command;
-use std::sync::Mutex;
-use std::{env, fs, thread};
+use std::fs;
 
-use tally_docs::console::{self, Step};
-use tally_docs::markdown::{self, Fence};
+use tally_docs::console;
+use tally_docs::markdown;
 use tally_docs::programs;
-use tally_docs::terminal::Terminal;
 use tally_docs::workspace::{self, SourceFile};
 
 const SUMMARY: &str = "docs/src/SUMMARY.md";
@@ -124,69 +121,6 @@ fn nothing_is_left_to_fill_in() {
 }
 
 #[test]
-fn commands_print_what_the_book_says() {
-    check_commands(|page| page != COURSE);
-}
-
-/// Each lecture starts from a new network, so a lecturer can leave out any of them.
-#[test]
-fn the_course_can_be_given() {
-    let (fences, _) = markdown::split(&workspace::read(COURSE));
-    // The first block starts the network, as the terminal does. `.ci/containers` runs the commands for Docker.
-    let is_run = |fence: &Fence| console::is_checked(fence) || console::has_word(fence, "containers");
-    assert!(fences.len() > 12 && fences[1..].iter().all(is_run), "the course has commands that no test runs");
-    check_commands(|page| page == COURSE);
-}
-
-fn check_commands(is_wanted: impl Fn(&str) -> bool) {
-    let has_caddy = Command::new("caddy").arg("version").output().is_ok();
-    let mut blocks = Vec::new();
-    for page in markdown::all_pages().into_iter().filter(|page| is_wanted(&page.path)) {
-        let (fences, _) = markdown::split(&page.text);
-        let up = command_lines(&fences).find_map(|line| line.strip_prefix("./testnet/up")).unwrap_or_default();
-        for fence in fences.iter().filter(|fence| console::is_checked(fence)) {
-            let place = format!("{}:{}", page.path, fence.line);
-            if console::has_word(fence, "caddy") && !has_caddy {
-                assert!(env::var_os("TALLY_REQUIRE_PROXIES").is_none_or(|value| value != "1"), "{place} needs caddy");
-                continue;
-            }
-            blocks.push((place, console::has_word(fence, "network").then(|| up.to_owned()), console::steps(fence)));
-        }
-    }
-    assert!(!blocks.is_empty(), "the book has no block that is checked");
-    let (waiting, complaints) = (Mutex::new(blocks.into_iter()), Mutex::new(Vec::new()));
-    let next = || waiting.lock().expect("nobody panics with it").next();
-    let check = || {
-        while let Some((place, up, steps)) = next() {
-            let terminal = Terminal::open(up.as_deref());
-            for step in steps {
-                if let Some(problem) = step_problem(&step, &terminal) {
-                    let complaint = format!("{place}: $ {}\n{problem}", step.command);
-                    complaints.lock().expect("nobody panics with it").push(complaint);
-                }
-            }
-        }
-    };
-    // Each block has a home of its own, so two can run at a time.
-    thread::scope(|scope| {
-        scope.spawn(check);
-        check();
-    });
-    assert_none("commands that print something else", &complaints.into_inner().expect("nobody has panicked"));
-}
-
-fn step_problem(step: &Step, terminal: &Terminal) -> Option<String> {
-    let output = terminal.run(&step.command);
-    let mut text = String::from_utf8_lossy(&output.stdout).into_owned();
-    text.push_str(&String::from_utf8_lossy(&output.stderr));
-    let printed: Vec<String> = text.lines().map(|line| line.trim_end().to_owned()).collect();
-    if output.status.code() != Some(step.exit_code) {
-        return Some(format!("ends with {}, the book says {}:\n{text}", output.status, step.exit_code));
-    }
-    (!console::matches(&step.output, &printed)).then(|| format!("prints\n{text}"))
-}
-
-#[test]
 fn every_exercise_has_an_answer() {
     let (mut exercises, mut complaints) = (0, Vec::new());
     for page in markdown::book_pages() {
@@ -239,13 +173,6 @@ fn commands_of(line: &str) -> impl Iterator<Item = &str> {
     line.split(['|', ';', '&', '(', ')'])
 }
 
-fn command_lines(fences: &[Fence]) -> impl Iterator<Item = &str> {
-    fences.iter().filter(|fence| console::is_console(fence)).flat_map(|fence| {
-        let lines = fence.lines.iter();
-        lines.filter_map(|line| line.strip_prefix("$ "))
-    })
-}
-
 #[test]
 fn options_exist() {
     let known: Vec<(&str, BTreeSet<String>)> =
@@ -256,7 +183,7 @@ fn options_exist() {
     for page in markdown::all_pages() {
         let (fences, prose) = markdown::split(&page.text);
         let spans: Vec<String> = prose.iter().flat_map(|(_, line)| markdown::inline_code(line)).collect();
-        for command in command_lines(&fences).chain(spans.iter().map(String::as_str)).flat_map(commands_of) {
+        for command in console::command_lines(&fences).chain(spans.iter().map(String::as_str)).flat_map(commands_of) {
             let options = programs::long_options(command);
             if let Some(program) = program_of(command) {
                 let missing = options.iter().filter(|option| !has(program, option));

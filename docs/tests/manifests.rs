@@ -25,14 +25,17 @@ fn versions_stand_in_the_root_manifest() {
     assert_none("versions or lints of a crate's own", &complaints);
 }
 
-/// `cargo package` wants a description of each crate, and a version beside each path.
+/// `cargo package` wants a description of each crate, and a version beside the path of each published one.
 #[test]
 fn crates_can_be_packaged() {
     let root: toml::Table = workspace::read("Cargo.toml").parse().expect("Cargo.toml is TOML");
     let version = &root["workspace"]["package"]["version"];
     let mut complaints = Vec::new();
     for (name, dependency) in root["workspace"]["dependencies"].as_table().expect("a table") {
-        if dependency.get("path").is_some() && dependency.get("version") != Some(version) {
+        let folder = dependency.get("path").and_then(toml::Value::as_str);
+        if folder.is_some_and(|folder| Manifest::of(folder).is_published())
+            && dependency.get("version") != Some(version)
+        {
             complaints.push(format!("Cargo.toml: the version of {name} is not {version}"));
         }
     }
@@ -115,4 +118,28 @@ fn no_test_is_switched_off() {
         }
     }
     assert_none("tests that never run", &complaints);
+}
+
+/// `doctest = false` saves a run of rustdoc. It must not hide an example.
+#[test]
+fn no_example_is_switched_off() {
+    let mut complaints = Vec::new();
+    for manifest in Manifest::all() {
+        if !workspace::read(&format!("{}/Cargo.toml", manifest.folder)).contains("\ndoctest = false\n") {
+            continue;
+        }
+        let source = format!("{}/src/", manifest.folder);
+        for file in
+            workspace::files(&manifest.folder, &["rs"]).into_iter().filter(|file| file.path.starts_with(&source))
+        {
+            let comments =
+                file.text.lines().filter_map(|line| line.trim().strip_prefix("//")?.strip_prefix(['/', '!']));
+            // Every second fence opens a block.
+            let mut openings = comments.filter_map(|line| line.trim().strip_prefix("```")).step_by(2);
+            if openings.any(|language| matches!(language, "" | "rust" | "no_run")) {
+                complaints.push(format!("{}: {}/Cargo.toml switches its examples off", file.path, manifest.folder));
+            }
+        }
+    }
+    assert_none("examples that never run", &complaints);
 }

@@ -9,7 +9,7 @@ const KNOTS: [(&str, &str, &str, &str); 1] =
     [("shared/consensus", "error", "header", "an error says how far ahead a header may be dated")];
 
 /// Which crates of the workspace a crate may import, and which its tests may besides. A new crate is entered here, with the edges that it needs.
-const EDGES: [(&str, &[&str], &[&str]); 29] = [
+const EDGES: [(&str, &[&str], &[&str]); 31] = [
     ("tally-lanes", &[], &[]),
     ("tally-primitives", &["tally-lanes"], &[]),
     ("tally-process", &["tally-primitives"], &[]),
@@ -54,7 +54,7 @@ const EDGES: [(&str, &[&str], &[&str]); 29] = [
         &["tally-launch"],
     ),
     ("tally-wallet-core", &["tally-primitives", "tally-consensus", "tally-rpc"], &[]),
-    ("tally-trials", &["tally-primitives", "tally-rpc", "tally-node", "tally-wallet"], &[]),
+    ("tally-trials", &["tally-primitives", "tally-rpc", "tally-node", "tally-wallet"], &["tally-node-core"]),
     ("tally-kernels", &["tally-lanes"], &[]),
     ("tally-miner", &["tally-primitives", "tally-process", "tally-rpc", "tally-stratum", "tally-kernels"], &[]),
     // A simulated network is on stage too: its attackers and its links are the ones that the stage knows.
@@ -67,11 +67,7 @@ const EDGES: [(&str, &[&str], &[&str]); 29] = [
     ("tally-class", &["tally-primitives"], &[]),
     // The only other place where a node and a wallet are in one program.
     ("tally-phone", &["tally-primitives", "tally-class", "tally-node-core", "tally-wallet-core", "tally-wire"], &[]),
-    (
-        "tally-examiner",
-        &["tally-primitives", "tally-consensus", "tally-wire", "tally-rpc", "tally-launch"],
-        &["tally-node-core"],
-    ),
+    ("tally-examiner", &["tally-primitives", "tally-consensus", "tally-wire", "tally-rpc", "tally-launch"], &[]),
     (
         "tally-playground",
         &[
@@ -101,8 +97,7 @@ const EDGES: [(&str, &[&str], &[&str]); 29] = [
             "tally-web",
             "tally-wire",
         ],
-        // Phones without a browser.
-        &["tally-phone"],
+        &[],
     ),
     // The one crate that has all programs in it, and the one that no other imports.
     ("tallystick", &["tally-process", "tally-node", "tally-wallet", "tally-miner", "tally-testnet"], &[]),
@@ -120,9 +115,15 @@ const EDGES: [(&str, &[&str], &[&str]); 29] = [
             "tally-class",
             "tally-phone",
         ],
+        &["tally-wallet-core"],
+    ),
+    ("tally-docs", &["tally-testing"], &["tally-rpc"]),
+    ("tally-testing", &["tally-primitives", "tally-process", "tally-wire", "tally-rpc", "tally-launch"], &[]),
+    (
+        "tally-system",
+        &["tally-process", "tally-rpc", "tally-launch", "tally-testnet", "tally-docs", "tally-testing"],
         &[],
     ),
-    ("tally-docs", &[], &["tally-rpc"]),
 ];
 
 /// The code of the programs that people run.
@@ -437,8 +438,9 @@ fn imports_run_one_way() {
                 complaints.push(format!("{} imports {edge}", manifest.name));
             }
         }
-        for edge in manifest.edges("dev-dependencies") {
-            if !normal.contains(&edge.as_str()) && !tests.contains(&edge.as_str()) {
+        // The system tests may import every crate, and all tests may import their helpers.
+        for edge in manifest.edges("dev-dependencies").into_iter().filter(|_| manifest.name != "tally-system") {
+            if !normal.contains(&edge.as_str()) && !tests.contains(&edge.as_str()) && edge != "tally-testing" {
                 complaints.push(format!("{}'s tests import {edge}", manifest.name));
             }
         }

@@ -1,24 +1,71 @@
 //! Runs `tally` as the only program of Tallystick on a machine.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use tally_testing::node::wait_for;
 
-/// Runs a program without the user's settings. Returns whether it succeeded, its standard output, and its standard error.
-fn run(program: &Path, directory: &Path, arguments: &[&str]) -> (bool, String, String) {
+/// A program without the user's settings and files.
+fn command(program: &Path, directory: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(program);
     command.args(arguments).current_dir(directory).env("HOME", directory).stdin(Stdio::null());
     tally_testnet::network::programs::without_settings(&mut command);
-    let output = command.output().expect("it starts");
+    command
+}
+
+/// Returns whether the program succeeded, its standard output, and its standard error.
+fn run(program: &Path, directory: &Path, arguments: &[&str]) -> (bool, String, String) {
+    let output = command(program, directory, arguments).output().expect("it starts");
     let text = |bytes| String::from_utf8(bytes).expect("text");
     (output.status.success(), text(output.stdout), text(output.stderr))
 }
 
 fn tally(directory: &Path, arguments: &[&str]) -> (bool, String, String) {
     run(Path::new(env!("CARGO_BIN_EXE_tally")), directory, arguments)
+}
+
+/// What the README promises: a testnet, `wallet send`, a 51 % attack, and the hash rate.
+#[test]
+fn the_four_uses_work_with_real_processes() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let ask = |line: &str| -> Value {
+        let arguments: Vec<&str> = line.split(' ').chain(["--json"]).collect();
+        let (is_done, stdout, stderr) = tally(directory.path(), &arguments);
+        assert!(is_done, "{line}: {stderr}");
+        serde_json::from_str(&stdout).expect("JSON")
+    };
+    let bob = |line: &str| ask(&format!("wallet --wallet testnet-data/bob.wallet {line}"));
+    let is_confirmed = |txid: &Value| {
+        let history = bob("history");
+        history.as_array().expect("a list").iter().any(|entry| entry["txid"] == *txid && entry["height"].is_u64())
+    };
+
+    // The network stops when its standard input is closed, also if this test fails.
+    let up = ["testnet", "up", "--json", "--until-eof", "--nodes", "2", "--spacing", "1", "--hashrate", "20k"];
+    let mut up = command(Path::new(env!("CARGO_BIN_EXE_tally")), directory.path(), &up);
+    let mut up = up.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it starts");
+    let mut report = String::new();
+    BufReader::new(up.stdout.as_mut().expect("piped")).read_line(&mut report).expect("readable");
+    let report: Value = serde_json::from_str(&report).expect("the network starts");
+    assert_eq!(report["nodes"].as_array().map(Vec::len), Some(2), "{report}");
+
+    let address = bob("address")["address"].as_str().expect("an address").to_owned();
+    let sent = ask(&format!("wallet --wallet testnet-data/alice.wallet send {address} 12.5 --yes"));
+    wait_for("Bob has 12.5 TALLY more", || (bob("balance")["confirmed"] == 101_250_000_000_u64).then_some(()));
+    wait_for("the payment is in a block", || is_confirmed(&sent["txid"]).then_some(()));
+
+    // With this share the attack fails less than once in a billion runs.
+    let attack = ask("testnet attack --dir testnet-data --share 0.95 --confirmations 1");
+    assert!(attack["shipped"] == true && attack["double_spent"] == true, "{attack}");
+    assert!(!is_confirmed(&attack["payment"]), "Bob still has the payment: {attack}");
+    assert!(up.wait().expect("it ends").success());
+
+    let bench = ask("miner bench --kernel auto --threads 1 --seconds 0.2");
+    assert!(bench["hashes"].as_u64() > Some(0) && bench["mhs"].as_f64() > Some(0.0), "{bench}");
 }
 
 #[test]
@@ -31,6 +78,22 @@ fn one_program_runs_a_whole_network() {
     assert_eq!(report["nodes"].as_array().map(Vec::len), Some(2), "{report}");
     let (is_done, _, stderr) = tally(directory.path(), &["wallet", "--wallet", "testnet-data/alice.wallet", "xpub"]);
     assert!(is_done, "{stderr}");
+}
+
+#[test]
+fn the_quick_build_says_what_is_slow() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let notes = |line: &str| {
+        let (is_done, stdout, stderr) = tally(directory.path(), &line.split(' ').collect::<Vec<_>>());
+        assert!(is_done, "{line}: {stderr}");
+        let is_note = |line: &&str| line.starts_with("note: ") && line.contains("`cargo build --release`");
+        stdout.lines().chain(stderr.lines()).filter(is_note).count()
+    };
+    let one = usize::from(cfg!(debug_assertions));
+    assert_eq!(notes("testnet up --nodes 1 --hashrate 0 --for 0 --class --web 127.0.0.1:0"), one);
+    assert_eq!(notes("node reindex --network testnet-data/network.toml --data-dir testnet-data/node-1"), one);
+    assert_eq!(notes("testnet lab worlds --seeds 1"), one);
+    assert_eq!(notes("testnet lab list"), 0);
 }
 
 #[test]

@@ -6,7 +6,5 @@ mod cli;
 mod contracts;
 mod known_answers;
 mod light;
-#[path = "../../shared/primitives/tests/rounds/mod.rs"]
-mod rounds;
 mod selection;
 mod vectors;

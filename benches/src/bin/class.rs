@@ -9,22 +9,18 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use serde_json::{Value, json};
+use tally_benches::phones::Tab;
 use tally_benches::tools::{Failure, Usage, exit_code, median, node_program};
+use tally_launch::relay::RelayProcess;
 use tally_launch::until;
 use tally_phone::view::View;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, sha256};
 use tally_primitives::params::Params;
 
-#[path = "../../../testnet/cli/tests/network/phones.rs"]
-#[expect(dead_code, reason = "the tests of `testnet` use the rest")]
-mod phones;
-
-use phones::Tab;
-
 const EXAMPLES: &str = "\
 Examples:
-  cargo build --release -p tallystick -p tally-benches && ./testnet/up --help >/dev/null
+  cargo build --release
   target/release/class
   target/release/class --relay --burst
   target/release/class --phones 50 --within 10 --json";
@@ -61,7 +57,7 @@ struct Network {
     up: Child,
     directory: tempfile::TempDir,
     report: Value,
-    relay: Option<Relay>,
+    relay: Option<RelayProcess>,
 }
 
 impl Drop for Network {
@@ -69,14 +65,6 @@ impl Drop for Network {
         // It stops its nodes when its standard input ends.
         drop(self.up.stdin.take());
         let _ = self.up.wait();
-    }
-}
-
-struct Relay(Child);
-
-impl Drop for Relay {
-    fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
     }
 }
 
@@ -96,9 +84,8 @@ impl Network {
         command.args(["up", "--json", "--until-eof", "--class", "--web", "127.0.0.1:0", "--dir"]).arg(directory.path());
         let mut relay = None;
         if has_relay {
-            let started =
-                program("testnet")?.args(["relay", "--listen", "127.0.0.1:0"]).stdout(Stdio::piped()).spawn()?;
-            command.arg("--relay").arg(first_line(&mut relay.insert(Relay(started)).0)?);
+            let started = RelayProcess::start(program("testnet")?, &["--listen", "127.0.0.1:0"])?;
+            command.args(["--relay", relay.insert(started).url()]);
         }
         let mut up = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         Ok(Network { report: serde_json::from_str(&first_line(&mut up)?)?, up, directory, relay })
@@ -153,7 +140,7 @@ impl Network {
     fn memory(&self) -> f64 {
         let nodes = self.report["nodes"].as_array().into_iter().flatten().filter_map(|node| node["pid"].as_u64());
         let pids = nodes.filter_map(|pid| u32::try_from(pid).ok()).chain([self.up.id()]);
-        let pids = pids.chain(self.relay.iter().map(|relay| relay.0.id()));
+        let pids = pids.chain(self.relay.iter().map(RelayProcess::pid));
         pids.filter_map(Usage::of).map(|usage| usage.peak_mb).sum()
     }
 }

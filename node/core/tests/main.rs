@@ -2,8 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests stop a test as the tests themselves do")]
 
+mod bench;
 mod chain;
 mod peer_protocol;
 mod pool;
-#[path = "../../../shared/primitives/tests/rounds/mod.rs"]
-mod rounds;

@@ -5,6 +5,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
 
+#[expect(dead_code, reason = "the peer protocol's tests use the rest")]
+mod bench;
 mod peer_memory;
 mod pool_memory;
 

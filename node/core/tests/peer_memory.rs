@@ -1,13 +1,8 @@
 //! How much memory one hostile peer can take, if it does everything at once.
 
-#[path = "peer_protocol/bench.rs"]
-#[expect(dead_code, reason = "the peer protocol's tests use the rest")]
-mod bench;
-
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use bench::Bench;
 use tally_node_core::input::Random;
 use tally_node_core::node::NodeConfig;
 use tally_node_core::node::limits::{
@@ -25,7 +20,8 @@ use tally_primitives::units::Height;
 use tally_wire::limits::{MAX_BLOCK_TRANSACTIONS, MAX_HEADERS};
 use tally_wire::{AddressRecord, InventoryItem, Message, Services};
 
-use super::{alone, in_use};
+use crate::bench::Bench;
+use crate::{alone, in_use};
 
 /// Hostile peers at a time: what they cost together is divided among them.
 const PEERS: usize = MAX_INBOUND_PEERS;

@@ -1,9 +1,6 @@
-//! The node as a program: its interfaces, hostile peers, and the inputs of the fuzzer.
+//! The node as a program: its interfaces, and the inputs of the fuzzer.
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests stop a test as the tests themselves do")]
 
 mod corpus;
 mod daemon;
-mod hostile;
-#[path = "../../../shared/primitives/tests/rounds/mod.rs"]
-mod rounds;

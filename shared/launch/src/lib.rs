@@ -10,7 +10,8 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `build` | for tests: builds the programs that are missing (feature `testing`) |
+//! | `build` | for tests: builds the programs of the workspace (feature `testing`) |
+//! | `relay` | for tests and benchmarks: `testnet relay` as a child process (feature `testing`) |
 //! | `socks` | for tests: a proxy that records connections (feature `testing`) |
 
 #![warn(missing_docs)]
@@ -29,6 +30,8 @@ use tally_rpc::node_file::{NODE_FILE, NodeFile};
 
 #[cfg(feature = "testing")]
 pub mod build;
+#[cfg(feature = "testing")]
+pub mod relay;
 #[cfg(feature = "testing")]
 pub mod socks;
 #[cfg(test)]

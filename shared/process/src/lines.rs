@@ -44,6 +44,20 @@ pub fn say(text: &str) {
     draw(&format!("{}\n", commands_in(text)));
 }
 
+/// In the quick build of `./testnet/up`: a line that says that `work` is slow, and how to get the fast program.
+pub fn slow_build_note(work: &str) -> Option<String> {
+    cfg!(debug_assertions).then(|| {
+        format!("{work} is several times slower in this quick build; `cargo build --release` makes the fast one")
+    })
+}
+
+/// Prints [`slow_build_note`], if there is one.
+pub fn note_slow_build(work: &str) {
+    if let Some(note) = slow_build_note(work) {
+        say(&format!("note: {note}"));
+    }
+}
+
 /// Prints without a line break at the end: for questions, and for progress bars that are drawn again.
 pub fn draw(text: &str) {
     let _ = io::stderr().write_all(text.as_bytes());

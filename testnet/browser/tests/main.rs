@@ -1,8 +1,6 @@
-//! The playground: its functions, its scripts, and the packed page in a browser.
+//! The playground: its functions, without a browser.
 
-mod browser;
 mod calls;
 mod lecture;
 mod missions;
 mod released;
-mod scripts;

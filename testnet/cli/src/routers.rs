@@ -254,6 +254,3 @@ fn join(outer: TcpStream, inner: TcpStream) -> io::Result<()> {
     }
     Ok(())
 }
-
-#[cfg(test)]
-mod tests;

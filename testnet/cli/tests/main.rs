@@ -1,8 +1,4 @@
-//! The program `testnet`: real networks, the control room in a browser, labs and scripts.
+//! The scripts in `testnet`. Real networks and the labs are in `tests/system`.
 
-mod browser;
-mod examine;
-mod lab;
-mod network;
 mod script;
 mod with_cpuminer;

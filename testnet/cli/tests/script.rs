@@ -19,10 +19,10 @@ impl Machine {
     fn new(programs: &[&str]) -> Machine {
         let dir = tempfile::tempdir().expect("a directory");
         let machine = Machine { dir };
-        for name in ["bin", "home", "elsewhere", "target/release"] {
+        for name in ["bin", "home", "elsewhere", "target/debug"] {
             fs::create_dir_all(machine.path(name)).expect("made");
         }
-        let tools = ["sh", "date", "dirname", "getconf", "ln", "readlink", "sed"];
+        let tools = ["sh", "date", "dirname", "getconf", "ln", "mkdir", "readlink", "sed"];
         for tool in tools.into_iter().filter(|tool| !programs.contains(tool)) {
             let real = ["/bin", "/usr/bin"].iter().map(|dir| Path::new(dir).join(tool)).find(|path| path.exists());
             symlink(real.expect("every system has it"), machine.path("bin").join(tool)).expect("linked");
@@ -33,7 +33,7 @@ impl Machine {
             let real = if *name == "cc" { ours.join("tally") } else { ours.join(name) };
             symlink(real, machine.path("bin").join(name)).expect("linked");
         }
-        symlink(ours.join("tally"), machine.path("target/release/tally")).expect("linked");
+        symlink(ours.join("tally"), machine.path("target/debug/tally")).expect("linked");
         machine
     }
 
@@ -68,7 +68,7 @@ fn it_builds_and_starts_the_network() {
     let root = testnet.parent().expect("a directory").display().to_string();
     let elsewhere = machine.path("elsewhere").display().to_string();
     assert_eq!(stdout, [elsewhere, "testnet up --nodes 2 a b".to_owned(), format!("dir={}/data", testnet.display())]);
-    let build = "build --release --locked --config testnet/first-build.toml -p tallystick";
+    let build = "build --locked --profile dev --bin tally";
     assert_eq!(machine.called(), [root, build.to_owned(), "target=".to_owned()]);
     for program in ["miner", "node", "testnet", "wallet"] {
         let link = fs::read_link(machine.path("target/release").join(program)).expect("a link");
@@ -77,9 +77,28 @@ fn it_builds_and_starts_the_network() {
 }
 
 #[test]
+fn a_new_build_replaces_the_program() {
+    let machine = Machine::new(&["cargo", "cc"]);
+    assert_eq!(machine.run(&script(), &[], &[]).0, 7);
+    fs::remove_file(machine.path("target/debug/tally")).expect("removed");
+    symlink(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs/cargo"), machine.path("target/debug/tally"))
+        .expect("linked");
+    assert_eq!(machine.run(&script(), &[], &[]), (0, vec![], vec![]), "the new program prints nothing");
+}
+
+#[test]
+fn a_fast_build_is_kept() {
+    let machine = Machine::new(&["cargo", "cc"]);
+    fs::rename(machine.path("target/debug"), machine.path("target/release")).expect("moved");
+    fs::write(machine.path("target/release/tally.d"), "").expect("written");
+    assert_eq!(machine.run(&script(), &[], &[]).0, 7);
+    assert_eq!(machine.called()[1], "build --locked --profile release --bin tally");
+}
+
+#[test]
 fn the_first_build_tells_how_long_it_takes() {
     let machine = Machine::new(&["cargo", "cc", "date"]);
-    fs::rename(machine.path("target/release/tally"), machine.path("built")).expect("moved");
+    fs::rename(machine.path("target/debug/tally"), machine.path("built")).expect("moved");
     fs::write(machine.path("clock"), "1000\n").expect("written");
     let report = |name: &str| {
         format!(r#"{{"reason":"compiler-artifact","target":{{"name":"{name}","src_path":"/x"}},"fresh":false}}"#) + "\n"
@@ -89,7 +108,7 @@ fn the_first_build_tells_how_long_it_takes() {
     let (code, _, stderr) = machine.run(&script(), &[], &[]);
     assert_eq!(code, 7, "{stderr:?}");
     assert!(stderr[0].starts_with("building the programs ") && stderr[0].contains(" minutes"), "{stderr:?}");
-    assert_eq!(stderr[1..], ["19 % built after 1 min, about 5 min left"]);
+    assert_eq!(stderr[1..], ["5 % built after 1 min, about 17 min left"]);
 }
 
 #[test]
@@ -150,7 +169,7 @@ fn a_build_that_fails_starts_nothing() {
     assert_eq!((code, stdout), (1, vec![]));
     assert_eq!(stderr[0], "error: the build failed");
     fs::remove_file(machine.path("fails")).expect("removed");
-    fs::remove_file(machine.path("target/release/tally")).expect("removed");
+    fs::remove_file(machine.path("target/debug/tally")).expect("removed");
     let (code, _, stderr) = machine.run(&script(), &[], &[]);
     assert_eq!(code, 1);
     assert!(stderr[1].starts_with("error: the build did not make "), "{stderr:?}");

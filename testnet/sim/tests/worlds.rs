@@ -5,8 +5,7 @@
 
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use tally_sim::scenario::{Report, Scenario, WorldsSummary as Summary, repeat_command};
-
-use crate::rounds::rounds;
+use tally_testing::rounds;
 
 /// Worlds in a full run of the tests.
 const WORLDS: u32 = 200;

@@ -4,8 +4,6 @@ mod bad_input;
 mod changes;
 mod crashes;
 mod files;
-#[path = "../../../shared/primitives/tests/saved/mod.rs"]
-mod forms;
 mod gaps;
 mod gone;
 mod http;

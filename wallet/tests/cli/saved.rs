@@ -56,7 +56,7 @@ fn every_saved_form_of_a_file_is_read() {
     for (name, arguments, field) in formats {
         let clean = fs::read_to_string(home.path(name)).unwrap();
         let mut right = None;
-        for (form, bytes) in super::forms::forms(&clean) {
+        for (form, bytes) in tally_testing::saved::forms(&clean) {
             fs::write(home.path(name), bytes).unwrap();
             for made in ["new", "new.toml", "new.cache"] {
                 let _ = fs::remove_file(home.path(made));

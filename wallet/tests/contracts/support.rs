@@ -6,7 +6,6 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use serde_json::Value;
-use tally_launch::build::programs_beside;
 use tally_launch::{NodeProcess, without_settings};
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
@@ -35,7 +34,7 @@ pub fn until(what: &str, mut is_so: impl FnMut() -> bool) {
 /// Starts the node of the network in `directory`. Returns its URL as well.
 fn run_node(directory: &Path) -> (NodeProcess, String, Client) {
     let data = directory.join("node");
-    let program = programs_beside(Path::new(env!("CARGO_BIN_EXE_wallet")), &["node"]).join("node");
+    let program = tally_testing::programs::path_of("node");
     let mut command = tally_launch::run(Command::new(program), directory.join("network.toml"), &data);
     command.args(["--log", "warn", "--no-persist-mempool"]);
     let mut node = NodeProcess::start(command, &data, &directory.join("node.log")).unwrap();

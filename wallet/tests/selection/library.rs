@@ -8,10 +8,10 @@ use bdk_coin_select::{
     Target as TheirTarget, TargetFee, TargetOutputs,
 };
 use tally_primitives::units::{Amount, FeeRate};
+use tally_testing::rounds;
 use tally_wallet::payments::selection::{Candidate, DUST, Target, select};
 
 use super::{INPUT, OUTPUT};
-use crate::rounds::rounds;
 
 /// The library's search limit. With a much higher one its figures change by half a percent.
 const ROUNDS: usize = 500;

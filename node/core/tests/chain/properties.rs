@@ -13,9 +13,9 @@ use tally_node_core::testing::{
 use tally_primitives::block::Block;
 use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
+use tally_testing::rounds;
 
 use super::assert_same_as_fresh;
-use crate::rounds::rounds;
 
 const BLOCKS: usize = 28;
 

@@ -13,7 +13,7 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 use tally_wire::{CompactBlock, InventoryItem, Message, ShortId};
 
-use super::bench::{Bench, block, header};
+use crate::bench::{Bench, block, header};
 
 /// `count` payments of different coins.
 pub fn payments(count: usize) -> Vec<Transaction> {
@@ -141,7 +141,7 @@ fn a_second_answer_finds_nothing() {
         assert_eq!(bench.height(), 0);
         assert_eq!(about_blocks(&mut bench, peer), []);
     }
-    bench.receive(peer, super::bench::block(&block));
+    bench.receive(peer, crate::bench::block(&block));
     assert_eq!(bench.height(), 1);
     bench.receive(peer, answer(&block, &[1, 2, 3]));
     assert_eq!((bench.height(), bench.reason(peer)), (1, None));
@@ -186,7 +186,7 @@ fn wrong_short_ids_bring_the_whole_block() {
     let wrong = CompactBlock { header: block.header, ..CompactBlock::new(&block, &other.wtxids(), 5, |_| false) };
     bench.receive(peer, Message::CompactBlock(Arc::new(wrong)));
     assert_eq!(about_blocks(&mut bench, peer), [get_whole(&block)]);
-    bench.receive(peer, super::bench::block(&block));
+    bench.receive(peer, crate::bench::block(&block));
     assert_eq!((bench.height(), bench.reason(peer)), (1, None));
 }
 
@@ -323,12 +323,12 @@ fn only_new_blocks_are_asked_for_compactly() {
     assert_eq!(bench.height(), 1);
     let params = testing::params();
     let next = testing::branch_on(&params, &first.header, Height::new(1), 2, 1);
-    bench.receive(willing, super::bench::headers(&next));
+    bench.receive(willing, crate::bench::headers(&next));
     let wanted = [InventoryItem::CompactBlock(next[0].hash()), InventoryItem::Block(next[1].hash())];
     assert_eq!(bench.asked_of(willing), wanted, "the second one's transactions are not the mempool's");
     // A peer that never sent `SendCompact` may not know what a compact block is.
     let other = testing::branch_on(&params, &first.header, Height::new(1), 1, 2);
-    bench.receive(plain, super::bench::headers(&other));
+    bench.receive(plain, crate::bench::headers(&other));
     assert_eq!(bench.asked_of(plain), [InventoryItem::Block(other[0].hash())]);
 }
 

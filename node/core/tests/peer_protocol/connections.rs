@@ -13,7 +13,7 @@ use tally_node_core::testing::{self, BlockBuilder};
 use tally_primitives::units::Timestamp;
 use tally_wire::{AddressRecord, Message, Services, Version};
 
-use super::bench::Bench;
+use crate::bench::Bench;
 
 fn address(text: &str) -> SocketAddr {
     text.parse().expect("an address")
@@ -221,7 +221,7 @@ fn setting_the_clock_harms_nothing() {
         let tip = bench.node.chain().tip();
         let header = *bench.node.chain().header(&tip.hash).expect("the tip has a header");
         let next = BlockBuilder::on(&params, &header, tip.height).build();
-        bench.receive(peer, super::bench::block(&next));
+        bench.receive(peer, crate::bench::block(&next));
         assert_eq!(bench.node.chain().tip().hash, next.hash());
         assert_eq!(bench.reason(peer), None);
         assert!(bench.node.mempool().contains(&payment.txid()));

@@ -10,8 +10,8 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::FeeRate;
 use tally_wire::{InventoryItem, Message};
 
-use super::bench::Bench;
 use super::compact::give;
+use crate::bench::Bench;
 
 const HOUR_MS: u64 = 60 * 60_000;
 

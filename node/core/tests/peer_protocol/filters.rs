@@ -10,7 +10,7 @@ use tally_primitives::hash::{BlockHash, FilterHash, FilterHeader};
 use tally_primitives::units::Height;
 use tally_wire::{Message, Services};
 
-use super::bench::Bench;
+use crate::bench::Bench;
 
 fn serving() -> Bench {
     Bench::with(NodeConfig { block_filters: true, ..NodeConfig::default() })

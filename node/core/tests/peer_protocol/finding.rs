@@ -13,7 +13,7 @@ use tally_node_core::node::peers::peer::{Direction, PeerId, Role};
 use tally_node_core::testing;
 use tally_wire::{AddressRecord, InventoryItem, Message, Services, Version};
 
-use super::bench::Bench;
+use crate::bench::Bench;
 
 fn address(text: &str) -> SocketAddr {
     text.parse().expect("an address")

@@ -9,7 +9,7 @@ use tally_wire::onion::{OnionAddress, OnionRecord};
 use tally_wire::stand_in::stand_in;
 use tally_wire::{AddressRecord, Message, Services, Version};
 
-use super::bench::Bench;
+use crate::bench::Bench;
 
 fn address(text: &str) -> SocketAddr {
     text.parse().expect("an address")

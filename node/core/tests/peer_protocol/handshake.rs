@@ -8,7 +8,7 @@ use tally_node_core::node::peers::peer::Direction;
 use tally_primitives::hash::BlockHash;
 use tally_wire::{FrameError, Message, MessageKind, Services, Version};
 
-use super::bench::Bench;
+use crate::bench::Bench;
 
 fn kinds(messages: &[Message]) -> Vec<MessageKind> {
     messages.iter().map(Message::kind).collect()

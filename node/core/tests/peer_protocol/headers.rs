@@ -8,9 +8,9 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_wire::{InventoryItem, Message};
 
-use super::bench::{Bench, block, header, headers, much_work};
 use super::compact::{block_of, compact, willing_peer};
 use super::sync::{chain, deliver};
+use crate::bench::{Bench, block, header, headers, much_work};
 
 #[test]
 fn the_two_best_claims_are_asked() {

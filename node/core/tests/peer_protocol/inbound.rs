@@ -13,7 +13,7 @@ use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_node_core::testing;
 use tally_wire::{InventoryItem, Message, Version};
 
-use super::bench::{Bench, block};
+use crate::bench::{Bench, block};
 
 fn address(text: &str) -> SocketAddr {
     text.parse().expect("an address")

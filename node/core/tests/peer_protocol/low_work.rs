@@ -12,7 +12,7 @@ use tally_primitives::units::Height;
 use tally_wire::Message;
 use tally_wire::limits::MAX_HEADERS;
 
-use super::bench::Bench;
+use crate::bench::Bench;
 
 /// Headers of a chain that has enough work: more than two messages.
 const LONG: u32 = 4_500;

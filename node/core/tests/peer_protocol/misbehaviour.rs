@@ -15,7 +15,7 @@ use tally_primitives::units::{Amount, Height};
 use tally_wire::onion::{OnionAddress, OnionRecord};
 use tally_wire::{FrameError, InventoryItem, Message, MessageKind, Services};
 
-use super::bench::{Bench, block, header, headers};
+use crate::bench::{Bench, block, header, headers};
 
 /// What happens to the sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,7 +1,6 @@
 //! The peer protocol against scripted peers. Each test gives a real node the messages that a peer could send, and looks
 //! at what the node sends.
 
-mod bench;
 mod compact;
 mod connections;
 mod fees;

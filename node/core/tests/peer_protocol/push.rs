@@ -17,8 +17,8 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{FeeRate, Height};
 use tally_wire::{CompactBlock, InventoryItem, Message};
 
-use super::bench::{Bench, block, header};
 use super::compact::{block_of, compact, give, payments, willing_peer};
+use crate::bench::{Bench, block, header};
 
 /// The compact blocks that the node has pushed to a peer.
 fn pushed(bench: &mut Bench, peer: PeerId) -> Vec<Arc<CompactBlock>> {
@@ -277,7 +277,7 @@ fn in_initial_sync_compact_blocks_are_only_headers() {
     let mut bench = Bench::new();
     let (ahead, eager) = (willing_peer(&mut bench, false), willing_peer(&mut bench, true));
     let chain = testing::branch_on(&testing::params(), &bench.genesis().header, Height::GENESIS, 40, 1);
-    bench.receive(ahead, super::bench::headers(&chain));
+    bench.receive(ahead, crate::bench::headers(&chain));
     let asked = bench.asked_of(ahead);
     assert!(!asked.is_empty() && asked.iter().all(|item| matches!(item, InventoryItem::Block(_))), "{asked:?}");
     bench.receive(ahead, block(&chain[0]));

@@ -10,7 +10,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::transaction::Transaction;
 use tally_wire::{InventoryItem, Message};
 
-use super::bench::{Bench, block};
+use crate::bench::{Bench, block};
 
 /// Mines `count` blocks of about 500 KB on the node.
 fn big_blocks(bench: &mut Bench, count: usize) -> Vec<Block> {
@@ -114,7 +114,7 @@ fn headers_begin_after_the_last_common_block() {
     ];
     for (question, expected) in cases {
         bench.receive(peer, question);
-        assert_eq!(bench.sent_to(peer), [super::bench::headers(expected)]);
+        assert_eq!(bench.sent_to(peer), [crate::bench::headers(expected)]);
     }
 }
 

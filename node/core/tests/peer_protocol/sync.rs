@@ -13,7 +13,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_wire::{InventoryItem, Message, Services, Version};
 
-use super::bench::{Bench, block, header, headers};
+use crate::bench::{Bench, block, header, headers};
 
 /// `count` blocks on top of genesis.
 pub fn chain(count: u32, branch: u64) -> Vec<Block> {

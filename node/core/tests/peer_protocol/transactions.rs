@@ -12,7 +12,7 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 use tally_wire::{InventoryItem, Message};
 
-use super::bench::{Bench, block, header, headers};
+use crate::bench::{Bench, block, header, headers};
 
 fn payment(coin: usize) -> Transaction {
     let params = testing::params();

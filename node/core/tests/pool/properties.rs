@@ -6,9 +6,9 @@ use tally_node_core::mempool::RelayPolicy;
 use tally_node_core::testing::{allocations, branch_on, lock_of, mine_template, outputs_of, rich_key, spend};
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
+use tally_testing::rounds;
 
 use super::Bench;
-use crate::rounds::rounds;
 
 /// Something that happens.
 #[derive(Debug, Clone)]

@@ -12,7 +12,7 @@ use tally_node_core::chain::store::{ChainStore, StoreError};
 use tally_primitives::hash::{BlockHash, SetDigest};
 use tally_primitives::units::{Amount, Height};
 use tally_process::system::close_new_files;
-use tally_process::{shell, system_manager};
+use tally_process::{lines, shell, system_manager};
 
 use super::config::Location;
 use super::config::settings::{LocationArgs, StoreArgs};
@@ -375,6 +375,7 @@ pub fn reindex(args: &ReindexArgs) -> Result<()> {
     let config = &location.store;
     refuse_to_lose_coins(config)?;
     refuse_to_lose_blocks(config, &bar)?;
+    lines::note_slow_build("a reindex");
     let opened = Store::open_for_reindex(config)?;
     let CaughtUp { blocks, unusable, tip } = connect_blocks(&opened.store, &location, &bar, &|| true)?;
     let seconds = begun.elapsed().as_secs_f64();

@@ -5,12 +5,13 @@ use std::process::{Output, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_rpc::auth;
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_rpc::error::{FORBIDDEN, METHOD_NOT_FOUND};
+use tally_testing::node::{Place, TestNode, program, run, stderr};
 use tungstenite::protocol::frame::coding::CloseCode;
 
-use super::common::{Place, TestNode, program, run, stderr};
 use super::http::{exchange, post};
 use super::websocket::{close_code, connect, receive, send};
 
@@ -59,7 +60,7 @@ fn refusal(client: &Client, method: &str) -> (i32, String) {
 
 #[test]
 fn users_call_only_their_methods() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let lines = [user("class", "read", "moon"), user("boss", "all", "sun"), user("one", "getblockcount", "star")];
     let node = start_with_users(&place, &lines);
     let client = |name, password| Client::new(node.file.rpc.to_string(), log_in(name, password));
@@ -81,7 +82,7 @@ fn users_call_only_their_methods() {
 
 #[test]
 fn a_password_may_come_from_any_editor() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let utf16: Vec<u8> = "\u{feff}mönd\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
     let files = ["mönd".as_bytes(), "\u{feff}mönd\r\nsecond line\r\n".as_bytes(), &utf16];
     let lines: Vec<_> = files.iter().zip(0..).map(|(file, n)| user_with(&format!("user-{n}"), "read", file)).collect();
@@ -94,7 +95,7 @@ fn a_password_may_come_from_any_editor() {
 
 #[test]
 fn batches_and_old_requests_obey_too() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start_with_users(&place, &[user("class", "read", "moon")]);
     let authorization = auth::basic("class:moon");
     let ask = |body: &str| post(&node, &[("Host", "localhost"), ("Authorization", &authorization)], body);
@@ -111,7 +112,7 @@ fn batches_and_old_requests_obey_too() {
 
 #[test]
 fn wrong_passwords_are_answered_one_after_another() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start_with_users(&place, &[user("class", "read", "moon")]);
     let begun = Instant::now();
     std::thread::scope(|scope| {
@@ -125,7 +126,7 @@ fn wrong_passwords_are_answered_one_after_another() {
 
 #[test]
 fn a_token_opens_its_methods_until_it_is_revoked() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let client = |token: &str| Client::new(node.file.rpc.to_string(), Auth::Token(token.to_owned()));
     let reader = token(&place, &["--user", "class"]);
@@ -151,7 +152,7 @@ fn a_token_opens_its_methods_until_it_is_revoked() {
 
 #[test]
 fn commands_take_a_token_from_a_file_or_the_environment() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let url = node.file.rpc.to_string();
     let path = place.directory.path().join("token");
@@ -175,7 +176,7 @@ fn commands_take_a_token_from_a_file_or_the_environment() {
 
 #[test]
 fn a_token_can_be_explained() {
-    let place = Place::new();
+    let place = Place::new(&params());
     place.start("node", &[]).stop();
     let path = place.directory.path().join("token");
     let file = path.display().to_string();
@@ -197,7 +198,7 @@ fn a_made_password_is_shown_once() {
     let (line, told) = (printed(&made), stderr(&made));
     let password = told.split("the password of alice is ").nth(1).and_then(|rest| rest.lines().next()).unwrap();
     assert!(password.len() == 24 && !line.contains(password), "{made:?}");
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start_with_users(&place, &[line]);
     let client = Client::new(node.file.rpc.to_string(), log_in("alice", password));
     assert_eq!(client.block_count().unwrap().get(), 0);
@@ -205,7 +206,7 @@ fn a_made_password_is_shown_once() {
 
 #[test]
 fn wrong_lines_are_named_and_not_quoted() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let refused = place.offline("run", "node", &["--rpc-auth", "alice:secret"]);
     assert_eq!(refused.status.code(), Some(2));
     let text = stderr(&refused);
@@ -226,7 +227,7 @@ fn browse(node: &TestNode, request: &str, headers: &str, body: &str) -> String {
 
 #[test]
 fn an_explorer_below_a_path_leads_there() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let url = "https://front.example/tally/";
     let node = place.start("node", &["--web-listen", "127.0.0.1:0", "--web-closed", "--public-url", url]);
     let form = "Content-Type: application/x-www-form-urlencoded\r\nOrigin: ";
@@ -253,7 +254,7 @@ fn an_explorer_below_a_path_leads_there() {
 
 #[test]
 fn a_closed_explorer_opens_for_tokens_and_users() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let line = user("class", "pages", "moon");
     let node = place.start("node", &["--web-listen", "127.0.0.1:0", "--web-closed", "--rpc-auth", &line]);
     for path in ["/", "/block/0", "/metrics", "/nosuch"] {

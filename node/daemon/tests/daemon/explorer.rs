@@ -1,6 +1,7 @@
 //! The explorer: every page as HTML and JSON, a payment followed through them, and requests that must be refused.
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{self, allocations, key, lock_of, outputs_of, rich_key};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
@@ -8,8 +9,8 @@ use tally_primitives::hash::Txid;
 use tally_primitives::spending::{Preimage, SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
+use tally_testing::node::{Place, TestNode, somebody, wait_for};
 
-use super::common::{Place, TestNode, params, somebody, wait_for};
 use super::http::exchange;
 
 mod finding;
@@ -101,7 +102,7 @@ fn find<'a>(list: &'a Value, field: &str, value: &Value) -> &'a Value {
 
 #[test]
 fn every_page_is_html_and_json() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let hashes = node.generate(20);
     let payment = pay(0, lock_of(&key(5)), b"hello");
@@ -154,7 +155,7 @@ fn every_page_is_html_and_json() {
 
 #[test]
 fn pages_follow_a_payment_into_its_block() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     node.generate(1);
     let payment = pay(7, lock_of(&key(5)), b"for the bread");
@@ -216,7 +217,7 @@ fn vault() -> (SpendingPolicy, SpendingPolicy, Preimage) {
 
 #[test]
 fn a_policy_shows_revealed_and_hidden_branches() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let params = params();
     let (whole, shown, secret) = vault();
@@ -263,7 +264,7 @@ fn a_policy_shows_revealed_and_hidden_branches() {
 
 #[test]
 fn a_block_says_who_mined_it() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &["--web-listen", "127.0.0.1:0", "--mine-name", "node-7"]);
     node.generate(1);
     let (tip, block) = (data(&node, "/"), data(&node, "/block/1"));

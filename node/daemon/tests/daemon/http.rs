@@ -5,11 +5,11 @@ use std::net::{SocketAddr, TcpStream};
 
 use serde_json::{Value, json};
 use tally_node_core::testing;
+use tally_node_core::testing::params;
 use tally_primitives::encode;
 use tally_primitives::transaction::Transaction;
 use tally_rpc::auth;
-
-use super::common::{DEADLINE, Place, TestNode};
+use tally_testing::node::{DEADLINE, Place, TestNode, cookie};
 
 /// Sends bytes, and reads until the server closes the connection.
 pub fn exchange(address: SocketAddr, request: impl AsRef<[u8]>) -> String {
@@ -20,10 +20,6 @@ pub fn exchange(address: SocketAddr, request: impl AsRef<[u8]>) -> String {
     let mut answer = Vec::new();
     let _ = stream.read_to_end(&mut answer);
     String::from_utf8_lossy(&answer).into_owned()
-}
-
-pub fn cookie(node: &TestNode) -> String {
-    auth::basic(&std::fs::read_to_string(node.data_dir.join(".cookie")).unwrap())
 }
 
 /// Sends one POST. Returns status and body.
@@ -49,7 +45,7 @@ const COUNT: &str = r#"{"jsonrpc":"2.0","id":1,"method":"getblockcount"}"#;
 
 #[test]
 fn only_the_cookies_holder_is_let_in() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let right = cookie(&node);
     let wrong = auth::basic("__cookie__:0000");
@@ -71,7 +67,7 @@ fn only_the_cookies_holder_is_let_in() {
 
 #[test]
 fn a_user_can_replace_the_cookie() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let config = place.data_dir("node").join("node.toml");
     std::fs::create_dir_all(place.data_dir("node")).unwrap();
     std::fs::write(&config, "rpc-user = 'me'\nrpc-password = 'secret'\nrpc-allow-host = ['node.example']\n").unwrap();
@@ -87,7 +83,7 @@ fn a_user_can_replace_the_cookie() {
 
 #[test]
 fn a_stopped_node_is_named_by_its_own_port() {
-    let place = Place::new();
+    let place = Place::new(&params());
     std::fs::create_dir_all(place.data_dir("node")).unwrap();
     std::fs::write(place.data_dir("node").join("node.toml"), "rpc-listen = '127.0.0.1:1'\n").unwrap();
     let answer = place.offline("rpc", "node", &["getblockcount"]);
@@ -96,7 +92,7 @@ fn a_stopped_node_is_named_by_its_own_port() {
 
 #[test]
 fn requests_of_both_versions_and_batches_are_answered() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     node.generate(2);
     assert_eq!(ask(&node, COUNT), (200, json!({"jsonrpc": "2.0", "result": 2, "id": 1})));
@@ -121,7 +117,7 @@ fn requests_of_both_versions_and_batches_are_answered() {
 
 #[test]
 fn whatever_is_sent_is_refused_within_limits() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let code = |body: &str| ask(&node, body).1["error"]["code"].clone();
     assert_eq!(code("{"), json!(-32700));
@@ -156,7 +152,7 @@ fn whatever_is_sent_is_refused_within_limits() {
 /// Payments arriving at once are verified in parallel, but accepted one after another.
 #[test]
 fn a_batch_of_payments_keeps_its_order() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let params = testing::params();
     let coins = testing::allocations(&params);

@@ -5,14 +5,13 @@ use std::path::PathBuf;
 use std::process::{Output, Stdio};
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{TestChain, allocations, pay_on};
 use tally_primitives::encode;
 use tally_primitives::hash::PreimageHash;
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::units::Height;
-
-use super::common::{params, program, run, somebody, stderr};
-use super::forms;
+use tally_testing::node::{program, run, somebody, stderr};
 
 fn vectors() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../shared/consensus/tests/vectors")
@@ -163,7 +162,7 @@ fn hex_may_have_spaces_and_line_ends() {
     let shown = inspect("header", &digits);
     let wrapped = format!("0x{}\n{}\n", &digits[..64], &digits[64..]);
     assert_eq!(inspect("header", &wrapped), shown);
-    for (form, bytes) in forms::forms(&wrapped) {
+    for (form, bytes) in tally_testing::saved::forms(&wrapped) {
         let output = run_with_input(&["inspect", "header", "-"], &bytes);
         assert_eq!(serde_json::from_slice::<Value>(&output.stdout).unwrap(), shown, "{form}: {}", stderr(&output));
         let output = run_with_input(&["inspect", "headers", "-"], &bytes);

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{allocations, outputs_of, pay_on};
 use tally_primitives::encode;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
-
-use super::common::{Place, TestNode, exists, params, wait_for};
+use tally_testing::node::{Place, TestNode, wait_for};
 
 pub fn send(node: &TestNode, transaction: &Transaction) -> Txid {
     let hex = json!(hex::encode(encode::encode(transaction)));
@@ -52,7 +52,7 @@ fn flip_a_bit(path: &Path) {
 
 #[test]
 fn a_restart_keeps_the_mempool_and_the_estimates() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (node, estimate) = experienced(&place);
     let parent = payment(10, 1_000);
     let child = pay_on(&params(), &outputs_of(&parent)[0], 3_000);
@@ -83,7 +83,7 @@ fn a_restart_keeps_the_mempool_and_the_estimates() {
 
 #[test]
 fn damaged_files_are_reported_and_ignored() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (node, _) = experienced(&place);
     send(&node, &payment(10, 1_000));
     let directory = node.data_dir.clone();
@@ -106,7 +106,7 @@ fn damaged_files_are_reported_and_ignored() {
 
 #[test]
 fn a_killed_node_has_what_was_saved_last() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (node, estimate) = experienced(&place);
     let saved = send(&node, &payment(10, 1_000));
     let confirmed = payment(11, 9_000);
@@ -134,13 +134,13 @@ fn a_killed_node_has_what_was_saved_last() {
 
 #[test]
 fn without_persistence_nothing_is_kept_unless_asked_for() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &["--no-persist-mempool"]);
     node.generate(1);
     send(&node, &payment(0, 1_000));
     let path = node.data_dir.join("mempool.dat");
     assert_eq!(node.stop(), Some(0));
-    assert!(!exists(&path));
+    assert!(!path.exists());
     let node = place.start("node", &["--no-persist-mempool"]);
     assert!(node.client.mempool_info().unwrap().loaded && waiting(&node).is_empty());
     let sent = send(&node, &payment(1, 1_000));

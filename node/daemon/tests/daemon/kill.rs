@@ -8,12 +8,11 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::Chain;
+use tally_node_core::testing::params;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
-
-use crate::rounds::rounds;
-
-use super::common::{Place, params, program, somebody, wait_for, wait_for_tip};
+use tally_testing::node::{Place, program, somebody, wait_for, wait_for_tip};
+use tally_testing::rounds;
 
 /// Pseudorandom numbers, the same in every run.
 struct Numbers(u64);
@@ -37,7 +36,7 @@ fn spin(duration: Duration) {
 /// record is sound, and the chain includes every block that was acknowledged.
 #[test]
 fn the_store_survives_a_kill_at_any_moment() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let config = StoreConfig::new(place.data_dir("node"), params().genesis_hash());
     let mut numbers = Numbers(20);
     for round in 0..rounds(25) {
@@ -90,7 +89,7 @@ fn the_store_survives_a_kill_at_any_moment() {
 /// Many times in a row: a mining node is killed, still has its blocks after the restart, and agrees with its peer.
 #[test]
 fn a_killed_miner_comes_back_and_catches_up() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let witness = place.start("witness", &[]);
     let address = somebody().to_string();
     let listen = witness.listen();
@@ -125,7 +124,7 @@ fn a_killed_miner_comes_back_and_catches_up() {
 /// At that moment the newest blocks are missing in the index.
 #[test]
 fn check_connects_blocks_after_a_kill() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     // The answer comes from the index, which is first written for it.
     node.call("getaddressutxos", &[json!({"addresses": [somebody()]})]);
@@ -139,7 +138,7 @@ fn check_connects_blocks_after_a_kill() {
 /// A node that is killed while it downloads the chain continues where it was.
 #[test]
 fn a_kill_during_synchronisation_costs_little() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let source = place.start("source", &[]);
     let tip = *source.generate(400).last().unwrap();
     let listen = source.listen();

@@ -6,13 +6,14 @@ use std::thread::scope;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
+use tally_node_core::testing::params;
 use tally_node_core::testing::{BlockBuilder, allocations, split};
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
+use tally_testing::node::{Place, TestNode, cookie, wait_for, wait_for_tip};
 
-use super::common::{Place, TestNode, params, wait_for, wait_for_tip};
-use super::http::{cookie, exchange};
+use super::http::exchange;
 
 /// Clients that ask for the whole block again and again.
 const CLIENTS: usize = 20;
@@ -60,7 +61,7 @@ fn time(mut work: impl FnMut()) -> Duration {
 /// Everything is measured on the same busy machine, so only the ratio counts.
 #[test]
 fn long_answers_delay_no_blocks() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let peer = place.start("peer", &["--connect", &node.listen()]);
     let full = fill(&node);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::slice::from_ref;
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{self, BlockBuilder, allocations, outputs_of, pay_on, sealed, split};
 use tally_primitives::block::{Block, Header};
 use tally_primitives::deployment::DeploymentState;
@@ -17,8 +18,7 @@ use tally_rpc::mempool::MempoolEntry;
 use tally_rpc::methods::METHODS;
 use tally_rpc::mining::BlockTemplate;
 use tally_rpc::transaction::{AcceptVerdict, TransactionInfo};
-
-use super::common::{Place, TestNode, another, params, somebody, wait_for};
+use tally_testing::node::{Place, TestNode, another, somebody, wait_for};
 
 fn get<T: serde::de::DeserializeOwned>(node: &TestNode, method: &str, params: &[Value]) -> T {
     serde_json::from_value(node.call(method, params)).unwrap()
@@ -30,7 +30,7 @@ fn hex_of(value: &impl serde::Serialize) -> Value {
 
 #[test]
 fn every_method_in_the_table_exists() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     for method in METHODS.iter().filter(|method| method.name != "stop") {
         let result = node.try_call(method.name, &[]);
@@ -55,7 +55,7 @@ fn every_method_in_the_table_exists() {
 
 #[test]
 fn new_rules_are_shown_until_they_apply() {
-    let place = Place::with(&Params::devnet());
+    let place = Place::new(&Params::devnet());
     let node = place.start("node", &[]);
     let first = node.generate(150)[0];
     let info: DeploymentsInfo = get(&node, "getdeploymentinfo", &[]);
@@ -77,14 +77,14 @@ fn new_rules_are_shown_until_they_apply() {
 
 #[test]
 fn a_miner_need_not_signal() {
-    let place = Place::with(&Params::devnet());
+    let place = Place::new(&Params::devnet());
     let node = place.start("node", &["--no-signal"]);
     assert_eq!(node.call("getblocktemplate", &[])["version"], json!(0x2000_0000));
 }
 
 #[test]
 fn the_chain_is_described() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let hashes = node.generate(3);
     let info: BlockchainInfo = get(&node, "getblockchaininfo", &[]);
@@ -119,7 +119,7 @@ fn the_chain_is_described() {
 
 #[test]
 fn a_block_can_be_condemned_and_pardoned() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let hashes = node.generate(5);
     node.call("invalidateblock", &[json!(hashes[2])]);
@@ -137,7 +137,7 @@ fn a_block_can_be_condemned_and_pardoned() {
 /// The status describes the branch's last block. The depth of a reorganisation is about the blocks that were connected.
 #[test]
 fn branches_report_their_once_active_blocks() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let left = node.generate(4);
     node.call("invalidateblock", &[json!(left[2])]);
@@ -159,7 +159,7 @@ fn branches_report_their_once_active_blocks() {
 
 #[test]
 fn transactions_are_judged_and_shown() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let params = params();
     let coins = allocations(&params);
@@ -211,7 +211,7 @@ fn transactions_are_judged_and_shown() {
 /// More transactions than the node describes in one answer.
 #[test]
 fn a_large_mempool_is_described_completely() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let params = params();
     let mut sent = BTreeSet::new();
@@ -229,7 +229,7 @@ fn a_large_mempool_is_described_completely() {
 
 #[test]
 fn parts_about_addresses_count_what_waits() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let params = params();
     for coin in &allocations(&params)[..3] {
@@ -256,7 +256,7 @@ fn parts_about_addresses_count_what_waits() {
 
 #[test]
 fn addresses_are_judged() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let ours = somebody();
     assert_eq!(node.call("validateaddress", &[json!(ours)])["isvalid"], json!(true));
@@ -273,7 +273,7 @@ fn addresses_are_judged() {
 
 #[test]
 fn submitted_blocks_get_a_verdict() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let params = params();
     let payment = pay_on(&params, &allocations(&params)[0], 1000);
@@ -328,7 +328,7 @@ fn submitted_blocks_get_a_verdict() {
 fn blocks_at_once_are_real_work() {
     let limit = "0x1f7fffff".parse().unwrap();
     let params = Params { name: "scheduled".to_owned(), limit, ..Params::testnet() };
-    let place = Place::with(&params);
+    let place = Place::new(&params);
     let node = place.start("node", &["--mine-name", "by hand"]);
     let address = tally_primitives::address::Address::new(params.address_prefix, somebody().lock);
     assert_eq!(node.call("generatetoaddress", &[json!(1), json!(address), json!(0)]), json!([]));
@@ -346,7 +346,7 @@ fn blocks_at_once_are_real_work() {
 
 #[test]
 fn a_block_has_exactly_the_chosen_transactions() {
-    let (place, params) = (Place::new(), params());
+    let (place, params) = (Place::new(&params()), params());
     let node = place.start("node", &[]);
     let address = json!(somebody());
     let coins = allocations(&params);
@@ -374,7 +374,7 @@ fn a_block_has_exactly_the_chosen_transactions() {
 #[test]
 fn the_date_moves_ahead_and_never_back() {
     const WEEK: u32 = 7 * 86_400;
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let time = |hash: &BlockHash| node.client.header(hash).unwrap().time;
     let before = time(&node.generate(1)[0]);
@@ -382,14 +382,14 @@ fn the_date_moves_ahead_and_never_back() {
     assert_eq!(node.client.set_clock_ahead(1).unwrap(), u64::from(WEEK));
     assert!(time(&node.generate(1)[0]) >= before + WEEK);
     assert_eq!(node.refusal("setclockahead", &[json!(u32::MAX)]).0, -8);
-    let public = Place::with(&Params::testnet()).start("node", &[]).refusal("setclockahead", &[json!(1)]);
+    let public = Place::new(&Params::testnet()).start("node", &[]).refusal("setclockahead", &[json!(1)]);
     assert_eq!(public.0, -1);
 }
 
 /// The limit is set while it mines; the chain shows who mined.
 #[test]
 fn the_miners_limit_changes_at_run_time() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let address = somebody().to_string();
     let node = place.start("node", &["--mine", &address, "--mine-limit", "0", "--mine-name", "node-7"]);
     let hashes = || node.client.mining_info().unwrap().miner.unwrap().hashes;
@@ -420,7 +420,7 @@ fn the_miners_limit_changes_at_run_time() {
 /// Whatever the parameters, a method answers, and the node keeps running.
 #[test]
 fn odd_parameters_harm_nobody() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     node.generate(2);
     let odd = [

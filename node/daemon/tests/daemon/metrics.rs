@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
+use tally_node_core::testing::params;
 use tally_node_core::testing::{key, lock_of};
 use tally_primitives::address::Address;
+use tally_testing::node::{Place, TestNode, wait_for};
 
-use super::common::{Place, TestNode, params, wait_for};
 use super::explorer::{Answer, get, request};
 
 /// The samples of a metrics page, after checking each line's format.
@@ -81,7 +82,7 @@ fn check_text(node: &TestNode) {
 
 #[test]
 fn metrics_are_openmetrics_and_true() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let first = place.start("first", &["--web-listen", "127.0.0.1:0"]);
     let hashes = first.generate(6);
     let second = place.start("second", &["--connect", &first.listen()]);
@@ -119,8 +120,8 @@ fn metrics_are_openmetrics_and_true() {
 
 #[test]
 fn the_nodes_own_miner_is_counted() {
-    let place = Place::new();
-    let address = super::common::somebody().to_string();
+    let place = Place::new(&params());
+    let address = tally_testing::node::somebody().to_string();
     let mining = ["--mine", &address, "--mine-limit", "200", "--web-listen", "127.0.0.1:0"];
     let node = place.start("node", &mining);
     wait_for("hashes are counted", || {

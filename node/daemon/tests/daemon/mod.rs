@@ -1,11 +1,7 @@
 //! The real program, started as a process and used through its own interfaces.
 
 mod access;
-pub mod common;
 mod explorer;
-#[path = "../../../../shared/primitives/tests/saved/mod.rs"]
-mod forms;
-mod front;
 mod http;
 mod inspect;
 mod kept;

@@ -3,17 +3,17 @@
 use std::slice::from_ref;
 
 use serde_json::json;
+use tally_node_core::testing::params;
 use tally_node_core::testing::{self, allocations, outputs_of, pay_on};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::units::{Amount, FeeRate};
 use tally_rpc::address::{AddressHistory, AddressUtxos};
-
-use super::common::{Place, params, wait_for, wait_for_tip};
+use tally_testing::node::{Place, wait_for, wait_for_tip};
 
 #[test]
 fn a_fresh_node_synchronises_and_follows() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let first = place.start("first", &[]);
     let tip = *first.generate(60).last().unwrap();
     let second = place.start("second", &["--connect", &first.listen()]);
@@ -35,7 +35,7 @@ fn a_fresh_node_synchronises_and_follows() {
 
 #[test]
 fn a_payment_crosses_the_network_and_confirms() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let first = place.start("first", &[]);
     let middle = place.start("middle", &["--connect", &first.listen()]);
     let last = place.start("last", &["--connect", &middle.listen()]);
@@ -105,7 +105,7 @@ fn a_payment_crosses_the_network_and_confirms() {
 
 #[test]
 fn partitioned_halves_agree_on_the_heavier_chain() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let left = place.start("left", &[]);
     let right = place.start("right", &[]);
     let params = params();
@@ -131,7 +131,7 @@ fn partitioned_halves_agree_on_the_heavier_chain() {
 
 #[test]
 fn peers_are_added_disconnected_and_banned() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let first = place.start("first", &[]);
     let second = place.start("second", &[]);
     let address = json!(second.listen());

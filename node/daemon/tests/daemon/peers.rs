@@ -5,9 +5,9 @@ use std::net::TcpListener;
 use std::os::unix::fs::{PermissionsExt, symlink};
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
+use tally_testing::node::{Place, TestNode, wait_for, wait_for_tip};
 use tally_wire::{Message, encode_frame};
-
-use super::common::{Place, TestNode, params, wait_for, wait_for_tip};
 
 fn node_id(node: &TestNode) -> String {
     node.call("getnetworkinfo", &[])["node_id"].as_str().expect("an identity").to_owned()
@@ -20,7 +20,7 @@ fn peers(node: &TestNode) -> Vec<Value> {
 /// One address is enough: the node learns the others, and calls them.
 #[test]
 fn nodes_find_each_other_through_a_seed() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let first = place.start("first", &[]);
     let seeded = |name: &str| place.start(name, &["--max-outbound", "8", "--seed", &first.listen()]);
     let others = [seeded("second"), seeded("third"), seeded("fourth")];
@@ -39,7 +39,7 @@ fn nodes_find_each_other_through_a_seed() {
 /// Learnt addresses are still there after a restart without a seed.
 #[test]
 fn a_damaged_address_book_does_no_harm() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let first = place.start("first", &[]);
     let second = place.start("second", &["--max-outbound", "8", "--seed", &first.listen()]);
     wait_for("they are connected", || (second.peers() == 1).then_some(()));
@@ -59,7 +59,7 @@ fn a_damaged_address_book_does_no_harm() {
 
 #[test]
 fn files_that_cannot_be_read_are_not_replaced() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let directory = place.data_dir("node");
     std::fs::create_dir_all(&directory).unwrap();
     let names = ["peers.dat", "bans.json"];
@@ -75,7 +75,7 @@ fn files_that_cannot_be_read_are_not_replaced() {
 
 #[test]
 fn a_node_has_one_identity_which_peers_see() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let first = place.start("first", &[]);
     let second = place.start("second", &["--connect", &first.listen()]);
     wait_for("they are connected", || (first.peers() == 1 && second.peers() == 1).then_some(()));
@@ -94,7 +94,7 @@ fn a_node_has_one_identity_which_peers_see() {
 
 #[test]
 fn an_address_may_pin_an_identity() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let first = place.start("first", &[]);
     let right = format!("{}@{}", node_id(&first), first.listen());
     let wrong = format!("{}@{}", "ab".repeat(32), first.listen());
@@ -118,7 +118,7 @@ fn an_address_may_pin_an_identity() {
 
 #[test]
 fn plaintext_nodes_need_a_peer_that_accepts_them() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let first = place.start("first", &["--plaintext-peers"]);
     let second = place.start("second", &["--plaintext-peers", "--connect", &first.listen()]);
     let tip = first.generate(2)[1];
@@ -141,7 +141,7 @@ fn plaintext_nodes_need_a_peer_that_accepts_them() {
 
 #[test]
 fn an_avoided_address_is_listed_with_the_reason() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let rude = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = rude.local_addr().unwrap().to_string();
     let node = place.start("node", &["--plaintext-peers", "--connect", &address]);

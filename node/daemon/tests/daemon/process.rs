@@ -5,16 +5,17 @@ use std::path::Path;
 use std::process::Stdio;
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_rpc::client::ClientError;
+use tally_testing::node::{Place, TestNode, in_shell, program, run, somebody, stderr, wait_for};
 
-use super::common::{Place, TestNode, exists, in_shell, program, run, somebody, stderr, wait_for};
 use super::repair::FAILPOINTS;
 
 #[test]
 fn a_restart_keeps_the_chain() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let tip = *node.generate(30).last().unwrap();
     let stats = node.client.tx_out_set_info().unwrap();
@@ -24,7 +25,7 @@ fn a_restart_keeps_the_chain() {
     assert_eq!(["", "index", "blocks"].map(mode), [0o700; 3]);
     assert_eq!([".cookie", ".lock", "genesis", "blocks/blocks-00000.dat"].map(mode), [0o600; 4]);
     assert_eq!(node.stop(), Some(0));
-    assert!(!exists(&directory.join(".cookie")) && !exists(&directory.join("node.json")));
+    assert!(!directory.join(".cookie").exists() && !directory.join("node.json").exists());
     let node = place.start("node", &[]);
     assert_eq!(node.tip(), tip);
     assert_eq!(node.client.tx_out_set_info().unwrap().hash_serialized, stats.hash_serialized);
@@ -34,7 +35,7 @@ fn a_restart_keeps_the_chain() {
 /// A client that requests a thousand blocks and then a stop hears how many were mined, and none of them is lost.
 #[test]
 fn a_stop_during_a_call_is_clean() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let mut node = place.start("node", &[]);
     let answer = std::thread::scope(|scope| {
         let call = || node.client.call::<Vec<BlockHash>>("generatetoaddress", vec![json!(1000), json!(somebody())]);
@@ -60,7 +61,7 @@ fn a_stop_during_a_call_is_clean() {
 
 #[test]
 fn a_stop_does_not_wait_for_the_index() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let mut node = TestNode::start_with(&place, "node", &[], &[(FAILPOINTS, "undo.sync.before=hang@3")]);
     let client = node.new_client();
     let asking = std::thread::spawn(move || {
@@ -78,7 +79,7 @@ fn a_stop_does_not_wait_for_the_index() {
 
 #[test]
 fn a_file_size_limit_ends_it_cleanly() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let command = in_shell("ulimit -f 1; exec \"$0\" \"$@\"");
     let output = tally_launch::run(command, &place.network, &place.data_dir("node")).output().unwrap();
     assert_eq!(output.status.code(), Some(1), "{output:?}");
@@ -88,7 +89,7 @@ fn a_file_size_limit_ends_it_cleanly() {
 
 #[test]
 fn a_failed_start_is_no_panic() {
-    let place = Place::new();
+    let place = Place::new(&params());
     // This file is written last, when everything else runs.
     std::fs::create_dir_all(place.data_dir("node").join("node.json")).unwrap();
     let mut command = program();
@@ -101,7 +102,7 @@ fn a_failed_start_is_no_panic() {
 
 #[test]
 fn a_second_process_on_a_directory_is_refused() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let second = program()
         .args(place.location("node"))
@@ -114,7 +115,7 @@ fn a_second_process_on_a_directory_is_refused() {
     assert_one_line(&text);
     // The first one is not affected.
     node.generate(1);
-    assert!(exists(&node.data_dir.join("node.json")));
+    assert!(node.data_dir.join("node.json").exists());
     let check = place.offline("check", "node", &[]);
     assert_eq!(check.status.code(), Some(1));
 }
@@ -129,7 +130,7 @@ fn assert_one_line(text: &str) {
 
 #[test]
 fn what_cannot_work_is_said_in_one_line() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let network = place.network.display().to_string();
     let free = place.data_dir("free").display().to_string();
@@ -175,7 +176,7 @@ fn what_cannot_work_is_said_in_one_line() {
 
 #[test]
 fn arguments_win_over_environment_and_file() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let directory = place.data_dir("node");
     std::fs::create_dir_all(&directory).unwrap();
     std::fs::write(directory.join("node.toml"), "network = 'from-the-file'\n").unwrap();
@@ -231,7 +232,7 @@ fn fill_with_rubbish(directory: &Path) {
 
 #[test]
 fn offline_commands_check_and_repair() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let missing = place.offline("check", "nowhere", &[]);
     assert_eq!(missing.status.code(), Some(1));
     assert_one_line(&stderr(&missing));
@@ -269,7 +270,7 @@ fn offline_commands_check_and_repair() {
 
 #[test]
 fn a_node_starts_with_a_damaged_index() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     node.generate(8);
     let tip = node.tip();
@@ -282,7 +283,7 @@ fn a_node_starts_with_a_damaged_index() {
 
 #[test]
 fn the_rpc_command_talks_to_a_node() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let ask = |more: &[&str]| {
         let output =
@@ -305,7 +306,7 @@ fn the_rpc_command_talks_to_a_node() {
 
 #[test]
 fn health_says_whether_the_node_is_in_step() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &["--web-listen", "127.0.0.1:0"]);
     let address = node.file.web.unwrap();
     let answer = super::http::exchange(address, "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
@@ -316,7 +317,7 @@ fn health_says_whether_the_node_is_in_step() {
 
 #[test]
 fn the_nodes_own_miner_mines_and_says_so() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let address = somebody().to_string();
     let node = place.start("node", &["--mine", &address, "--mine-threads", "2", "--mine-limit", "200"]);
     wait_for("it mines", || (node.height().get() >= 3).then_some(()));
@@ -345,7 +346,7 @@ fn completions_and_help_are_printed() {
 #[cfg(target_os = "linux")]
 #[test]
 fn no_chain_begins_without_its_disk() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let disk = tempfile::tempdir_in("/dev/shm").unwrap();
     let home = place.directory.path().display().to_string();
     let data_dir = place.data_dir("chain");

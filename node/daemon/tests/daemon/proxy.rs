@@ -1,106 +1,17 @@
-//! A node behind a SOCKS5 proxy. `strace` records what the node asks the system for, so nothing can leave unseen.
+//! A node behind a SOCKS5 proxy, and as an onion service.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpListener};
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 use std::sync::mpsc;
 
 use serde_json::json;
-use tally_launch::socks::{Guests, Request, SocksServer};
+use tally_launch::socks::{Guests, SocksServer};
+use tally_node_core::testing::params;
+use tally_testing::node::{DEADLINE, Place, TestNode, program, wait_for};
 use tokio::net::TcpSocket;
 use tokio::runtime::Runtime;
-
-use super::common::{DEADLINE, Place, TestNode, params, program, wait_for, wait_for_tip};
-
-/// The node's program, with a recorder that writes to this file. Without `strace` it returns `None`, or panics if
-/// `TALLY_REQUIRE_STRACE` is 1.
-fn recorded(trace: &Path) -> Option<Command> {
-    if Command::new("strace").arg("--version").output().is_err() {
-        let missing = "strace is not on the path (Debian: apt-get install strace)";
-        assert!(!std::env::var("TALLY_REQUIRE_STRACE").is_ok_and(|value| value == "1"), "{missing}");
-        // Not with `eprintln!`, because the test harness would hide that.
-        writeln!(std::io::stderr(), "\n!!! SKIPPED a test of --proxy: {missing}\n").expect("standard error");
-        return None;
-    }
-    let mut command = Command::new("strace");
-    tally_launch::without_settings(&mut command);
-    // With `-D` the recorder is the node's child: the test knows the node by its own process id.
-    command.args(["-D", "-f", "-qq", "-e", "trace=network", "-o"]).arg(trace).arg(program().get_program());
-    Some(command)
-}
-
-/// The lines about everything that could leave the machine: connections, and sockets that need none.
-fn outgoing(trace: &Path) -> Vec<String> {
-    let trace = fs::read_to_string(trace).unwrap();
-    let is_outgoing =
-        |line: &&str| line.contains(" connect(") || line.contains("SOCK_DGRAM") || line.contains("SOCK_RAW");
-    trace.lines().filter(is_outgoing).map(str::to_owned).collect()
-}
-
-fn port(listen: SocketAddr) -> String {
-    format!("sin_port=htons({}), sin_addr=inet_addr(\"127.0.0.1\")", listen.port())
-}
-
-#[test]
-fn everything_leaves_through_the_proxy() {
-    let place = Place::new();
-    let trace = place.directory.path().join("trace");
-    let Some(program) = recorded(&trace) else { return };
-    let [first, second, third] = ["first", "second", "third"].map(|name| place.start(name, &[]));
-    let names = [("first.example", first.file.listen), ("second.example", second.file.listen)];
-    let proxy = SocksServer::start(&names).unwrap();
-    let address = proxy.address.to_string();
-    let arguments =
-        ["--proxy", &address, "--connect", "first.example:7", "--seed", "second.example", "--max-outbound", "8"];
-    let mut hidden = TestNode::spawn_program(program, &place, "hidden", &arguments, &[]);
-    assert!(hidden.try_wait_until_it_answers(), "{}", hidden.log());
-    hidden.call("addnode", &[json!(third.listen()), json!("add")]);
-    wait_for("all peers are connected", || (hidden.peers() >= 3).then_some(()));
-    let tip = first.generate(2)[1];
-    wait_for_tip(&[&hidden, &second, &third], tip);
-
-    // The proxy gets names as they are, and a user of its own for each peer.
-    let requests = proxy.requests();
-    let asked = |host: &str, port: u16| requests.iter().any(|request| (&*request.host, request.port) == (host, port));
-    assert!(asked("first.example", 7) && asked("second.example", 29_740), "{requests:?}");
-    assert!(asked("127.0.0.1", third.file.listen.port()), "{requests:?}");
-    let users: BTreeSet<&str> = requests.iter().map(|Request { user, .. }| user.as_str()).collect();
-    let places: BTreeSet<(&str, u16)> = requests.iter().map(|Request { host, port, .. }| (&**host, *port)).collect();
-    assert_eq!(users.len(), places.len(), "{requests:?}");
-
-    // Peers do not learn where the node listens, nor that they have the same peer.
-    let seen = [&first, &third].map(|node| node.client.peer_info().unwrap().swap_remove(0));
-    assert!(seen.iter().all(|peer| peer.inbound && peer.listen_port == 0), "{seen:?}");
-    assert!(seen[0].node_id.is_some() && seen[0].node_id != seen[1].node_id);
-
-    // People see names, and can use them.
-    let listed: Vec<String> = hidden.client.peer_info().unwrap().into_iter().map(|peer| peer.addr).collect();
-    assert!(listed.contains(&"first.example:7".to_owned()), "{listed:?}");
-    hidden.call("disconnectnode", &[json!("first.example:7")]);
-    assert_eq!(hidden.stop(), Some(0));
-
-    let outgoing = outgoing(&trace);
-    assert!(outgoing.len() >= 3, "the recorder sees the connections to the proxy: {outgoing:?}");
-    let beside: Vec<&String> = outgoing.iter().filter(|line| !line.contains(&port(proxy.address))).collect();
-    assert!(beside.is_empty(), "{beside:#?}");
-}
-
-#[test]
-fn the_recorder_sees_what_leaves_without_a_proxy() {
-    let place = Place::new();
-    let trace = place.directory.path().join("trace");
-    let Some(program) = recorded(&trace) else { return };
-    let other = place.start("other", &[]);
-    let mut node = TestNode::spawn_program(program, &place, "node", &["--connect", &other.listen()], &[]);
-    assert!(node.try_wait_until_it_answers(), "{}", node.log());
-    wait_for("they are connected", || (node.peers() == 1).then_some(()));
-    assert_eq!(node.stop(), Some(0));
-    let outgoing = outgoing(&trace);
-    assert!(outgoing.iter().any(|line| line.contains(&port(other.file.listen))), "{outgoing:?}");
-}
 
 /// An address on this machine that refuses connections, and that no other program can take. `listen` opens it.
 struct Closed {
@@ -133,7 +44,7 @@ fn wait_for_log(node: &TestNode, text: &str, times: usize) -> String {
 
 #[test]
 fn a_missing_proxy_is_reported_once() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let peer = place.start("peer", &[]);
     let closed = Closed::new();
     // A name is looked up with each connection.
@@ -151,7 +62,7 @@ fn a_missing_proxy_is_reported_once() {
 
 #[test]
 fn proxies_with_accounts_and_without_users() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let peer = place.start("peer", &[]);
     for (number, guests, wrong, complaint, right) in [
         (1, Guests::Account("me", "s:cr@t"), "", "refuses a made-up user", "me:s:cr@t@"),
@@ -215,7 +126,7 @@ fn tor_control(cookie: PathBuf) -> (String, mpsc::Receiver<String>) {
 /// The node in the middle has no proxy, and cannot use what it passes on.
 #[test]
 fn nodes_hear_of_hidden_services_and_call_them() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (control, requests) = tor_control(place.directory.path().join("cookie"));
     let middle = place.start("middle", &[]);
     let outgoing = SocksServer::start(&[]).unwrap().address.to_string();
@@ -249,7 +160,7 @@ fn nodes_hear_of_hidden_services_and_call_them() {
 
 #[test]
 fn a_missing_tor_is_reported_once() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (nobody, proxy) = (Closed::new(), SocksServer::start(&[]).unwrap().address.to_string());
     let control = nobody.address.to_string();
     let node = place.start("node", &["--proxy", &proxy, "--onion", "--tor-control", &control]);

@@ -1,9 +1,10 @@
 //! Nodes that delete old blocks: what they report, what they can serve, and how they recover.
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_primitives::hash::BlockHash;
+use tally_testing::node::{Place, TestNode, another, stderr, wait_for, wait_for_tip};
 
-use super::common::{Place, TestNode, another, stderr, wait_for, wait_for_tip};
 use super::repair::spoil;
 
 /// The smallest target, with files of a few dozen blocks.
@@ -36,7 +37,7 @@ fn pair(place: &Place) -> (TestNode, TestNode) {
 
 #[test]
 fn a_pruned_node_reports_missing_blocks() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (full, pruned) = pair(&place);
     let said = info(&pruned);
     assert_eq!((&said["pruned"], &said["prune_target_size"]), (&json!(true), &json!(1)));
@@ -68,7 +69,7 @@ fn a_pruned_node_reports_missing_blocks() {
 
 #[test]
 fn a_new_node_downloads_around_pruned_peers() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (full, pruned) = pair(&place);
     let fresh = place.start("fresh", &["--connect", &pruned.listen()]);
     wait_for("it knows all headers", || (info(&fresh)["headers"] == json!(340)).then_some(()));
@@ -81,7 +82,7 @@ fn a_new_node_downloads_around_pruned_peers() {
 
 #[test]
 fn a_pruned_node_survives_restart_and_reorganisation() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (full, pruned) = pair(&place);
     let from = prune_height(&pruned);
     assert_eq!(pruned.stop(), Some(0));
@@ -102,7 +103,7 @@ fn a_pruned_node_survives_restart_and_reorganisation() {
 
 #[test]
 fn without_its_index_it_fetches_everything_again() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (full, pruned) = pair(&place);
     let directory = pruned.data_dir.clone();
     assert_eq!(pruned.stop(), Some(0));
@@ -118,7 +119,7 @@ fn without_its_index_it_fetches_everything_again() {
 /// The coins could not be recovered from the remaining files, so they are not discarded because of one block.
 #[test]
 fn one_damaged_block_costs_that_block() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (full, pruned) = pair(&place);
     let (tip, from, blocks) = (pruned.tip(), prune_height(&pruned), pruned.data_dir.join("blocks"));
     assert_eq!(pruned.stop(), Some(0));
@@ -139,7 +140,7 @@ fn one_damaged_block_costs_that_block() {
 
 #[test]
 fn too_little_room_is_refused() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let output = place.offline("run", "node", &["--prune", "100"]);
     assert_eq!(output.status.code(), Some(2));
     assert!(stderr(&output).contains("550"), "{}", stderr(&output));

@@ -3,10 +3,10 @@
 use std::net::UdpSocket;
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{allocations, pay_on};
 use tally_primitives::encode;
-
-use super::common::{Place, TestNode, params, stderr, wait_for, wait_for_tip};
+use tally_testing::node::{Place, TestNode, stderr, wait_for, wait_for_tip};
 
 fn id_of(node: &TestNode) -> String {
     node.call("getnetworkinfo", &[])["node_id"].as_str().unwrap().to_owned()
@@ -18,7 +18,7 @@ fn peer_with(node: &TestNode, id: &str) -> Option<Value> {
 
 #[test]
 fn blocks_and_payments_cross_over_quic() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let first = place.start("first", &[]);
     let tip = *first.generate(40).last().unwrap();
     let second = place.start("second", &["--quic", "prefer", "--connect", &first.listen()]);
@@ -45,7 +45,7 @@ fn blocks_and_payments_cross_over_quic() {
 
 #[test]
 fn tcp_is_the_default_and_the_fallback() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (usual, without) = (place.start("usual", &[]), place.start("without", &["--quic", "off"]));
     let plain = place.start("plain", &["--connect", &usual.listen()]);
     let eager = place.start("eager", &["--quic", "prefer", "--connect", &without.listen()]);
@@ -56,7 +56,7 @@ fn tcp_is_the_default_and_the_fallback() {
 
 #[test]
 fn an_identity_is_found_at_a_new_address() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let public = place.start("public", &[]);
     let home = place.start("home", &["--connect", &public.listen()]);
     let id = id_of(&home);
@@ -80,7 +80,7 @@ fn an_identity_is_found_at_a_new_address() {
 
 #[test]
 fn an_unknown_identity_is_explained() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (public, nobody) = (place.start("public", &[]), "ab".repeat(32));
     let caller = place.start("caller", &["--connect", &public.listen(), "--connect", &nobody]);
     let reason = format!("cannot reach {nobody}: none of the public nodes that were asked (1) knows it");
@@ -100,7 +100,7 @@ fn udp_sockets(node: &TestNode) -> usize {
 
 #[test]
 fn some_settings_open_no_udp_port() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let id = "ab".repeat(32);
     #[cfg(target_os = "linux")]
     {

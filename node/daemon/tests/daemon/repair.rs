@@ -6,13 +6,13 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{allocations, pay_on};
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR};
-
-use super::common::{Place, TestNode, params, program, somebody, stderr, wait_for, wait_for_tip};
+use tally_testing::node::{Place, TestNode, program, somebody, stderr, wait_for, wait_for_tip};
 
 pub const FAILPOINTS: &str = tally_node::machine::failpoint::VARIABLE;
 
@@ -29,7 +29,7 @@ pub fn mine(node: &TestNode) -> Result<BlockHash, ClientError> {
 
 #[test]
 fn a_running_node_repairs_its_store() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (peer, other) = (place.start("peer", &[]), place.start("other", &[]));
     let listen = peer.listen();
     let node =
@@ -68,7 +68,7 @@ fn a_running_node_repairs_its_store() {
 /// The mempool survives the repair.
 #[test]
 fn the_mempool_survives_a_repair() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = TestNode::start_with(&place, "node", &[], &[(FAILPOINTS, "index.commit.inside=panic@8")]);
     let payment = pay_on(&params(), &allocations(&params())[0], 5_000);
     let hex: String = encode::encode(&payment).iter().map(|byte| format!("{byte:02x}")).collect();
@@ -95,7 +95,7 @@ fn the_mempool_survives_a_repair() {
 /// Repeated damage means that the machine is broken.
 #[test]
 fn a_node_that_repairs_itself_in_vain_stops() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let points = [6, 36, 66, 96].map(|visit| format!("index.commit.inside=panic@{visit}")).join(",");
     let mut node = TestNode::start_with(&place, "node", &[], &[(FAILPOINTS, &points)]);
     // During the repair it refuses calls, for as long as the machine needs.
@@ -131,7 +131,7 @@ fn position(path: &Path, node: &TestNode, hash: &BlockHash) -> u64 {
 
 #[test]
 fn damaged_blocks_and_undo_data_are_repaired() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let peer = place.start("peer", &[]);
     let listen = peer.listen();
     let node = place.start("node", &["--connect", &listen]);
@@ -170,7 +170,7 @@ fn damaged_blocks_and_undo_data_are_repaired() {
 /// While the index is sound, one damaged block is no reason to rebuild everything, or to lose the blocks after it.
 #[test]
 fn check_drops_a_damaged_block_for_download() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let peer = place.start("peer", &[]);
     let node = place.start("node", &["--connect", &peer.listen()]);
     let hashes = node.generate(30);
@@ -207,7 +207,7 @@ fn check_drops_a_damaged_block_for_download() {
 /// An unreadable disk sector means lost data; the node still runs and starts.
 #[test]
 fn an_unreadable_block_is_downloaded_again() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let peer = place.start("peer", &[]);
     let listen = peer.listen();
     let node = place.start("node", &["--connect", &listen]);
@@ -237,7 +237,7 @@ fn a_full_disk_loses_no_blocks() {
     let points = ["blocks.append.before", "blocks.sync.before", "undo.append.half", "index.commit.before"];
     let inside = ["fjall", "redb"].map(|engine| (engine, "index.commit.inside"));
     for (engine, point) in points.map(|point| ("fjall", point)).into_iter().chain(inside) {
-        let place = Place::new();
+        let place = Place::new(&params());
         let full = format!("{point}=full@9");
         let mut node = TestNode::start_with(&place, "node", &["--index-engine", engine], &[(FAILPOINTS, &full)]);
         let mut told = Vec::new();
@@ -261,7 +261,7 @@ fn a_full_disk_loses_no_blocks() {
 
 #[test]
 fn a_place_that_cannot_be_written_is_named() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let network = place.network.display().to_string();
     // A path where even root cannot create a directory.
     let output = program().args(["run", "--network", &network, "--data-dir", "/proc/tallystick"]).output().unwrap();
@@ -277,7 +277,7 @@ type Wrong<'a> = (&'a str, &'a dyn Fn(&Path));
 /// Files are cut short, missing or swapped: with one peer that has the blocks, everything is restored.
 #[test]
 fn files_cut_short_deleted_and_exchanged_come_right() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let peer = place.start("peer", &[]);
     let node = place.start("clean", &["--connect", &peer.listen()]);
     let tip = *node.generate(25).last().unwrap();
@@ -345,7 +345,7 @@ fn copy(from: &Path, to: &Path) {
 
 #[test]
 fn check_repairs_a_wrong_genesis_file() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     node.generate(3);
     assert_eq!(node.stop(), Some(0));
@@ -363,7 +363,7 @@ fn check_repairs_a_wrong_genesis_file() {
 
 #[test]
 fn verifychain_accepts_a_sound_chain() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     for level in 0..=4 {
         for blocks in [0, 1, 5, 1000] {

@@ -2,11 +2,12 @@
 
 use std::process::Stdio;
 
-use super::common::{Place, program, stderr};
+use tally_node_core::testing::params;
+use tally_testing::node::{Place, program, stderr};
 
 #[test]
 fn a_wrong_variable_is_named() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let refusal = |variable: (&str, &str), arguments: &[&str]| {
         let mut command = program();
         command.arg("run").args(place.location("node")).args(arguments).env(variable.0, variable.1);

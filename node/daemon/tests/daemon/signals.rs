@@ -6,8 +6,9 @@ use std::process::Command;
 
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use tally_launch::NodeProcess;
+use tally_node_core::testing::params;
+use tally_testing::node::{DEADLINE, Place, in_shell, start};
 
-use super::common::{DEADLINE, Place, exists, in_shell, start};
 use super::kept::{payment, send, wait_until_loaded, waiting};
 
 /// Starts a node by a shell script.
@@ -30,7 +31,7 @@ fn assert_survives_a_hangup(place: &Place, mut node: NodeProcess) {
 
 #[test]
 fn signals_stop_it_cleanly() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let mut sent = BTreeSet::new();
     for (coin, name) in ["INT", "TERM"].into_iter().enumerate() {
         let mut node = place.start("node", &[]);
@@ -42,7 +43,7 @@ fn signals_stop_it_cleanly() {
         let status = Command::new("kill").args([format!("-{name}"), pid]).status().unwrap();
         assert!(status.success());
         assert_eq!(node.wait(), Some(0), "{}", node.log());
-        assert!(!exists(&node.data_dir.join("node.json")) && !exists(&node.data_dir.join(".cookie")));
+        assert!(!node.data_dir.join("node.json").exists() && !node.data_dir.join(".cookie").exists());
     }
     let node = place.start("node", &[]);
     wait_until_loaded(&node);
@@ -51,7 +52,7 @@ fn signals_stop_it_cleanly() {
 
 #[test]
 fn a_node_survives_a_lost_log() {
-    let place = Place::new();
+    let place = Place::new(&params());
     // As `nohup` starts it, with a log that takes nothing.
     let node = start_by(&place, "trap '' HUP; exec \"$0\" \"$@\" 2>/dev/full");
     assert_survives_a_hangup(&place, node);
@@ -60,14 +61,14 @@ fn a_node_survives_a_lost_log() {
 /// Programs that rotate logs send a hang-up to every service.
 #[test]
 fn a_service_survives_a_hangup() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start_by(&place, "exec setsid \"$0\" \"$@\"");
     assert_survives_a_hangup(&place, node);
 }
 
 #[test]
 fn the_end_of_its_terminal_stops_it() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let terminal: OwnedFd = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC).unwrap();
     grantpt(&terminal).unwrap();
     unlockpt(&terminal).unwrap();

@@ -8,12 +8,13 @@ use tally_node::store::index::Engine;
 use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::coins::CoinFigures;
 use tally_node_core::chain::store::{ChainStore, ChangeSet, CoinChange, CoinChanges};
+use tally_node_core::testing::params;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
+use tally_testing::node::{Place, TestNode, another, program, somebody, stderr, wait_for, wait_for_tip};
 use tempfile::TempDir;
 
-use super::common::{Place, TestNode, another, params, program, somebody, stderr, wait_for, wait_for_tip};
 use super::repair::{DAMAGED, FAILPOINTS, mine};
 
 const BLOCKS: u32 = 60;
@@ -42,7 +43,7 @@ fn coins_of(node: &TestNode) -> (u64, String) {
 
 #[test]
 fn a_loaded_node_is_of_use_at_once() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let full = place.start("full", &[]);
     full.generate(BLOCKS);
     assert_eq!(full.stop(), Some(0));
@@ -100,7 +101,7 @@ fn a_loaded_node_is_of_use_at_once() {
 
 #[test]
 fn a_snapshot_is_loaded_with_the_chosen_engine() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let file = stopped_full_node(&place);
     write(&place, &file);
     let mut command = program();
@@ -112,13 +113,13 @@ fn a_snapshot_is_loaded_with_the_chosen_engine() {
 
 #[test]
 fn a_snapshot_of_another_network_is_refused() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let full = place.start("full", &[]);
     full.generate(BLOCKS);
     assert_eq!(full.stop(), Some(0));
     let file = place.directory.path().join("coins.snapshot").display().to_string();
     write(&place, &file);
-    let other = Place::with(&tally_primitives::params::Params::devnet());
+    let other = Place::new(&tally_primitives::params::Params::devnet());
     let (code, text) = load(&other, "loaded", &[&file, "--trust-the-file"]);
     assert!(code == Some(1) && text.contains("another network"), "{text}");
     let missing = load(&place, "loaded", &["/nonexistent.snapshot", "--trust-the-file"]);
@@ -136,7 +137,7 @@ fn stopped_full_node(place: &Place) -> String {
 /// A snapshot's coins cannot be recovered from block files: rebuilding the index would lose them.
 #[test]
 fn a_snapshots_coins_are_never_dropped() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let file = stopped_full_node(&place);
     write(&place, &file);
     assert_eq!(load(&place, "loaded", &[&file, "--trust-the-file"]).0, Some(0));
@@ -163,7 +164,7 @@ fn a_snapshots_coins_are_never_dropped() {
 
 #[test]
 fn real_history_confirms_a_snapshot_in_the_background() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (full, loaded) = verified(&place, &[]);
     assert_eq!(loaded.stop(), Some(0));
 
@@ -222,7 +223,7 @@ fn assert_is_complete(node: &TestNode) {
 /// volume, if there is one.
 #[test]
 fn blocks_since_the_verdict_stay() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (full, loaded) = verified(&place, &[]);
     full.kill();
     let tip = *loaded.generate(3).last().unwrap();
@@ -243,7 +244,7 @@ fn blocks_since_the_verdict_stay() {
 /// Peers may have the later blocks, and the verified history is worth more.
 #[test]
 fn a_node_starts_without_blocks_it_cannot_move() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let (full, loaded) = verified(&place, &[]);
     full.kill();
     assert_eq!(loaded.stop(), Some(0));
@@ -255,7 +256,7 @@ fn a_node_starts_without_blocks_it_cannot_move() {
 /// A snapshot's coins cannot be recovered from block files. The history verified so far is better than nothing.
 #[test]
 fn the_verified_store_replaces_a_damaged_one() {
-    let place = Place::new();
+    let place = Place::new(&params());
     damaged_before_the_verdict(&place);
     assert_is_complete(&place.start("loaded", &[]));
 }
@@ -264,7 +265,7 @@ fn the_verified_store_replaces_a_damaged_one() {
 /// anything else has, the verified history still replaces it.
 #[test]
 fn the_verified_store_replaces_an_empty_one() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let data_dir = damaged_before_the_verdict(&place);
     let output = place.offline_of("snapshot", "write", "loaded", &["/nonexistent/file"]);
     let text = stderr(&output);
@@ -278,7 +279,7 @@ fn the_verified_store_replaces_an_empty_one() {
 
 #[test]
 fn damage_while_running_triggers_the_replacement() {
-    let place = Place::new();
+    let place = Place::new(&params());
     // Long after the history was verified.
     let (full, loaded) = verified(&place, &[(FAILPOINTS, "index.commit.inside=panic@250")]);
     full.kill();
@@ -318,7 +319,7 @@ fn invent_a_coin(place: &Place, name: &str) {
 
 #[test]
 fn the_blocks_refute_invented_coins() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let file = stopped_full_node(&place);
     let full = place.start("full", &[]);
     let forger = place.start("forger", &["--connect", &full.listen()]);

@@ -3,14 +3,15 @@
 use std::io::Write;
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{self, allocations, pay_on};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::params::Params;
 use tally_primitives::pow::CompactTarget;
 use tally_rpc::stratum::StratumInfo;
+use tally_testing::node::{Place, TestNode, somebody, wait_for};
 
-use super::common::{Place, TestNode, params, somebody, wait_for};
 use super::stratum_miner::{Miner, connect_from, is_closed};
 
 /// The lowest difficulty, for tests that are about blocks and not shares.
@@ -35,7 +36,7 @@ fn wait_until_alone(node: &TestNode) {
 
 #[test]
 fn a_miner_mines_blocks_with_transactions() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place, &[]);
     let params = params();
     for coin in &allocations(&params)[..3] {
@@ -76,7 +77,7 @@ fn a_miner_mines_blocks_with_transactions() {
 
 #[test]
 fn a_new_tip_is_told_at_once_and_better_fees_after_a_moment() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place, &["--payout", &somebody().to_string()]);
     let mut miner = Miner::ready(&node, "x", EASIEST);
     let old = miner.find(&miner.block_target());
@@ -100,7 +101,7 @@ fn a_new_tip_is_told_at_once_and_better_fees_after_a_moment() {
 /// The node and its Stratum server judge the time of a block by the same clock.
 #[test]
 fn a_clock_that_is_set_brings_new_work() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place, &["--payout", &somebody().to_string()]);
     let mut miner = Miner::ready(&node, "x", EASIEST);
     let time = |job: &Value| u32::from_str_radix(job[7].as_str().unwrap(), 16).unwrap();
@@ -117,7 +118,7 @@ fn a_clock_that_is_set_brings_new_work() {
 /// On a network with harder blocks: shares, duplicates and shares below the difficulty.
 #[test]
 fn shares_are_judged() {
-    let place = Place::with(&Params { limit: CompactTarget::from_bits(0x1f00_ffff), ..Params::clone(&params()) });
+    let place = Place::new(&Params { limit: CompactTarget::from_bits(0x1f00_ffff), ..Params::clone(&params()) });
     let node = start(&place, &["--payout", &somebody().to_string()]);
     // 1,024 hashes for a share, 65,536 for a block.
     let difficulty = 1_024.0 / 4_294_967_296.0;
@@ -139,7 +140,7 @@ fn shares_are_judged() {
 
 #[test]
 fn who_names_no_address_is_refused_unless_the_node_has_one() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place, &[]);
     let foreign = Address::new(Params::mainnet().address_prefix, somebody().lock).to_string();
     let mut miner = Miner::connect(&node);
@@ -168,7 +169,7 @@ fn who_names_no_address_is_refused_unless_the_node_has_one() {
 
 #[test]
 fn version_rolling_over_the_wire() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place, &["--payout", &somebody().to_string()]);
     let mut miner = Miner::connect(&node);
     let options = json!({"version-rolling.mask": "1fffe000", "version-rolling.min-bit-count": 4});
@@ -193,7 +194,7 @@ fn version_rolling_over_the_wire() {
 
 #[test]
 fn a_nuisance_is_cut_off_and_others_are_not() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place, &["--payout", &somebody().to_string()]);
     let address = node.file.stratum.unwrap();
     let mut honest = Miner::ready(&node, "x", EASIEST);
@@ -239,7 +240,7 @@ fn a_nuisance_is_cut_off_and_others_are_not() {
 
 #[test]
 fn so_many_connections_and_no_more() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place, &["--payout", &somebody().to_string()]);
     let address = node.file.stratum.unwrap();
     let mut inside = Vec::new();
@@ -282,7 +283,7 @@ fn so_many_connections_and_no_more() {
 /// The server's lines fill the system's buffers, then its own queue, and then it hangs up.
 #[test]
 fn a_miner_that_does_not_read_is_cut_off() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place, &[]);
     let mut stream = connect_from(2, node.file.stratum.unwrap(), Some(4_096));
     let names: Vec<String> = (0..16).map(|number| format!("{number:0>230}")).collect();
@@ -299,7 +300,7 @@ fn a_miner_that_does_not_read_is_cut_off() {
 
 #[test]
 fn a_stop_does_not_wait_for_miners() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place, &["--payout", &somebody().to_string()]);
     let mut miner = Miner::ready(&node, "x", EASIEST);
     let silent = connect_from(2, node.file.stratum.unwrap(), None);
@@ -310,7 +311,7 @@ fn a_stop_does_not_wait_for_miners() {
 
 #[test]
 fn without_the_option_there_is_no_server() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     assert_eq!(node.file.stratum, None);
     let (code, message) = node.refusal("getstratuminfo", &[]);

@@ -8,9 +8,8 @@ use tally_primitives::block::Header;
 use tally_primitives::hash::{BlockHash, MerkleRoot, Wtxid, sha256d};
 use tally_primitives::merkle;
 use tally_primitives::pow::{CompactTarget, Target};
+use tally_testing::node::{DEADLINE, TestNode};
 use tokio::net::TcpSocket;
-
-use super::common::{DEADLINE, TestNode};
 
 /// A connection, and the server's messages on it.
 pub struct Miner {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{allocations, outputs_of, pay_on, split};
 use tally_primitives::block::{Block, Header};
 use tally_primitives::encode;
@@ -10,8 +11,7 @@ use tally_primitives::hash::{BlockHash, MerkleRoot, Wtxid, sha256d};
 use tally_primitives::merkle;
 use tally_primitives::pow::CompactTarget;
 use tally_primitives::transaction::Transaction;
-
-use super::common::{Place, TestNode, params, somebody};
+use tally_testing::node::{Place, TestNode, somebody};
 
 fn start(place: &Place) -> TestNode {
     place.start("node", &["--payout", &somebody().to_string()])
@@ -53,7 +53,7 @@ fn mine(template: &Value) -> (Header, String) {
 
 #[test]
 fn a_bitcoin_miner_mines_from_a_template() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let params = params();
     let coins = allocations(&params);
@@ -95,7 +95,7 @@ fn a_bitcoin_miner_mines_from_a_template() {
 
 #[test]
 fn every_answer_has_a_coinbase_of_its_own() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let coinbase = |node: &TestNode| node.call("getblocktemplate", &[])["coinbasetxn"]["txid"].to_string();
     let other = place.start("other", &["--payout", &somebody().to_string()]);
@@ -110,7 +110,7 @@ fn every_answer_has_a_coinbase_of_its_own() {
 
 #[test]
 fn a_proposal_is_judged_without_its_work() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let template = node.call("getblocktemplate", &[]);
     let (_, text) = mine(&template);
@@ -151,7 +151,7 @@ fn long_poll(node: &TestNode) -> std::thread::JoinHandle<Value> {
 
 #[test]
 fn a_long_poll_waits_for_something_better() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let waiting = long_poll(&node);
     // Other requests are answered meanwhile.

@@ -9,13 +9,14 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, ClientConnection, RootCertStore};
 use serde_json::Value;
+use tally_node_core::testing::params;
 use tally_primitives::hash::Fingerprint;
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_rpc::node_file::NodeFile;
+use tally_testing::node::{Place, TestNode, program, stderr};
 use tally_tls::certificate::{CERTIFICATE_FILE, CertificateFiles, fingerprint};
 use tally_tls::client::{Trust, configure};
 
-use super::common::{Place, TestNode, program, stderr};
 use super::http::exchange;
 
 /// A token that may look at everything.
@@ -38,7 +39,7 @@ fn refusal(client: &Client) -> String {
 
 #[test]
 fn clients_remember_the_nodes_certificate() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &["--tls"]);
     // The cookie's directory has the certificate's fingerprint.
     assert_eq!(node.height().get(), 0);
@@ -64,7 +65,7 @@ fn clients_remember_the_nodes_certificate() {
 
 #[test]
 fn the_command_line_needs_no_option_for_the_own_node() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &["--tls"]);
     let ask = |more: &[&str]| {
         let mut command = program();
@@ -91,7 +92,7 @@ fn the_command_line_needs_no_option_for_the_own_node() {
 
 #[test]
 fn nothing_is_sent_if_the_authorities_cannot_be_read() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &["--tls"]);
     let Auth::Token(token) = token(&place) else { unreachable!("it is a token") };
     let missing = place.directory.path().join("missing.pem");
@@ -110,7 +111,7 @@ fn nothing_is_sent_if_the_authorities_cannot_be_read() {
 
 #[test]
 fn plain_http_learns_the_way_out() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &["--tls", "--web-listen", "127.0.0.1:0"]);
     for address in [node.file.rpc, node.file.web.unwrap()] {
         let answer = exchange(address, format!("GET / HTTP/1.1\r\nHost: {address}\r\n\r\n"));
@@ -124,7 +125,7 @@ fn plain_http_learns_the_way_out() {
 
 #[test]
 fn a_certificate_logs_its_user_in() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let [known, stranger] = ["bob.pem", "eve.pem"].map(|name| place.directory.path().join(name));
     let line = user("bob", &known);
     let node = place.start("node", &["--tls", "--rpc-auth", &line]);
@@ -163,7 +164,7 @@ fn shows_good_certificate(node: &TestNode, name: &'static str) -> Result<Fingerp
 
 #[test]
 fn the_certificate_names_what_people_use() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let start = |more: &[&str]| place.start("node", &[&["--tls", "--web-listen", "127.0.0.2:0"], more].concat());
     let node = start(&[]);
     let first = node.file.certificate.unwrap();
@@ -194,7 +195,7 @@ fn shown(node: &TestNode) -> Fingerprint {
 
 #[test]
 fn renewed_files_need_no_restart() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let path = place.directory.path().join("server.pem");
     let first = CertificateFiles::for_user(&path, "first").unwrap().fingerprint().unwrap();
     let node = place.start("node", &["--tls-certificate", path.to_str().unwrap()]);
@@ -218,7 +219,7 @@ fn renewed_files_need_no_restart() {
 
 #[test]
 fn a_certificate_without_its_key_stops_the_start() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let [one, other] = ["one.pem", "other.pem"].map(|name| place.directory.path().join(name));
     for path in [&one, &other] {
         CertificateFiles::for_user(path, "server").unwrap();

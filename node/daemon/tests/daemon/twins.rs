@@ -2,9 +2,9 @@
 
 use std::fs;
 
+use tally_node_core::testing::params;
 use tally_primitives::params::Params;
-
-use super::common::{DEADLINE, Place, program, start, wait_for};
+use tally_testing::node::{DEADLINE, Place, program, start, wait_for};
 
 fn named(name: &str, message: &str) -> Params {
     Params { name: name.to_owned(), genesis_message: message.to_owned(), ..Params::devnet() }
@@ -12,7 +12,7 @@ fn named(name: &str, message: &str) -> Params {
 
 #[test]
 fn a_node_warns_of_a_network_with_its_genesis_block() {
-    let mut place = Place::with(&named("first", "Monday"));
+    let mut place = Place::new(&named("first", "Monday"));
     let first = place.start("first", &[]);
     assert!(!first.log().contains("genesis_message"), "{}", first.log());
     place.network = place.directory.path().join("second.toml");
@@ -25,7 +25,7 @@ fn a_node_warns_of_a_network_with_its_genesis_block() {
 /// The files are in different directories, and the chains beside each other in the usual one.
 #[test]
 fn a_node_warns_of_a_chain_with_its_genesis_block() {
-    let home = Place::new();
+    let home = Place::new(&params());
     let run = |name: &str| {
         let directory = home.directory.path().join(format!("files of {name}"));
         fs::create_dir(&directory).unwrap();
@@ -46,8 +46,8 @@ fn a_node_warns_of_a_chain_with_its_genesis_block() {
 
 #[test]
 fn a_node_explains_messages_that_look_alike() {
-    let place = Place::with(&named("class", "Monday's class"));
-    let typed = Place::with(&named("class", "Monday\u{2019}s class"));
+    let place = Place::new(&named("class", "Monday's class"));
+    let typed = Place::new(&named("class", "Monday\u{2019}s class"));
     let first = place.start("first", &[]);
     let second = typed.start("second", &["--connect", &first.listen()]);
     wait_for("the reason", || second.log().contains("U+0027) where this network file has \u{2019}").then_some(()));

@@ -4,15 +4,15 @@ use std::io::Write;
 use std::net::TcpStream;
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{allocations, pay_on};
 use tally_primitives::encode;
 use tally_rpc::auth;
+use tally_testing::node::{DEADLINE, Place, TestNode};
 use tungstenite::client::IntoClientRequest;
 use tungstenite::protocol::CloseFrame;
 use tungstenite::protocol::frame::coding::CloseCode;
 use tungstenite::{Message, WebSocket};
-
-use super::common::{DEADLINE, Place, TestNode, params};
 
 pub type Socket = WebSocket<TcpStream>;
 
@@ -67,7 +67,7 @@ pub fn close_code(socket: &mut Socket) -> Option<CloseCode> {
 
 #[test]
 fn blocks_and_transactions_are_told_as_they_come() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let mut socket = open(&node);
     send(&mut socket, &json!({"jsonrpc": "2.0", "id": 1, "method": "getblockcount"}));
@@ -106,7 +106,7 @@ fn blocks_and_transactions_are_told_as_they_come() {
 
 #[test]
 fn a_long_poll_does_not_block_its_connection() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     let mut socket = open(&node);
     send(&mut socket, &json!({"jsonrpc": "2.0", "id": 1, "method": "getblocktemplate"}));
@@ -124,7 +124,7 @@ fn a_long_poll_does_not_block_its_connection() {
 
 #[test]
 fn strangers_and_nonsense_are_refused() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &[]);
     for authorization in [None, Some("Basic bm9uc2Vuc2U=")] {
         let Err(error) = connect(&node, authorization) else {

@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
+use tally_testing::node::{Place, TestNode, wait_for_tip};
 
 use crate::Outcome;
-use crate::common::{Place, TestNode, wait_for_tip};
 use crate::numbers::Numbers;
 use crate::stage::{Payer, copy, copy_for_another, grow};
 use crate::truth::Truth;
@@ -45,7 +46,7 @@ pub struct Stage {
 
 impl Stage {
     pub fn new() -> Self {
-        let place = Place::new();
+        let place = Place::new(&params());
         let node = place.start("clean", &[]);
         grow(&node, &mut Payer::new(0), BLOCKS / 2);
         node.generate(BLOCKS / 2);

@@ -10,12 +10,13 @@ use rustix::process::{Pid, Signal, kill_process};
 use tally_node::machine::failpoint::{NAMES, VARIABLE};
 use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::Chain;
+use tally_node_core::testing::params;
 use tally_node_core::testing::{TestChain, add_block, now};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
+use tally_testing::node::{Place, TestNode, wait_for, wait_for_tip};
 
 use crate::Outcome;
-use crate::common::{Place, TestNode, params, wait_for, wait_for_tip};
 use crate::numbers::Numbers;
 use crate::stage::{Payer, copy, copy_for_another, grow};
 use crate::truth::Truth;
@@ -92,7 +93,7 @@ pub struct Stage {
 
 impl Stage {
     pub fn new() -> Self {
-        let place = Place::new();
+        let place = Place::new(&params());
         let node = place.start("short", &[]);
         let mut payer = Payer::new(0);
         grow(&node, &mut payer, COMMON);
@@ -273,7 +274,7 @@ impl Victim<'_> {
     fn reindexes(&self) -> Verdict {
         self.begin_with("rest");
         let points = self.points("");
-        let mut child = crate::common::program()
+        let mut child = tally_testing::node::program()
             .arg("reindex")
             .args(self.stage.place.location(&self.name))
             .env(VARIABLE, points)

@@ -17,14 +17,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a trial ends as a test does, and its panic is its outcome")]
 
-#[path = "../daemon/common.rs"]
-#[allow(dead_code, reason = "its other half is for the tests of the daemon")]
-mod common;
 mod flips;
 mod kills;
 mod numbers;
-#[path = "../../../../shared/primitives/tests/rounds/mod.rs"]
-mod rounds;
 mod stage;
 mod truth;
 
@@ -133,11 +128,11 @@ fn main() -> ExitCode {
         named && !args.ignored && !args.skip.iter().any(|skip| name.contains(skip.as_str()))
     };
     let mut sound = true;
-    if let Some(count) = args.kills.or(all.then(|| rounds::rounds(KILLS))).filter(|_| wanted("kills")) {
+    if let Some(count) = args.kills.or(all.then(|| tally_testing::rounds(KILLS))).filter(|_| wanted("kills")) {
         let stage = kills::Stage::new();
         sound &= run("kills", &args, count, &kills::BAD, |number| stage.kill(args.seed, number));
     }
-    if let Some(count) = args.flips.or(all.then(|| rounds::rounds(FLIPS))).filter(|_| wanted("flips")) {
+    if let Some(count) = args.flips.or(all.then(|| tally_testing::rounds(FLIPS))).filter(|_| wanted("flips")) {
         let stage = flips::Stage::new();
         sound &= run("flips", &args, count, &flips::BAD, |number| stage.flip(args.seed, number));
     }

@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use serde_json::json;
+use tally_node_core::testing::params;
 use tally_node_core::testing::{self, lock_of, outputs_of, pay_on, rich_key};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::transaction::{OutPoint, Output};
 use tally_rpc::client::ClientError;
-
-use crate::common::{TestNode, params, somebody};
+use tally_testing::node::{TestNode, somebody};
 
 /// Somebody who pays himself again and again with the same coin. Without a coin he only has blocks mined.
 pub struct Payer(Option<(OutPoint, Output)>);

@@ -1,13 +1,13 @@
 //! All answers of a node about its chain, to compare nodes.
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{lock_of, rich_key};
 use tally_primitives::address::Address;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::client::ClientError;
-
-use crate::common::{TestNode, params, somebody};
+use tally_testing::node::{TestNode, somebody};
 
 /// One node's answers.
 #[derive(Debug, PartialEq)]

@@ -2,14 +2,11 @@ use std::io::{self, Read};
 
 use super::{TextError, decode, hex_digits, joined, read_limited};
 
-#[path = "../../tests/saved/mod.rs"]
-mod saved;
-
 const TEXT: &str = "first = \"Zoë 🦀\"\n\n  second line \nthird\n";
 
 #[test]
 fn every_ordinary_encoding_gives_the_same_text() {
-    for (form, bytes) in saved::forms(TEXT) {
+    for (form, bytes) in tally_testing::saved::forms(TEXT) {
         let text = decode(&bytes).unwrap();
         assert_eq!(text.trim_end(), TEXT.trim_end(), "{form}");
     }

@@ -1,6 +1,3 @@
-#[path = "../../../../shared/primitives/tests/saved/mod.rs"]
-mod saved;
-
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,7 +9,7 @@ use super::{Error, Layout, last_lines, read_if_there, remove_if_there, replace, 
 fn a_file_is_read_in_every_saved_form() {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("network.toml");
-    for (form, bytes) in saved::forms("name = \"für Zoë\"\n") {
+    for (form, bytes) in tally_testing::saved::forms("name = \"für Zoë\"\n") {
         std::fs::write(&path, bytes).expect("written");
         let text = read_if_there(&path).expect("readable").expect("there");
         assert_eq!(text.trim_end(), "name = \"für Zoë\"", "{form}");

@@ -15,6 +15,7 @@ use std::ops::RangeInclusive;
 use clap::builder::TypedValueParser;
 use clap::{Args as ClapArgs, Subcommand, ValueEnum};
 use serde::Serialize;
+use tally_process::lines::note_slow_build;
 use tally_sim::labs::accounts::AccountsLab;
 use tally_sim::labs::cap::Cap;
 use tally_sim::labs::churn::{self, Churn};
@@ -379,6 +380,9 @@ pub enum RuleChoice {
 const RACE_WORLDS: usize = 50;
 
 pub(super) fn run(lab: LabCommand) -> Result<(), Error> {
+    if !matches!(lab, LabCommand::List { .. } | LabCommand::Balancer(_)) {
+        note_slow_build("a lab");
+    }
     match lab {
         LabCommand::List { json } => list(json),
         LabCommand::All(args) => all::run(&args),

@@ -16,9 +16,6 @@ use super::{CONFIG_FILE, Config, beside_or_elsewhere, limit, resolve_location};
 use crate::commands::Cli;
 use crate::machine::{CommandError, exit_code};
 
-#[path = "../../../../../shared/primitives/tests/saved/mod.rs"]
-mod saved;
-
 fn chain_in(directory: &Path) {
     fs::create_dir_all(directory).unwrap();
     fs::write(directory.join("genesis"), format!("{}\n", Params::devnet().genesis_hash())).unwrap();
@@ -349,14 +346,14 @@ fn run_is_the_default_command() {
 #[test]
 fn files_are_read_in_every_text_encoding() {
     let directory = TempDir::new().unwrap();
-    for (form, bytes) in saved::forms("# für Zoë\nmax-inbound = 20\nseed = ['seed.example.org']\n") {
+    for (form, bytes) in tally_testing::saved::forms("# für Zoë\nmax-inbound = 20\nseed = ['seed.example.org']\n") {
         std::fs::write(directory.path().join(CONFIG_FILE), bytes).unwrap();
         let node = resolve(directory.path(), &[]).unwrap().node;
         assert_eq!((node.max_inbound, node.finding.seeds), (20, vec!["seed.example.org".to_owned()]), "{form}");
     }
     let path = directory.path().join("network.toml");
     let params = Params { name: "play".to_owned(), genesis_message: "für Zoë".to_owned(), ..Params::devnet() };
-    for (form, bytes) in saved::forms(&params.to_toml()) {
+    for (form, bytes) in tally_testing::saved::forms(&params.to_toml()) {
         std::fs::write(&path, bytes).unwrap();
         assert_eq!(file::resolve_network(path.to_str()).unwrap(), params, "{form}");
     }

@@ -177,6 +177,9 @@ fn log_start(process: &Process, node: &Node) {
         "node {} starts",
         env!("CARGO_PKG_VERSION")
     );
+    if let Some(note) = tally_process::lines::slow_build_note("syncing a long chain") {
+        tracing::info!("{note}");
+    }
 }
 
 fn start_driver(

@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
+use tally_node_core::testing::params;
 use tally_node_core::testing::{self, BlockBuilder, allocations, key, lock_of};
 use tally_primitives::block::Block;
 use tally_primitives::units::Height;
+use tally_testing::node::{Place, somebody, wait_for};
 
 use super::{FEE, data, find, get, html, pay, pay_with_fee, request, send, start};
-use crate::daemon::common::{Place, params, somebody, wait_for};
 
 #[test]
 fn a_memo_cannot_be_a_script() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let hostile = b"<script>alert('x')</script><img src=x onerror=alert(1)>";
     let script = send(&node, &pay(0, lock_of(&key(5)), hostile));
@@ -39,7 +40,7 @@ fn a_memo_cannot_be_a_script() {
 
 #[test]
 fn a_search_leads_to_its_page() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let hash = node.generate(1)[0];
     let txid = params().genesis().transactions[0].txid();
@@ -59,7 +60,7 @@ fn a_search_leads_to_its_page() {
 
 #[test]
 fn short_ids_lead_where_whole_ones_do() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let hash = node.generate(2)[0].to_string();
     let waiting = send(&node, &pay(0, lock_of(&key(5)), b"")).to_string();
@@ -74,7 +75,7 @@ fn short_ids_lead_where_whole_ones_do() {
 
 #[test]
 fn a_replaced_payment_leads_to_the_other() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let first = send(&node, &pay(0, lock_of(&key(5)), b""));
     let second = send(&node, &pay_with_fee(0, lock_of(&key(6)), b"", 4 * FEE));
@@ -91,7 +92,7 @@ fn a_replaced_payment_leads_to_the_other() {
 
 #[test]
 fn branches_are_told_apart() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     let params = params();
     let genesis = params.genesis();
@@ -136,7 +137,7 @@ fn branches_are_told_apart() {
 
 #[test]
 fn long_lists_come_in_pages() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     node.generate(60);
     let path = format!("/address/{}", somebody());
@@ -173,7 +174,7 @@ fn long_lists_come_in_pages() {
 
 #[test]
 fn missing_things_get_an_error_page() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = start(&place);
     node.generate(1);
     let zeros = "0".repeat(64);
@@ -218,7 +219,7 @@ fn missing_things_get_an_error_page() {
 
 #[test]
 fn requests_with_a_foreign_host_are_refused() {
-    let place = Place::new();
+    let place = Place::new(&params());
     let node = place.start("node", &["--web-listen", "127.0.0.1:0", "--rpc-allow-host", "explorer.example"]);
     for path in ["/", "/mempool", "/metrics", "/health", "/style.css"] {
         for line in ["Host: 127.0.0.1:1", "Host: [::1]", "Host: explorer.example:80"] {

@@ -122,6 +122,9 @@ impl Output {
         if !has_program {
             self.say("note: phones can only vote, because the program for their nodes is missing; in the source, testnet/phones builds it");
         }
+        if let Some(note) = lines::slow_build_note("a class of hundreds") {
+            self.say(&format!("note: {note}"));
+        }
     }
 
     /// Tells what happened just now, with the time.

@@ -1,0 +1,33 @@
+//! What the system tests in `tests/` share. They need more than Rust, or take too long for `cargo test --workspace`.
+//!
+//! It **forbids** being imported by another crate.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`network`] | starts `testnet`: networks and relays |
+//! | [`webdriver`] | controls a browser |
+//! | [`sight`] | checks that a page fits on a screen |
+//! | [`terminal`] | runs the commands of the book as a reader would |
+
+use std::env;
+use std::path::PathBuf;
+
+pub mod network;
+pub mod sight;
+pub mod terminal;
+pub mod webdriver;
+
+/// The first of these programs that is on the `PATH`. Without one, the test fails and names the Debian packages to install.
+#[track_caller]
+pub fn require(names: &[&str], packages: &str) -> PathBuf {
+    let dirs: Vec<PathBuf> = env::split_paths(&env::var_os("PATH").unwrap_or_default()).collect();
+    let found = names.iter().flat_map(|name| dirs.iter().map(move |dir| dir.join(name))).find(|file| file.is_file());
+    found.unwrap_or_else(|| panic!("this test needs {}, which is not on the PATH (Debian: {packages})", names[0]))
+}
+
+/// What a program would have printed in the fast build.
+pub fn without_slow_build_notes(printed: &[u8]) -> String {
+    let ending = tally_process::lines::slow_build_note("");
+    let is_note = |line: &str| ending.as_ref().is_some_and(|ending| line.trim_end().ends_with(ending));
+    String::from_utf8_lossy(printed).split_inclusive('\n').filter(|line| !is_note(line)).collect()
+}

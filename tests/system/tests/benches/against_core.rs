@@ -1,0 +1,69 @@
+//! Runs `against-core` with our real node and a stand-in for Bitcoin Core. Checks that every row has its figures, not what they are.
+//! Needs Linux and Python 3.10.
+
+use std::process::{Command, Output};
+
+use serde_json::Value;
+use tally_system::require;
+use tally_testing::programs::folder_with;
+
+const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/against-core");
+const STAND_IN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/benches/stand-in-bitcoind");
+
+fn against_core(bitcoind: &str, version: &str, arguments: &[&str]) -> Output {
+    // The script finds `twins` beside the node.
+    let node = folder_with(&["node", "twins"]).join("node");
+    let mut command = Command::new(require(&["python3"], "python3"));
+    command.args(["-B", SCRIPT, bitcoind, "--node"]).arg(node).args(arguments).env("STAND_IN_VERSION", version);
+    command.output().unwrap()
+}
+
+fn error_of(output: &Output) -> String {
+    assert!(!output.status.success());
+    String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
+#[test]
+fn every_row_compares_both_programs() {
+    let size = ["--pairs", "1", "--inputs", "30", "--payments", "20", "--json"];
+    let output = against_core(STAND_IN, "30.0.0", &size);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let lines = String::from_utf8(output.stdout).unwrap();
+    let figures: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    for name in [
+        "sync, inputs/s",
+        "sync, peak MB",
+        "reindex on 1 processor, inputs/s",
+        "start of a new node, ms",
+        "start with the chain, ms",
+        "payments one by one, payments/s",
+        "payments in batches, payments/s",
+        "five nodes connected, ms",
+        "empty block over five nodes, ms",
+        "known block over five nodes, ms",
+    ] {
+        let figure = figures.iter().find(|figure| figure["figure"] == name);
+        let figure = figure.unwrap_or_else(|| panic!("{name} is missing in {lines}"));
+        assert_eq!(figure["more_is_better"], name.ends_with("/s"), "{name}");
+        assert!(figure["median_ratio"].as_f64().unwrap() > 0.0, "{figure}");
+        assert_eq!(figure["pairs"].as_array().unwrap().len(), 1, "{figure}");
+    }
+}
+
+#[test]
+fn other_programs_are_refused() {
+    let cases =
+        [("/nowhere/bitcoind", "/nowhere/bitcoind is not a program"), ("false", "is not Bitcoin Core's bitcoind")];
+    for (program, problem) in cases {
+        let output = against_core(program, "", &[]);
+        let error = error_of(&output);
+        assert!(error.contains(problem), "{error}");
+    }
+}
+
+#[test]
+fn an_old_version_is_refused() {
+    let output = against_core(STAND_IN, "0.20.1", &[]);
+    let error = error_of(&output);
+    assert!(error.contains("v0.20.1 is too old"), "{error}");
+}

@@ -1,0 +1,4 @@
+//! Short runs of the programs that measure.
+
+mod against_core;
+mod chainstate;

@@ -1,0 +1,49 @@
+//! Payments on the page.
+
+use serde_json::{Value, json};
+use tally_system::network::until;
+
+use super::room::RoomPage;
+
+#[test]
+fn a_payment_goes_through_the_network_into_a_block() {
+    let room = RoomPage::open(&["--nodes", "4", "--hashrate", "0", "--spacing", "1"]);
+    room.click("#do-pay");
+    room.click("#pay button");
+    room.answered("#pay-answer");
+    room.show("details");
+    let txid = until("the payment is listed", || {
+        let txid = room.browser.eval("document.querySelector('#payments li')?.dataset.txid ?? null");
+        txid.as_str().map(str::to_owned)
+    });
+    let row = format!("#payments li[data-txid='{txid}']");
+    room.sees("it waits at all nodes", || room.browser.texts(&format!("{row} .where")) == ["waits at 4 of 4 nodes"]);
+    for node in 0..4 {
+        let pool: Value = room.net.client(node).call("getrawmempool", vec![]).expect("it answers");
+        assert_eq!(pool, json!([txid]), "node-{}", node + 1);
+    }
+    room.click(&format!("{row} button"));
+    room.sees("its way: an entry and three steps", || room.browser.count("#way li") == 4);
+    let steps = room.browser.texts("#way li");
+    assert!(steps[0].starts_with("entered at node-"), "{steps:?}");
+    assert!(steps[1..].iter().all(|step| step.contains(" → ")), "{steps:?}");
+    assert_eq!(room.browser.count("#network .way.payment path"), 3, "and it is drawn");
+
+    let hash = room.mine(2);
+    room.sees("it is in the block", || room.browser.texts(&format!("{row} .where")) == ["in block 1"]);
+    let block: Value = room.net.client(0).call("getblock", vec![json!(hash)]).expect("it answers");
+    assert!(block["tx"].as_array().expect("transactions").contains(&json!(txid)), "{block}");
+    room.browser.no_complaints();
+}
+
+#[test]
+fn a_refused_payment_tells_why() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]);
+    room.click("#do-pay");
+    room.browser.eval("document.querySelector('#pay [name=amount]').value = 'much'");
+    room.click("#pay button");
+    room.sees("the error", || room.browser.eval("document.getElementById('pay-answer').className") == "answer bad");
+    let said = &room.browser.texts("#pay-answer")[0];
+    assert!(said.contains("much"), "it names what is wrong: {said}");
+    assert_eq!(room.browser.texts("#payments li"), Vec::<String>::new());
+}

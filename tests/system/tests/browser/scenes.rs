@@ -1,0 +1,240 @@
+//! The scenes. Only the tests mine blocks, so nothing depends on chance.
+
+use serde_json::{Value, json};
+use tally_system::network::{outcome, testnet};
+use tally_system::sight::everything_is_in_sight;
+
+use super::room::RoomPage;
+
+const ON_DEMAND: [&str; 6] = ["--nodes", "4", "--hashrate", "0", "--spacing", "1"];
+
+/// Starts a scene.
+fn play(room: &RoomPage, scene: &str) {
+    room.click(&format!("[data-scene='{scene}']"));
+}
+
+/// Waits until the scene's button has this text, and clicks it.
+fn go(room: &RoomPage, text: &str) {
+    room.offers(text);
+    everything_is_in_sight(&room.browser, &[(1280, 720), (390, 844)], text);
+    room.click("#go");
+}
+
+/// Waits for the answer to a scene's question, and returns it with its reason.
+fn result(room: &RoomPage) -> String {
+    room.sees("the answer", || room.browser.count("[data-question='told']") == 1);
+    room.browser.texts("#question-asked, #question-reason").join(". ")
+}
+
+/// Ends a scene. All links are healed, and the page shows the choice of scenes.
+fn end(room: &RoomPage) {
+    go(room, "Go on");
+    room.sees("the choice of scenes", || {
+        room.browser.count("#scene [data-scene]") == 6 && room.browser.count("#again[hidden]") == 1
+    });
+    room.sees("all links", || room.browser.count("#network .link.up") == 5);
+}
+
+/// Notes every sentence from now on. News stays only for some seconds in which miners work, and a slow machine may look later.
+fn note_sentences(room: &RoomPage) {
+    room.browser.eval(
+        "(() => { \
+            const sentence = document.getElementById('sentence'); \
+            window.sentences = []; \
+            new MutationObserver(() => window.sentences.push(sentence.textContent)).observe(sentence, { childList: true }); \
+        })()",
+    );
+}
+
+fn sentence(room: &RoomPage) -> String {
+    room.browser.texts("#sentence").remove(0)
+}
+
+/// The state of the latest payment.
+fn payment(room: &RoomPage) -> String {
+    let state = room.browser.eval("document.querySelector('#transfers li')?.dataset.state ?? ''");
+    state.as_str().expect("text").to_owned()
+}
+
+#[test]
+fn a_payment_and_luck() {
+    let room = RoomPage::open(&ON_DEMAND);
+    room.mine(3);
+    play(&room, "payment");
+    room.click("#question li:nth-child(2) button");
+    go(&room, "Pay");
+    room.sees("it waits for the audience", || {
+        payment(&room) == "waits" && sentence(&room) == "Alice pays Bob: every node hears of it, but no miner works."
+    });
+    // The key of a clicker does the same as the button.
+    room.sees("the button", || room.browser.texts("#go:not([hidden])") == ["Let the miners work"]);
+    room.browser.press("\u{E00F}");
+    let hash = room.mine(3);
+    room.offers("Show the answer");
+    room.sees("the money has moved", || room.browser.texts(".people .sum") == ["997.50", "1,002.50"]);
+
+    // A click shows the content of the block.
+    room.click(&format!("[data-block='{hash}']"));
+    room.sees("its facts", || {
+        room.browser.texts("#block-facts dd").last().is_some_and(|text| text == "Alice → Bob 2.50")
+    });
+    let zeros = room.browser.texts("#block-facts mark").remove(0);
+    assert!(!zeros.is_empty() && hash.starts_with(&zeros), "{zeros}");
+    room.click("#close-block");
+    // So does one on a payment, and on a node.
+    room.click("#transfers button");
+    room.sees("where the payment is", || room.browser.texts("#block-facts dd")[0] == "in block 2, 1 confirmation");
+    room.browser.press("\u{E00C}");
+    room.click("#network [data-node='node-3'] .body");
+    room.sees("the node", || {
+        room.browser.texts("#opened-title") == ["Node 3"] && room.browser.texts("#block-facts dd")[5] == "Bob"
+    });
+    room.click("#close-block");
+    go(&room, "Show the answer");
+    let said = result(&room);
+    assert!(said.starts_with("✓ With the next block. Block 2 has it"), "{said}");
+    assert_eq!(room.browser.texts("#voted"), ["Your guess was right."]);
+    end(&room);
+
+    play(&room, "luck");
+    go(&room, "Look at real blocks");
+    assert!(result(&room).starts_with("✓ As long as always. Each try is a new lottery ticket."));
+    assert_eq!(room.browser.count("#question-figure svg:not([hidden])"), 1);
+    end(&room);
+
+    let (code, _, stderr) = outcome(testnet(["person", "carol", "--with", "50", "--dir"]).arg(room.dir()));
+    assert_eq!(code, 0, "{stderr}");
+    room.sees("the new person", || room.browser.texts(".people .sum").len() == 3 && payment(&room) == "waits");
+    room.mine(0);
+    room.sees("her money", || room.browser.texts(".people .sum") == ["947.50", "1,002.50", "50.00"]);
+    let newest_first = || room.browser.texts("#transfers .who b:first-child") == ["Alice → Carol", "Alice → Bob"];
+    room.sees("who paid her", newest_first);
+    // A scene shows only its own payments. Then all come back at once.
+    play(&room, "luck");
+    room.sees("no payments", || room.browser.count("#transfers li") == 0);
+    room.click("#close-scene");
+    room.sees("the same order", newest_first);
+    room.browser.no_complaints();
+}
+
+#[test]
+fn a_fork_is_decided_by_the_next_block() {
+    let room = RoomPage::open(&ON_DEMAND);
+    // Two blocks compete already. The scene decides between them first.
+    room.control(&json!({ "action": "partition", "side": ["node-1", "node-2"] }));
+    room.mine(0);
+    room.mine(2);
+    room.control(&json!({ "action": "heal" }));
+    play(&room, "fork");
+    room.offers("Both find one");
+    room.sees("whole links", || room.browser.count("#network .link.up") == 5);
+    let note_cuts = "new MutationObserver(() => { window.wasCut ||= document.querySelector('.link.cut') !== null; })\
+        .observe(document.getElementById('network'), { subtree: true, attributeFilter: ['class'] })";
+    room.browser.eval(note_cuts);
+    note_sentences(&room);
+    go(&room, "Both find one");
+    room.sees("two histories", || room.browser.count(".labels [data-label]") == 2);
+    room.sees("the sentence", || sentence(&room) == "Two blocks at once: the next block decides which one stays.");
+    assert_eq!(room.browser.texts(".labels .work"), ["1 block", "1 block"]);
+    go(&room, "To the question");
+    let tells_of_cuts = "window.wasCut || window.sentences.some((one) => one.includes('cannot hear'))";
+    assert_eq!(room.browser.eval(tells_of_cuts), false, "that is another story");
+    go(&room, "Let the miners work");
+    let hash = room.mine(3);
+    room.offers("Show the answer");
+    room.sees("two blocks are grey", || room.browser.count("[data-tone='lost']") == 2);
+    let heights = room.browser.eval("[...document.querySelectorAll('[data-block]')].map((one) => +one.dataset.height)");
+    let heights: Vec<u32> = serde_json::from_value(heights).expect("heights");
+    assert!(heights.len() >= 7 && heights.is_sorted(), "the order for screen readers: {heights:?}");
+    // The winner keeps its colour until people have read about it.
+    let plain = format!("[data-block='{hash}'][data-tone='plain']");
+    go(&room, "Show the answer");
+    let said = result(&room);
+    assert!(said.contains(". The next block was built on "), "{said}");
+    end(&room);
+    room.sees("the colours are over", || room.browser.count(&plain) == 1);
+    room.browser.no_complaints();
+}
+
+/// Alice's half has less work: the block with her payment is dropped, and a later block contains the payment.
+#[test]
+fn a_payment_on_a_losing_branch() {
+    let room = RoomPage::open(&ON_DEMAND);
+    room.mine(0);
+    play(&room, "split");
+    go(&room, "Cut the links between them");
+    room.sees("Alice has paid", || payment(&room) == "waits");
+    room.mine(0);
+    room.mine(2);
+    room.sees("one half has it", || payment(&room) == "only");
+    let where_it_is = room.browser.texts("#transfers .note").remove(0);
+    assert!(where_it_is.starts_with("only in block 2 of the ") && where_it_is.ends_with("Bob's node does not have"));
+    room.mine(2);
+    let parted = "Nodes 1 and 2 cannot hear nodes 3 and 4: 2 histories, side by side.";
+    room.sees("the miners wait for the audience", || sentence(&room) == parted);
+    room.sees("who has what", || room.browser.texts(".people .sum") == ["997.50", "1,000.00"]);
+    note_sentences(&room);
+    go(&room, "To the question");
+    go(&room, "Heal the links");
+    let dropped = "Connected again: the history with less work is dropped, and Alice's payment with it.";
+    room.sees(dropped, || room.browser.eval(&format!("window.sentences.includes({})", json!(dropped))) == true);
+    room.sees("the payment waits again", || payment(&room) == "back");
+    go(&room, "Show the answer");
+    assert!(result(&room).starts_with("✓ Alice's, as before. The history with the payment has less work"));
+    // No block can make the answer wrong while it is on the screen.
+    assert_eq!(room.browser.count("#speeds [value='0'][aria-pressed='true']"), 1);
+    go(&room, "Let the miners work");
+    assert_eq!(room.browser.count("#question[hidden]"), 1);
+    room.mine(0);
+    room.sees("a later block has it", || payment(&room) == "in");
+    room.sees("the scene says so", || room.browser.texts("#said").concat().ends_with("Only now the money is Bob's."));
+    end(&room);
+    room.browser.no_complaints();
+}
+
+/// Each phase waits for the lecturer. Only the attacker's miner works, so the attack succeeds.
+#[test]
+fn the_attack_step_by_step() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "20k", "--spacing", "1"]);
+    play(&room, "attack");
+    go(&room, "Start");
+    room.sees("the attacker is in the picture, cut off", || room.browser.count("#network .enemy .wall") == 1);
+    room.sees("all miners are paused", || {
+        (0..2).all(|node| {
+            let miner = room.net.client(node).mining_info().expect("an answer").miner.expect("a miner");
+            miner.limit == Some(0.0)
+        })
+    });
+    room.leave_mining_to_the_attacker();
+    go(&room, "Alice pays Bob");
+    room.sees("the payment", || payment(&room) == "waits");
+    room.confirm_twice();
+    assert_eq!(room.browser.count("#network [data-person='alice']"), 1, "Alice is in two places");
+    assert_eq!(room.browser.count(".goods[data-holder='bob']"), 1);
+    go(&room, "Bob hands over the goods");
+    room.sees("she has them", || room.browser.count(".goods[data-holder='alice']") == 1);
+    room.sees("she is ahead", || room.browser.texts("#go:not([hidden])") == ["Alice shows her history"]);
+    // The news of the attack stays as long as the miners are paused. The page cannot tell this pause from that of the attack, but the answer can.
+    room.control(&json!({ "action": "speed", "factor": 0 }));
+    go(&room, "Alice shows her history");
+    room.offers("Show the answer");
+    let lost = "Everybody follows Alice's history: the payment is gone, and so are Bob's goods.";
+    room.sees("the sentence", || sentence(&room) == lost);
+    room.sees("the payment is lost", || payment(&room) == "lost");
+    let why = "another payment by Alice spent the same coin";
+    room.sees("and why", || room.browser.texts("#transfers .note")[0].ends_with(why));
+    // Their number is luck. Two may be enough: blocks that were found sooner are harder, so they are more work.
+    let attack = std::fs::read(room.dir().join("attack.json")).expect("the attack's record");
+    let attack: Value = serde_json::from_slice(&attack).expect("JSON");
+    let hers = attack["blocks"].as_array().expect("blocks");
+    // The page shows only the newest blocks, and more of hers may still arrive. So each look reads blocks and colours together.
+    room.sees("her blocks are red, and no others", || {
+        let shown = "[...document.querySelectorAll('[data-block]')].map((one) => [one.querySelector('.miner').textContent, one.dataset.tone === 'red'])";
+        let shown: Vec<(String, bool)> = serde_json::from_value(room.browser.eval(shown)).expect("blocks");
+        shown.iter().any(|(_, is_red)| *is_red) && shown.iter().all(|(miner, is_red)| (miner == "Alice") == *is_red)
+    });
+    go(&room, "Show the answer");
+    let said = result(&room);
+    assert!(said.starts_with(&format!("✓ Usually. This time she did: her {} secret blocks", hers.len())), "{said}");
+    room.browser.no_complaints();
+}

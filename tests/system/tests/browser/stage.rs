@@ -1,0 +1,101 @@
+//! The stage.
+
+use std::fs;
+use std::net::TcpStream;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::json;
+use tally_examiner::chain::Chain;
+use tally_examiner::peer::Peer;
+use tally_primitives::params::Params;
+use tally_rpc::node_file::NodeFile;
+use tally_system::network::nodes;
+use tally_system::sight::{SIZES, everything_is_in_sight};
+
+use super::room::RoomPage;
+
+#[test]
+fn everything_is_on_one_screen() {
+    let room = RoomPage::open(&["--nodes", "4", "--hashrate", "0", "--spacing", "1"]);
+    // More blocks than fit on the screen.
+    let mut tip = String::new();
+    for _ in 0..14 {
+        tip = room.mine(0);
+    }
+    everything_is_in_sight(&room.browser, &SIZES, "the stage");
+    for (width, height) in SIZES {
+        let size = json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": false });
+        room.browser.devtools("Emulation.setDeviceMetricsOverride", &size);
+        let inside = format!(
+            "(() => {{ const box = document.querySelector(\"[data-block='{tip}'] .face\")?.getBoundingClientRect(); \
+             return Boolean(box) && box.left >= 0 && box.right <= innerWidth; }})()"
+        );
+        room.sees(&format!("the newest block at {width} x {height}"), || room.browser.eval(&inside) == true);
+    }
+    room.browser.no_complaints();
+}
+
+#[test]
+fn miners_can_be_slowed_and_paused() {
+    // Blocks are rare, because the sentence would tell of two that compete.
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "20k", "--spacing", "600"]);
+    let limits = |wanted: f64| {
+        (0..2).all(|node| {
+            let miner = room.net.client(node).mining_info().expect("an answer").miner.expect("a miner");
+            miner.limit == Some(wanted)
+        })
+    };
+    for (speed, rate) in [("0", 0.0), ("0.25", 2_500.0), ("1", 10_000.0)] {
+        let button = format!("#speeds button[value='{speed}']");
+        room.click(&button);
+        room.sees(&format!("all miners at {speed}"), || limits(rate));
+        room.sees("the button says it", || room.browser.count(&format!("{button}[aria-pressed='true']")) == 1);
+        if speed == "0" {
+            let sentence = || room.browser.texts("#sentence").remove(0);
+            room.sees("the page says it", || sentence() == "2 nodes, one history. The miners are paused.");
+        }
+    }
+    room.browser.no_complaints();
+}
+
+/// The process still runs, and its connections stay open.
+#[test]
+fn a_frozen_node_does_not_answer() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0"]);
+    let pid = nodes(&room.net.status())[1]["pid"].as_i64().and_then(|pid| i32::try_from(pid).ok());
+    let pid = pid.and_then(Pid::from_raw).expect("a process");
+    kill_process(pid, Signal::STOP).expect("it is stopped");
+    room.sees("it is silent", || room.browser.count("#network [data-node='node-2'].silent") == 1);
+    room.sees("the sentence", || room.browser.texts("#sentence") == ["Node 2 does not answer. The others go on."]);
+    kill_process(pid, Signal::CONT).expect("it goes on");
+    room.sees("it answers again", || room.browser.count("#network .silent") == 0);
+}
+
+/// A node that somebody wrote has called the first node, and is beside it with its name.
+#[test]
+fn a_guest_is_beside_the_node_that_it_called() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0"]);
+    let listen = NodeFile::read(&room.dir().join("node-1")).expect("the node runs").listen;
+    let params = Params::from_toml(&fs::read_to_string(room.dir().join("network.toml")).expect("it is there"));
+    let chain = Chain::new(Arc::new(params.expect("a network file")), 1);
+    let stream = TcpStream::connect(listen).expect("it listens");
+    let mut guest = Peer::new(stream, &chain, Duration::from_secs(60)).expect("a connection");
+    guest.shake_hands().expect("it accepts plaintext from this machine");
+    let names = || room.browser.texts("#network [data-node='node-1'] .guest text");
+    room.sees("the guest", || names() == ["examiner"]);
+    drop(guest);
+    room.sees("it has left", || names().is_empty());
+}
+
+/// A smooth one would make the browser draw the page sixty times a second, for a whole lecture.
+#[test]
+fn endless_animations_go_in_steps() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]);
+    let easings = "document.getAnimations().filter((one) => one.effect.getTiming().iterations === Infinity)\
+                   .map((one) => one.effect.getKeyframes()[0].easing)";
+    room.sees("the next block pulse", || room.browser.eval(easings) != json!([]));
+    let easings: Vec<String> = serde_json::from_value(room.browser.eval(easings)).expect("texts");
+    assert!(easings.iter().all(|easing| easing.starts_with("steps(")), "{easings:?}");
+}

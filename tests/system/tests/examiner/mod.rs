@@ -1,0 +1,5 @@
+//! The examiner and the smallest node, `testnet/student/node.py`. These tests need Python 3.11.
+
+mod histories;
+mod points;
+mod processes;

@@ -1,0 +1,168 @@
+//! Starting and stopping a network.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use serde_json::Value;
+use tally_system::network::{Background, Net, nodes, outcome, programs, testnet, until};
+use tally_testnet::network::programs::without_settings;
+use tally_testnet::nodes::processes::our_processes;
+
+fn down(dir: &Path, arguments: &[&str]) -> Command {
+    let mut command = testnet(["down", "--json", "--dir"]);
+    command.arg(dir).args(arguments);
+    command
+}
+
+#[track_caller]
+fn assert_nothing_is_left(net: &tally_testnet::files::Layout) {
+    assert_eq!(our_processes(net), []);
+    assert!(!net.state().exists());
+    for name in ["node-1", "node-2"] {
+        assert!(!net.node_file(name).exists(), "{name}/node.json is left");
+        assert!(!net.cookie(name).exists(), "{name}/.cookie is left");
+    }
+}
+
+#[test]
+fn the_next_up_continues_the_chain() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut net = Net::up(dir.path(), &["--nodes", "2", "--spacing", "1"]);
+    let layout = net.layout.clone();
+    let mined = until("a few blocks", || {
+        let height = net.client(0).block_count().expect("an answer");
+        (height.get() >= 3).then_some(height)
+    });
+    let genesis = net.client(0).blockchain_info().expect("an answer").genesishash;
+    // A reorganisation may still replace the last block, but not the one before it.
+    let buried = mined.checked_sub_blocks(1).expect("above");
+    net.in_step();
+    let hash = net.client(1).block_hash(buried).expect("a block");
+    assert_eq!(
+        outcome(&mut down(dir.path(), &[])),
+        (0, "{\"stopped\":2,\"deleted\":false}\n".to_owned(), String::new())
+    );
+    assert_eq!(net.ended().0, 0);
+    assert_nothing_is_left(&layout);
+    let mut balance = Command::new(programs().join("wallet"));
+    balance.arg("--wallet").arg(layout.wallet("alice")).arg("balance");
+    without_settings(&mut balance);
+    let (code, _, stderr) = outcome(&mut balance);
+    assert!(code == 5 && stderr.contains("is stopped\nhint: start it again with `testnet up"), "{stderr}");
+
+    let net = Net::up(dir.path(), &[]);
+    assert_eq!(nodes(&net.report).len(), 2, "as many nodes as last time");
+    let client = net.client(0);
+    assert_eq!(client.blockchain_info().expect("an answer").genesishash, genesis);
+    assert!(client.block_count().expect("an answer") >= mined);
+    assert_eq!(client.block_hash(buried).expect("a block"), hash);
+    // The wallets know the new ports.
+    net.wallet("alice", &["balance"]);
+    let (code, stderr) = net.end();
+    assert_eq!(code, 0, "{stderr}");
+    assert_nothing_is_left(&layout);
+
+    let (code, stdout, _) = outcome(&mut down(dir.path(), &["--delete"]));
+    assert_eq!((code, stdout.as_str()), (0, "{\"stopped\":0,\"deleted\":true}\n"));
+    assert!(!dir.path().exists());
+}
+
+#[test]
+fn up_ends_when_its_time_is_over() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut net = Net::up(dir.path(), &["--nodes", "1", "--for", "1"]);
+    let (code, stderr) = net.ended();
+    assert_eq!(code, 0, "{stderr}");
+    assert_eq!(our_processes(&net.layout), []);
+}
+
+/// Whether a process ignores SIGHUP: the lowest bit of its mask.
+fn ignores_hangups(pid: u64) -> bool {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).expect("it runs");
+    let mask = status.lines().find(|line| line.starts_with("SigIgn:")).expect("there is a mask");
+    mask.chars().last().and_then(|digit| digit.to_digit(16)).is_some_and(|digit| digit % 2 == 1)
+}
+
+#[test]
+fn under_nohup_up_survives_its_terminal() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let full = std::fs::File::options().write(true).open("/dev/full").expect("there is one");
+    let mut command = Command::new("sh");
+    command.args(["-c", "trap '' HUP; exec \"$0\" \"$@\""]).arg(programs().join("testnet"));
+    command.args(["up", "--nodes", "1", "--hashrate", "0", "--dir"]).arg(dir.path());
+    without_settings(&mut command);
+    command.stdin(Stdio::null()).stdout(full.try_clone().expect("copied")).stderr(full);
+    let mut up = Background(command.spawn().expect("it starts"));
+    let node = until("a node that answers, though nobody reads that", || {
+        let (code, stdout, _) = outcome(testnet(["status", "--json", "--dir"]).arg(dir.path()));
+        let report: Value = if code == 0 { serde_json::from_str(&stdout).expect("JSON") } else { return None };
+        nodes(&report)[0]["height"].as_u64().and_then(|_| nodes(&report)[0]["pid"].as_u64())
+    });
+    assert!(ignores_hangups(up.0.id().into()) && ignores_hangups(node));
+    let stopped = outcome(&mut down(dir.path(), &[]));
+    assert_eq!(stopped, (0, "{\"stopped\":1,\"deleted\":false}\n".to_owned(), String::new()));
+    assert!(up.0.wait().expect("it ended").success());
+}
+
+#[test]
+fn up_stops_the_nodes_of_a_killed_one() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let layout = Net::up(dir.path(), &["--nodes", "2"]).kill();
+    let orphans = our_processes(&layout);
+    assert_eq!(orphans.len(), 2, "nodes outlive a killed `up`");
+    let (code, stdout, stderr) = outcome(testnet(["status", "--dir"]).arg(dir.path()));
+    assert_eq!(code, 0);
+    assert!(stdout.contains("node-2") && stderr.contains("`testnet up` was killed"), "{stdout}{stderr}");
+    let net = Net::up(dir.path(), &["--nodes", "2"]);
+    let running = our_processes(&layout);
+    assert_eq!(running.len(), 2);
+    assert!(running.iter().all(|process| orphans.iter().all(|orphan| orphan.pid != process.pid)));
+    let layout = net.kill();
+    let (code, stdout, _) = outcome(&mut down(dir.path(), &[]));
+    assert_eq!((code, stdout.as_str()), (0, "{\"stopped\":2,\"deleted\":false}\n"));
+    assert_nothing_is_left(&layout);
+}
+
+#[test]
+fn plain_output_is_a_table_and_commands_that_work() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (code, stdout, stderr) =
+        outcome(testnet(["up", "--nodes", "2", "--hashrate", "0", "--for", "0", "--dir"]).arg(dir.path()));
+    assert_eq!((code, stderr.as_str()), (0, ""));
+    let lines: Vec<&str> = stdout.lines().collect();
+    let heading: Vec<&str> = lines[0].split_whitespace().collect();
+    assert_eq!(heading, ["node", "peers", "height", "tip", "mempool", "RPC", "pid"], "{stdout}");
+    assert!(lines[1].trim_start().starts_with("node-1") && lines[2].trim_start().starts_with("node-2"));
+    assert!(lines.iter().any(|line| line.starts_with("2 nodes are in step after ")), "{stdout}");
+    assert!(!stdout.contains('\u{1b}'), "colours without a terminal");
+    assert!(lines.contains(&"Wallets: alice 1000 TALLY, bob 1000 TALLY."), "{stdout}");
+    let title = lines.iter().position(|line| *line == "Try in another terminal:").expect("commands");
+    let commands: Vec<&str> = lines[title + 1..].iter().map_while(|line| line.strip_prefix("  ")).collect();
+    assert_eq!(commands.len(), 2, "{stdout}");
+    let page = lines.iter().rfind(|line| line.starts_with("  ")).expect("an address");
+    assert!(page.starts_with("  http://127.0.0.1:"), "{stdout}");
+    // Runs the first command in a shell, after the network is started again.
+    let net = Net::up(dir.path(), &[]);
+    let (code, stdout, stderr) = outcome(Command::new("sh").args(["-c", commands[0]]));
+    assert!(code == 0 && stdout.starts_with("alice paid 2.5 TALLY to bob "), "{stdout}{stderr}");
+    assert!(stderr.starts_with("note: no miner works, so the payment waits"), "{stderr}");
+    // The control room has its old address and token, so an open page finds it again.
+    let web = net.report["web"].as_str().expect("a URL");
+    assert!(page.starts_with(&format!("  {web}/#token=")), "{web}, before {page}");
+}
+
+/// `script` gives a program a terminal.
+#[test]
+fn a_dumb_terminal_gets_plain_lines() {
+    let dir = tempfile::tempdir().expect("a directory");
+    for (kind, is_redrawn) in [("xterm", true), ("dumb", false)] {
+        let up = format!("'{}' up --nodes 1 --hashrate 0 --for 0 --dir net", programs().join("testnet").display());
+        let mut command = Command::new("script");
+        command.args(["--quiet", "--return", "--command", &up, "/dev/null"]).current_dir(dir.path()).env("TERM", kind);
+        without_settings(command.env_remove("NO_COLOR"));
+        let (code, stdout, stderr) = outcome(&mut command);
+        assert_eq!(code, 0, "{stdout}{stderr}");
+        assert!(stdout.contains("1 nodes are in step after "), "{stdout}");
+        assert_eq!(stdout.contains('\u{1b}'), is_redrawn, "{kind}: {stdout:?}");
+    }
+}

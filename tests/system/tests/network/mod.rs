@@ -1,0 +1,21 @@
+//! `testnet` with real nodes, miners and wallets.
+
+mod attack;
+mod bitflip;
+mod changes;
+mod class;
+mod control;
+mod crash;
+mod errors;
+mod events;
+mod lifecycle;
+mod light;
+mod miners;
+mod missions;
+mod partition;
+mod payment;
+mod people;
+mod released;
+mod saved;
+mod upgrade;
+mod watching;

@@ -1,0 +1,4 @@
+//! A node and other people's proxies.
+
+mod reverse;
+mod socks;
