@@ -228,3 +228,10 @@ fn a_transactions_own_rules_hold_in_a_block() {
 fn an_empty_block_has_the_zero_root() {
     assert_eq!(block(vec![]).header.merkle_root, MerkleRoot::ZERO);
 }
+
+#[test]
+fn a_wrong_height_is_named_in_the_error() {
+    let text = |found| RuleError::WrongCoinbaseHeight { expected: HEIGHT, found }.to_string();
+    assert_eq!(text(Some(Height::new(19))), "BLK-05: the coinbase memo of block 20 starts with 19");
+    assert_eq!(text(None), "BLK-05: the coinbase memo of block 20 starts with no height");
+}

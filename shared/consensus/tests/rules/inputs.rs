@@ -4,7 +4,7 @@ use proptest::prelude::{Just, Strategy, any, prop, prop_oneof, proptest};
 use tally_consensus::inputs::{
     InputContext, check_amounts, check_coin_exists, check_coinbase_mature, check_inputs, check_inputs_cover_outputs,
     check_nothing_left_over, check_policy_matches_lock, check_policy_satisfied, check_policy_within_limits,
-    check_witnesses,
+    check_witness, check_witnesses,
 };
 use tally_consensus::{RuleError, RuleId};
 use tally_primitives::hash::{BlockHash, LockHash, SigHash};
@@ -45,6 +45,23 @@ fn unsatisfied(input: usize, source: SpendError) -> RuleError {
 fn a_valid_payment_returns_its_fee() {
     let (transaction, spent) = valid();
     assert_eq!(check_inputs(&transaction, &spent, &context()), Ok(Amount::from_notches(10)));
+}
+
+#[test]
+fn one_witness_can_be_checked_alone() {
+    let (transaction, spent) = valid();
+    let sighash = transaction.sighash(&context().genesis, &[spent[0].output, spent[1].output]);
+    let check = |coin, sighash| rule(check_witness(0, &transaction.inputs[0].witness, coin, sighash, HEIGHT));
+    let (other_coin, other_message) = (&spent[1], SigHash::default());
+    assert_eq!(check(&spent[0], &sighash), None);
+    assert_eq!(check(other_coin, &sighash), Some(RuleId::In04));
+    assert_eq!(check(&spent[0], &other_message), Some(RuleId::In06));
+}
+
+#[test]
+fn missing_money_is_named_in_the_error() {
+    let error = RuleError::InputsBelowOutputs { inputs: Some(Amount::from_notches(250_000_000)), outputs: None };
+    assert_eq!(error.to_string(), "IN-03: inputs of 2.50000000 TALLY do not cover outputs of more than can be counted");
 }
 
 #[test]
