@@ -18,7 +18,7 @@ use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tally_wallet_core::keys::{Account, Addresses, CoinType, KeyPath, Keychain, KeysError, Words};
 use tally_wallet_core::ledger::{ChangeSet, CoinStatus, OwnedCoin, SentTransaction, State, parents_first};
 use tally_wallet_core::outbox::{Answer, Outgoing, Written};
-use tally_wallet_core::plan::{FeeLimit, Order, Parents, PaymentError, Recipient, SendAmount, key_input, plan};
+use tally_wallet_core::plan::{FeeLimit, Parents, PaymentError, Recipient, Request, SendAmount, key_input, plan};
 use tally_wallet_core::policies::UnixTime;
 
 const PATH: KeyPath = KeyPath { keychain: Keychain::Receive, index: 0 };
@@ -237,7 +237,7 @@ impl Wallet {
         // Unconfirmed coins are change here, which nobody else can take back.
         let is_ready = |coin: &&OwnedCoin| coin.height.is_none() || coin.is_spendable(tip, maturity);
         let coins: Vec<OwnedCoin> = self.holdings(node, store).coins.iter().filter(is_ready).cloned().collect();
-        let order = Order {
+        let request = Request {
             recipients: vec![Recipient { to, amount: SendAmount::Exactly(amount) }],
             rate: node.mempool().min_fee_rate(now).max(FeeRate::from_notches_per_byte(2)),
             memo: Vec::new(),
@@ -247,7 +247,7 @@ impl Wallet {
             input_size: key_input(),
             parents: Parents::default(),
         };
-        plan(&order, &coins)?.sign(&self.account, &node.chain().genesis_hash())
+        plan(&request, &coins)?.sign(&self.account, &node.chain().genesis_hash())
     }
 
     /// The first step of a payment's way out. The next one is to keep [`Wallet::to_keep`].

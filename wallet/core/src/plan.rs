@@ -1,4 +1,4 @@
-//! A payment, from the order to the signed transaction. [`plan`] selects coins and computes every output and the exact fee, so that the owner can
+//! A payment, from the request to the signed transaction. [`plan`] selects coins and computes every output and the exact fee, so that the owner can
 //! agree to them. [`Payment::sign`] only adds signatures, and checks the result before anybody else sees it.
 //!
 //! All sizes are known before anything is signed, because every signature has 64 bytes. They are measured with the encoding itself, so they cannot
@@ -73,9 +73,9 @@ pub struct Recipient {
     pub amount: SendAmount,
 }
 
-/// A payment as the owner wants it.
+/// What one transaction is to pay, and how.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Order {
+pub struct Request {
     /// At most one of them gets [`SendAmount::Max`].
     pub recipients: Vec<Recipient>,
     pub rate: FeeRate,
@@ -89,10 +89,10 @@ pub struct Order {
     pub parents: Parents,
 }
 
-impl Order {
+impl Request {
     /// Pays everything to one lock, without change.
-    pub fn all_to(to: LockHash, rate: FeeRate, limit: FeeLimit) -> Order {
-        Order {
+    pub fn all_to(to: LockHash, rate: FeeRate, limit: FeeLimit) -> Request {
+        Request {
             recipients: vec![Recipient { to, amount: SendAmount::Max }],
             rate,
             memo: Vec::new(),
@@ -143,14 +143,14 @@ pub fn most_recipients() -> usize {
     (MAX_TRANSACTION_SIZE - size_without_inputs(1, 0) - key_input()) / output_size()
 }
 
-/// Plans a payment. All `coins` must be spendable, and none may be in `order.must_spend`. The wallet's own unconfirmed change is used only if the
+/// Plans a payment. All `coins` must be spendable, and none may be in `request.must_spend`. The wallet's own unconfirmed change is used only if the
 /// confirmed coins are not enough.
-pub fn plan(order: &Order, coins: &[OwnedCoin]) -> Result<Payment, PaymentError> {
-    if order.memo.len() > MAX_MEMO_BYTES {
-        return Err(PaymentError::MemoTooLong { size: order.memo.len() });
+pub fn plan(request: &Request, coins: &[OwnedCoin]) -> Result<Payment, PaymentError> {
+    if request.memo.len() > MAX_MEMO_BYTES {
+        return Err(PaymentError::MemoTooLong { size: request.memo.len() });
     }
     let mut exact = Vec::new();
-    for recipient in &order.recipients {
+    for recipient in &request.recipients {
         match recipient.amount {
             SendAmount::Exactly(amount) if amount < DUST => return Err(PaymentError::Dust { amount }),
             SendAmount::Exactly(amount) => exact.push(amount),
@@ -158,26 +158,26 @@ pub fn plan(order: &Order, coins: &[OwnedCoin]) -> Result<Payment, PaymentError>
         }
     }
     let exact_sum = saturating_sum(exact.iter().copied());
-    let all: Vec<(&OwnedCoin, usize)> = coins.iter().map(|coin| (coin, order.input_size)).collect();
-    let payment = match order.recipients.len() - exact.len() {
+    let all: Vec<(&OwnedCoin, usize)> = coins.iter().map(|coin| (coin, request.input_size)).collect();
+    let payment = match request.recipients.len() - exact.len() {
         0 => {
             let confirmed: Vec<_> = all.iter().copied().filter(|(coin, _)| coin.height.is_some()).collect();
-            choose(order, exact_sum, &confirmed).or_else(|_| choose(order, exact_sum, &all))?
+            choose(request, exact_sum, &confirmed).or_else(|_| choose(request, exact_sum, &all))?
         }
-        1 => choose(order, exact_sum, &all)?,
+        1 => choose(request, exact_sum, &all)?,
         _ => return Err(PaymentError::SeveralMax),
     };
-    order.limit.check(payment.fee, payment.size, payment.amount(), order.parents)?;
+    request.limit.check(payment.fee, payment.size, payment.amount(), request.parents)?;
     Ok(payment)
 }
 
 /// `exact_sum` is the sum for all recipients except a `max` one. Each coin comes with the size of its input.
-pub fn choose(order: &Order, exact_sum: Amount, coins: &[(&OwnedCoin, usize)]) -> Result<Payment, SelectionError> {
+pub fn choose(request: &Request, exact_sum: Amount, coins: &[(&OwnedCoin, usize)]) -> Result<Payment, SelectionError> {
     let candidates: Vec<Candidate> =
         coins.iter().map(|(coin, input_size)| Candidate { value: coin.value, input_size: *input_size }).collect();
-    let target = target(order, exact_sum, coins);
+    let target = target(request, exact_sum, coins);
     let gets_rest = |recipient: &Recipient| recipient.amount == SendAmount::Max;
-    let (selection, rest) = match order.recipients.iter().any(gets_rest) {
+    let (selection, rest) = match request.recipients.iter().any(gets_rest) {
         true => selection::select_all(&candidates, &target)?,
         false => (selection::select(&candidates, &target)?, Amount::ZERO),
     };
@@ -185,39 +185,39 @@ pub fn choose(order: &Order, exact_sum: Amount, coins: &[(&OwnedCoin, usize)]) -
         SendAmount::Exactly(amount) => amount,
         SendAmount::Max => rest,
     };
-    let amounts: Vec<Amount> = order.recipients.iter().map(amount).collect();
-    let mut spent = order.must_spend.clone();
+    let amounts: Vec<Amount> = request.recipients.iter().map(amount).collect();
+    let mut spent = request.must_spend.clone();
     spent.extend(selection.chosen.iter().map(|position| coins[*position].0.clone()));
-    let to = order.recipients.iter().map(|recipient| recipient.to);
+    let to = request.recipients.iter().map(|recipient| recipient.to);
     let mut outputs: Vec<Output> = amounts.iter().zip(to).map(|(value, lock)| Output { value: *value, lock }).collect();
-    outputs.extend(selection.change.map(|value| Output { value, lock: order.change_to }));
+    outputs.extend(selection.change.map(|value| Output { value, lock: request.change_to }));
     // A fixed order (like BIP 69), so that positions reveal nothing about the wallet or the change.
     spent.sort_by_key(|coin| coin.outpoint);
     outputs.sort_by_key(|output| (output.value, output.lock));
     Ok(Payment {
         amounts,
-        max_to: order.recipients.iter().copied().find(gets_rest).map(|recipient| recipient.to),
+        max_to: request.recipients.iter().copied().find(gets_rest).map(|recipient| recipient.to),
         change: selection.change,
         // Cannot overflow: the spent coins pay both.
-        fee: selection.fee.checked_add(order.parents.missing_fee(order.rate)).unwrap_or(selection.fee),
+        fee: selection.fee.checked_add(request.parents.missing_fee(request.rate)).unwrap_or(selection.fee),
         size: selection.size,
         spent,
         outputs,
-        memo: order.memo.clone(),
+        memo: request.memo.clone(),
     })
 }
 
-fn target(order: &Order, exact_sum: Amount, coins: &[(&OwnedCoin, usize)]) -> Target {
+fn target(request: &Request, exact_sum: Amount, coins: &[(&OwnedCoin, usize)]) -> Target {
     // The parents cost money, but they take no room in this transaction.
-    let amount = saturating_sum([exact_sum, order.parents.missing_fee(order.rate)]);
-    let own_size = size_without_inputs(order.recipients.len(), order.memo.len());
+    let amount = saturating_sum([exact_sum, request.parents.missing_fee(request.rate)]);
+    let own_size = size_without_inputs(request.recipients.len(), request.memo.len());
     Target {
         amount,
-        given: sum(&order.must_spend),
-        fixed_size: own_size + order.must_spend.len() * order.input_size,
+        given: sum(&request.must_spend),
+        fixed_size: own_size + request.must_spend.len() * request.input_size,
         change_size: output_size(),
-        change_input_size: order.input_size,
-        rate: order.rate,
+        change_input_size: request.input_size,
+        rate: request.rate,
         long_term_rate: LONG_TERM_RATE,
         seed: selection::seed_of(exact_sum, coins.iter().map(|(coin, _)| &coin.outpoint)),
     }
@@ -290,22 +290,22 @@ impl ToBeat {
     }
 }
 
-/// [`plan`] for a replacement: at the rate of `order`, or at the lowest higher one that nodes accept. Returns that rate too.
+/// [`plan`] for a replacement: at the rate of `request`, or at the lowest higher one that nodes accept. Returns that rate too.
 pub fn plan_replacement(
-    order: &Order,
+    request: &Request,
     coins: &[OwnedCoin],
     to_beat: &ToBeat,
 ) -> Result<(Payment, FeeRate), PaymentError> {
-    let mut order = order.clone();
-    let mut payment = plan(&order, coins)?;
+    let mut request = request.clone();
+    let mut payment = plan(&request, coins)?;
     for _ in 0..MAX_ROUNDS {
         let least = to_beat.least_fee(payment.size);
         if payment.fee >= least {
-            return Ok((payment, order.rate));
+            return Ok((payment, request.rate));
         }
-        let next = FeeRate::from_notches_per_kilobyte(order.rate.to_notches_per_kilobyte().saturating_add(1));
-        order.rate = FeeRate::of(least, payment.size).max(next);
-        payment = plan(&order, coins)?;
+        let next = FeeRate::from_notches_per_kilobyte(request.rate.to_notches_per_kilobyte().saturating_add(1));
+        request.rate = FeeRate::of(least, payment.size).max(next);
+        payment = plan(&request, coins)?;
     }
     Err(PaymentError::SelfCheck { problem: "no fee rate fits its size".to_owned() })
 }

@@ -23,7 +23,7 @@ use crate::files::armour::ArmourError;
 use crate::files::replace::FileLock;
 use crate::ledger::{CoinStatus, Snapshot, spends, spends_any};
 use crate::payments::partial::PartialInput;
-use crate::payments::plan::{self, DEFAULT_MAX_FEE, FeeLimit, Order, Recipient, SendAmount, size_without_inputs};
+use crate::payments::plan::{self, DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount, size_without_inputs};
 use crate::payments::{OnlineWallet, Result, Setback, WalletError};
 use crate::policies::{KeyNames, NamedPolicy, UnixTime, blocks_until, describe, is_long, largest_input};
 use crate::sources::Scope;
@@ -110,13 +110,13 @@ impl OnlineWallet {
     pub fn fund(&mut self, snapshot: &Snapshot, to: LockHash, amount: Amount) -> Result<Transaction> {
         let mut coins = self.wallet.spendable(snapshot);
         coins.sort_by_key(|coin| (coin.height.is_some(), coin.value, coin.outpoint));
-        let order = Order {
+        let request = Request {
             recipients: vec![Recipient { to, amount: SendAmount::Exactly(amount) }],
             change_to: self.wallet.change_lock()?,
             must_spend: coins.pop().into_iter().collect(),
-            ..Order::all_to(to, self.market(None)?, FeeLimit::UpTo(DEFAULT_MAX_FEE))
+            ..Request::all_to(to, self.market(None)?, FeeLimit::UpTo(DEFAULT_MAX_FEE))
         };
-        let planned = plan::plan(&order, &coins).map_err(WalletError::from);
+        let planned = plan::plan(&request, &coins).map_err(WalletError::from);
         let payment = planned.map_err(|error| error.with_frozen(self.wallet.withheld(snapshot).frozen))?;
         Ok(payment.sign(&self.wallet.account, &self.wallet.params.genesis_hash())?)
     }

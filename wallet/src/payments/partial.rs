@@ -16,7 +16,7 @@ use tally_primitives::spending::{Preimage, SpendContext, SpendingPolicy, Witness
 use tally_primitives::transaction::{CURRENT_VERSION, DUST_LIMIT as DUST, Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
-use super::plan::{DEFAULT_MAX_FEE, Order, PaymentError, SendAmount, choose};
+use super::plan::{DEFAULT_MAX_FEE, PaymentError, Request, SendAmount, choose};
 use crate::files::armour::{self, ArmourError, Kind};
 use crate::ledger::{OwnedCoin, readable};
 use crate::policies::{AtHand, Condition, KeyNames, Way, keys_of, satisfy, short_text, ways};
@@ -282,9 +282,9 @@ fn asks_for(policy: &SpendingPolicy, hash: &PreimageHash) -> bool {
 
 /// An order for several signers.
 #[derive(Clone, Debug)]
-pub struct PartialOrder {
+pub struct PartialRequest {
     /// To one recipient. Its `input_size` is for the change.
-    pub order: Order,
+    pub request: Request,
     pub genesis: BlockHash,
     /// The way of spending, from 1. Without it, the fee is enough for every way that is open.
     pub way: Option<usize>,
@@ -293,20 +293,20 @@ pub struct PartialOrder {
 
 /// Selects coins, and computes the fee and the change. Nothing is signed. Each coin comes with its policy.
 pub fn create(
-    PartialOrder { order, genesis, way, height }: &PartialOrder,
+    PartialRequest { request, genesis, way, height }: &PartialRequest,
     coins: &[(OwnedCoin, SpendingPolicy)],
 ) -> Result<PartialTransaction, PartialError> {
-    let amount = match order.recipients[0].amount {
+    let amount = match request.recipients[0].amount {
         SendAmount::Exactly(amount) if amount < DUST => return Err(PaymentError::Dust { amount }.into()),
         SendAmount::Exactly(amount) => amount,
         SendAmount::Max => Amount::ZERO,
     };
-    let payment = choose(order, amount, &open_coins(coins, *way, *height)?).map_err(PaymentError::from)?;
-    order.limit.check(payment.fee, payment.size, payment.amount(), order.parents)?;
+    let payment = choose(request, amount, &open_coins(coins, *way, *height)?).map_err(PaymentError::from)?;
+    request.limit.check(payment.fee, payment.size, payment.amount(), request.parents)?;
     let policies: BTreeMap<LockHash, &SpendingPolicy> =
         coins.iter().map(|(coin, policy)| (coin.lock, policy)).collect();
     let inputs = payment.spent.iter().map(|coin| PartialInput::of(coin, policies[&coin.lock].clone()));
-    PartialTransaction::new(*genesis, inputs.collect(), payment.outputs, order.memo.clone())
+    PartialTransaction::new(*genesis, inputs.collect(), payment.outputs, request.memo.clone())
 }
 
 /// All ways of spending, or only the one with this number, from 1.

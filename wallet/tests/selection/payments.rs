@@ -8,7 +8,7 @@ use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_wallet::keys::{KeyPath, Keychain};
 use tally_wallet::ledger::{OwnedCoin, spendable};
-use tally_wallet::payments::plan::{FeeLimit, Order, Recipient, SendAmount, key_input, plan};
+use tally_wallet::payments::plan::{FeeLimit, Recipient, Request, SendAmount, key_input, plan};
 use tally_wallet::sources::Parents;
 
 const TIP: Height = Height::new(100);
@@ -52,7 +52,7 @@ proptest! {
         let exactly = |amount: &u64| Recipient { to, amount: SendAmount::Exactly(Amount::from_notches(*amount)) };
         let mut recipients: Vec<Recipient> = amounts.iter().map(exactly).collect();
         recipients.extend(gets_rest.then_some(Recipient { to, amount: SendAmount::Max }));
-        let order = Order {
+        let request = Request {
             recipients,
             rate: FeeRate::from_notches_per_kilobyte(rate),
             memo: Vec::new(),
@@ -62,7 +62,7 @@ proptest! {
             input_size: key_input(),
             parents: Parents::default(),
         };
-        if let Ok(payment) = plan(&order, &spendable(&coins, TIP, MATURITY, &frozen)) {
+        if let Ok(payment) = plan(&request, &spendable(&coins, TIP, MATURITY, &frozen)) {
             for coin in &payment.spent {
                 prop_assert!(!frozen.contains(&coin.outpoint), "frozen");
                 prop_assert!(coin.spent_by.is_none(), "spent elsewhere");

@@ -9,7 +9,7 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Timestamp};
 use tally_wallet_core::keys::{Account, Addresses, CoinType, KeyPath, Keychain, Words};
 use tally_wallet_core::ledger::OwnedCoin;
-use tally_wallet_core::plan::{FeeLimit, Order, Parents, Recipient, SendAmount, key_input, plan};
+use tally_wallet_core::plan::{FeeLimit, Parents, Recipient, Request, SendAmount, key_input, plan};
 
 use super::{Phone, Start};
 
@@ -67,7 +67,7 @@ impl Laptop {
         let index = if self.coin.path.keychain == Keychain::Change { self.coin.path.index + 1 } else { 0 };
         let path = KeyPath { keychain: Keychain::Change, index };
         let change_to = self.addresses.lock(path).expect("a lock");
-        let order = Order {
+        let request = Request {
             recipients: vec![Recipient { to: SOMEBODY, amount: SendAmount::Exactly(amount) }],
             rate: FeeRate::from_notches_per_byte(2),
             memo: Vec::new(),
@@ -77,7 +77,7 @@ impl Laptop {
             input_size: key_input(),
             parents: Parents::default(),
         };
-        let payment = plan(&order, std::slice::from_ref(&self.coin)).expect("it has enough");
+        let payment = plan(&request, std::slice::from_ref(&self.coin)).expect("it has enough");
         let payment = payment.sign(&self.account, &phone.node.chain().genesis_hash()).expect("its keys");
         let change = (0..).zip(&payment.outputs).find(|(_, output)| output.lock == change_to).expect("change");
         let outpoint = OutPoint { txid: payment.txid(), index: change.0 };

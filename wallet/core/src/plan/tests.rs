@@ -3,7 +3,9 @@ use tally_primitives::spending::SpendContext;
 use tally_primitives::transaction::{DUST_LIMIT as DUST, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 
-use super::{FeeLimit, Order, OtherKeys, Payment, PaymentError, Recipient, SendAmount, ToBeat, plan, plan_replacement};
+use super::{
+    FeeLimit, OtherKeys, Payment, PaymentError, Recipient, Request, SendAmount, ToBeat, plan, plan_replacement,
+};
 use crate::keys::{Account, CoinType, KeyPath, Keychain, Words};
 use crate::ledger::OwnedCoin;
 use crate::plan::Parents;
@@ -34,8 +36,8 @@ fn coin(account: &Account, index: u32, value: u64) -> OwnedCoin {
     }
 }
 
-fn order(amount: SendAmount) -> Order {
-    Order {
+fn request(amount: SendAmount) -> Request {
+    Request {
         recipients: vec![Recipient { to: TO, amount }],
         rate: FeeRate::from_notches_per_byte(2),
         memo: Vec::new(),
@@ -81,7 +83,7 @@ fn sizes_are_those_of_the_encoding() {
 fn a_payment_with_change_pays_the_rate_exactly() {
     let account = account();
     let coins = [coin(&account, 0, 1_000_000), coin(&account, 1, 50_000)];
-    let payment = plan(&order(notches(400_000)), &coins).unwrap();
+    let payment = plan(&request(notches(400_000)), &coins).unwrap();
     let size = 28 + 152 + 2 * 40;
     assert_eq!((payment.size, payment.fee), (size, Amount::from_notches(2 * size as u64)));
     assert_eq!(payment.change, Some(Amount::from_notches(1_000_000 - 400_000 - 2 * size as u64)));
@@ -94,7 +96,7 @@ fn a_payment_with_change_pays_the_rate_exactly() {
 fn inputs_and_outputs_are_sorted() {
     let account = account();
     let coins: Vec<OwnedCoin> = (0..5).map(|index| coin(&account, index, 100_000)).collect();
-    let transaction = check(&plan(&order(notches(420_000)), &coins).unwrap(), &account);
+    let transaction = check(&plan(&request(notches(420_000)), &coins).unwrap(), &account);
     assert!(transaction.inputs.is_sorted_by_key(|input| input.outpoint));
     assert!(transaction.outputs.is_sorted_by_key(|output| output.value));
     assert_eq!((transaction.inputs.len(), transaction.outputs.len()), (5, 2));
@@ -105,7 +107,7 @@ fn max_leaves_nothing_but_the_fee() {
     let account = account();
     // The last coin is worth less than its own input costs at this rate.
     let coins = [coin(&account, 0, 70_000), coin(&account, 1, 30_000), coin(&account, 2, 303)];
-    let payment = plan(&order(SendAmount::Max), &coins).unwrap();
+    let payment = plan(&request(SendAmount::Max), &coins).unwrap();
     let size = 28 + 2 * 152 + 40;
     assert_eq!((payment.size, payment.fee, payment.change), (size, Amount::from_notches(2 * size as u64), None));
     assert_eq!(payment.amounts, [Amount::from_notches(100_000 - 2 * size as u64)]);
@@ -116,11 +118,11 @@ fn max_leaves_nothing_but_the_fee() {
 fn the_memo_is_carried_and_paid_for() {
     let account = account();
     let coins = [coin(&account, 0, 1_000_000)];
-    let with_memo = Order { memo: b"rent".to_vec(), ..order(notches(1_000)) };
+    let with_memo = Request { memo: b"rent".to_vec(), ..request(notches(1_000)) };
     let payment = plan(&with_memo, &coins).unwrap();
     assert_eq!(payment.size, 28 + 152 + 80 + 4);
     assert_eq!(check(&payment, &account).memo, b"rent");
-    let too_long = Order { memo: vec![b'x'; 81], ..with_memo };
+    let too_long = Request { memo: vec![b'x'; 81], ..with_memo };
     assert_eq!(plan(&too_long, &coins), Err(PaymentError::MemoTooLong { size: 81 }));
 }
 
@@ -129,9 +131,9 @@ fn unconfirmed_change_is_used_only_where_it_must() {
     let account = account();
     let waiting = OwnedCoin { height: None, ..coin(&account, 0, 900_000) };
     let coins = [waiting.clone(), coin(&account, 1, 100_000)];
-    let small = plan(&order(notches(50_000)), &coins).unwrap();
+    let small = plan(&request(notches(50_000)), &coins).unwrap();
     assert!(small.spent.iter().all(|coin| coin.height.is_some()));
-    let large = plan(&order(notches(950_000)), &coins).unwrap();
+    let large = plan(&request(notches(950_000)), &coins).unwrap();
     assert!(large.spent.contains(&waiting));
 }
 
@@ -140,12 +142,12 @@ fn what_cannot_be_paid_is_refused() {
     let account = account();
     let coins = [coin(&account, 0, 10_000)];
     let least = DUST.to_notches();
-    assert!(matches!(plan(&order(notches(least - 1)), &coins), Err(PaymentError::Dust { .. })));
-    assert!(matches!(plan(&order(notches(0)), &coins), Err(PaymentError::Dust { .. })));
-    plan(&order(notches(least)), &coins).unwrap();
+    assert!(matches!(plan(&request(notches(least - 1)), &coins), Err(PaymentError::Dust { .. })));
+    assert!(matches!(plan(&request(notches(0)), &coins), Err(PaymentError::Dust { .. })));
+    plan(&request(notches(least)), &coins).unwrap();
     // The fee of 2 × 220 notches is added.
-    plan(&order(notches(10_000 - 440)), &coins).unwrap();
-    let error = plan(&order(notches(10_000 - 439)), &coins).unwrap_err();
+    plan(&request(notches(10_000 - 440)), &coins).unwrap();
+    let error = plan(&request(notches(10_000 - 439)), &coins).unwrap_err();
     let expected = SelectionError::NotEnough {
         needed: Amount::from_notches(10_001),
         available: Amount::from_notches(10_000),
@@ -153,8 +155,8 @@ fn what_cannot_be_paid_is_refused() {
         frozen: Amount::ZERO,
     };
     assert_eq!(error, PaymentError::Selection(expected));
-    assert!(matches!(plan(&order(SendAmount::Max), &[]), Err(PaymentError::Selection(_))));
-    assert!(matches!(plan(&order(notches(u64::MAX)), &coins), Err(PaymentError::Selection(_))));
+    assert!(matches!(plan(&request(SendAmount::Max), &[]), Err(PaymentError::Selection(_))));
+    assert!(matches!(plan(&request(notches(u64::MAX)), &coins), Err(PaymentError::Selection(_))));
 }
 
 #[test]
@@ -162,7 +164,7 @@ fn missing_funds_name_coins_below_their_fee() {
     let account = account();
     // An input costs 304 notches.
     let coins = [coin(&account, 0, 10_000), coin(&account, 1, 300), coin(&account, 2, 303)];
-    let mut error = plan(&order(notches(20_000)), &coins).unwrap_err();
+    let mut error = plan(&request(notches(20_000)), &coins).unwrap_err();
     let text = "not enough funds: 0.00020440 TALLY needed (fee included), 0.00010603 TALLY spendable, \
                 of which 0.00000603 TALLY are in coins worth less than their fee";
     assert_eq!(error.to_string(), text);
@@ -179,16 +181,16 @@ fn an_absurd_fee_is_refused_unless_meant() {
     let coins = [coin(&account, 0, 1_000_000_000)];
     let usual = |amount: u64, rate: u64| {
         let rate = FeeRate::from_notches_per_byte(rate);
-        plan(&Order { rate, limit: FeeLimit::Usual, ..order(notches(amount)) }, &coins)
+        plan(&Request { rate, limit: FeeLimit::Usual, ..request(notches(amount)) }, &coins)
     };
     usual(1_000_000, 1_000).unwrap();
     assert!(matches!(usual(1_000_000, 1_001), Err(PaymentError::AbsurdRate { .. })));
     assert!(matches!(usual(100_000_000, 40_000), Err(PaymentError::FeeAboveLimit { .. })));
     usual(520, 2).unwrap();
     assert!(matches!(usual(519, 2), Err(PaymentError::FeeAboveAmount { .. })));
-    let dear = Order { rate: FeeRate::from_notches_per_byte(5_000), ..order(notches(1_000)) };
+    let dear = Request { rate: FeeRate::from_notches_per_byte(5_000), ..request(notches(1_000)) };
     assert!(matches!(plan(&dear, &coins), Err(PaymentError::FeeAboveLimit { .. })));
-    plan(&Order { limit: FeeLimit::UpTo(Amount::ONE_TALLY), ..dear }, &coins).unwrap();
+    plan(&Request { limit: FeeLimit::UpTo(Amount::ONE_TALLY), ..dear }, &coins).unwrap();
 }
 
 #[test]
@@ -197,7 +199,7 @@ fn one_of_several_recipients_may_get_the_rest() {
     let coins = [coin(&account, 0, 1_000_000), coin(&account, 1, 500_000)];
     let other = LockHash::from_bytes([0xcc; 32]);
     let to = |to, amount| Recipient { to, amount };
-    let pay = |recipients| plan(&Order { recipients, ..order(notches(0)) }, &coins);
+    let pay = |recipients| plan(&Request { recipients, ..request(notches(0)) }, &coins);
     let both = pay(vec![to(TO, notches(700_000)), to(other, notches(5_000))]).unwrap();
     assert_eq!(both.amount(), Amount::from_notches(705_000));
     assert_eq!(check(&both, &account).outputs.len(), 3);
@@ -214,11 +216,11 @@ fn one_of_several_recipients_may_get_the_rest() {
 fn named_coins_are_all_spent_and_no_others() {
     let account = account();
     let must_spend = vec![coin(&account, 0, 100_000), coin(&account, 1, 100_000)];
-    let payment = plan(&Order { must_spend, ..order(notches(1_000)) }, &[]).unwrap();
+    let payment = plan(&Request { must_spend, ..request(notches(1_000)) }, &[]).unwrap();
     assert_eq!((payment.spent.len(), payment.change), (2, Some(Amount::from_notches(199_000 - 2 * 412))));
     check(&payment, &account);
     let must_spend = vec![coin(&account, 0, 1_000)];
-    let error = plan(&Order { must_spend, ..order(notches(1_000)) }, &[]).unwrap_err();
+    let error = plan(&Request { must_spend, ..request(notches(1_000)) }, &[]).unwrap_err();
     assert!(matches!(error, PaymentError::Selection(SelectionError::NotEnough { .. })), "{error}");
 }
 
@@ -227,8 +229,8 @@ fn a_child_pays_for_its_parents() {
     let account = account();
     let parents = Parents { size: 260, fee: Amount::from_notches(260) };
     let rate = FeeRate::from_notches_per_byte(10);
-    let order = Order { rate, parents, must_spend: vec![coin(&account, 0, 100_000)], ..order(SendAmount::Max) };
-    let payment = plan(&order, &[]).unwrap();
+    let request = Request { rate, parents, must_spend: vec![coin(&account, 0, 100_000)], ..request(SendAmount::Max) };
+    let payment = plan(&request, &[]).unwrap();
     // 260 + 220 bytes at 10 notches, less the fee that was paid already.
     assert_eq!((payment.size, payment.fee), (220, Amount::from_notches(4_800 - 260)));
     check(&payment, &account);
@@ -241,7 +243,7 @@ fn large_parents_can_be_sped_up() {
         // They pay one notch a byte.
         let parents = Parents { size, fee: Amount::from_notches(size as u64) };
         let (rate, must_spend) = (FeeRate::from_notches_per_byte(rate), vec![coin(&account, 0, 1_000_000)]);
-        plan(&Order { rate, parents, must_spend, limit: FeeLimit::Usual, ..order(SendAmount::Max) }, &[])
+        plan(&Request { rate, parents, must_spend, limit: FeeLimit::Usual, ..request(SendAmount::Max) }, &[])
     };
     // The child alone has 220 bytes. Together with the largest parent it exceeds the limit for one transaction, which does not apply.
     for (size, rate, fee) in [(99_932, 2, 99_932 + 440), (30_000, 10, 270_000 + 2_200), (260, 1_000, 480_000 - 260)] {
@@ -277,10 +279,10 @@ fn a_replacement_pays_for_what_it_throws_out() {
             rate: FeeRate::from_notches_per_byte(old_rate),
             incremental: FeeRate::from_notches_per_byte(1),
         };
-        let order = Order { rate: FeeRate::from_notches_per_byte(asked), ..order(notches(5_000)) };
-        let (payment, rate) = plan_replacement(&order, &coins, &to_beat).unwrap();
+        let request = Request { rate: FeeRate::from_notches_per_byte(asked), ..request(notches(5_000)) };
+        let (payment, rate) = plan_replacement(&request, &coins, &to_beat).unwrap();
         assert_eq!((payment.size, payment.fee.to_notches()), (260, fee), "{name}");
-        assert_eq!(rate > order.rate, fee > asked * 260, "{name}");
+        assert_eq!(rate > request.rate, fee > asked * 260, "{name}");
     }
 }
 
@@ -292,9 +294,9 @@ fn loose_keys_sign_for_their_coins() {
     let secrets = coins.iter().map(|coin| account.secret_key(coin.path).unwrap());
     let keys = secrets.map(|key| (key.public_key(), key)).collect();
     let keys = OtherKeys { policies, way: None, keys, height: Height::new(2) };
-    let payment = plan(&order(SendAmount::Max), &coins).unwrap();
+    let payment = plan(&request(SendAmount::Max), &coins).unwrap();
     assert_eq!(payment.sign(&keys, &GENESIS).unwrap().inputs.len(), 2);
-    let payment = plan(&order(SendAmount::Max), &[coin(&account, 4, 90_000)]).unwrap();
+    let payment = plan(&request(SendAmount::Max), &[coin(&account, 4, 90_000)]).unwrap();
     assert!(matches!(payment.sign(&keys, &GENESIS), Err(PaymentError::Keys(_))));
 }
 
@@ -302,6 +304,6 @@ fn loose_keys_sign_for_their_coins() {
 fn coins_of_other_keys_are_not_signed() {
     let account = account();
     let foreign = OwnedCoin { lock: LockHash::from_bytes([1; 32]), ..coin(&account, 0, 100_000) };
-    let payment = plan(&order(notches(1_000)), &[foreign]).unwrap();
+    let payment = plan(&request(notches(1_000)), &[foreign]).unwrap();
     assert!(matches!(payment.sign(&account, &GENESIS), Err(PaymentError::SelfCheck { .. })));
 }

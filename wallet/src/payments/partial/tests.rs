@@ -5,10 +5,10 @@ use tally_primitives::spending::{Preimage, SpendingPolicy};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate, Height};
 
-use super::{PartialError, PartialOrder, PartialTransaction, View, Viewer, create};
+use super::{PartialError, PartialRequest, PartialTransaction, View, Viewer, create};
 use crate::keys::{KeyPath, Keychain};
 use crate::ledger::OwnedCoin;
-use crate::payments::plan::{FeeLimit, Order, PaymentError, Recipient, SendAmount};
+use crate::payments::plan::{FeeLimit, PaymentError, Recipient, Request, SendAmount};
 use crate::policies::{Condition, KeyNames, largest_input, parse};
 
 const GENESIS: BlockHash = BlockHash::from_bytes([7; 32]);
@@ -43,16 +43,16 @@ fn coins(policy: &SpendingPolicy, count: u8) -> Vec<(OwnedCoin, SpendingPolicy)>
     (1..=count).map(|index| (coin(index), policy.clone())).collect()
 }
 
-fn request(policy: &SpendingPolicy, notches: u64, height: u32) -> PartialOrder {
+fn request(policy: &SpendingPolicy, notches: u64, height: u32) -> PartialRequest {
     let limit = FeeLimit::UpTo(Amount::from_notches(5000));
     let amount = SendAmount::Exactly(Amount::from_notches(notches));
-    let order = Order {
+    let request = Request {
         recipients: vec![Recipient { to: LockHash::from_bytes([0xaa; 32]), amount }],
         memo: b"rent".to_vec(),
         input_size: largest_input(policy),
-        ..Order::all_to(policy.hash(), FeeRate::from_notches_per_byte(2), limit)
+        ..Request::all_to(policy.hash(), FeeRate::from_notches_per_byte(2), limit)
     };
-    PartialOrder { order, genesis: GENESIS, way: None, height: Height::new(height) }
+    PartialRequest { request, genesis: GENESIS, way: None, height: Height::new(height) }
 }
 
 #[test]
@@ -85,10 +85,10 @@ fn two_of_three_sign_in_any_order() {
 #[test]
 fn the_heir_waits_and_reveals_only_her_branch() {
     let policy = policy("alice or (heir and older(100 blocks))");
-    let heirs = PartialOrder { way: Some(2), ..request(&policy, 5000, 109) };
+    let heirs = PartialRequest { way: Some(2), ..request(&policy, 5000, 109) };
     let locked = create(&heirs, &coins(&policy, 1)).unwrap_err();
     assert_eq!(locked, PartialError::Locked { opens: Condition::FromHeight(Height::new(110)) });
-    let mut partial = create(&PartialOrder { height: Height::new(110), ..heirs }, &coins(&policy, 1)).unwrap();
+    let mut partial = create(&PartialRequest { height: Height::new(110), ..heirs }, &coins(&policy, 1)).unwrap();
     partial.sign(&secret(4)).unwrap();
     assert!(matches!(partial.finalise(None, None), Err(PartialError::Incomplete { .. })));
     assert!(matches!(partial.finalise(Some(Height::new(109)), None), Err(PartialError::Incomplete { .. })));
@@ -144,14 +144,14 @@ fn what_no_wallet_makes_is_refused() {
 #[test]
 fn absurd_amounts_are_refused() {
     let policy = policy("alice and bob");
-    let refused = |request: PartialOrder| match create(&request, &coins(&policy, 2)).unwrap_err() {
+    let refused = |request: PartialRequest| match create(&request, &coins(&policy, 2)).unwrap_err() {
         PartialError::Payment(error) => error,
         error => panic!("{error}"),
     };
     assert!(matches!(refused(request(&policy, 20, 20)), PaymentError::Dust { .. }));
     assert!(matches!(refused(request(&policy, 20_000, 20)), PaymentError::Selection(_)));
     let mut stingy = request(&policy, 5000, 20);
-    stingy.order.limit = FeeLimit::UpTo(Amount::from_notches(10));
+    stingy.request.limit = FeeLimit::UpTo(Amount::from_notches(10));
     assert!(matches!(refused(stingy), PaymentError::FeeAboveLimit { .. }));
 }
 
@@ -184,11 +184,11 @@ fn a_person_sees_who_gets_what() {
 
 proptest! {
     #[test]
-    fn signatures_meet_in_any_order(order in Just(vec![1u8, 2, 3, 4]).prop_shuffle(), pairs in proptest::collection::vec((0..4usize, 0..4usize), 12)) {
+    fn signatures_meet_in_any_order(turns in Just(vec![1u8, 2, 3, 4]).prop_shuffle(), pairs in proptest::collection::vec((0..4usize, 0..4usize), 12)) {
         let policy = policy("4 of (alice, bob, carol, heir)");
         let partial = create(&request(&policy, 5000, 20), &coins(&policy, 1)).unwrap();
         let mut copies = vec![partial; 4];
-        for (copy, seed) in copies.iter_mut().zip(&order) {
+        for (copy, seed) in copies.iter_mut().zip(&turns) {
             copy.sign(&secret(*seed)).unwrap();
         }
         for (to, from) in pairs {

@@ -16,7 +16,7 @@ use super::sweep::{Batch, SweepError};
 use super::{Printed, look};
 use crate::files::notice;
 use crate::ledger::{Balance, ChangeSet, CoinStatus, GAP_LIMIT, Label, OwnedCoin, Snapshot, confirmations, sum};
-use crate::payments::plan::{self, FeeLimit, Order, Payment, key_input};
+use crate::payments::plan::{self, FeeLimit, Payment, Request, key_input};
 use crate::payments::{OnlineWallet, Wallet, WalletError, fees};
 use crate::program::args::{Paying, pasted};
 use crate::program::formats::{render, text_or};
@@ -215,12 +215,12 @@ fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
     coins.retain(|coin| coin.height.is_some() && least.is_some_and(|least| coin.value >= least));
     coins.sort_by_key(|coin| Reverse(coin.value));
     let to = online.wallet.change_lock()?;
-    let order = Order::all_to(to, rate.rate, FeeLimit::NONE);
+    let request = Request::all_to(to, rate.rate, FeeLimit::NONE);
     let genesis = online.wallet.params.genesis_hash();
     let mut payments: Vec<(Payment, Transaction)> = Vec::new();
     // Merging a single coin would only cost a fee.
     for batch in coins.chunks(plan::most_inputs(key_input())).filter(|batch| batch.len() > 1) {
-        let payment = plan::plan(&order, batch)?;
+        let payment = plan::plan(&request, batch)?;
         let transaction = payment.sign(&online.wallet.account, &genesis)?;
         payments.push((payment, transaction));
     }

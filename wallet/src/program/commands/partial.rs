@@ -29,8 +29,8 @@ use crate::keys::words::without_margins;
 use crate::ledger::{OwnedCoin, SentTransaction, Snapshot, spends};
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice, parse_rate};
 use crate::payments::fees::{WaitingError, list, warn_of_lost_payments};
-use crate::payments::partial::{PartialError, PartialOrder, PartialTransaction, View, Viewer, create};
-use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Order, Recipient, SendAmount};
+use crate::payments::partial::{PartialError, PartialRequest, PartialTransaction, View, Viewer, create};
+use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 use crate::payments::{Funds, OnlineWallet, Wallet, WalletError};
 use crate::policies::{Condition, KeyNames, PolicyUseError, UnixTime, largest_input};
 use crate::program::args::parse_send_amount;
@@ -293,14 +293,14 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     let coins: Vec<_> = coins.into_iter().map(with_policy).collect::<Result<_, WalletError>>()?;
     let choice = options.fee_rate.map_or(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), FeeChoice::Rate);
     let rate = fees::choose(choice, &mut nodes)?.rate;
-    let order = Order {
+    let request = Request {
         recipients: vec![Recipient { to: to.lock, amount: options.amount }],
         memo: options.memo.clone().unwrap_or_default().into_bytes(),
         input_size: largest_input(&change_policy),
-        ..Order::all_to(change_policy.hash(), rate, FeeLimit::UpTo(options.max_fee.unwrap_or(DEFAULT_MAX_FEE)))
+        ..Request::all_to(change_policy.hash(), rate, FeeLimit::UpTo(options.max_fee.unwrap_or(DEFAULT_MAX_FEE)))
     };
     let (genesis, way, height) = (wallet.params.genesis_hash(), options.way, height.next());
-    let partial = create(&PartialOrder { order, genesis, way, height }, &coins);
+    let partial = create(&PartialRequest { request, genesis, way, height }, &coins);
     let partial = partial.map_err(|error| WalletError::from(error).with_frozen(withheld.frozen))?;
     Written::seen(&mut wallet, &partial, Some(height))?.to(&options.output, &partial)
 }

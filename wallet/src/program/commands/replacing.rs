@@ -18,7 +18,7 @@ use crate::keys::Keychain;
 use crate::ledger::{OwnedCoin, Snapshot, spends};
 use crate::payments::fees::{self, ChosenRate, RateSource};
 use crate::payments::fees::{WaitingError, WaitingPayment, warn_of_lost_payments};
-use crate::payments::plan::{self, Order, Payment, PaymentError, Recipient, SendAmount, ToBeat, plan_replacement};
+use crate::payments::plan::{self, Payment, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
 use crate::payments::selection::SelectionError;
 use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
 use crate::program::args::{FeeOptions, Paying, pasted};
@@ -77,13 +77,13 @@ impl<'a> Replacing<'a> {
     }
 
     /// Plans the new payment. A fee rate that the owner named is kept or refused. An estimate is raised as far as nodes demand.
-    fn plan(&self, order: &Order, coins: &[OwnedCoin]) -> Result<(Payment, ChosenRate), WalletError> {
-        let (payment, least) = plan_replacement(order, coins, &self.to_beat)?;
-        if least == order.rate {
+    fn plan(&self, request: &Request, coins: &[OwnedCoin]) -> Result<(Payment, ChosenRate), WalletError> {
+        let (payment, least) = plan_replacement(request, coins, &self.to_beat)?;
+        if least == request.rate {
             return Ok((payment, self.rate));
         }
         if self.fee().fee_rate.is_some() {
-            return Err(WaitingError::TooLow { wanted: order.rate, least }.into());
+            return Err(WaitingError::TooLow { wanted: request.rate, least }.into());
         }
         Ok((payment, ChosenRate { rate: least, source: RateSource::Replacement }))
     }
@@ -138,7 +138,7 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let mut old = Replacing::open(context, &options.change)?;
     let change = change_of(&mut old.online.wallet, &old.waiting, &old.spendable)?;
     let pays_itself = pays_itself(&mut old.online.wallet, &old.waiting, &old.spendable)?;
-    let order = Order {
+    let request = Request {
         recipients: recipients_of(&old.waiting, change),
         rate: old.rate.rate,
         memo: old.waiting.transaction.memo.clone(),
@@ -151,11 +151,11 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let state = old.online.wallet.file.state();
     let max_to = state.sent.get(&old.waiting.txid).and_then(|sent| sent.max_to);
     let no_coins: &[OwnedCoin] = &[];
-    let at_their_cost = || old.plan(&from_payment_of(&order, max_to), no_coins);
-    let with_others = || old.plan(&order, &old.spendable.coins);
+    let at_their_cost = || old.plan(&from_payment_of(&request, max_to), no_coins);
+    let with_others = || old.plan(&request, &old.spendable.coins);
     let planned = match options.from_payment {
         // Another coin would only make the transaction larger and more expensive.
-        _ if pays_itself => if_short(if_short(old.plan(&order, no_coins), at_their_cost), with_others),
+        _ if pays_itself => if_short(if_short(old.plan(&request, no_coins), at_their_cost), with_others),
         true if change.is_none() => at_their_cost(),
         true => if_short(with_others(), at_their_cost),
         false => with_others(),
@@ -164,7 +164,7 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let (payment, rate) =
         planned.map_err(|error| explain(error.with_frozen(old.spendable.withheld.frozen), is_shortened))?;
     let addresses: Vec<Address> =
-        order.recipients.iter().map(|recipient| old.online.wallet.address_to(recipient.to)).collect();
+        request.recipients.iter().map(|recipient| old.online.wallet.address_to(recipient.to)).collect();
     let mut summary = vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now", old.to_beat.rate)];
     summary.extend(describe(&payment, &addresses, &rate));
     old.settle(payment, &summary, "Replace it?")
@@ -181,14 +181,14 @@ fn if_short<T>(
     }
 }
 
-/// The same order, but one recipient gets what is left: the one who got that before (`max`), else the one who gets the most.
-fn from_payment_of(order: &Order, max_to: Option<LockHash>) -> Order {
-    let mut order = order.clone();
-    let last = order.recipients.iter_mut().max_by_key(|recipient| (Some(recipient.to) == max_to, recipient.amount));
+/// The same request, but one recipient gets what is left: the one who got that before (`max`), else the one who gets the most.
+fn from_payment_of(request: &Request, max_to: Option<LockHash>) -> Request {
+    let mut request = request.clone();
+    let last = request.recipients.iter_mut().max_by_key(|recipient| (Some(recipient.to) == max_to, recipient.amount));
     if let Some(last) = last {
         last.amount = SendAmount::Max;
     }
-    order
+    request
 }
 
 /// "Not enough funds" has another hint here: `--from-payment`, unless that was tried.
@@ -283,8 +283,8 @@ fn drop_lost(context: &Context, options: &ChangeWaiting, by: Option<Txid>) -> Re
 fn replace(old: Replacing<'_>) -> Result<Printed> {
     let plan = |must_spend: Vec<OwnedCoin>| {
         let input_size = old.spendable.input_size;
-        let all = Order::all_to(old.spendable.change_to, old.rate.rate, old.fee().limit());
-        old.plan(&Order { must_spend, input_size, ..all }, &[])
+        let all = Request::all_to(old.spendable.change_to, old.rate.rate, old.fee().limit());
+        old.plan(&Request { must_spend, input_size, ..all }, &[])
     };
     // All coins of the payment. One of them would be enough to make this payment impossible, but not an earlier one that it has replaced:
     // `wallet bump` may have added the very coin.
@@ -321,8 +321,8 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     }
     let to = online.wallet.lock_back(&snapshot, std::slice::from_ref(&output))?;
     let plan = |must_spend| {
-        let order = Order { must_spend, parents, ..Order::all_to(to, rate.rate, options.paying.fee.limit()) };
-        plan::plan(&order, &[])
+        let request = Request { must_spend, parents, ..Request::all_to(to, rate.rate, options.paying.fee.limit()) };
+        plan::plan(&request, &[])
     };
     // If the payment brought too little to pay for both, another coin helps.
     let planned = match plan(vec![output.clone()]) {

@@ -18,7 +18,7 @@ use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, CoinError, Label, LabelError, sum};
 use crate::payments::addresses::PaymentRequest;
 use crate::payments::fees::{self, ChosenRate};
-use crate::payments::plan::{self, Order, Payment, PaymentError, Recipient, SendAmount, most_recipients};
+use crate::payments::plan::{self, Payment, PaymentError, Recipient, Request, SendAmount, most_recipients};
 use crate::payments::{SpendableCoins, Wallet, WalletError, few, order_of};
 use crate::program::args::{Paying, parse_send_amount, pasted};
 use crate::program::formats::{self, TableRow};
@@ -146,7 +146,7 @@ pub(super) fn run(context: &Context, options: &Send) -> Result<Printed> {
         // The owner named the coins, and knows that others stay.
         (spendable.coins, spendable.withheld) = Default::default();
     }
-    let order = Order {
+    let order = Request {
         recipients: payees.iter().map(|payee| Recipient { to: payee.address.lock, amount: payee.amount }).collect(),
         rate: rate.rate,
         memo: options.memo.clone().unwrap_or_default().into_bytes(),

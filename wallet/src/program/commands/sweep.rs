@@ -25,7 +25,7 @@ use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError, Wo
 use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
 use crate::payments::fees::{self, ChosenRate};
 use crate::payments::partial::PartialError;
-use crate::payments::plan::{FeeLimit, Order, OtherKeys, Payment, PaymentError, Signer, key_input};
+use crate::payments::plan::{FeeLimit, OtherKeys, Payment, PaymentError, Request, Signer, key_input};
 use crate::payments::selection::SelectionError;
 use crate::payments::{
     OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, Wallet, WalletError, change_policy, just_signed,
@@ -117,11 +117,11 @@ fn plan<'a>(
 ) -> Result<Vec<(&'a dyn Signer, Payment)>, PaymentError> {
     let mut payments: Vec<(&'a dyn Signer, Payment)> = Vec::new();
     for pile in piles {
-        let order = Order { input_size: pile.input_size, ..Order::all_to(to, rate.rate, FeeLimit::NONE) };
+        let request = Request { input_size: pile.input_size, ..Request::all_to(to, rate.rate, FeeLimit::NONE) };
         let mut coins = pile.coins.clone();
         coins.sort_by_key(|coin| core::cmp::Reverse(coin.value));
         for batch in coins.chunks(crate::payments::plan::most_inputs(pile.input_size)) {
-            match crate::payments::plan::plan(&order, batch) {
+            match crate::payments::plan::plan(&request, batch) {
                 Err(PaymentError::Selection(SelectionError::NotEnough { .. })) => break,
                 payment => payments.push((&*pile.signer, payment?)),
             }
