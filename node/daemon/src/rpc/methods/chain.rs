@@ -314,7 +314,15 @@ pub(super) async fn verifychain(context: &Context, arguments: &Arguments) -> Res
     if level > 4 {
         return Err(RpcError::invalid_parameter("checklevel must be from 0 to 4"));
     }
-    match verify(context, level, if blocks == 0 { u32::MAX } else { blocks }).await {
+    let verified = loop {
+        let first = context.store.blocks_from();
+        let verified = verify(context, level, if blocks == 0 { u32::MAX } else { blocks }).await;
+        // A block that was pruned during the check is missing, but that is no damage.
+        if verified.is_ok() || context.store.blocks_from() == first {
+            break verified;
+        }
+    };
+    match verified {
         Ok(()) => Ok(Value::Bool(true)),
         Err(error) if reports_damage(&error) => {
             tracing::error!(what = error.message, "verifychain");
