@@ -7,16 +7,17 @@
 //!
 //! # Map
 //!
-//! The first three rooms are in the crate `tally-wallet-core`, which phones run too. The rooms, lowest first. Each imports only from those below it, which stand before it in this table.
+//! The first four rooms are in the crate `tally-wallet-core`, which phones run too. The rooms, lowest first. Each imports only from those below it, which stand before it in this table.
 //!
 //! | room | what |
 //! |---|---|
 //! | [`keys`] | from backup words to keys and addresses; signed messages |
 //! | [`policies`] | who may spend coins, in words, and the witness that proves it |
+//! | [`orders`] | what the owner wants to pay, and why it is never paid twice |
 //! | [`ledger`] | what the wallet knows: coins, history, labels, and what its owner decided |
 //! | [`files`] | the wallet file and those beside it, safe from crashes |
 //! | [`sources`] | where news comes from: nodes that the owner trusts, or peers in light mode |
-//! | [`payments`] | an open wallet: it selects coins, signs, sends, replaces, and looks after payments that get lost |
+//! | [`payments`] | an open wallet: it selects coins, signs, sends, and follows its orders |
 //! | [`contracts`] | atomic swaps and payment channels |
 //! | [`program`] | the command line; each command has a file in `program/commands` |
 
@@ -26,4 +27,4 @@ pub mod payments;
 pub mod program;
 pub mod sources;
 
-pub use tally_wallet_core::{keys, ledger, policies};
+pub use tally_wallet_core::{keys, ledger, orders, policies};

@@ -20,7 +20,7 @@ use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height, Timestamp};
-use tally_wallet_core::outbox::Answer;
+use tally_wallet_core::orders::Stage;
 use tally_wallet_core::plan::PaymentError;
 use tally_wallet_core::policies::UnixTime;
 use tally_wallet_core::selection::SelectionError;
@@ -322,7 +322,7 @@ impl Phone {
 
     /// Sends payments that neither the chain nor the mempool has, such as after the page was loaded.
     fn send_again(&mut self, now: Timestamp) {
-        if self.wallet.forget_settled(self.node.chain().tip().height) {
+        if self.wallet.forget_settled(&self.node) {
             self.remember();
         }
         for (payment, is_lost) in self.wallet.missing(&self.node) {
@@ -351,12 +351,12 @@ impl Phone {
         };
         let payment = self.wallet.sign(&self.node, &self.store, now, to, amount)?;
         let date = self.node.chain().date(now).as_millis() / 1_000;
-        let written = self.wallet.write_down(payment, UnixTime(u32::try_from(date).unwrap_or(u32::MAX)));
+        self.wallet.write_down(payment.clone(), UnixTime(u32::try_from(date).unwrap_or(u32::MAX)), Stage::Unanswered);
         self.remember();
-        let payment = written.transaction().clone();
         let txid = payment.txid();
         let sent = self.node.submit_transaction(now, Arc::new(payment));
-        if sent.is_err() && self.wallet.note(&written, Answer::Refused) {
+        if sent.is_err() {
+            self.wallet.take_back(&txid);
             self.remember();
         }
         self.settle(now);

@@ -1,13 +1,13 @@
 //! The phone's money. Everybody is paid at one address, so that all can see who pays whom. The same words open the same money in `wallet`, which uses more
 //! addresses. So the phone looks at the usual rows of them too.
 //!
-//! Its payments leave in the order of [`tally_wallet_core::outbox`]. The page keeps what is written down.
+//! Each payment is an [order](tally_wallet_core::orders) with one attempt. The page keeps the attempts.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::Serializer;
+use serde::{Deserialize, Serialize, Serializer};
 use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::node::Node;
 use tally_primitives::address::{Address, AddressPrefix};
@@ -16,8 +16,8 @@ use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::{Input, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tally_wallet_core::keys::{Account, Addresses, CoinType, KeyPath, Keychain, KeysError, Words};
-use tally_wallet_core::ledger::{ChangeSet, CoinStatus, OwnedCoin, SentTransaction, State, parents_first};
-use tally_wallet_core::outbox::{Answer, Outgoing, Written};
+use tally_wallet_core::ledger::{CoinStatus, OwnedCoin, Rows};
+use tally_wallet_core::orders::{Attempt, Book, Fate, Place, Stage, Terms, View, in_hex};
 use tally_wallet_core::plan::{FeeLimit, Parents, PaymentError, Recipient, Request, SendAmount, key_input, plan};
 use tally_wallet_core::policies::UnixTime;
 
@@ -26,11 +26,17 @@ const PATH: KeyPath = KeyPath { keychain: Keychain::Receive, index: 0 };
 /// The random bytes from which twelve words follow.
 pub const ENTROPY_BYTES: usize = 16;
 
-/// A payment is forgotten when it is this deep in the chain, as in `wallet`.
-const DEEP: u32 = 100;
-
 /// Payments by the genesis of their network: another class may meet at the same address.
-type Kept = BTreeMap<BlockHash, BTreeMap<Txid, SentTransaction>>;
+type Kept = BTreeMap<BlockHash, BTreeMap<Txid, KeptPayment>>;
+
+#[derive(Serialize, Deserialize)]
+struct KeptPayment {
+    time: UnixTime,
+    #[serde(with = "in_hex")]
+    transaction: Transaction,
+    #[serde(default)]
+    is_unanswered: bool,
+}
 
 pub struct Wallet {
     words: Words,
@@ -38,21 +44,14 @@ pub struct Wallet {
     addresses: Addresses,
     pub address: Address,
     genesis: BlockHash,
-    /// Only the payments and the rows of addresses are in use.
-    state: State,
+    rows: Rows,
+    book: Book,
     elsewhere: Kept,
-    /// Payments of `state` whose coins the chain has spent.
-    settled: BTreeMap<Txid, Settled>,
+    /// The transactions of the book that are in the chain.
+    heights: BTreeMap<Txid, Height>,
     /// What the chain has for this phone, and what it has with the mempool. Both are found again after a change.
     confirmed: OnceCell<Vec<OwnedCoin>>,
     holdings: OnceCell<Holdings>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Settled {
-    height: Height,
-    /// Whether another payment has spent the coins.
-    is_lost: bool,
 }
 
 #[derive(Default)]
@@ -77,19 +76,23 @@ impl Wallet {
         let address = addresses.address(PATH)?;
         // If it is damaged, the chain still has the money.
         let mut elsewhere: Kept = serde_json::from_str(kept).unwrap_or_default();
-        let state = State { sent: elsewhere.remove(&genesis).unwrap_or_default(), ..State::default() };
+        let here = elsewhere.remove(&genesis).unwrap_or_default();
         let mut wallet = Wallet {
             words,
             account,
             addresses,
             address,
             genesis,
-            state,
+            rows: Rows::default(),
+            book: Book::default(),
             elsewhere,
-            settled: BTreeMap::new(),
+            heights: BTreeMap::new(),
             confirmed: OnceCell::new(),
             holdings: OnceCell::new(),
         };
+        for KeptPayment { time, transaction, is_unanswered } in here.into_values() {
+            wallet.write_down(transaction, time, if is_unanswered { Stage::Unanswered } else { Stage::Accepted });
+        }
         wallet.look_further()?;
         Ok(wallet)
     }
@@ -108,7 +111,16 @@ impl Wallet {
 
     /// What the page must keep before anything else leaves the phone.
     pub fn to_keep(&self) -> String {
-        let (mut text, here) = (Vec::new(), (&self.genesis, &self.state.sent));
+        let mut payments = BTreeMap::new();
+        for Attempt { txid, time, stage, .. } in self.book.attempts() {
+            if let Some(transaction) = self.book.graph.get(txid).cloned() {
+                payments.insert(
+                    *txid,
+                    KeptPayment { time: *time, transaction, is_unanswered: *stage == Stage::Unanswered },
+                );
+            }
+        }
+        let (mut text, here) = (Vec::new(), (&self.genesis, &payments));
         // Our own types can always be written as JSON.
         let _ = serde_json::Serializer::new(&mut text).collect_map(self.elsewhere.iter().chain([here]));
         String::from_utf8(text).unwrap_or_default()
@@ -117,7 +129,7 @@ impl Wallet {
     /// Derives the addresses up to the usual gap after the last one that was paid.
     fn look_further(&mut self) -> Result<(), KeysError> {
         for keychain in Keychain::ALL {
-            let last = self.state.rows[keychain].horizon().saturating_sub(1);
+            let last = self.rows[keychain].horizon().saturating_sub(1);
             self.addresses.lock(KeyPath { keychain, index: last })?;
         }
         Ok(())
@@ -128,27 +140,29 @@ impl Wallet {
         self.forget_holdings(true);
         let paid = block.transactions.iter().flat_map(|one| &one.outputs);
         for path in paid.filter_map(|output| self.addresses.path_of(&output.lock)).collect::<Vec<_>>() {
-            let used = &mut self.state.rows[path.keychain].used;
+            let used = &mut self.rows[path.keychain].used;
             if *used <= path.index {
                 *used = path.index.saturating_add(1);
                 // Fails only behind the last possible address.
                 let _ = self.look_further();
             }
         }
-        let coins = self.state.sent.iter().flat_map(|(txid, sent)| inputs(&sent.transaction).map(|coin| (coin, *txid)));
         // A list, as everywhere in this file where it is short: each kind of map makes the program larger.
-        let spenders: Vec<(OutPoint, Txid)> = coins.collect();
-        for payment in block.transactions.iter().filter(|_| !spenders.is_empty()) {
-            for (_, txid) in inputs(payment).filter_map(|coin| spenders.iter().find(|(spent, _)| *spent == coin)) {
-                self.settled.insert(*txid, Settled { height, is_lost: payment.txid() != *txid });
-            }
+        let spent: Vec<OutPoint> =
+            self.book.attempts().flat_map(|attempt| self.book.graph.inputs(&attempt.txid)).collect();
+        for payment in
+            block.transactions.iter().filter(|paid| paid.inputs.iter().any(|input| spent.contains(&input.outpoint)))
+        {
+            // It is an attempt, or its rival.
+            self.heights.insert(payment.txid(), height);
+            self.book.graph.insert(payment.clone());
         }
     }
 
     /// The block at this height has left the chain.
     pub fn disconnect(&mut self, height: Height) {
         self.forget_holdings(true);
-        self.settled.retain(|_, settled| settled.height != height);
+        self.heights.retain(|_, confirmed| *confirmed != height);
     }
 
     /// Call this when the mempool has changed. With `is_chain`, the chain has changed too.
@@ -189,10 +203,8 @@ impl Wallet {
                 }
                 holdings.waiting.push((entry.txid, Arc::clone(payment)));
             }
-            // Coins of a payment that no node accepts now are promised: it is sent again.
-            let open = self.state.sent.iter().filter(|(txid, _)| !self.settled.contains_key(txid));
-            let promised: Vec<OutPoint> = open.flat_map(|(_, sent)| inputs(&sent.transaction)).collect();
-            let is_spent = |coin: &OutPoint| node.mempool().spender(coin).is_some() || promised.contains(coin);
+            let reserved = self.book.review(&self.view(node)).reserved();
+            let is_spent = |coin: &OutPoint| node.mempool().spender(coin).is_some() || reserved.contains_key(coin);
             holdings.coins.retain(|coin| !is_spent(&coin.outpoint));
             holdings
         })
@@ -221,7 +233,7 @@ impl Wallet {
 
     /// Whether this phone made the payment, and no other node has it yet.
     pub fn is_unsent(&self, txid: &Txid) -> bool {
-        self.state.sent.get(txid).is_some_and(|sent| sent.is_unanswered)
+        self.book.attempts().any(|attempt| attempt.txid == *txid && attempt.stage == Stage::Unanswered)
     }
 
     /// A signed payment.
@@ -250,67 +262,58 @@ impl Wallet {
         plan(&request, &coins)?.sign(&self.account, &node.chain().genesis_hash())
     }
 
-    /// The first step of a payment's way out. The next one is to keep [`Wallet::to_keep`].
-    pub fn write_down(&mut self, payment: Transaction, date: UnixTime) -> Written {
-        let (changes, written) = Outgoing::new(SentTransaction::new(date, payment)).write_down(&self.state);
-        self.change(changes);
-        written
+    /// Adds an order with this payment. The page must keep [`Wallet::to_keep`] before the payment leaves.
+    pub fn write_down(&mut self, payment: Transaction, date: UnixTime, stage: Stage) {
+        self.forget_holdings(false);
+        let (order, attempt) = (self.book.open(Terms::default(), None), Attempt::new(payment.txid(), date, stage));
+        // The book has this very transaction already.
+        if self.book.add(&View::default(), order, attempt, payment).is_err() {
+            self.book.orders.pop();
+        }
     }
 
-    /// The last step. Returns whether there is something new to keep.
-    pub fn note(&mut self, written: &Written, answer: Answer) -> bool {
-        self.change(written.note(&self.state, answer))
+    /// Forgets a payment that the phone's own node has refused. So nobody else has seen it.
+    pub fn take_back(&mut self, txid: &Txid) {
+        self.forget_holdings(false);
+        if self.is_unsent(txid) {
+            self.book.orders.retain(|order| order.attempt(txid).is_none());
+        }
     }
 
     /// Call this when a peer gets a payment. Returns whether there is something new to keep.
     pub fn handed_over(&mut self, payment: &Transaction) -> bool {
-        let unanswered = self.state.sent.get(&payment.txid()).filter(|sent| sent.is_unanswered).cloned();
-        unanswered.is_some_and(|sent| self.note(&Written::earlier(sent), Answer::Accepted))
+        let unanswered = self.book.attempt_mut(&payment.txid()).filter(|attempt| attempt.stage == Stage::Unanswered);
+        unanswered.map(|attempt| attempt.stage = Stage::Accepted).is_some()
     }
 
-    /// `State::apply` would do the same, and make the program a tenth larger.
-    fn change(&mut self, changes: ChangeSet) -> bool {
-        self.forget_holdings(false);
-        let is_new = !changes.sent.is_empty();
-        for (txid, sent) in changes.sent {
-            match sent {
-                Some(sent) => self.state.sent.insert(txid, sent),
-                None => self.state.sent.remove(&txid),
-            };
+    fn view(&self, node: &Node) -> View {
+        let (mut view, tip) = (View::default(), node.chain().tip().height);
+        for txid in self.book.graph.0.keys() {
+            let height = self.heights.get(txid).copied();
+            if height.is_some() || node.mempool().contains(txid) {
+                view.places.insert(*txid, Place::at(height, tip));
+            } else {
+                view.missing.extend(self.book.graph.inputs(txid).filter(|coin| node.mempool().spender(coin).is_some()));
+            }
         }
-        is_new
+        view
     }
 
-    /// The height at which the chain has spent a payment's coins, or those of a payment before it, otherwise.
-    fn lost_at(&self, txid: &Txid) -> Option<Height> {
-        match self.settled.get(txid) {
-            Some(settled) => settled.is_lost.then_some(settled.height),
-            None => inputs(&self.state.sent.get(txid)?.transaction).find_map(|coin| self.lost_at(&coin.txid)),
-        }
-    }
-
-    /// Payments of this phone that neither the chain nor the mempool has, parents first, and whether their coins are gone.
+    /// Payments of this phone that neither the chain nor the mempool has, and whether their coins are gone. Those that can be sent come parents first.
     pub fn missing(&self, node: &Node) -> Vec<(&Transaction, bool)> {
-        let is_confirmed = |txid: &Txid| self.settled.get(txid).is_some_and(|settled| !settled.is_lost);
-        let open = self.state.sent.iter().filter(|(txid, _)| !is_confirmed(txid) && !node.mempool().contains(txid));
-        let open: BTreeMap<Txid, &Transaction> = open.map(|(txid, sent)| (*txid, &sent.transaction)).collect();
-        let is_lost = |txid: &Txid| {
-            let is_spent = |coin: OutPoint| node.mempool().spender(&coin).is_some();
-            self.lost_at(txid).is_some() || inputs(open[txid]).any(is_spent)
-        };
-        parents_first(&open).iter().map(|txid| (open[txid], is_lost(txid))).collect()
+        let view = self.view(node);
+        let review = self.book.review(&view);
+        let is_lost = |txid: &Txid| !matches!(review.fate(*txid), Fate::There(_) | Fate::Unsent);
+        let lost = self.book.attempts().map(|attempt| attempt.txid).filter(is_lost);
+        let absent = review.unsent().into_iter().chain(lost);
+        absent.filter_map(|txid| Some((self.book.graph.get(&txid)?, is_lost(&txid)))).collect()
     }
 
     /// Forgets payments that no reorganisation can change any more. Returns whether there is something new to keep.
-    pub fn forget_settled(&mut self, tip: Height) -> bool {
-        let settled_at = |txid: &Txid| self.lost_at(txid).or_else(|| Some(self.settled.get(txid)?.height));
-        let is_deep = |txid: &&Txid| settled_at(txid).is_some_and(|height| height.saturating_add(DEEP) <= tip);
-        let deep: Vec<Txid> = self.state.sent.keys().filter(is_deep).copied().collect();
-        deep.iter().for_each(|txid| drop(self.state.sent.remove(txid)));
-        !deep.is_empty()
+    pub fn forget_settled(&mut self, node: &Node) -> bool {
+        let count = self.book.orders.len();
+        self.book.tidy(&self.view(node));
+        self.heights.retain(|txid, _| self.book.graph.contains(txid));
+        self.book.orders.len() < count
     }
-}
-
-fn inputs(payment: &Transaction) -> impl Iterator<Item = OutPoint> {
-    payment.inputs.iter().map(|input| input.outpoint)
 }

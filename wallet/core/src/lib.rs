@@ -10,14 +10,16 @@
 //! |---|---|
 //! | [`keys`] | from backup words to keys and addresses; signed messages |
 //! | [`policies`] | who may spend coins, in words, and the witness that proves it |
+//! | [`label`] | short texts that the owner gives to things |
+//! | [`orders`] | what the owner wants to pay, and why it is never paid twice |
 //! | [`ledger`] | what the wallet knows: coins, history, labels, and what its owner decided |
 //! | [`selection`] | which coins pay |
 //! | [`plan`] | the payment: amounts, fee, change, signatures |
-//! | [`outbox`] | the way of a payment out of the wallet |
 
 pub mod keys;
+pub mod label;
 pub mod ledger;
-pub mod outbox;
+pub mod orders;
 pub mod plan;
 pub mod policies;
 pub mod selection;

@@ -17,6 +17,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 
 use crate::keys::{Account, KeysError};
 use crate::ledger::{OwnedCoin, saturating_sum, sum};
+pub use crate::orders::{Recipient, SendAmount};
 use crate::policies::{AtHand, Way, satisfy};
 use crate::selection::{self, Candidate, LONG_TERM_RATE, SelectionError, Target};
 
@@ -57,20 +58,6 @@ pub enum PaymentError {
     /// The transaction is not what was planned. This should never happen, and nothing is sent then.
     #[error("the signed transaction is not the planned one: {problem}")]
     SelfCheck { problem: String },
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum SendAmount {
-    /// The fee comes on top.
-    Exactly(Amount),
-    /// Everything that is left after the other recipients and the fee.
-    Max,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Recipient {
-    pub to: LockHash,
-    pub amount: SendAmount,
 }
 
 /// What one transaction is to pay, and how.

@@ -15,13 +15,13 @@ use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{DUST_LIMIT as DUST, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 
-use super::{ContractError, ContractView, replacement_pays};
+use super::{ContractError, ContractView, Setback, replacement_pays};
 use crate::files::armour::{self, ArmourError, Kind};
 use crate::files::state_file::{ContractState, Owner};
 use crate::ledger::spends;
+use crate::payments::change_policy;
 use crate::payments::partial::{PartialError, PartialInput, PartialTransaction};
 use crate::payments::plan::size_without_inputs;
-use crate::payments::{Setback, change_policy};
 use crate::policies::ways;
 
 /// What the payer sends when the channel is open.

@@ -21,10 +21,11 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 
 use crate::files::armour::ArmourError;
 use crate::files::replace::FileLock;
-use crate::ledger::{CoinStatus, Snapshot, spends, spends_any};
+use crate::ledger::{ChangeSet, CoinStatus, Snapshot, spends, spends_any};
+use crate::orders::{Attempt, Fate, Stage};
 use crate::payments::partial::PartialInput;
 use crate::payments::plan::{self, DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount, size_without_inputs};
-use crate::payments::{OnlineWallet, Result, Setback, WalletError};
+use crate::payments::{OnlineWallet, Result, Wallet, WalletError};
 use crate::policies::{KeyNames, NamedPolicy, UnixTime, blocks_until, describe, is_long, largest_input};
 use crate::sources::Scope;
 
@@ -90,16 +91,48 @@ impl OnlineWallet {
         amount: Amount,
     ) -> Result<()> {
         // Sends the payment again if nodes have forgotten it.
-        let snapshot = self.sync(Scope::Coins)?;
+        self.sync(Scope::Coins)?;
+        let book = &self.wallet.book;
         if funding.is_none() {
-            *funding = self.wallet.payment_to(&view.lock, amount).cloned();
+            let pays = |paid: &&Transaction| {
+                paid.outputs.iter().any(|output| output.lock == view.lock && output.value >= amount)
+            };
+            let sent = book.attempts().filter(|attempt| attempt.stage != Stage::Refused);
+            let found = sent.filter_map(|attempt| Some((attempt, book.graph.get(&attempt.txid).filter(pays)?)));
+            let is_gone = |(attempt, _): &(&Attempt, _)| attempt.stage == Stage::Gone;
+            *funding = found.min_by_key(is_gone).map(|(_, paid)| paid.clone());
         }
         view.setback = match funding {
-            Some(funding) => self.wallet.setback_of(&snapshot, funding),
-            // The wallet has forgotten the payment, because something else was deep in the chain in its place.
-            None => self.wallet.paid_before(&view.lock).map(|_| Setback::Cancelled),
+            Some(funding) => self.setback_of(funding)?,
+            // The wallet has forgotten the payment, because something else is final in its place.
+            None => (!self.wallet.paid_before(&[view.lock]).is_empty()).then_some(Setback::Cancelled),
         };
         Ok(())
+    }
+
+    fn setback_of(&mut self, funding: &Transaction) -> Result<Option<Setback>> {
+        let txid = funding.txid();
+        if self.wallet.book.order_with(&txid).is_none() {
+            if self.wallet.file.state().ended.contains_key(&txid) {
+                return Ok(Some(Setback::Cancelled));
+            }
+            // A restored wallet learns the payment from the state file. The contract decides whether it is sent.
+            let (lock, _) = self.lock_and_sync(Scope::Coins)?;
+            self.wallet.order_with(funding, Stage::Refused)?;
+            self.wallet.store(&lock, &ChangeSet::default())?;
+            self.sync(Scope::Coins)?;
+        }
+        let Wallet { book, view, .. } = &self.wallet;
+        let order = book.order_with(&txid).map(|place| &book.orders[place]);
+        let is_over = order.is_none_or(|order| order.is_cancelled || book.review(view).is_finished(order));
+        Ok(match book.review(view).fate(txid) {
+            Fate::There(_) | Fate::Unsent => None,
+            Fate::Replaced(by) if view.is_confirmed(&by) => Some(Setback::Cancelled),
+            Fate::Replaced(by) => Some(Setback::Cancelling(by)),
+            Fate::Lost | Fate::Held if is_over => Some(Setback::Cancelled),
+            Fate::Lost => Some(Setback::Lost),
+            Fate::Held => None,
+        })
     }
 
     /// Signs a payment of `amount` into a contract and sends nothing. The caller keeps the lock until the payment is sent, so that no other
@@ -171,6 +204,17 @@ impl OnlineWallet {
             format!("{amount} TALLY of {network} are hardly worth it: the fee for taking them is {cost} TALLY now")
         }))
     }
+}
+
+/// What keeps this side's payment out of a contract.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Setback {
+    /// This transaction takes the payment's coins, but no block has it yet.
+    Cancelling(Txid),
+    /// Such a transaction is in a block, or the owner has cancelled the payment without one.
+    Cancelled,
+    /// A coin that it spends does not exist now. If it comes back, the wallet sends the payment again.
+    Lost,
 }
 
 /// One refund takes back at most this many coins. The next one takes the others.

@@ -17,10 +17,9 @@ use tally_primitives::transaction::{DUST_LIMIT as DUST, Transaction};
 use tally_primitives::units::{Amount, Height};
 
 use super::taking::Deadline;
-use super::{ContractError, ContractView, replacement_pays};
+use super::{ContractError, ContractView, Setback, replacement_pays};
 use crate::files::armour::Kind;
 use crate::files::state_file::{ContractState, Owner};
-use crate::payments::Setback;
 use crate::policies::blocks_until;
 
 pub const OFFER: Kind = Kind { title: "SWAP OFFER", version: 1 };

@@ -3,6 +3,9 @@
 //! A node's estimate of the fee is a guess, but if the transaction comes too late, everything is lost. So while blocks leave it out, its fee rises as
 //! the other side's time lock comes closer to its end: to half of the coins in the last block that only this side can use. No state is needed for
 //! that. The mempool shows how long the transaction has waited, and what it pays.
+//!
+//! These transactions are not orders, and no other command sends them again. Only the contract knows whether one is still wanted: a late claim reveals
+//! the secret, and an old closing pays too little.
 
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::spending::Preimage;
@@ -12,12 +15,11 @@ use tally_rpc::mempool::MempoolEntry;
 
 use super::ContractView;
 use crate::files::state_file::{ContractState, StateFile};
-use crate::ledger::{ChangeSet, SentTransaction, spends};
+use crate::ledger::spends;
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice};
 use crate::payments::partial::{PartialInput, PartialTransaction};
 use crate::payments::plan::{ABSURD_RATE, PaymentError, ToBeat};
 use crate::payments::{OnlineWallet, Result};
-use crate::policies::UnixTime;
 use crate::sources::known;
 
 /// An unconfirmed transaction that spends the same coins (a double spend).
@@ -286,8 +288,8 @@ impl OnlineWallet {
             return Ok(None);
         }
         let transaction = self.sweep(&taking, to, fee)?;
+        let _ = self.wallet.mark_given_out(&transaction);
         self.nodes.submit_at_any_fee(&transaction)?;
-        self.remember_replacement(child.map(|(child, _)| child), &transaction);
         Ok(Some(transaction))
     }
 
@@ -311,16 +313,6 @@ impl OnlineWallet {
             share.child = self.waiting_entry(txid)?.map(|entry| (child, entry));
         }
         Ok(Some(share))
-    }
-
-    /// Remembers a payment of the wallet to itself, and forgets the one that it replaces. If the file cannot be written now, the next look finds the
-    /// payment at the node.
-    fn remember_replacement(&mut self, old: Option<Transaction>, new: &Transaction) {
-        // The old one was never reported to the owner.
-        let mut changes = old.map(|old| self.wallet.without(old.txid())).unwrap_or_default();
-        changes.merge(ChangeSet::sent(SentTransaction::new(UnixTime::now(), new.clone())));
-        let _ = self.wallet.mark_given_out(new);
-        self.wallet.file.remember(&changes);
     }
 }
 

@@ -1,6 +1,7 @@
 //! The files of a wallet, which survive a crash at any moment, and what is in them. Warnings and the points at which tests end the program are here
 //! too, because they are the library's other doors to the outside.
 
+pub mod archive;
 pub mod armour;
 pub mod cache;
 pub mod failpoint;

@@ -7,7 +7,7 @@
 //! of a newer version says so.
 
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Weak;
 use std::time::Duration;
@@ -19,11 +19,12 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::address::AddressPrefix;
 use tally_primitives::hash::{BlockHash, sha256};
 use tally_primitives::params::Params as Network;
+use tally_primitives::text;
 use tally_process::disks;
 use tally_process::files::{self, create_directory};
 use zeroize::Zeroizing;
 
-use super::replace::{FileLock, write_atomically};
+use super::replace::{FileLock, read_limited, write_atomically};
 use crate::keys::{Backup, KeySource, Words, hide_in_debug, words};
 use crate::ledger::{ChangeSet, State};
 
@@ -42,6 +43,8 @@ pub enum FileError {
     Corrupt { path: PathBuf, problem: String },
     #[error("the wallet file {} has format version {found}; this program knows up to {known}", path.display())]
     NewerVersion { path: PathBuf, found: u64, known: u64 },
+    #[error("{} is missing, damaged or older than its wallet file, so the wallet cannot tell which purposes it has paid", path.display())]
+    ReceiptsMissing { path: PathBuf },
     #[error("wrong passphrase for {}", path.display())]
     WrongPassphrase { path: PathBuf },
     #[error("{} is encrypted and needs its passphrase", path.display())]
@@ -200,7 +203,7 @@ impl WalletFile {
         self.lock_within(Duration::ZERO)
     }
 
-    fn lock_within(&mut self, patience: Duration) -> Result<FileLock, FileError> {
+    pub fn lock_within(&mut self, patience: Duration) -> Result<FileLock, FileError> {
         if let Some(held) = FileLock::upgrade(&self.held) {
             return Ok(held);
         }
@@ -225,10 +228,13 @@ impl WalletFile {
     }
 
     /// Adds changes without which something must not happen: either the file has them, or this fails and they are forgotten.
-    pub fn commit(&mut self, lock: &FileLock, changes: &ChangeSet) -> Result<(), FileError> {
+    pub fn commit(&mut self, lock: &FileLock, change: impl FnOnce(&mut State)) -> Result<(), FileError> {
         self.write_over_newest(lock)?;
         let mut state = self.state.clone();
-        state.apply(changes);
+        change(&mut state);
+        if state == self.state {
+            return Ok(());
+        }
         let old = std::mem::replace(&mut self.state, state);
         self.write().or_else(|error| match self.read_newest() {
             // The new file is there, although the system has reported an error afterwards.
@@ -320,8 +326,8 @@ const FORMAT: &str = "tallystick-wallet";
 ///
 /// 1: words, and the two rows of addresses. 2: state has more fields, which a program that knows only version 1 would drop; words may have an
 /// extension, or there is a public key instead. 3: state knows payments that are gone. 4: state knows payments without an answer, purposes, and to which
-/// network they belong; without them a program might pay twice.
-pub const VERSION: u64 = 4;
+/// network they belong; without them a program might pay twice. 5: state has orders in place of payments and purposes.
+pub const VERSION: u64 = 5;
 /// The largest file that is read, and so the largest that is written.
 const MAX_FILE_BYTES: u64 = 64 << 20;
 
@@ -355,17 +361,14 @@ struct FormatVersion {
 impl Envelope {
     /// Reads the file, and checks everything that does not need the key.
     pub fn read(path: &Path) -> Result<Envelope, FileError> {
-        let mut text = Zeroizing::new(String::new());
         let file = File::open(path).map_err(FileError::io("open", path))?;
         let corrupt = |problem: String| FileError::Corrupt { path: path.to_owned(), problem };
-        match file.take(MAX_FILE_BYTES + 1).read_to_string(&mut text) {
-            Ok(size) if size as u64 > MAX_FILE_BYTES => return Err(corrupt("it is far too large".to_owned())),
-            Ok(_) => {}
-            Err(error) if error.kind() == std::io::ErrorKind::InvalidData => {
-                return Err(corrupt("it is not text".to_owned()));
-            }
-            Err(error) => return Err(FileError::io("read", path)(error)),
-        }
+        let bytes = read_limited(file, MAX_FILE_BYTES).map_err(|error| match error.kind() {
+            io::ErrorKind::FileTooLarge => corrupt("it is far too large".to_owned()),
+            _ => FileError::io("read", path)(error),
+        })?;
+        // Git and editors change line ends and encodings. The checksum covers everything that matters.
+        let text = Zeroizing::new(text::decode(&bytes).map_err(|_| corrupt("it is not text".to_owned()))?);
         let kind: FormatVersion = serde_json::from_str(&text).map_err(|error| corrupt(not_readable(&error)))?;
         if kind.format != FORMAT {
             return Err(corrupt(format!("its format is not \"{FORMAT}\"")));
@@ -377,8 +380,8 @@ impl Envelope {
         if envelope.checksum != envelope.compute_checksum() {
             return Err(corrupt("its checksum does not match".to_owned()));
         }
-        // There is only one way to write a wallet. A changed space or letter case is damage too, although the checksum does not notice it.
-        if *envelope.to_text() != **text {
+        // Otherwise there is only one way to write a wallet. A changed space or letter case is damage too, although the checksum does not notice it.
+        if envelope.to_text().trim_end() != text.trim_end() {
             return Err(corrupt("it is not written as wallets write it".to_owned()));
         }
         if envelope.encryption.as_ref().is_some_and(|encryption| !encryption.cost.is_within_limits()) {

@@ -122,7 +122,7 @@ impl Wallet {
     /// Addresses that were paid: in a block, in the mempool, or by a payment that the wallet remembers.
     fn paid(&self) -> BTreeSet<KeyPath> {
         let mut paid: BTreeSet<KeyPath> = self.ledger.used_addresses().chain(self.waiting.iter().copied()).collect();
-        let outputs = self.file.state().sent.values().flat_map(|sent| &sent.transaction.outputs);
+        let outputs = self.file.state().book.graph.0.values().flat_map(|stored| &stored.transaction.outputs);
         paid.extend(outputs.filter_map(|output| self.addresses.path_of(&output.lock)));
         paid
     }

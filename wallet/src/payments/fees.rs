@@ -6,11 +6,10 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, FeeRate};
 
-use super::lost::descendants;
 use super::plan::{PaymentError, ToBeat};
 use super::{OnlineWallet, Result, Wallet};
-use crate::files::notice;
 use crate::ledger::{OwnedCoin, Snapshot};
+use crate::orders::Fate;
 use crate::sources::{Nodes, NodesError, Parents, Relatives, known};
 
 /// The default number of blocks within which a payment should be confirmed.
@@ -117,7 +116,7 @@ pub fn parse_rate(text: &str) -> Result<FeeRate, RateParseError> {
 pub enum WaitingError {
     #[error("neither the node nor this wallet knows a payment {txid}")]
     Unknown { txid: Txid },
-    #[error("{txid} is gone: {}", by.map_or_else(|| "a reorganisation took its coins".to_owned(), |by| format!("{by} replaced it")))]
+    #[error("{txid} is gone: {}", by.map_or_else(|| "a coin that it spends does not exist now".to_owned(), |by| format!("{by} replaced it")))]
     Ended { txid: Txid, by: Option<Txid> },
     #[error("{txid} is confirmed: it can no longer be changed")]
     Confirmed { txid: Txid },
@@ -147,25 +146,6 @@ pub fn list(payments: &[Txid]) -> String {
     payments.iter().map(Txid::to_string).collect::<Vec<_>>().join(" and ")
 }
 
-/// Warns about payments to others that spend from the payment `replaced`, and returns them: nodes drop them together with it.
-pub fn warn_of_lost_payments(replaced: Txid, wallet: &mut Wallet) -> Result<Vec<Txid>> {
-    let mut lost = Vec::new();
-    for by in descendants(&wallet.file.state().sent, replaced) {
-        let outputs = wallet.file.state().sent[&by].transaction.outputs.clone();
-        let mut pays_others = false;
-        for output in outputs {
-            pays_others |= wallet.path_of(&output.lock)?.is_none();
-        }
-        if pays_others {
-            notice::warning(format_args!(
-                "your payment {by} spends from {replaced} and disappears with it: make it again"
-            ));
-            lost.push(by);
-        }
-    }
-    Ok(lost)
-}
-
 /// A payment that is in no block.
 #[derive(Clone, Debug)]
 pub struct WaitingPayment {
@@ -176,24 +156,30 @@ pub struct WaitingPayment {
 }
 
 impl WaitingPayment {
-    /// Looks for the payment at the node or among the findings of light mode, then in the wallet's own memory.
+    /// Looks for the payment among the orders, then at the node or among the findings of light mode.
     pub fn find(txid: Txid, online: &mut OnlineWallet) -> Result<WaitingPayment> {
         let OnlineWallet { wallet, nodes } = online;
+        let order = wallet.book.order_with(&txid).map(|place| &wallet.book.orders[place]);
+        if let Some((order, transaction)) = order.zip(wallet.book.graph.get(&txid)) {
+            return match wallet.book.review(&wallet.view).fate(txid) {
+                _ if wallet.view.is_confirmed(&txid) => Err(WaitingError::Confirmed { txid }.into()),
+                Fate::Replaced(by) => Err(WaitingError::Ended { txid, by: Some(by) }.into()),
+                Fate::Lost => Err(WaitingError::Ended { txid, by: None }.into()),
+                _ => {
+                    // The node may have an earlier attempt in its place.
+                    let there = order.attempts.iter().rfind(|attempt| wallet.view.has(&attempt.txid));
+                    let there = if wallet.view.has(&txid) { txid } else { there.map_or(txid, |attempt| attempt.txid) };
+                    Ok(WaitingPayment { txid, transaction: transaction.clone(), relatives: nodes.relatives(&there)? })
+                }
+            };
+        }
         let relatives = nodes.relatives(&txid)?;
-        match (known(nodes.raw_transaction(&txid))?, relatives) {
-            (Some(_), None) => Err(WaitingError::Confirmed { txid }.into()),
-            (Some(transaction), relatives) => Ok(WaitingPayment { txid, transaction, relatives }),
-            (None, _) => Self::remembered(txid, wallet),
+        match (known(nodes.raw_transaction(&txid))?, relatives, wallet.file.state().ended.get(&txid)) {
+            (Some(_), None, _) => Err(WaitingError::Confirmed { txid }.into()),
+            (Some(transaction), relatives, _) => Ok(WaitingPayment { txid, transaction, relatives }),
+            (None, _, Some(ended)) => Err(WaitingError::Ended { txid, by: ended.replaced_by }.into()),
+            (None, _, None) => Err(WaitingError::Unknown { txid }.into()),
         }
-    }
-
-    /// A payment that only the wallet knows.
-    fn remembered(txid: Txid, wallet: &Wallet) -> Result<WaitingPayment> {
-        if let Some(ended) = wallet.file.state().ended.get(&txid) {
-            return Err(WaitingError::Ended { txid, by: ended.replaced_by }.into());
-        }
-        let sent = wallet.file.state().sent.get(&txid).ok_or(WaitingError::Unknown { txid })?;
-        Ok(WaitingPayment { txid, transaction: sent.transaction.clone(), relatives: None })
     }
 
     /// The coins that it spends. Fails if some are not the wallet's.

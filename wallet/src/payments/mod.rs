@@ -3,13 +3,16 @@
 
 pub mod addresses;
 pub mod fees;
-mod lost;
+mod incoming;
+mod news;
 mod notes;
 mod outbox;
 pub mod partial;
 mod policies;
+mod receipts;
+mod view;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
@@ -29,12 +32,13 @@ use crate::files::wallet_file::{FileError, WalletFile};
 use crate::files::{network, notice};
 use crate::keys::{Account, Addresses, CoinType, KeyPath, Keychain, KeysError};
 use crate::ledger::{ChangeSet, CoinError, Ledger, OwnedCoin, Rows, Snapshot, Withheld, sum};
-use crate::policies::{PolicyUseError, UnixTime};
+use crate::orders::{Book, OrderError, Terms, View};
+use crate::policies::PolicyUseError;
 use crate::sources::{Nodes, NodesError, Scope, look_at_chain};
 
-pub use lost::Setback;
+pub use news::REPEAT;
 pub use notes::few;
-pub use outbox::{PurposeError, just_signed, order_of};
+pub use outbox::Outgoing;
 pub use policies::{Funds, OwnKey, POLICY_GAP, SpendableCoins, change_policy};
 pub use tally_wallet_core::{plan, selection};
 
@@ -51,12 +55,19 @@ pub struct Wallet {
     cache: Cache,
     /// Addresses in unconfirmed payments, as of the last look.
     waiting: BTreeSet<KeyPath>,
-    /// See [`Snapshot::promised`]. Here also for coins under policies.
-    promised: BTreeMap<OutPoint, Txid>,
+    /// The orders, and what the chain says about them, as of the last look. A command changes the book here, and [`Wallet::store`] writes it.
+    pub book: Book,
+    pub view: View,
+    /// The transactions that the last look has sent again.
+    resent: Vec<Txid>,
     /// The tip at which the wallet last looked for the change of payment channels.
     rests_at: Option<BlockHash>,
     /// Whether a program looks, and no person. Then news waits in the file for its owner.
     pub is_background: bool,
+    /// Whether a look sends again what the node lacks. A dry run and a cancellation must not.
+    pub may_resend: bool,
+    /// What this command is about to pay. Advice to repeat such an order would be out of date when the command ends.
+    pub paying: Option<Terms>,
 }
 
 impl Wallet {
@@ -75,9 +86,13 @@ impl Wallet {
             ledger,
             cache,
             waiting: BTreeSet::new(),
-            promised: BTreeMap::new(),
+            book: Book::default(),
+            view: View::default(),
+            resent: Vec::new(),
             rests_at: None,
             is_background: false,
+            may_resend: true,
+            paying: None,
         };
         // An old copy of the file may be beside a newer cache. Addresses that the cache saw paid must not be given out again.
         let mut used = ChangeSet::default();
@@ -97,8 +112,7 @@ impl Wallet {
 
     /// Asks a node for everything in `scope`, and remembers what is useful the next time. Sends payments again that the node has forgotten.
     pub fn sync(&mut self, nodes: &mut Nodes, scope: Scope) -> Result<Snapshot> {
-        let leaving = self.leaving();
-        let mut snapshot = self.catch_up(nodes, scope, &leaving).inspect_err(|_| self.warn_of_unanswered())?;
+        let mut snapshot = self.catch_up(nodes, scope).inspect_err(|_| self.warn_of_unanswered())?;
         self.tell(&mut snapshot.changes);
         self.file.remember(&snapshot.changes);
         self.try_save_cache(&snapshot);
@@ -114,16 +128,18 @@ impl Wallet {
 
     /// [`Wallet::sync`] for a caller that holds the lock.
     pub fn sync_locked(&mut self, lock: &FileLock, nodes: &mut Nodes, scope: Scope) -> Result<Snapshot> {
-        let mut snapshot = self.catch_up(nodes, scope, &BTreeSet::new()).inspect_err(|_| self.warn_of_unanswered())?;
+        let mut snapshot = self.catch_up(nodes, scope).inspect_err(|_| self.warn_of_unanswered())?;
         self.tell(&mut snapshot.changes);
         self.file.update_locked(lock, &snapshot.changes)?;
         self.save_cache(&snapshot);
         Ok(snapshot)
     }
 
-    fn catch_up(&mut self, nodes: &mut Nodes, scope: Scope, leaving: &BTreeSet<Txid>) -> Result<Snapshot> {
-        // Before any of these payments is forgotten: a pruned node may not know their recipients later.
-        self.file.state().sent.iter().for_each(|(txid, sent)| self.cache.learn(*txid, &sent.transaction));
+    fn catch_up(&mut self, nodes: &mut Nodes, scope: Scope) -> Result<Snapshot> {
+        self.resent.clear();
+        // Before any of these transactions is forgotten: a pruned node may not know their recipients later.
+        let stored = &self.file.state().book.graph.0;
+        stored.iter().for_each(|(txid, stored)| self.cache.learn(*txid, &stored.transaction));
         let before = self.ledger.blocks.last().map(|block| block.height);
         let mut snapshot = self.look_for(self.file.state().rows, nodes, scope)?;
         snapshot.is_behind = before > Some(snapshot.height);
@@ -134,14 +150,12 @@ impl Wallet {
                 snapshot.height
             ));
         }
-        let checked = self.check_payments(nodes, scope, &snapshot, leaving);
-        if checked.is_resent {
-            snapshot =
-                Snapshot { is_behind: snapshot.is_behind, ..self.look_for(self.file.state().rows, nodes, scope)? };
+        if scope != Scope::Addresses {
+            snapshot = self.follow_orders(nodes, snapshot)?;
+            let changes = self.follow_incoming(nodes, &snapshot);
+            snapshot.changes.merge(changes);
+            snapshot.promised = self.book.review(&self.view).reserved();
         }
-        snapshot.changes.merge(checked.changes);
-        self.promised = checked.promised.clone();
-        snapshot.promised = checked.promised;
         self.waiting = snapshot.waiting.iter().flat_map(|record| record.paths.iter().copied()).collect();
         if scope != Scope::Addresses && self.rests_at != Some(snapshot.tip) {
             snapshot.rests = self.find_rests(nodes, &mut snapshot.changes);
@@ -186,9 +200,21 @@ impl Wallet {
         let _ = self.cache.save(&self.file.path, &self.addresses, &mut self.ledger);
     }
 
-    /// When this wallet first paid to a lock. Paying an address again shows everybody that both payments went to the same owner.
-    pub fn paid_before(&self, lock: &LockHash) -> Option<UnixTime> {
-        self.file.state().paid.get(lock).copied()
+    /// Shows the owner what they have not seen yet. If a program looks, the news waits in the file.
+    fn tell(&self, changes: &mut ChangeSet) {
+        if self.is_background {
+            return;
+        }
+        let old = &self.file.state().news;
+        changes.news.retain(|text| !old.contains(text));
+        old.iter().chain(&changes.news).for_each(notice::say);
+        changes.news.clear();
+        changes.seen.extend(old.iter().cloned());
+    }
+
+    /// Whether a block has this transaction, as of the last look.
+    pub fn is_confirmed(&self, txid: &Txid) -> bool {
+        self.view.is_confirmed(txid) || self.ledger.records().any(|record| record.txid == *txid)
     }
 
     pub fn address_at(&mut self, path: KeyPath) -> Result<Address> {
@@ -273,7 +299,10 @@ pub enum WalletError {
     #[error("nothing was sent, because the payment cannot be written down first: {0}")]
     NotWritten(FileError),
     #[error(transparent)]
-    Purpose(#[from] PurposeError),
+    Order(#[from] OrderError),
+    /// The answer about an attempt is missing. The wallet sends it again, which it does not do for other transactions.
+    #[error(transparent)]
+    Unanswered(NodesError),
     #[error(transparent)]
     Keys(#[from] KeysError),
     #[error(transparent)]

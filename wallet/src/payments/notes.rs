@@ -1,45 +1,43 @@
 //! The owner's notes about a payment (labels and frozen coins): they move to the transaction that replaces it, and the history shows them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
-use tally_primitives::units::Height;
 
 use super::Wallet;
-use super::lost::DEEP;
 use crate::files::notice;
 use crate::keys::Keychain;
-use crate::ledger::{ChangeSet, Entry, PaidPurpose, SentTransaction, Snapshot, readable};
-use crate::policies::UnixTime;
+use crate::ledger::{ChangeSet, Entry, Snapshot, readable};
+use crate::orders::Order;
 use crate::sources::{Nodes, known};
 
-/// How long the wallet waits for a replacement of a payment that is gone: nodes keep a payment for two weeks.
-const NOTED_SECONDS: u32 = 14 * 24 * 60 * 60;
-
 impl Wallet {
-    /// Moves the notes of `old` to its replacement. A cancelled payment keeps its label and its purpose.
+    /// Copies the notes of an order's other attempts to this one.
+    pub(super) fn inherit_notes(&self, order: &Order, txid: Txid) -> ChangeSet {
+        let (graph, mut changes) = (&self.book.graph, ChangeSet::default());
+        for other in order.attempts.iter().filter(|attempt| attempt.txid != txid) {
+            if let Some((old, new)) = graph.get(&other.txid).zip(graph.get(&txid)) {
+                changes.merge(self.pass_on_notes(old, new));
+            }
+        }
+        changes
+    }
+
+    /// Copies the notes of `old` to its replacement. A cancellation does not get the payment's label.
     pub(super) fn pass_on_notes(&self, old: &Transaction, new: &Transaction) -> ChangeSet {
         let state = self.file.state();
         let (old_txid, new_txid) = (old.txid(), new.txid());
         let mut changes = ChangeSet::default();
-        let is_change =
-            |lock: &LockHash| self.addresses.path_of(lock).is_some_and(|path| path.keychain == Keychain::Change);
         let locks = |transaction: &Transaction| -> BTreeSet<LockHash> {
-            transaction.outputs.iter().map(|output| output.lock).filter(|lock| !is_change(lock)).collect()
+            transaction.outputs.iter().map(|output| output.lock).filter(|lock| !self.is_change(lock)).collect()
         };
         if let Some(label) = state.transaction_labels.get(&old_txid)
             && !state.transaction_labels.contains_key(&new_txid)
             && !locks(old).is_disjoint(&locks(new))
         {
             changes.merge(ChangeSet::label_transaction(new_txid, Some(label.clone())));
-        }
-        for (purpose, paid) in state.purposes.iter().filter(|(_, paid)| paid.txid == old_txid) {
-            if !locks(old).is_disjoint(&locks(new)) {
-                let paid = PaidPurpose { txid: new_txid, size: new.encoded_size(), ..paid.clone() };
-                changes.purposes.insert(purpose.clone(), Some(paid));
-            }
         }
         let successors = |coin: &OutPoint| -> Vec<OutPoint> {
             let output = usize::try_from(coin.index).ok().and_then(|index| old.outputs.get(index));
@@ -55,55 +53,6 @@ impl Wallet {
             }
         }
         changes
-    }
-
-    /// Remembers a payment that has a label or a frozen coin, so that both can move to its replacement. A confirmed one can be replaced after a
-    /// reorganisation. The next look forgets one that is deep in the chain.
-    pub fn note_payment(&mut self, nodes: &mut Nodes, txid: &Txid) {
-        // The wallet knows the replacements of its own payments.
-        if !self.file.state().sent.contains_key(txid)
-            && let Ok(transaction) = nodes.raw_transaction(txid)
-        {
-            let noted = BTreeMap::from([(*txid, Some(SentTransaction::new(UnixTime::now(), transaction)))]);
-            self.file.remember(&ChangeSet { noted, ..ChangeSet::default() });
-        }
-    }
-
-    /// Payers can replace what they have sent. Then the notes move from the old payment to the new one.
-    pub(super) fn follow_notes(&self, nodes: &mut Nodes, snapshot: &Snapshot, changes: &mut ChangeSet) {
-        let state = self.file.state();
-        let has_note = |txid: &Txid| {
-            state.transaction_labels.contains_key(txid)
-                || state.frozen.iter().chain(state.coin_labels.keys()).any(|coin| coin.txid == *txid)
-        };
-        let recent = self.ledger.since(Height::new(snapshot.height.get().saturating_sub(DEEP - 1)));
-        let recent = snapshot.waiting.iter().chain(recent);
-        for record in recent.filter(|record| !record.is_ours() && has_note(&record.txid)) {
-            if !state.noted.contains_key(&record.txid)
-                && let Ok(transaction) = nodes.raw_transaction(&record.txid)
-            {
-                changes.noted.insert(record.txid, Some(SentTransaction::new(record.time, transaction)));
-            }
-        }
-        let confirmed = self.ledger.heights_of(&state.noted);
-        for (txid, old) in &state.noted {
-            if let Some(height) = confirmed.get(txid) {
-                if height.saturating_add(DEEP) <= snapshot.height {
-                    changes.noted.insert(*txid, None);
-                }
-                continue;
-            }
-            if snapshot.waiting.iter().any(|record| record.txid == *txid) {
-                continue;
-            }
-            if let Some(new) = self.successor_of(nodes, &old.transaction, &snapshot.waiting) {
-                changes.merge(self.pass_on_notes(&old.transaction, &new));
-                changes.noted.insert(*txid, None);
-                changes.noted.insert(new.txid(), Some(SentTransaction::new(old.time, new)));
-            } else if old.time.0.saturating_add(NOTED_SECONDS) < UnixTime::now().0 {
-                changes.noted.insert(*txid, None);
-            }
-        }
     }
 }
 
@@ -131,9 +80,9 @@ impl Wallet {
             if self.cache.details(&entry.txid).is_some() {
                 continue;
             }
-            let state = self.file.state();
-            match state.sent.get(&entry.txid).or_else(|| state.noted.get(&entry.txid)) {
-                Some(kept) => self.cache.learn(entry.txid, &kept.transaction),
+            let noted = || self.file.state().noted.get(&entry.txid).map(|noted| &noted.transaction);
+            match self.book.graph.get(&entry.txid).or_else(noted) {
+                Some(kept) => self.cache.learn(entry.txid, kept),
                 None if entry.ended.is_none() => wanted.push(entry.txid),
                 None => {}
             }

@@ -1,187 +1,312 @@
-//! The one way out of the wallet: every payment of its own leaves through [`OnlineWallet::send_out`], which takes the steps of [`tally_wallet_core::outbox`] with a
-//! file and a node. Also what the owner must hear of it, and payments for a purpose, which are made at most once.
+//! The one way out of the wallet. A new attempt takes three steps: the wallet file gets it, a node gets it, and the file gets the answer.
+//!
+//! The answer may never come: the connection breaks, or the program is killed. So every look at the chain [follows the
+//! orders](Wallet::follow_orders): it sends again what the node lacks, tells the owner what has changed, and forgets what is finished.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::time::Duration;
 
-use tally_primitives::hash::{Txid, sha256};
+use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::Transaction;
-use tally_primitives::units::Height;
-use tally_wallet_core::outbox::{Answer, Outgoing, Written};
 
 use super::{OnlineWallet, Result, Wallet, WalletError};
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::files::{failpoint, notice};
-use crate::ledger::{ChangeSet, Label, PaidPurpose, SentTransaction, Snapshot};
+use crate::ledger::{ChangeSet, Label, OwnedCoin, Snapshot, spends};
+use crate::orders::{Attempt, Fate, OrderError, Place, Repeat, Stage, Status, Terms};
 use crate::policies::UnixTime;
-use crate::sources::NodesError;
+use crate::sources::{Nodes, NodesError, Scope};
+
+/// How long a look waits for another process, if it has something to store. That process may be waiting for its owner's consent.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// An attempt that keeps the rule, but that is not stored yet. Only [`OnlineWallet::send_out`] sends it.
+#[derive(Debug)]
+pub struct Outgoing {
+    txid: Txid,
+    /// The stage that a refusal leaves it in.
+    if_refused: Stage,
+    /// The payments of other orders that it pushes out of the mempool.
+    pub drops: Vec<Txid>,
+    /// What is stored together with it, such as its label.
+    pub notes: ChangeSet,
+}
 
 impl OnlineWallet {
-    /// Writes a payment down, sends it, and notes the answer. Its owners have agreed to its fee, so the node need not suspect a mistake.
-    ///
-    /// After [`NodesError::Unanswered`] the payment may be on its way. It stays in the wallet, which sends it again
-    /// whenever it looks at the chain. After any other error nobody has it.
-    pub fn send_out(&mut self, lock: &FileLock, outgoing: Outgoing) -> Result<()> {
-        failpoint::hit("payment.decided");
-        let written = self.wallet.write_down(lock, outgoing)?;
-        failpoint::hit("payment.written");
-        let sent = self.nodes.submit_at_any_fee(written.transaction());
-        failpoint::hit("payment.sent");
-        let noted = match &sent {
-            Ok(()) => self.wallet.accepted(&written),
-            Err(error) if error.is_unanswered() => ChangeSet::default(),
-            Err(_) => written.note(self.wallet.file.state(), Answer::Refused),
-        };
-        let is_undone = noted.sent.values().any(Option::is_none);
-        if let Err(error) = self.wallet.record(lock, noted)
-            && is_undone
+    /// Adds an attempt to the order at `place`, in memory. `coins` includes those that it spends, as far as they are known.
+    pub fn prepare(
+        &mut self,
+        (snapshot, coins): (&Snapshot, &[OwnedCoin]),
+        place: usize,
+        attempt: Attempt,
+        transaction: Transaction,
+    ) -> Result<Outgoing> {
+        let OnlineWallet { wallet, nodes } = self;
+        let spent: Vec<OwnedCoin> = coins.iter().filter(|coin| spends(&transaction, coin.outpoint)).cloned().collect();
+        wallet.learn_ancestors(nodes, snapshot, &spent);
+        let txid = attempt.txid;
+        let known = wallet.book.orders[place].attempt(&txid).map(|known| known.stage);
+        let if_refused = known.filter(|stage| *stage != Stage::Draft).unwrap_or(Stage::Refused);
+        let mut notes = wallet.given_out_by(&transaction);
+        wallet.book.add(&wallet.view, place, attempt, transaction)?;
+        notes.merge(wallet.inherit_notes(&wallet.book.orders[place], txid));
+        // If a reorganisation replaces the block of any reward, it replaces the newest of them too.
+        let newest = spent.iter().filter(|coin| coin.coinbase).filter_map(|coin| coin.height).max();
+        if let Some(height) = newest.filter(|height| Place::at(Some(*height), snapshot.height) != Place::Final)
+            && let Some(stored) = wallet.book.graph.0.get_mut(&txid)
         {
-            notice::warning(format_args!(
-                "the wallet file still has payment {}, and the next command may send it: {error}",
-                written.transaction().txid()
-            ));
+            stored.reward = nodes.block_hash(height)?.map(|block| (height, block));
         }
-        Ok(sent?)
+        Ok(Outgoing { txid, if_refused, drops: wallet.dropped_by(txid), notes })
     }
-}
 
-/// A payment that was signed just now.
-pub fn just_signed(transaction: &Transaction) -> Outgoing {
-    Outgoing::new(SentTransaction::new(UnixTime::now(), transaction.clone()))
-}
+    /// The same for a transaction that is complete. It joins the order that has it or that it pays, or else begins one with these `terms`.
+    pub fn prepare_signed(
+        &mut self,
+        (snapshot, coins): (&Snapshot, &[OwnedCoin]),
+        transaction: &Transaction,
+        terms: Terms,
+    ) -> Result<Outgoing> {
+        let (txid, wallet) = (transaction.txid(), &mut self.wallet);
+        let place = wallet.book.order_with(&txid).or_else(|| wallet.book.order_for(&wallet.view, transaction));
+        let place = place.unwrap_or_else(|| wallet.book.open(terms, None));
+        let new = Attempt::new(txid, UnixTime::now(), Stage::Unanswered);
+        let attempt = match wallet.book.orders[place].attempt(&txid) {
+            Some(known) => Attempt { stage: new.stage, is_withdrawn: false, ..known.clone() },
+            None => new,
+        };
+        self.prepare((snapshot, coins), place, attempt, transaction.clone())
+    }
 
-pub(super) fn warn_of_doubt(txid: Txid) {
-    notice::warning(format_args!(
-        "your payment {txid} may have been sent: do not pay it again. The wallet sends it again until a node has it"
-    ));
+    /// Sends the payment into a contract. The state file has it too, so the wallet keeps its coins even after a refusal.
+    pub fn send_funding(&mut self, lock: &FileLock, funding: &Transaction) -> Result<()> {
+        let snapshot = self.wallet.sync_locked(lock, &mut self.nodes, Scope::Coins)?;
+        let outgoing = self.prepare_signed((&snapshot, &snapshot.coins), funding, self.wallet.terms_of(funding))?;
+        self.send_out(lock, Outgoing { if_refused: Stage::Unanswered, ..outgoing })
+    }
+
+    /// Stores an attempt, sends it, and stores the answer. The caller has held the lock since its last look.
+    pub fn send_out(&mut self, lock: &FileLock, outgoing: Outgoing) -> Result<()> {
+        let txid = outgoing.txid;
+        failpoint::hit("payment.decided");
+        self.wallet.write_down(lock, &outgoing)?;
+        failpoint::hit("payment.written");
+        let sent = self.submit(txid);
+        failpoint::hit("payment.sent");
+        let wallet = &mut self.wallet;
+        match &sent {
+            Ok(()) => wallet.note_accepted(txid),
+            Err(error) if error.is_unanswered() => {}
+            Err(_) => {
+                wallet.book.attempt_mut(&txid).into_iter().for_each(|attempt| attempt.stage = outgoing.if_refused)
+            }
+        }
+        wallet.book.note_setbacks(&wallet.view);
+        if let Err(error) = wallet.store(lock, &ChangeSet::default())
+            && sent.as_ref().is_err_and(|error| !error.is_unanswered())
+        {
+            notice::warning(format_args!("the next command may send payment {txid} again: {error}"));
+        }
+        sent.map_err(|error| if error.is_unanswered() { WalletError::Unanswered(error) } else { error.into() })
+    }
+
+    /// A node also refuses a transaction that it has just put into a block. So a refusal counts only after another look.
+    fn submit(&mut self, txid: Txid) -> Result<(), NodesError> {
+        let OnlineWallet { wallet, nodes } = self;
+        let Err(error) = wallet.submit(nodes, &txid) else { return Ok(()) };
+        let is_there = !error.is_unreachable() && wallet.look_again(nodes, false).is_ok() && wallet.view.has(&txid);
+        if is_there { Ok(()) } else { Err(error) }
+    }
 }
 
 impl Wallet {
-    /// A payment on its way out that replaces others. The wallet may know them only from the node.
-    pub fn outgoing(&self, payment: SentTransaction, replaced: &[Transaction]) -> Outgoing {
-        let mut notes = ChangeSet::default();
-        for old in replaced.iter().filter(|old| !self.file.state().sent.contains_key(&old.txid())) {
-            notes.merge(ChangeSet::sent(SentTransaction::new(UnixTime::now(), old.clone())));
+    /// The earlier order that a `send` repeats.
+    pub fn repeat(&mut self, terms: &Terms, purpose: Option<&Label>) -> Result<Option<Repeat>> {
+        let archived = purpose.map(|purpose| self.archived_receipts(Some(purpose))).transpose()?.unwrap_or_default();
+        // The look of this very command has sent them again, and the owner may have noticed that they were missing.
+        let mut book = self.book.clone();
+        for order in
+            book.orders.iter_mut().filter(|order| order.payments().any(|paid| self.resent.contains(&paid.txid)))
+        {
+            order.is_in_doubt = true;
         }
-        let replaces = replaced.iter().map(Transaction::txid).collect();
-        Outgoing::new(SentTransaction { replaces, ..payment }).with(notes)
-    }
-
-    /// The next payment uses another change address than this one, whatever the answer is.
-    fn write_down(&mut self, lock: &FileLock, outgoing: Outgoing) -> Result<Written> {
-        let (mut changes, written) = outgoing.write_down(self.file.state());
-        changes.merge(self.given_out_by(written.transaction()));
-        self.file.commit(lock, &changes).map_err(WalletError::NotWritten)?;
-        Ok(written)
-    }
-
-    /// What to remember once a node has the payment: whom it paid, and what it has replaced.
-    pub(super) fn accepted(&self, written: &Written) -> ChangeSet {
-        let (state, transaction) = (self.file.state(), written.transaction());
-        let mut changes = ChangeSet::default();
-        for old in written.payment().replaces.iter().filter_map(|old| state.sent.get(old)) {
-            changes.merge(self.replaced(&old.transaction, transaction));
+        match book.review(&self.view).repeat(terms, purpose, &archived)? {
+            Some(Repeat::Report(receipt)) if receipt.pays_otherwise => {
+                Err(OrderError::PaidOtherwise { txid: receipt.txid }.into())
+            }
+            repeat => Ok(repeat),
         }
-        for output in transaction.outputs.iter().filter(|output| !self.addresses.contains(&output.lock)) {
-            changes.merge(ChangeSet::paid(output.lock, written.payment().time));
+    }
+
+    pub fn terms_of(&self, transaction: &Transaction) -> Terms {
+        Terms::of(transaction, None, |lock| self.is_change(lock), &self.params.address_prefix)
+    }
+
+    /// Whether the coins of a stored transaction belong to this wallet or to its policies. Those of a sweep do not.
+    pub fn can_spend(&self, txid: &Txid) -> bool {
+        let is_own = |lock: LockHash| self.addresses.contains(&lock) || self.file.state().policies.contains_key(&lock);
+        self.book
+            .graph
+            .get(txid)
+            .is_some_and(|paid| paid.inputs.iter().all(|input| is_own(input.witness.policy.hash())))
+    }
+
+    /// The position of the order with this transaction. A transaction that another copy of the wallet has made gets a new order, in memory.
+    pub fn order_with(&mut self, transaction: &Transaction, stage: Stage) -> Result<usize> {
+        let txid = transaction.txid();
+        if let Some(place) = self.book.order_with(&txid) {
+            return Ok(place);
         }
-        self.drop_paid_again(transaction, &mut changes);
-        changes.merge(written.note(state, Answer::Accepted));
-        changes
-    }
-
-    /// Adds changes to the file, and shows the owner the news in them.
-    pub fn record(&mut self, lock: &FileLock, mut changes: ChangeSet) -> Result<()> {
-        self.tell(&mut changes);
-        Ok(self.file.update_locked(lock, &changes)?)
-    }
-
-    /// Shows the owner what they have not seen yet. If a program looks, the news waits in the file.
-    pub(super) fn tell(&self, changes: &mut ChangeSet) {
-        if self.is_background {
-            return;
+        let place = self.book.open(self.terms_of(transaction), None);
+        self.book.add(&self.view, place, Attempt::new(txid, UnixTime::now(), stage), transaction.clone())?;
+        if stage == Stage::Accepted {
+            self.view.places.insert(txid, Place::Mempool);
         }
-        let old = &self.file.state().news;
-        changes.news.retain(|text| !old.contains(text));
-        old.iter().chain(&changes.news).for_each(notice::say);
-        changes.news.clear();
-        changes.seen.extend(old.iter().cloned());
+        Ok(place)
     }
 
-    /// Nobody can say now what became of these payments.
-    pub(super) fn warn_of_unanswered(&self) {
-        self.file.state().unanswered().iter().for_each(|written| warn_of_doubt(written.transaction().txid()));
+    /// The waiting payments to others that are blocked once a node has this transaction. Each order appears once.
+    fn dropped_by(&self, txid: Txid) -> Vec<Txid> {
+        let review = self.book.review(&self.view);
+        let later = review.view_with(txid);
+        let later = self.book.review(&later);
+        let is_other = |lock: LockHash| !self.addresses.contains(&lock);
+        let orders = self.book.orders.iter().filter(|order| {
+            let waits = |attempt: &Attempt| attempt.stage != Stage::Gone && !attempt.is_withdrawn;
+            order.terms.recipients.iter().any(|recipient| is_other(recipient.to))
+                && later.status(order) == Status::Blocked
+                && later
+                    .subject(order)
+                    .is_some_and(|attempt| waits(attempt) && later.fate(attempt.txid) == Fate::Replaced(txid))
+        });
+        orders.filter_map(|order| Some(review.subject(order)?.txid)).collect()
     }
 
-    /// The payments that another process may be sending right now. A look must not send them too: that process may find no node, forget its payment,
-    /// and say that nothing was sent.
-    pub(super) fn leaving(&mut self) -> BTreeSet<Txid> {
-        if self.file.state().unanswered().is_empty() {
-            return BTreeSet::new();
+    /// Stores an attempt. The owner was advised to repeat the orders that it drops.
+    pub fn write_down(&mut self, lock: &FileLock, outgoing: &Outgoing) -> Result<()> {
+        for order in self.book.orders.iter_mut() {
+            order.is_in_doubt |= order.attempts.iter().any(|attempt| outgoing.drops.contains(&attempt.txid));
         }
-        match self.file.try_lock() {
+        self.store(lock, &outgoing.notes).map_err(WalletError::NotWritten)
+    }
+
+    /// The owner knows what the new attempt replaces, so no later look reports it.
+    fn note_accepted(&mut self, txid: Txid) {
+        self.view = self.book.review(&self.view).view_with(txid);
+        let review = self.book.review(&self.view);
+        let is_replaced = |attempt: &&Attempt| {
+            matches!(attempt.stage, Stage::Accepted | Stage::Unanswered)
+                && review.fate(attempt.txid) == Fate::Replaced(txid)
+        };
+        let replaced = self.book.attempts().filter(is_replaced).map(|attempt| (attempt.txid, Stage::Gone));
+        let stages: Vec<(Txid, Stage)> = replaced.chain([(txid, Stage::Accepted)]).collect();
+        self.set_stages(&stages);
+    }
+
+    pub fn set_stages(&mut self, stages: &[(Txid, Stage)]) {
+        for (txid, stage) in stages {
+            self.book.attempt_mut(txid).into_iter().for_each(|attempt| attempt.stage = *stage);
+        }
+    }
+
+    /// Its owner has agreed to the fee, so the node need not suspect a mistake.
+    fn submit(&self, nodes: &mut Nodes, txid: &Txid) -> Result<(), NodesError> {
+        self.book.graph.get(txid).map_or(Ok(()), |transaction| nodes.submit_at_any_fee(transaction))
+    }
+
+    fn look_again(&mut self, nodes: &mut Nodes, is_behind: bool) -> Result<Snapshot> {
+        let snapshot = Snapshot { is_behind, ..self.look_for(self.file.state().rows, nodes, Scope::Coins)? };
+        self.observe(nodes, &snapshot)?;
+        Ok(snapshot)
+    }
+
+    /// Sends again what the node lacks, tells the owner the news, and forgets what is finished. Returns the snapshot after that.
+    pub(super) fn follow_orders(&mut self, nodes: &mut Nodes, mut snapshot: Snapshot) -> Result<Snapshot> {
+        self.observe(nodes, &snapshot)?;
+        if !self.has_work(&snapshot) {
+            return Ok(snapshot);
+        }
+        let known = self.file.state().book.clone();
+        let lock = match self.file.lock_within(if self.is_background { Duration::ZERO } else { PATIENCE }) {
+            // That process may be sending or cancelling the very payment that seems unsent.
             Err(FileError::Locked { .. }) => {
-                self.file.state().unanswered().iter().map(|written| written.transaction().txid()).collect()
+                self.warn_of_unanswered();
+                return Ok(snapshot);
             }
-            _lock => {
-                // That process may have noted its answer since the file was opened.
-                let _ = self.file.refresh();
-                BTreeSet::new()
+            // Without a lock nothing is stored, and the next look finds the same again.
+            lock => lock.ok(),
+        };
+        if self.file.refresh().is_ok() && self.file.state().book != known {
+            snapshot = self.look_again(nodes, snapshot.is_behind)?;
+        }
+        let refusals = if self.may_resend { self.resend(nodes) } else { BTreeMap::new() };
+        if !self.resent.is_empty() {
+            snapshot = self.look_again(nodes, snapshot.is_behind)?;
+            // A peer need not announce what it has just accepted.
+            for txid in self.resent.clone() {
+                self.view = self.book.review(&self.view).view_with(txid);
             }
         }
+        self.warn_of_unsent(&snapshot, &refusals);
+        let changes = self.conclude(&snapshot);
+        if lock.is_none_or(|lock| self.store(&lock, &changes).is_err()) {
+            self.file.remember(&changes);
+        }
+        Ok(snapshot)
     }
 
-    /// Whether no node has said that it has a payment.
-    pub fn doubt_about(&self, txid: Txid) -> Option<WalletError> {
-        let sent = self.file.state().sent.get(&txid).filter(|sent| sent.is_unanswered);
-        sent.map(|_| NodesError::Unanswered { txid, reasons: vec!["no node accepts it now".to_owned()] }.into())
+    fn has_work(&self, snapshot: &Snapshot) -> bool {
+        let mut book = self.book.clone();
+        if !snapshot.is_behind {
+            book.note_setbacks(&self.view);
+        }
+        if self.is_heard(snapshot) {
+            book.tidy(&self.view);
+        }
+        book != self.file.state().book
+            || self.is_heard(snapshot) && !self.news().is_empty()
+            || self.may_resend && !self.book.review(&self.view).unsent().is_empty()
     }
 
-    /// The payment that was made for a purpose. `order` says who is to get how much.
-    pub fn paid_for(
-        &self,
-        snapshot: &Snapshot,
-        purpose: &Label,
-        order: &str,
-    ) -> Result<Option<PaidPurpose>, PurposeError> {
-        let state = self.file.state();
-        let Some(paid) = state.purposes.get(purpose) else { return Ok(None) };
-        let (purpose, txid) = (purpose.clone(), paid.txid);
-        match state.ended.get(&txid) {
-            _ if paid.order != order => Err(PurposeError::Different { purpose, txid }),
-            Some(ended) => {
-                Err(PurposeError::Ended { purpose, txid, by: ended.replaced_by, is_dropped: ended.is_dropped })
-            }
-            None => {
-                // A replacement has another fee.
-                let mut known = snapshot.waiting.iter().chain(self.ledger.since(Height::GENESIS));
-                let fee = known.find(|record| record.txid == txid).map_or(paid.fee, |record| record.fee);
-                Ok(Some(PaidPurpose { fee, ..paid.clone() }))
+    /// Whether the owner hears the news of this look. Otherwise the news waits, and so do finished orders.
+    fn is_heard(&self, snapshot: &Snapshot) -> bool {
+        !self.is_background && !snapshot.is_behind
+    }
+
+    /// Returns why nodes have not accepted some of the transactions.
+    fn resend(&mut self, nodes: &mut Nodes) -> BTreeMap<Txid, NodesError> {
+        let mut refusals = BTreeMap::new();
+        for txid in self.book.review(&self.view).unsent() {
+            match self.submit(nodes, &txid) {
+                Ok(()) => self.resent.push(txid),
+                Err(error) => drop(refusals.insert(txid, error)),
             }
         }
+        refusals
     }
-}
 
-/// A short text for the recipients of a payment and their amounts, in any order.
-pub fn order_of(recipients: impl Iterator<Item = String>) -> String {
-    let mut recipients: Vec<String> = recipients.collect();
-    recipients.sort_unstable();
-    hex::encode(sha256(recipients.join("\n").as_bytes()))
-}
-
-/// Why nothing is paid for a purpose.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum PurposeError {
-    #[error("'{purpose}' was paid in {txid}, to other recipients or with another amount: nothing was sent")]
-    Different { purpose: Label, txid: Txid },
-    #[error("the payment {txid} for '{purpose}' {}: nothing was sent", fate(*by, *is_dropped))]
-    Ended { purpose: Label, txid: Txid, by: Option<Txid>, is_dropped: bool },
-}
-
-fn fate(by: Option<Txid>, is_dropped: bool) -> String {
-    match by {
-        Some(by) => format!("was replaced by {by}"),
-        None if is_dropped => "was cancelled".to_owned(),
-        None => "is lost, but is sent again if its coins come back".to_owned(),
+    /// Tells the news and tidies the book. Returns what else must be stored with it.
+    fn conclude(&mut self, snapshot: &Snapshot) -> ChangeSet {
+        if !snapshot.is_behind {
+            self.book.note_setbacks(&self.view);
+        }
+        if !self.is_heard(snapshot) {
+            return ChangeSet::default();
+        }
+        let mut changes = self.tell_news();
+        let review = self.book.review(&self.view);
+        for order in self.book.orders.iter().filter(|order| review.is_finished(order)) {
+            for attempt in
+                order.attempts.iter().filter(|attempt| matches!(attempt.stage, Stage::Accepted | Stage::Gone))
+            {
+                changes.ended.insert(attempt.txid, self.ended(&review, attempt));
+                for lock in self.payees(&attempt.txid).into_keys() {
+                    changes.merge(ChangeSet::paid(lock, attempt.time));
+                }
+            }
+        }
+        self.book.tidy(&self.view);
+        changes
     }
 }

@@ -185,24 +185,25 @@ impl Wallet {
         Ok((answer.height, coins.map(|utxo| OwnedCoin::from_utxo(utxo, path)).collect()))
     }
 
-    /// The coins of a policy that only the policy itself may keep from being spent. Coins of a payment that will be `replaced` count as unspent.
+    /// The coins of a policy that only the policy itself may keep from being spent. Coins of transactions that will be `replaced` count as unspent.
     pub fn available_policy_coins(
         &self,
         nodes: &mut Nodes,
         policy: &SpendingPolicy,
-        replaced: Option<Txid>,
+        replaced: &[Txid],
     ) -> Result<Funds> {
         let (height, found) = self.policy_coins(nodes, std::slice::from_ref(policy))?;
         let frozen = &self.file.state().frozen;
         // A payment that no node accepts now keeps its coins, unless it is the one that will be replaced.
-        let is_promised = |outpoint: &OutPoint| self.promised.get(outpoint).is_some_and(|by| replaced != Some(*by));
+        let reserved = self.book.review(&self.view).reserved();
+        let is_promised = |outpoint: &OutPoint| reserved.get(outpoint).is_some_and(|by| !replaced.contains(by));
         let (mut coins, mut withheld, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
         for coin in found {
             match coin.status(height, self.params.coinbase_maturity) {
                 CoinStatus::Confirmed if is_promised(&coin.outpoint) => {}
                 CoinStatus::Confirmed if frozen.contains(&coin.outpoint) => withheld.push(coin),
                 CoinStatus::Confirmed => coins.push(coin),
-                CoinStatus::Spent { by } if replaced == Some(by) && coin.height.is_some() => coins.push(coin),
+                CoinStatus::Spent { by } if replaced.contains(&by) && coin.height.is_some() => coins.push(coin),
                 CoinStatus::Spent { .. } => {}
                 CoinStatus::Pending | CoinStatus::Immature { .. } => waiting.push(coin),
             }
@@ -278,11 +279,11 @@ impl Wallet {
         }
     }
 
-    /// The coins of the policy `name` that this wallet can spend alone in the next block. Coins of a payment that will be `replaced` count as
+    /// The coins of the policy `name` that this wallet can spend alone in the next block. Coins of transactions that will be `replaced` count as
     /// unspent. Others may have to sign a replacement too, as they did with the payment.
     ///
     /// Fails if others must sign a new payment, or if all coins are still locked.
-    pub fn spendable_under(&mut self, nodes: &mut Nodes, name: &str, replaced: Option<Txid>) -> Result<SpendableCoins> {
+    pub fn spendable_under(&mut self, nodes: &mut Nodes, name: &str, replaced: &[Txid]) -> Result<SpendableCoins> {
         let unknown = || PolicyUseError::Unknown { name: name.to_owned() };
         let known = self.policy_named(name).ok_or_else(unknown)?.clone();
         let own = self.own_keys(&keys_of(&known.policy).into_iter().collect())?;
@@ -299,7 +300,7 @@ impl Wallet {
             let missing = others.iter().map(|way| Condition::list(&needs_others(way), &known.names));
             missing.collect::<Vec<_>>().join("; or ")
         });
-        if let Some(missing) = missing.clone().filter(|_| replaced.is_none()) {
+        if let Some(missing) = missing.clone().filter(|_| replaced.is_empty()) {
             return Err(PolicyUseError::NotAlone { name: name.to_owned(), missing }.into());
         }
         let ways = if missing.is_none() { alone } else { others };

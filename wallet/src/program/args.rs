@@ -11,7 +11,7 @@ use tally_process::proxy::ProxyAddress;
 use tally_wire::peer_address::PeerAddress;
 
 use super::commands::{
-    addresses, channel, coins, create, history, messages, partial, policy, replacing, send, swap, sweep,
+    addresses, channel, coins, create, history, messages, orders, partial, policy, replacing, send, swap, sweep,
 };
 use crate::ledger::GAP_LIMIT;
 use crate::payments::fees::{DEFAULT_BLOCKS, FeeChoice, parse_rate};
@@ -35,8 +35,8 @@ Examples:
   wallet send ttally1… 12.5
   wallet --wallet alice.wallet --rpc http://127.0.0.1:19741 --cookie node/.cookie history
 
-Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not enough funds, 4 refused by the node, 5 no node reachable (if it says that a
-payment may have been sent, do not repeat it).";
+Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not enough funds, 4 refused by the node, 5 no node reachable (a payment may have
+been sent: repeating its `wallet send` is safe).";
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Options of every command")]
@@ -106,6 +106,8 @@ pub enum Command {
     Balance,
     /// Pay one recipient or several
     Send(send::Send),
+    /// List what you have asked the wallet to pay, with the status of each order; sends nothing
+    Orders(orders::OrdersArgs),
     /// Raise the fee of an unconfirmed payment by replacing it
     Bump(replacing::Bump),
     /// Speed up an unconfirmed payment, yours or one to you, by spending from it with a higher fee

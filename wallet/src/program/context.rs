@@ -20,7 +20,7 @@ use tally_rpc::node_file::NodeFile;
 use tally_wire::peer_address::PeerAddress;
 
 use super::ProgramError;
-use super::args::Global;
+use super::args::{Consent, Global};
 use super::formats::{self, first_line};
 use super::prompt::PassphraseSource;
 use crate::files::network;
@@ -148,6 +148,13 @@ impl Context {
     /// Opens the wallet together with its nodes. Connects to none of them yet.
     pub fn online(&self) -> Result<OnlineWallet, ProgramError> {
         self.with_nodes(self.open()?)
+    }
+
+    /// The same for a command that pays. A dry run sends nothing, not even what the node has forgotten.
+    pub fn paying(&self, consent: Consent) -> Result<OnlineWallet, ProgramError> {
+        let mut online = self.online()?;
+        online.wallet.may_resend = !consent.dry_run;
+        Ok(online)
     }
 
     pub fn with_nodes(&self, mut wallet: Wallet) -> Result<OnlineWallet, ProgramError> {

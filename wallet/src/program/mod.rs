@@ -9,6 +9,7 @@ pub mod commands;
 mod context;
 pub mod formats;
 pub mod prompt;
+mod spreadsheet;
 
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -32,6 +33,7 @@ use crate::files::state_file;
 use crate::files::wallet_file::{self, FileError};
 use crate::keys::messages::MessageError;
 use crate::keys::{AccountKeyError, KeysError, WordsError};
+use crate::orders::{OrderError, Status};
 use crate::payments::WalletError;
 use crate::payments::addresses::UriError;
 use crate::payments::fees::WaitingError;
@@ -58,10 +60,11 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     };
     let named = context::wallet_named(&arguments.global).map(shell::word);
     match commands::run(arguments) {
-        Ok(printed) => match (print_result(&printed), &printed.doubt) {
-            (_, Some(doubt)) => fail(doubt, named.as_deref()),
-            (code, None) => code,
-        },
+        Ok(mut printed) => {
+            let code = print_result(&printed);
+            printed.note_printed();
+            printed.doubt.as_ref().map_or(code, |doubt| fail(doubt, named.as_deref()))
+        }
         Err(error) => fail(&error, named.as_deref()),
     }
 }
@@ -138,6 +141,9 @@ pub type Result<T, E = ProgramError> = core::result::Result<T, E>;
 pub enum ProgramError {
     #[error(transparent)]
     Wallet(WalletError),
+    /// The answer to a `send` is missing.
+    #[error(transparent)]
+    Repeatable(NodesError),
     #[error(transparent)]
     Context(#[from] ContextError),
     #[error(transparent)]
@@ -188,7 +194,9 @@ impl ProgramError {
     pub fn exit_code(&self) -> Code {
         match self {
             ProgramError::Wallet(error) => exit_code_of(error),
+            ProgramError::Repeatable(_) => Code::Unreachable,
             ProgramError::Context(_)
+            | ProgramError::Config(ConfigError::Invalid { .. } | ConfigError::Unreadable { .. })
             | ProgramError::Address(_)
             | ProgramError::AccountKey(_)
             | ProgramError::NotOurs { .. }
@@ -214,6 +222,10 @@ impl ProgramError {
     pub fn hint(&self) -> Option<&'static str> {
         Some(match self {
             ProgramError::Wallet(error) => return hint_for(error),
+            ProgramError::Repeatable(_) => {
+                "repeat this command, which cannot pay twice, and never pay in another way. Any other command sends the payment again too. \
+                 `wallet orders` shows it, and `wallet cancel TXID` takes it back"
+            }
             ProgramError::Config(ConfigError::Invalid { .. }) => {
                 "write texts in quotation marks, such as network = 'testnet'; for each node a line [[rpc]] comes before \
                  its url = '127.0.0.1:19741' and cookie = 'FILE'"
@@ -253,10 +265,13 @@ fn exit_code_of(error: &WalletError) -> Code {
         | WalletError::Payment(
             PaymentError::Dust { .. } | PaymentError::MemoTooLong { .. } | PaymentError::SeveralMax,
         )
-        | WalletError::Network(NetworkError::Unknown { .. })
+        | WalletError::Network(
+            NetworkError::Unknown { .. } | NetworkError::Invalid { .. } | NetworkError::Unreadable { .. },
+        )
         | WalletError::Nodes(NodesError::Light(LightError::NeedsNode)) => Code::Usage,
         WalletError::Waiting(WaitingError::NotEnough(_)) => Code::NotEnoughFunds,
-        WalletError::Purpose(_) => Code::Refused,
+        WalletError::Order(OrderError::Different { .. } | OrderError::Ended { .. }) => Code::Refused,
+        WalletError::Unanswered(_) => Code::Unreachable,
         error if error.lacks_funds() => Code::NotEnoughFunds,
         WalletError::Nodes(error) if error.is_unreachable() => Code::Unreachable,
         WalletError::Nodes(
@@ -274,7 +289,10 @@ fn hint_for(error: &WalletError) -> Option<&'static str> {
     }
     Some(match error {
         WalletError::File(error) | WalletError::NotWritten(error) => return for_file(error),
-        WalletError::Purpose(_) => "if this is another payment, give it another --purpose",
+        WalletError::Order(error) => for_order(error),
+        WalletError::Unanswered(_) => {
+            "do not pay again: the wallet sends this payment again until a node has it. `wallet orders` shows it, and `wallet cancel TXID` takes it back"
+        }
         WalletError::Nodes(error) => return for_nodes(error),
         WalletError::Waiting(error) => return for_waiting(error),
         WalletError::Keys(KeysError::WatchOnly) | WalletError::Payment(PaymentError::Keys(KeysError::WatchOnly)) => {
@@ -299,6 +317,27 @@ fn hint_for(error: &WalletError) -> Option<&'static str> {
         }
         _ => return None,
     })
+}
+
+fn for_order(error: &OrderError) -> &'static str {
+    match error {
+        OrderError::Different { .. } => "if this is another payment, give it another --purpose",
+        OrderError::Ended { status: Status::Cancelled, .. } => "to pay after all, use another --purpose",
+        OrderError::Ended { status: Status::Cancelling, .. } => {
+            "once `wallet orders` calls it cancelled, you can pay with another --purpose"
+        }
+        OrderError::Ended { .. } => {
+            "`wallet history` shows what was paid; if the recipient has got nothing, use another --purpose"
+        }
+        OrderError::PaidOtherwise { .. } => {
+            "`wallet transaction TXID` shows who gets how much; pay the rest with another --purpose, or with --again"
+        }
+        OrderError::MayConfirm { .. } => {
+            "repeat this command after more blocks, without --coins. If you want a second payment and accept that both may confirm, use --again or \
+             another --purpose"
+        }
+        OrderError::Taken { .. } => "choose another --fee-rate, so that the two transactions differ",
+    }
 }
 
 fn for_selection(error: &SelectionError) -> &'static str {
@@ -326,6 +365,9 @@ fn for_file(error: &FileError) -> Option<&'static str> {
         FileError::WrongPassphrase { .. } => {
             "capitals and spaces count; without the passphrase only the words help: `wallet restore`"
         }
+        FileError::ReceiptsMissing { .. } => {
+            "restore it from the same backup as the wallet file; payments without --purpose still work"
+        }
         FileError::Locked { .. } => "wait until that process ends, and try again",
         FileError::Io { action: "lock", .. } => "some drives have no file locks: keep the wallet on another one",
         FileError::Resealed { .. } => "try again with the new passphrase",
@@ -336,7 +378,7 @@ fn for_file(error: &FileError) -> Option<&'static str> {
 fn for_nodes(error: &NodesError) -> Option<&'static str> {
     Some(match error {
         NodesError::Unanswered { .. } => {
-            "do not pay again: the wallet sends this payment again until a node has it. `wallet history` shows it, and `wallet cancel TXID` takes it back"
+            "repeat this command now: the wallet does not send this transaction again by itself, and a time lock does not wait"
         }
         NodesError::Unreachable { is_testnet: true, .. } => "start it again with `testnet up --dir` and that directory",
         NodesError::Unreachable { .. } => "start a node, or name one with --rpc URL --cookie FILE",
@@ -365,7 +407,9 @@ fn for_waiting(error: &WaitingError) -> Option<&'static str> {
     Some(match error {
         WaitingError::NotOurs { .. } => "if it pays this wallet, `wallet speed-up` can speed it up",
         WaitingError::NothingForUs { .. } => "if this wallet made the payment, `wallet bump` can replace it",
-        WaitingError::Ended { by: None, .. } => "`wallet cancel TXID` drops it for good: it is never sent again",
+        WaitingError::Ended { .. } => {
+            "`wallet orders` shows the status of its order; if that is blocked or failed, repeat its `wallet send`"
+        }
         WaitingError::SpentBy { .. } => "bump or speed up that one",
         WaitingError::FastEnough { .. } | WaitingError::TooLow { .. } => "name a higher rate with --fee-rate",
         WaitingError::NotEnough(_) => "`--from-payment` takes the higher fee from what the recipient gets",

@@ -199,7 +199,7 @@ fn files_without_end_are_refused() {
         }
     }
     fs::rename(home.path("film"), home.path("w.toml")).unwrap();
-    home.run(&["--wallet", "w", "balance"]).fails_with(1, "w.toml: it has more than 1048576 bytes");
+    home.run(&["--wallet", "w", "balance"]).fails_with(2, "w.toml: it has more than 1048576 bytes");
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn a_mistake_in_a_long_line_is_one_short_line() {
             let clean = fs::read(home.path(name)).unwrap();
             fs::write(home.path(name), text).unwrap();
             let refused = home.run(&["--wallet", "w", "balance"]);
-            refused.fails_with(1, name);
+            refused.fails_with(2, name);
             assert!(refused.stderr.len() < 4_000, "{refused:?}");
             fs::write(home.path(name), clean).unwrap();
         }

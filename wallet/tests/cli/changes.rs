@@ -35,7 +35,10 @@ fn a_bump_changes_only_the_fee() {
     assert_eq!((&planned["fee"], &planned["replaces"]), (&json!(2 * 264), &sent["txid"]));
     assert_eq!(waiting(&node), [txid(&sent)]);
     let bumped = run(&home, "alice", &["bump", txid(&sent), "--fee-rate", "7", "--yes"]);
-    assert_eq!(bumped, json!({"txid": bumped["txid"], "fee": 7 * 264, "size": 264, "replaces": sent["txid"]}));
+    assert_eq!(
+        bumped,
+        json!({"txid": bumped["txid"], "fee": 7 * 264, "size": 264, "replaces": sent["txid"], "status": "pending"})
+    );
     assert_eq!(waiting(&node), [txid(&bumped)]);
     assert_eq!(node.ledger().mempool.values().next().unwrap().memo, b"rent");
     assert_eq!(run(&home, "bob", &["balance"])["pending"], TALLY);
@@ -169,7 +172,6 @@ fn payments_lost_with_a_replaced_one_are_named() {
         assert!(outcome.stderr.starts_with(&warning) && !outcome.stderr.contains(txid(&third)), "{outcome:?}");
         assert_eq!(outcome.json()["drops"], serde_json::json!([txid(&second)]));
         assert_eq!(waiting(&node), [txid(&outcome.json())]);
-        // If the first payment is confirmed after all, the second one must not be sent again.
         node.ledger().calls.clear();
         assert_eq!(home.run(&["--wallet", "alice", "balance"]).stderr, "");
         assert!(!node.ledger().calls.iter().any(|method| method == "sendrawtransaction"));

@@ -35,7 +35,7 @@ fn another_copy_that_cancels_a_payment_is_reported() {
     (0..5).for_each(|_| node.mine());
     let told = run(&home, "alice", &["balance"]).stderr;
     let warning = format!(
-        "warning: your payment {sent} has lost its coins to another transaction, {cancelled}: 6.00000000 TALLY"
+        "warning: your payment {sent} has lost its coins to another transaction, {cancelled}. 6.00000000 TALLY have not arrived"
     );
     assert!(told.starts_with(&warning), "{told}");
     assert_eq!(run(&home, "alice", &["balance"]).stderr, "", "once is enough");
@@ -44,8 +44,8 @@ fn another_copy_that_cancels_a_payment_is_reported() {
         assert_eq!(entry["ended"], json!({"reason": "replaced", "by": cancelled, "net": -600_000_000}));
         assert_eq!((&entry["net"], &entry["height"]), (&json!(0), &Value::Null));
     }
-    let gone = home.run(&["--wallet", "alice", "transaction", &sent]);
-    gone.fails_with(1, &format!("{sent} is gone: {cancelled} replaced it"));
+    let shown = run(&home, "alice", &["transaction", &sent]).json();
+    assert_eq!((&shown["ended"]["by"], &shown["status"]), (&json!(cancelled), &json!("blocked")));
 }
 
 #[test]
@@ -60,14 +60,18 @@ fn a_payment_whose_parent_is_lost_is_reported() {
     node.forget();
     node.ledger().coins.retain(|coin| coin.outpoint != parent);
     let told = run(&home, "alice", &["balance"]).stderr;
-    for whose in [format!("your payment {sent}"), format!("the payment {} of 10.00000000 TALLY", parent.txid)] {
-        assert!(told.contains(&format!("warning: {whose} is lost: a reorganisation")), "{told}");
+    for whose in [
+        format!("your payment {sent} is lost: a coin"),
+        format!("the payment {} of 10.00000000 TALLY is lost: a reorganisation", parent.txid),
+    ] {
+        assert!(told.contains(&format!("warning: {whose}")), "{told}");
     }
     assert_eq!(entry(&home, "alice", &sent)["ended"], json!({"reason": "lost", "net": -600_000_000}));
     let received = entry(&home, "alice", &parent.txid.to_string());
     assert_eq!(received["ended"], json!({"reason": "lost", "net": 10 * TALLY}));
     assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
-    home.run(&["--wallet", "alice", "transaction", &sent]).fails_with(1, "a reorganisation took its coins");
+    let shown = home.run(&["--wallet", "alice", "transaction", &sent]).stdout;
+    assert!(shown.contains("none: -6.00000000 lost with a coin that it spent") && shown.contains(&bob), "{shown}");
 }
 
 #[test]
@@ -112,10 +116,10 @@ fn a_speed_up_of_a_replaced_payment_is_no_loss() {
     node.pay(&alice, 10 * TALLY, Some(40), false);
     let sent = txid(&run(&home, "alice", &["send", &bob, "6", "--yes"]));
     let child = txid(&run(&home, "bob", &["speed-up", &sent, "--fee-rate", "8", "--yes"]));
-    run(&home, "alice", &["bump", &sent, "--yes"]).json();
+    let bumped = txid(&run(&home, "alice", &["bump", &sent, "--yes"]));
     let told = run(&home, "bob", &["balance"]);
     let note = format!(
-        "note: your payment {child} to yourself is gone: the payment that it spends was replaced or dropped; look at `wallet balance`\n"
+        "note: your payment {child} to yourself has lost its coins to another transaction, {bumped}; look at `wallet balance`\n"
     );
     assert_eq!((&told.json()["pending"], &told.stderr), (&json!(6 * TALLY), &note));
     assert_eq!(run(&home, "bob", &["balance"]).stderr, "", "once is enough");

@@ -89,11 +89,8 @@ fn a_payment_without_coins_is_reported_once() {
     for txid in [&second, &third] {
         assert!(warnings.contains(&format!("your payment {txid} has lost its coins")), "{warnings}");
     }
-    // Each is still known, or it would be reported like a stranger's payment.
-    for txid in [&second, &third] {
-        let outcome = home.run(&["--wallet", "alice", "cancel", txid, "--yes"]);
-        assert!(outcome.code == 1 && !outcome.stderr.contains("neither the node nor this wallet"), "{outcome:?}");
-    }
+    home.run(&["--wallet", "alice", "cancel", &second, "--yes"]).fails_with(1, &format!("{first} is confirmed"));
+    assert_eq!(run(&["cancel", &third, "--yes"]), json!({"lost": third, "dropped": true, "status": "cancelling"}));
     let file = || std::fs::metadata(home.path("alice")).unwrap().len();
     let with_payments = file();
     // Another branch could reverse the result, so both payments are kept until the confirmed one is deep in the chain.

@@ -4,9 +4,11 @@ use std::fs;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use tally_primitives::hash::sha256;
 use tally_primitives::params::Params;
 use tally_rpc::error::{FORBIDDEN, RpcError};
 use tally_wallet::files::replace::FileLock;
+use tally_wallet::files::wallet_file::Closed;
 
 use super::node::MockNode;
 use super::run::{Home, Outcome, two_wallets};
@@ -31,7 +33,7 @@ fn unanswered(outcome: &Outcome) -> String {
     let txid = sent["txid"].as_str().unwrap().to_owned();
     assert_eq!((outcome.code, &sent["answer"]), (5, &json!("unknown")), "{outcome:?}");
     assert!(outcome.stderr.contains(&format!("payment {txid} may have been sent")), "{outcome:?}");
-    assert!(outcome.stderr.contains("do not pay again"), "{outcome:?}");
+    assert!(outcome.stderr.contains("repeat this command, which cannot pay twice"), "{outcome:?}");
     txid
 }
 
@@ -101,8 +103,8 @@ fn a_look_leaves_a_payment_to_its_sender() {
     assert_eq!((&balance.json()["spendable"], node.ledger().mempool.len()), (&json!(0), 0));
     drop(lock);
     // Another thread of the tests may have started a process, which shares the lock for a moment.
-    assert_eq!(alice(&home, &["send", &bob, "1", "--dry-run"]).code, 0);
-    assert_eq!(node.ledger().mempool.len(), 1);
+    assert_eq!(alice(&home, &["send", &bob, "1", "--yes"]).code, 0);
+    assert_eq!(node.ledger().mempool.len(), 2);
 }
 
 #[test]
@@ -112,7 +114,10 @@ fn a_replacement_without_an_answer_names_the_old_payment() {
     let old = alice(&home, &["send", &bob, "4", "--yes", "--json"]).json()["txid"].as_str().unwrap().to_owned();
     assert!(home.run_killed_at("payment.written", &["--wallet", "alice", "cancel", &old, "--yes"]));
     let told = alice(&home, &["balance"]).stderr;
-    assert!(told.contains(&format!("It replaces {old}")), "{told}");
+    assert!(
+        told.contains(&format!("your payment {old} has lost its coins")) && told.contains("You have cancelled it"),
+        "{told}"
+    );
 }
 
 #[test]
@@ -147,8 +152,13 @@ fn a_refusal_after_a_lost_answer_is_no_refusal() {
     let txid = unanswered(&alice(&home, &["send", &bob, "4", "--yes", "--json"]));
     node.ledger().hangs_up = None;
     assert!(node.ledger().mempool.keys().any(|known| known.to_string() == txid));
-    alice(&home, &["send", &bob, "4", "--yes"]);
-    assert_eq!(node.ledger().mempool.len(), 2, "a second payment is made on purpose, and spends another coin");
+    assert_eq!(alice(&home, &["send", &bob, "4", "--again", "--yes", "--json"]).json().get("repeated"), None);
+    assert_eq!(
+        alice(&home, &["send", &bob, "4", "--yes", "--json"]).json()["txid"],
+        txid,
+        "the first is still in doubt"
+    );
+    assert_eq!(node.ledger().mempool.len(), 2);
 }
 
 #[test]
@@ -206,29 +216,21 @@ fn nothing_leaves_that_cannot_be_written_down() {
     assert_eq!(node.ledger().mempool.len(), 0);
 }
 
-/// A reorganisation removes a payment to three people, and its owner pays one of them again.
+/// A reorganisation removes the coin of a payment. Other coins could pay twice until that is final.
 #[test]
-fn a_payroll_that_is_paid_in_part_names_the_rest() {
-    let (home, node, address, bob) = two_wallets("payroll");
-    let (carol, dave) = (home.create("carol", &node), home.create("dave", &node));
+fn a_lost_coin_keeps_other_coins_from_paying() {
+    let (home, node, address, bob) = two_wallets("lost coin");
     let lost = node.pay(&address, 20 * TALLY, Some(95), false);
     node.pay(&address, 20 * TALLY, Some(40), false);
-    let coin = lost.to_string();
-    let payroll = ["send", &bob, "5", &carol, "6", &dave, "7", "--coins", &coin, "--yes", "--json"];
-    let payroll = alice(&home, &payroll).json()["txid"].as_str().unwrap().to_owned();
-    // On the new branch the coin does not exist.
+    let sent = alice(&home, &["send", &bob, "5", "--coins", &lost.to_string(), "--yes", "--json"]).json();
+    let txid = sent["txid"].as_str().unwrap();
     node.forget();
     node.ledger().coins.retain(|coin| coin.outpoint != lost);
     node.ledger().fork = (90, 7);
     let told = alice(&home, &["balance"]).stderr;
-    assert!(told.contains(&format!("your payment {payroll} is lost")) && told.contains("18.00000000"), "{told}");
-    let again = alice(&home, &["send", &bob, "5", "--yes"]);
-    let warning =
-        format!("takes the place of your lost payment {payroll}, which is not sent again: 13.00000000 TALLY of it");
-    assert!(again.stderr.contains(&warning), "{again:?}");
-    for rest in [format!("{carol} 6.00000000"), format!("{dave} 7.00000000")] {
-        assert!(again.stderr.contains(&rest), "{again:?}");
-    }
+    assert!(told.contains("5.00000000 TALLY have not arrived, and it may still confirm. To pay, repeat"), "{told}");
+    alice(&home, &["send", &bob, "5", "--yes"]).fails_with(1, &format!("{txid} may still confirm"));
+    assert_eq!(alice(&home, &["send", &bob, "5", "--again", "--yes"]).code, 0);
 }
 
 #[test]
@@ -264,7 +266,7 @@ fn a_warning_waits_until_a_person_looks() {
     node.mine();
     let background = alice(&home, &["--background", "balance"]);
     assert_eq!((background.code, background.stderr.as_str()), (0, ""), "{background:?}");
-    assert!(alice(&home, &["balance"]).stderr.contains("4.00000000 TALLY will not arrive"));
+    assert!(alice(&home, &["balance"]).stderr.contains("4.00000000 TALLY have not arrived"));
     assert_eq!(alice(&home, &["balance"]).stderr, "");
 }
 
@@ -298,7 +300,7 @@ fn a_purpose_is_paid_once() {
     node.ledger().hangs_up = None;
     let again = pay("2", "ORDER-17").json();
     assert_eq!((&again["txid"], &again["repeated"]), (&json!(txid), &json!(true)));
-    pay("3", "ORDER-17").fails_with(4, "'ORDER-17' was paid in");
+    pay("3", "ORDER-17").fails_with(4, "'ORDER-17' was ordered in");
     assert_ne!(pay("2", "ORDER-18").json()["txid"], txid);
     assert_eq!(node.ledger().mempool.len(), 2);
     // A higher fee is the same payment.
@@ -306,10 +308,45 @@ fn a_purpose_is_paid_once() {
     assert_eq!(pay("2", "ORDER-17").json()["txid"], bumped);
     // The owner has decided against it. A program that repeats itself must not undo that.
     assert_eq!(alice(&home, &["cancel", bumped.as_str().unwrap(), "--yes"]).code, 0);
-    pay("2", "ORDER-17").fails_with(4, "was replaced by");
-    // What was refused was not paid.
+    pay("2", "ORDER-17").fails_with(4, "is being cancelled, but may still confirm");
+    // A refused order may get another amount.
     node.ledger().refuses = Some(RpcError::new(-26, "not now"));
     assert_eq!(pay("1", "ORDER-19").code, 4);
     node.ledger().refuses = None;
     assert_eq!(pay("1.5", "ORDER-19").code, 0);
+}
+
+/// Gives Alice's file that many purposes, as format 4 stored them.
+fn add_old_purposes(home: &Home, bob: &str, count: usize) {
+    let order = hex::encode(sha256(format!("{bob} 1.00000000").as_bytes()));
+    let purpose = |number| {
+        (format!("OLD-{number}"), json!({"txid": format!("{number:064x}"), "fee": 260, "size": 260, "order": order}))
+    };
+    let old = serde_json::from_value(json!({"purposes": Value::from_iter((0..count).map(purpose))})).unwrap();
+    let mut file = Closed::read(&home.path("alice")).unwrap().open(None).unwrap();
+    let lock = file.lock().unwrap();
+    file.commit(&lock, |state| state.old = old).unwrap();
+}
+
+#[test]
+fn many_purposes_move_to_a_second_file() {
+    let (home, node, address, bob) = two_wallets("shop");
+    node.pay(&address, 10 * TALLY, Some(40), false);
+    add_old_purposes(&home, &bob, 450);
+    assert!(alice(&home, &["balance"]).stderr.contains("alice.receipts: back up both files"));
+    assert!(fs::metadata(home.path("alice")).unwrap().len() < 3_000);
+    let pay = |purpose: &str| alice(&home, &["send", &bob, "1", "--purpose", purpose, "--yes", "--json"]);
+    assert_eq!(pay("OLD-17").json()["txid"], format!("{:064x}", 17));
+    assert_eq!(pay("NEW-1").json()["status"], "pending");
+    let orders = |more: &[&str]| alice(&home, &[&["orders", "--json"], more].concat()).json();
+    assert_eq!(
+        (orders(&[]).as_array().unwrap().len(), &orders(&["--limit", "1"])[0]["purpose"]),
+        (451, &json!("NEW-1"))
+    );
+    assert_eq!(orders(&["--purpose", "OLD-449"])[0]["status"], "settled");
+    assert_eq!(orders(&["--purpose", "OLD-450"]), json!([]));
+    fs::remove_file(home.path("alice.receipts")).unwrap();
+    pay("OLD-17").fails_with(1, "cannot tell which purposes it has paid");
+    assert_eq!(alice(&home, &["send", &bob, "2", "--yes"]).code, 0);
+    assert_eq!(node.ledger().mempool.len(), 2);
 }

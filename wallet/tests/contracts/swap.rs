@@ -286,7 +286,7 @@ fn a_forgotten_payment_is_sent_again_even_late() {
     let (alice, state) = (&swap.alice[0], swap.state(0));
     let remembers_payment = || {
         let file = Closed::read(&alice.file).unwrap().open(None).unwrap();
-        !file.state().sent.is_empty()
+        file.state().book.attempts().any(|attempt| attempt.stage == tally_wallet::orders::Stage::Unanswered)
     };
     // Each run survives one write more, the last one until just before the payment is sent.
     while !remembers_payment() {

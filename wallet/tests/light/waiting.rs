@@ -21,16 +21,11 @@ fn after_sending() -> (TestWallet, TestChain, Transaction) {
 }
 
 #[test]
-fn unconfirmed_payments_are_sent_again_to_peers() {
-    let (mut wallet, chain, own) = after_sending();
+fn synchronising_sends_no_payment() {
+    let (mut wallet, chain, _) = after_sending();
     let mut peer = TestPeer::new(&chain);
     let snapshot = wallet.sync(&mut [&mut peer]).0.unwrap();
-    assert!(peer.mempool.contains_key(&own.wtxid()));
-    assert_eq!(snapshot.coins.len(), 2);
-    // The peer refuses it, so the coin is free again.
-    let mut peer = TestPeer::new(&chain);
-    peer.takes = false;
-    let snapshot = wallet.sync(&mut [&mut peer]).0.unwrap();
+    assert!(peer.mempool.is_empty(), "the owner may want to cancel it");
     assert_eq!((snapshot.coins.len(), total(&snapshot)), (1, 100));
 }
 
@@ -56,13 +51,12 @@ fn one_peer_alone_does_not_end_a_payment() {
     // The first peer claims not to know it, and accepts nothing.
     let (mut liar, mut honest) = (TestPeer::new(&chain), TestPeer::new(&chain));
     liar.takes = false;
+    honest.mempool.insert(own.wtxid(), own.clone());
     for _ in 0..2 {
         let snapshot = wallet.sync(&mut [&mut liar, &mut honest]).0.unwrap();
         assert!(snapshot.coins.iter().any(|coin| coin.spent_by == Some(own.txid())), "{:?}", snapshot.coins);
-        assert!(honest.mempool.contains_key(&own.wtxid()));
     }
-    // No peer accepts it.
-    honest.takes = false;
+    // No peer has it.
     honest.mempool.clear();
     let snapshot = wallet.sync(&mut [&mut liar, &mut honest]).0.unwrap();
     assert_eq!((snapshot.coins.len(), total(&snapshot)), (1, 100));

@@ -157,15 +157,23 @@ fn pay(world: &mut World, from: Pick, policy: Option<Pick>, to: &[(Recipient, &s
     world.run(wallet, &arguments.iter().map(String::as_str).collect::<Vec<_>>());
 }
 
-/// Each purpose pays somebody who gets nothing else.
+/// Each order pays somebody who gets nothing else. Every second one has no purpose, and is repeated only until it has a result.
 fn order(world: &mut World, who: Pick, mishaps: &[Mishap]) {
     let (wallet, number) = (wallet(world, who), world.orders.len());
     let Ok(person) = u8::try_from(number + FIRST_SHOP) else { return };
     world.orders.push(person);
     let (to, purpose) = (nobody(person).to_string(), format!("order {number}"));
-    let arguments = ["send", &to, "2", "--purpose", &purpose, "--yes", "--fee-rate", "2"];
+    let arguments = ["send", &to, "2", "--yes", "--fee-rate", "2", "--purpose", &purpose];
+    let has_purpose = number.is_multiple_of(2);
     for mishap in mishaps {
-        with_mishap(world, *mishap, |world| drop(world.run(wallet, &arguments)));
+        let mut is_reported = false;
+        with_mishap(world, *mishap, |world| {
+            let said = world.run(wallet, &arguments[..if has_purpose { 8 } else { 6 }]);
+            is_reported = said.result.is_ok() && said.text("answer").is_none();
+        });
+        if is_reported && !has_purpose {
+            return;
+        }
     }
 }
 

@@ -15,12 +15,14 @@
 //! | [`step`] | the steps of a trial |
 //! | [`world`] | a node, people with wallet files, and a record of everything that was printed |
 //! | [`view`] | what a wallet shows its owner |
+//! | [`advice`] | the owner does what the wallet advises |
 //! | [`checkers`] | what must be true at the end |
 //! | [`act`] | from a step to command lines |
 //! | [`trial`] | a sequence of steps that follows from a seed: run, checked and made shorter |
 //! | [`deal`] | a swap or a channel that follows from a seed, with a partner who may stop |
 
 pub mod act;
+pub mod advice;
 pub mod border;
 pub mod checkers;
 pub mod deal;

@@ -153,7 +153,7 @@ impl Node {
     }
 
     /// Without the filter of the last block, light mode says that it should be asked again later.
-    fn wait_for_filters(&self) {
+    pub fn wait_for_filters(&self) {
         let tip = self.call("getbestblockhash", &[]);
         let tip: BlockHash = serde_json::from_value(tip).expect("the hash of a block");
         while self.running.last_filter() != Some(tip) {

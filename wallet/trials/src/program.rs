@@ -4,12 +4,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::mpsc::{Receiver, Sender};
 
 use clap::Parser;
-use clap::error::ErrorKind;
 use serde_json::Value;
 use tally_wallet::files::failpoint;
 use tally_wallet::files::notice;
 use tally_wallet::program::args::Arguments;
-use tally_wallet::program::commands;
+use tally_wallet::program::{ProgramError, commands};
 
 /// A point of [`failpoint::NAMES`] at which the program is killed, and the visit, from 1.
 pub type Crash = (&'static str, u32);
@@ -106,36 +105,17 @@ pub fn run(arguments: &[String], fate: Fate) -> Said {
     });
     let parse = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| Value::String(text.to_owned()));
     let result = match outcome {
-        Ok(Ok(printed)) => {
+        Ok(Ok(mut printed)) => {
+            printed.note_printed();
             notices.extend(printed.doubt.as_ref().map(|doubt| format!("error: {doubt}")));
+            notices.extend(printed.doubt.as_ref().and_then(ProgramError::hint).map(|hint| format!("hint: {hint}")));
             Ok(parse(printed.as_str()))
         }
-        Ok(Err(error)) => Err(Failure::Refused(error.to_string())),
+        Ok(Err(error)) => {
+            notices.extend(error.hint().map(|hint| format!("hint: {hint}")));
+            Err(Failure::Refused(error.to_string()))
+        }
         Err(killed) => Err(killed),
     };
     Said { result, notices }
-}
-
-/// Commands that ask before they send something.
-const ASKING: [&str; 3] = ["cancel", "bump", "speed-up"];
-
-/// The commands that notices name in full, as arguments after the wallet's name.
-pub fn commands_in(said: &Said) -> Vec<Vec<String>> {
-    let quoted = said.notices.iter().flat_map(|notice| notice.split('`').skip(1).step_by(2));
-    let commands = quoted.filter_map(|text| text.strip_prefix("wallet ")).filter_map(|text| {
-        let mut words: Vec<String> = text.split(' ').map(str::to_owned).collect();
-        if words.first().is_some_and(|word| word == "--wallet") {
-            words.drain(..2);
-        }
-        if words.first().is_some_and(|word| ASKING.contains(&word.as_str())) {
-            words.push("--yes".to_owned());
-        }
-        // The reader must fill in words like ADDRESS, and a bare name only says which command it is.
-        let has_gap =
-            words.iter().any(|word| word.len() > 1 && word.starts_with(|letter: char| letter.is_ascii_uppercase()));
-        let parsed = Arguments::try_parse_from(["wallet".to_owned()].into_iter().chain(words.iter().cloned()));
-        let is_name = parsed.is_err_and(|error| error.kind() == ErrorKind::MissingRequiredArgument);
-        (!has_gap && !is_name).then_some(words)
-    });
-    commands.collect()
 }

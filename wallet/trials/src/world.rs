@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use crate::border::{Border, Fault};
 use crate::node::{MATURITY, NETWORK, Node, Way, network, nobody};
 use crate::numbers::Numbers;
-use crate::program::{self, Crash, Failure, Fate, Gate, Said, commands_in};
+use crate::program::{self, Crash, Failure, Fate, Gate, Said};
 use crate::script::Script;
 
 /// A file system in memory, if there is one: wallets sync every write to the disk.
@@ -45,6 +45,15 @@ pub enum Light {
 struct WalletFile {
     name: String,
     owner: Owner,
+}
+
+/// An owner was advised to repeat an order that had these attempts, and did.
+#[derive(Clone, Debug)]
+pub struct Repeated {
+    pub wallet: WalletId,
+    pub attempts: Vec<String>,
+    /// The transaction that the repeated command has printed.
+    pub result: Option<String>,
 }
 
 /// A command, and what it printed.
@@ -87,10 +96,11 @@ pub struct World {
     /// Which commands use light mode: all, none, or every second one.
     pub light: Light,
     /// The wallet whose command pauses, and holds its lock.
-    busy: Option<WalletId>,
-    /// Commands that the last notices have named.
-    advice: Vec<(WalletId, Vec<String>)>,
-    /// Such commands that have failed.
+    pub(crate) busy: Option<WalletId>,
+    /// The length of the log when the owners last followed advice.
+    pub(crate) advised: usize,
+    pub repeats: Vec<Repeated>,
+    /// Advice that has failed.
     pub bad_advice: Vec<String>,
     wallets: Vec<WalletFile>,
     /// Names and contents of other people's files.
@@ -138,7 +148,8 @@ impl World {
             meanwhile: None,
             light: Light::Never,
             busy: None,
-            advice: Vec::new(),
+            advised: 0,
+            repeats: Vec::new(),
             bad_advice: Vec::new(),
             wallets: Vec::new(),
             notes: Vec::new(),
@@ -241,7 +252,6 @@ impl World {
             return said;
         }
         let crash = self.crash.take();
-        let knows_two_nodes = self.fault.is_some_and(|fault| fault.has_second);
         let mut typed = vec!["--wallet".to_owned(), self.path(&name)];
         let way = match self.light {
             _ if arguments.contains(&"--rpc") => Way::Typed,
@@ -264,9 +274,6 @@ impl World {
         }
         let arguments = arguments.iter().map(|argument| (*argument).to_owned()).collect();
         self.log.push(Done { wallet, arguments, said: said.clone() });
-        // What is right for the second node's mempool can be too late for the first one's.
-        let advice = if knows_two_nodes { Vec::new() } else { commands_in(&said) };
-        self.advice = advice.into_iter().map(|command| (wallet, command)).collect();
         said
     }
 
@@ -307,20 +314,6 @@ impl World {
         self.script.line(format!("# {name} looks at another network"));
         let said = program::run(&typed, Fate::Undisturbed);
         self.confusion.extend(said.notices.into_iter().filter(|notice| notice.contains("payment")));
-    }
-
-    /// The owner does what the last notices have advised.
-    pub fn follow_advice(&mut self) {
-        for (wallet, command) in std::mem::take(&mut self.advice) {
-            // The paused command holds the lock, so even good advice would fail. When it ends, its own notices count.
-            if self.busy == Some(wallet) {
-                continue;
-            }
-            let said = self.run(wallet, &command.iter().map(String::as_str).collect::<Vec<_>>());
-            if let Some(error) = said.error() {
-                self.bad_advice.push(format!("wallet {} {}: {error}", self.name(wallet), command.join(" ")));
-            }
-        }
     }
 
     /// Encrypts a wallet file, uses it, and removes the passphrase.

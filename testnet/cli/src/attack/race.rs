@@ -412,8 +412,9 @@ impl Payments {
 
 impl Signed {
     fn by(wallet: &Wallet<'_>, to: &Address, amount: &str) -> Result<Signed, Error> {
-        let answer: Value =
-            wallet.ask(&["send", &to.to_string(), amount, "--dry-run", "--json"]).map_err(Error::without_code)?;
+        let answer: Value = wallet
+            .ask(&["send", &to.to_string(), amount, "--again", "--dry-run", "--json"])
+            .map_err(Error::without_code)?;
         let hex = answer["hex"].as_str().unwrap_or_default().to_owned();
         let transaction: Transaction = encode::decode_hex(&hex, MAX_ENCODED_SIZE)
             .map_err(|error| dry_run_failed(format!("cannot read its transaction: {error}")))?;

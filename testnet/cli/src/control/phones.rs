@@ -149,7 +149,7 @@ impl Controls {
 
     fn give_coins(&self, bridge: &Arc<ClassBridge>, amount: &str) -> Result<Value, Error> {
         let addresses: Vec<String> = self.addresses(bridge)?.iter().map(Address::to_string).collect();
-        let mut arguments = vec!["send", "--yes", "--json", "--"];
+        let mut arguments = vec!["send", "--again", "--yes", "--json", "--"];
         addresses.iter().for_each(|address| arguments.extend([address.as_str(), amount]));
         let mut sent: Value = self.alice().ask(&arguments)?;
         sent["people"] = json!(addresses.len());

@@ -101,9 +101,9 @@ impl<'a> Wallet<'a> {
         String::from_utf8_lossy(&said).lines().filter(is_notice).map(str::to_owned).collect()
     }
 
-    /// Pays. Returns what `wallet send --json` prints; see [`may_be_sent`].
+    /// Pays, also if an equal payment is in doubt: each click is a payment of its own. Returns what `wallet send --json` prints; see [`may_be_sent`].
     pub fn send(&self, to: &str, amount: &str) -> Result<Value, Error> {
-        self.ask(&["send", "--yes", "--json", "--", to, amount])
+        self.ask(&["send", "--again", "--yes", "--json", "--", to, amount])
     }
 
     /// Prepares a payment that somebody has still to sign.

@@ -120,6 +120,6 @@ fn a_watched_room_leaves_warnings_to_a_person() {
     let (code, stdout, stderr) = pay();
     assert_eq!(code, 0, "{stderr}");
     assert!(stdout.starts_with("alice paid 1 TALLY to bob"), "{stdout}");
-    assert!(stderr.contains("950") && stderr.contains("will not arrive"), "{stderr}");
-    assert!(!pay().2.contains("will not arrive"), "it was read");
+    assert!(stderr.contains("950") && stderr.contains("have not arrived"), "{stderr}");
+    assert!(!pay().2.contains("have not arrived"), "it was read");
 }

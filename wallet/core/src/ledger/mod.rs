@@ -3,12 +3,13 @@
 
 mod coins;
 mod state;
+mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::transaction::{Input, OutPoint, Transaction};
+use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Height;
 
 use crate::keys::{Both, KeyPath, Keychain};
@@ -18,9 +19,12 @@ pub use coins::{
     readable, saturating_sum, spendable, spends, spends_any, sum,
 };
 pub use state::{
-    ChangeSet, EndedPayment, GAP_LIMIT, KnownPolicy, Label, LabelError, OnNetwork, PaidPurpose, Row, Rows,
-    SentTransaction, State, export_labels, import_labels, parents_first,
+    ChangeSet, EndedPayment, GAP_LIMIT, KnownPolicy, NotedPayment, OnNetwork, Row, Rows, State, export_labels,
+    import_labels,
 };
+pub use upgrade::OldPayments;
+
+pub use crate::label::{Label, LabelError};
 
 /// After a reorganisation the wallet continues from the last of these blocks that is still in the chain.
 const MAX_BLOCKS: usize = 16;
@@ -114,25 +118,15 @@ impl Ledger {
         paid.fold(gap, |reach, (index, _)| if index < reach { index + 1 + gap } else { reach })
     }
 
-    /// The latest confirmed transactions with one of these addresses; only the wallet's own payments if `are_ours`.
-    pub fn touching<'a>(&'a self, paths: &'a BTreeSet<KeyPath>, are_ours: bool) -> impl Iterator<Item = Txid> + 'a {
-        let latest = self.transactions.iter().rev().filter(move |record| record.is_ours() || !are_ours);
-        latest.filter(|record| record.paths.iter().any(|path| paths.contains(path))).map(|record| record.txid)
+    /// The confirmed transactions, the latest first.
+    pub fn records(&self) -> impl Iterator<Item = &Record> {
+        self.transactions.iter().rev()
     }
 
     /// The transactions in blocks from this height on.
     pub fn since(&self, height: Height) -> impl Iterator<Item = &Record> {
         let first = self.transactions.partition_point(|record| record.height < Some(height));
         self.transactions[first..].iter()
-    }
-
-    /// The heights of the transactions that are confirmed.
-    pub fn heights_of<T>(&self, wanted: &BTreeMap<Txid, T>) -> BTreeMap<Txid, Height> {
-        if wanted.is_empty() {
-            return BTreeMap::new();
-        }
-        let found = self.transactions.iter().filter(|transaction| wanted.contains_key(&transaction.txid));
-        found.filter_map(|transaction| Some((transaction.txid, transaction.height?))).collect()
     }
 
     /// Whether there is enough news to write the cache again. `written` was the last block then.
@@ -228,8 +222,7 @@ pub struct Snapshot {
     pub history: Vec<Entry>,
     /// Unconfirmed payments; empty in the smallest scope.
     pub waiting: Vec<Record>,
-    /// Coins of the wallet's own payments that no node accepts now, and those payments. They will be sent again. Spending such a coin in another
-    /// payment cancels the first one.
+    /// Coins of transactions that the wallet sends again, and those transactions. No other payment may spend these coins.
     pub promised: BTreeMap<OutPoint, Txid>,
     /// Policies with the change of payment channels that the wallet did not know before.
     pub rests: Vec<String>,
@@ -245,13 +238,6 @@ impl Snapshot {
     pub fn is_safe(&self, coin: &OwnedCoin) -> bool {
         let is_own = |record: &Record| record.txid == coin.outpoint.txid && record.is_ours();
         coin.height.is_some() || (coin.path.keychain == Keychain::Change && self.waiting.iter().any(is_own))
-    }
-
-    /// The unconfirmed transaction that spends a coin of this payment instead (a double spend), such as one from `wallet cancel`.
-    pub fn rival_of(&self, payment: &Transaction) -> Option<Txid> {
-        let txid = payment.txid();
-        let spender = |input: &Input| self.coins.iter().find(|coin| coin.outpoint == input.outpoint)?.spent_by;
-        payment.inputs.iter().filter_map(spender).find(|by| *by != txid)
     }
 
     /// The coins that a payment may spend. Mined coins mature after `maturity` blocks.

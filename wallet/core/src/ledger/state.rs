@@ -1,5 +1,4 @@
-//! What a wallet remembers besides its keys: how many addresses were given out and used, labels, frozen coins, policies, and the payments that it
-//! made.
+//! What a wallet remembers besides its keys: how many addresses were given out and used, labels, frozen coins, policies, and its orders.
 //!
 //! State changes only by change sets. Each change set is applied to what the file holds at that moment (see
 //! `WalletFile::update` in the wallet), so that two processes that write one after another lose nothing. There are two kinds of
@@ -9,29 +8,28 @@
 //! - Decisions of the owner can be reversed. A change names single entries and their new values (`None` removes one), and leaves all others alone.
 //!   The last change to an entry counts.
 //!
-//! One number is an exception: [`State::me`] is set once, and the first change counts.
+//! There are two exceptions. [`State::me`] is set once, and the first change counts. And [`State::book`] is replaced as a whole, by a process that
+//! has held the file's lock since it read the orders: a new attempt is safe only if it was compared with all others.
 //!
 //! Labels of addresses, transactions and outputs move from one wallet to another in the format of BIP 329: one JSON object on each line, which also says
 //! whether a coin is frozen.
 
-use core::fmt;
 use core::mem::replace;
-use core::str::FromStr;
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tally_primitives::address::{Address, AddressPrefix};
-use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::keys::PublicKey;
 use tally_primitives::params::Params;
-use tally_primitives::printable::is_misleading;
 use tally_primitives::spending::SpendingPolicy;
-use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint, Transaction};
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::transaction::{OutPoint, Transaction};
+use tally_primitives::units::Amount;
 
+use super::upgrade::OldPayments;
 use crate::keys::{Both, Keychain};
+use crate::label::Label;
+use crate::orders::{Book, in_hex};
 use crate::policies::{KeyNames, UnixTime};
 
 /// Every field except the rows may be missing in a file of an older version.
@@ -53,28 +51,29 @@ pub struct State {
     pub coin_labels: BTreeMap<OutPoint, Label>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub frozen: BTreeSet<OutPoint>,
-    /// Payments of this wallet that are not deep in the chain yet.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub sent: BTreeMap<Txid, SentTransaction>,
-    /// Payments that were reported and are gone.
+    #[serde(default, skip_serializing_if = "Book::is_empty")]
+    pub book: Book,
+    #[serde(flatten)]
+    pub old: OldPayments,
+    /// Transactions that were reported and are gone, for the history: payments from others, and attempts of finished orders.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub ended: BTreeMap<Txid, EndedPayment>,
     /// Unconfirmed payments from others that have a label or a frozen coin. If the payer replaces one, both move to the new payment.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub noted: BTreeMap<Txid, SentTransaction>,
-    /// Payments that were made for a purpose, such as an order's number: each purpose is paid at most once.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub purposes: BTreeMap<Label, PaidPurpose>,
+    pub noted: BTreeMap<Txid, NotedPayment>,
     /// What the owner must hear, and has not seen yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub news: Vec<String>,
-    /// The genesis of the network that these payments, purposes and news belong to. Files up to version 3 do not name it.
+    /// The genesis of the network that these orders, payments and news belong to. Files up to version 3 do not name it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<BlockHash>,
     /// The same of other networks.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub elsewhere: BTreeMap<BlockHash, OnNetwork>,
-    /// Addresses of others, and the time when this wallet first paid them.
+    /// The newest part of the archive, if receipts have moved there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archived: Option<String>,
+    /// The recipients of finished orders, and the time when this wallet first paid them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub paid: BTreeMap<LockHash, UnixTime>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -95,10 +94,11 @@ pub struct State {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct OnNetwork {
-    sent: BTreeMap<Txid, SentTransaction>,
+    book: Book,
+    #[serde(flatten)]
+    old: OldPayments,
     ended: BTreeMap<Txid, EndedPayment>,
-    noted: BTreeMap<Txid, SentTransaction>,
-    purposes: BTreeMap<Label, PaidPurpose>,
+    noted: BTreeMap<Txid, NotedPayment>,
     news: Vec<String>,
 }
 
@@ -131,10 +131,10 @@ impl State {
         let Some(left) = self.network.replace(network).filter(|left| *left != network) else { return };
         let there = self.elsewhere.remove(&network).unwrap_or_default();
         let here = OnNetwork {
-            sent: replace(&mut self.sent, there.sent),
+            book: replace(&mut self.book, there.book),
+            old: replace(&mut self.old, there.old),
             ended: replace(&mut self.ended, there.ended),
             noted: replace(&mut self.noted, there.noted),
-            purposes: replace(&mut self.purposes, there.purposes),
             news: replace(&mut self.news, there.news),
         };
         if here != OnNetwork::default() {
@@ -149,10 +149,8 @@ impl State {
         edit(&mut self.address_labels, &changes.address_labels);
         edit(&mut self.transaction_labels, &changes.transaction_labels);
         edit(&mut self.coin_labels, &changes.coin_labels);
-        edit(&mut self.sent, &changes.sent);
         edit(&mut self.ended, &changes.ended);
         edit(&mut self.noted, &changes.noted);
-        edit(&mut self.purposes, &changes.purposes);
         let is_known = |text: &&String| !self.news.contains(text);
         let news: Vec<String> = changes.news.iter().filter(is_known).cloned().collect();
         self.news.extend(news);
@@ -195,14 +193,10 @@ pub struct ChangeSet {
     pub transaction_labels: Edits<Txid, Label>,
     pub coin_labels: Edits<OutPoint, Label>,
     pub frozen: BTreeMap<OutPoint, bool>,
-    /// A payment need not be kept any more if it is deep in the chain, was refused, or can never be confirmed.
-    pub sent: Edits<Txid, SentTransaction>,
     /// `None` means that a payment is back.
     pub ended: Edits<Txid, EndedPayment>,
     /// `None` means that a payment can no longer be replaced.
-    pub noted: Edits<Txid, SentTransaction>,
-    /// `None` means that nothing was paid for the purpose.
-    pub purposes: Edits<Label, PaidPurpose>,
+    pub noted: Edits<Txid, NotedPayment>,
     pub news: Vec<String>,
     /// News that the owner has seen.
     pub seen: BTreeSet<String>,
@@ -253,11 +247,6 @@ impl ChangeSet {
         ChangeSet { frozen: BTreeMap::from([(coin, is_frozen)]), ..ChangeSet::default() }
     }
 
-    /// A payment of this wallet.
-    pub fn sent(sent: SentTransaction) -> ChangeSet {
-        ChangeSet { sent: BTreeMap::from([(sent.transaction.txid(), Some(sent))]), ..ChangeSet::default() }
-    }
-
     pub fn paid(lock: LockHash, time: UnixTime) -> ChangeSet {
         ChangeSet { paid: BTreeMap::from([(lock, time)]), ..ChangeSet::default() }
     }
@@ -273,10 +262,8 @@ impl ChangeSet {
         self.transaction_labels.extend(other.transaction_labels);
         self.coin_labels.extend(other.coin_labels);
         self.frozen.extend(other.frozen);
-        self.sent.extend(other.sent);
         self.ended.extend(other.ended);
         self.noted.extend(other.noted);
-        self.purposes.extend(other.purposes);
         self.seen.retain(|text| !other.news.contains(text));
         self.news.extend(other.news);
         self.seen.extend(other.seen);
@@ -339,62 +326,12 @@ impl Rows {
     }
 }
 
-/// A payment that this wallet made. It is kept complete until it is deep in the chain, because nodes may forget it.
+/// A payment from others, and the time when the wallet first saw it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SentTransaction {
+pub struct NotedPayment {
     pub time: UnixTime,
-    #[serde(serialize_with = "as_hex", deserialize_with = "from_hex")]
+    #[serde(with = "in_hex")]
     pub transaction: Transaction,
-    /// The recipient of everything that was left (`max`). A higher fee can be taken from this amount.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_to: Option<LockHash>,
-    /// Whether no node has said yet that it has the payment. See [`crate::outbox`].
-    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
-    pub is_unanswered: bool,
-    /// The payments of this wallet that it replaces.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub replaces: Vec<Txid>,
-}
-
-impl SentTransaction {
-    pub fn new(time: UnixTime, transaction: Transaction) -> SentTransaction {
-        SentTransaction { time, transaction, max_to: None, is_unanswered: false, replaces: Vec::new() }
-    }
-}
-
-/// The payment for a purpose.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PaidPurpose {
-    pub txid: Txid,
-    pub fee: Amount,
-    pub size: usize,
-    /// Who was to get how much. Nodes forget old payments, so the transaction cannot say it.
-    pub order: String,
-}
-
-/// Parents first: a node accepts a payment only after those whose change it spends.
-pub fn parents_first(payments: &BTreeMap<Txid, &Transaction>) -> Vec<Txid> {
-    let (mut ordered, mut seen) = (Vec::new(), BTreeSet::new());
-    let mut open: Vec<(Txid, bool)> = payments.keys().map(|txid| (*txid, false)).collect();
-    while let Some((txid, are_parents_done)) = open.pop() {
-        if are_parents_done {
-            ordered.push(txid);
-        } else if seen.insert(txid) {
-            open.push((txid, true));
-            let parents = payments[&txid].inputs.iter().map(|input| input.outpoint.txid);
-            open.extend(parents.filter(|parent| payments.contains_key(parent)).map(|parent| (parent, false)));
-        }
-    }
-    ordered
-}
-
-fn as_hex<S: Serializer>(transaction: &Transaction, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(&hex::encode(encode::encode(transaction)))
-}
-
-fn from_hex<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Transaction, D::Error> {
-    let text = String::deserialize(deserializer)?;
-    encode::decode_hex(&text, MAX_ENCODED_SIZE).map_err(D::Error::custom)
 }
 
 /// A payment that was reported and is gone: replaced, or lost with a branch of the chain. The history shows it.
@@ -405,15 +342,13 @@ pub struct EndedPayment {
     /// What this wallet would have received from others.
     pub received: Amount,
     pub paid: Amount,
-    /// The tip's height when the wallet noticed.
-    pub noticed: Height,
     /// The transaction that spent its coins instead, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced_by: Option<Txid>,
     /// Whether a reorganisation took the payment, or a coin that it spends, out of the chain.
     #[serde(default)]
     pub is_reorganised: bool,
-    /// Whether the owner has dropped it. Then the wallet never sends it again, even if its coins come back.
+    /// Only in files of formats 3 and 4: whether the owner has cancelled it without a transaction.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_dropped: bool,
 }
@@ -428,66 +363,6 @@ pub struct KnownPolicy {
     /// This wallet's own keys in the policy, with their numbers in the row of keys for policies.
     #[serde(default)]
     pub own: BTreeMap<PublicKey, u32>,
-}
-
-const MAX_CHARACTERS: usize = 200;
-
-/// One line of text, not empty, and without characters that could repaint a terminal or reverse the order of letters.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(try_from = "String")]
-pub struct Label(String);
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum LabelError {
-    #[error("a label needs at least one letter")]
-    Empty,
-    #[error("the label has {count} characters; at most {MAX_CHARACTERS} are allowed")]
-    TooLong { count: usize },
-    #[error("a label is one line of text, without control characters and direction marks")]
-    ControlCharacter,
-}
-
-impl Label {
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-
-    /// Makes a label from the text of another program: shortened, and with spaces instead of forbidden characters. `None` if nothing is left.
-    pub fn fitted(text: &str) -> Option<Label> {
-        let text = text.replace(is_misleading, " ");
-        text.trim().chars().take(MAX_CHARACTERS).collect::<String>().parse().ok()
-    }
-}
-
-impl FromStr for Label {
-    type Err = LabelError;
-
-    fn from_str(text: &str) -> Result<Label, LabelError> {
-        let text = text.trim();
-        let count = text.chars().count();
-        match count {
-            0 => Err(LabelError::Empty),
-            _ if count > MAX_CHARACTERS => Err(LabelError::TooLong { count }),
-            _ if text.contains(is_misleading) => Err(LabelError::ControlCharacter),
-            _ => Ok(Label(text.to_owned())),
-        }
-    }
-}
-
-impl TryFrom<String> for Label {
-    type Error = LabelError;
-
-    /// Reads a stored label. Wallets of earlier versions may contain direction marks, and must still open: `�` takes their place.
-    fn try_from(text: String) -> Result<Label, LabelError> {
-        let is_mark = |c: char| is_misleading(c) && !c.is_control();
-        text.replace(is_mark, "\u{fffd}").parse()
-    }
-}
-
-impl fmt::Display for Label {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&self.0)
-    }
 }
 
 /// Other programs write more fields, such as `origin` and `height`. This wallet does not need them.

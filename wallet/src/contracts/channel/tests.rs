@@ -7,11 +7,12 @@ use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Tr
 use tally_primitives::units::{Amount, FeeRate, Height};
 
 use super::{ChannelState, ChannelStep, ChannelWait, OpenChannel, Side, Terms, Wish, next_step};
+use crate::contracts::Setback;
 use crate::contracts::swap::tests::assert_in_book;
 use crate::contracts::{ContractError, ContractView};
 use crate::keys::{CoinType, KeySource, Words};
+use crate::payments::change_policy;
 use crate::payments::partial::{PartialInput, PartialTransaction};
-use crate::payments::{Setback, change_policy};
 use crate::policies::{AtHand, Condition, ways};
 
 fn secret(seed: u8) -> SecretKey {

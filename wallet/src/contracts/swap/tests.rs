@@ -10,8 +10,8 @@ use super::{
     claim_step, next_step,
 };
 use crate::contracts::ContractView;
+use crate::contracts::Setback;
 use crate::files::armour;
-use crate::payments::Setback;
 use crate::payments::partial::PartialInput;
 
 const SECRET: Preimage = Preimage::from_bytes([5; 32]);

@@ -107,14 +107,27 @@ fn every_damaged_byte_is_noticed() {
 }
 
 #[test]
+fn a_file_opens_however_an_editor_saves_it() {
+    let (_directory, path) = new_wallet(encrypted());
+    let good = fs::read_to_string(&path).unwrap();
+    let utf16 = good.encode_utf16().flat_map(u16::to_le_bytes);
+    let texts =
+        [good.replace('\n', "\r\n"), format!("\u{feff}{good}"), format!("{good}\n"), good.trim_end().to_owned()];
+    for saved in texts.map(String::into_bytes).into_iter().chain([[0xff, 0xfe].into_iter().chain(utf16).collect()]) {
+        fs::write(&path, saved).unwrap();
+        open(&path, Some("correct horse")).unwrap().update(&ChangeSet::revealed(Keychain::Receive, 3)).unwrap();
+    }
+}
+
+#[test]
 fn truncated_and_extended_files_are_refused() {
     let (_directory, path) = new_wallet(encrypted());
     let good = fs::read(&path).unwrap();
-    for length in 0..good.len() {
+    for length in 0..good.len() - 1 {
         fs::write(&path, &good[..length]).unwrap();
         assert!(matches!(Closed::read(&path).unwrap_err(), FileError::Corrupt { .. }), "{length} bytes");
     }
-    for added in [&b"\n"[..], b" ", b"{}", &[0; 9]] {
+    for added in [&b"{}"[..], b"\n.", &[0; 9]] {
         fs::write(&path, [&good[..], added].concat()).unwrap();
         assert!(matches!(Closed::read(&path).unwrap_err(), FileError::Corrupt { .. }), "{added:?}");
     }
@@ -158,9 +171,9 @@ fn a_file_cannot_ask_for_endless_work() {
 #[test]
 fn a_newer_format_says_so() {
     let (_directory, path) = new_wallet(Protection::None);
-    let text = fs::read_to_string(&path).unwrap().replace("\"version\": 4", "\"version\": 5");
+    let text = fs::read_to_string(&path).unwrap().replace("\"version\": 5", "\"version\": 6");
     fs::write(&path, text).unwrap();
-    assert!(matches!(Closed::read(&path).unwrap_err(), FileError::NewerVersion { found: 5, known: 4, .. }));
+    assert!(matches!(Closed::read(&path).unwrap_err(), FileError::NewerVersion { found: 6, known: 5, .. }));
 }
 
 #[test]

@@ -25,7 +25,7 @@ use crate::files::state_file::{StateFile, StateFileError, check_free, relative};
 use crate::ledger::confirmations;
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{ABSURD_RATE, PaymentError};
-use crate::payments::{OnlineWallet, Wallet, just_signed};
+use crate::payments::{OnlineWallet, Wallet};
 use crate::policies::blocks_until;
 use crate::program::{Context, Result, prompt};
 use crate::sources::Scope;
@@ -209,8 +209,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     };
     // Written down before it is sent: after a crash `status` sends the same again.
     StateFile::create(&options.state, state)?;
-    let outgoing = just_signed(&funding).kept();
-    online.send_out(&lock, outgoing).inspect_err(|_| {
+    online.send_funding(&lock, &funding).inspect_err(|_| {
         notice::warning(format_args!(
             "{} TALLY may be locked until block {refund_height}: `wallet channel status {}` goes on, and prints the opening",
             options.amount,

@@ -15,11 +15,11 @@ use tally_rpc::mempool::MempoolEntry;
 use super::channel::{EndChannel, HeldCoins, ShownChannel, Slow};
 use super::contract::{Contract, OpenWallet, Risk, advance, find_wallet, until_over};
 use crate::contracts::channel::{ChannelState, ChannelStep, ChannelWait, OpenChannel, Side, Terms, Wish, next_step};
-use crate::contracts::{ContractError, ContractView, Deadline, Rival, Taking, margin_blocks};
+use crate::contracts::{ContractError, ContractView, Deadline, Rival, Setback, Taking, margin_blocks};
 use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::state_file::StateFile;
-use crate::payments::{OnlineWallet, Setback, just_signed};
+use crate::payments::OnlineWallet;
 use crate::policies::blocks_until;
 use crate::program::{Context, Result, command_for};
 use crate::sources::NodesError;
@@ -209,10 +209,9 @@ impl Contract for Channel<'_> {
         match step {
             ChannelStep::Open => {
                 if let Some(funding) = &self.file.state.funding {
-                    let outgoing = just_signed(funding).kept();
                     let online = self.wallet.online()?;
                     let lock = online.wallet.lock()?;
-                    online.send_out(&lock, outgoing)?;
+                    online.send_funding(&lock, funding)?;
                 }
                 self.shown("opening", view.tip, None)
             }

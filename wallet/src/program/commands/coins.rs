@@ -206,7 +206,7 @@ const WAIT: &str = "A payment that spends several of the merged coins may have t
 
 /// Merges many small coins into a few large ones. Nodes limit the size of a transaction, and so the number of coins that one payment can spend.
 fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
-    let mut online = context.online()?;
+    let mut online = context.paying(options.consent)?;
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
     let rate = fees::choose(options.fee.choice(), &mut online.nodes)?;
     let least = rate.rate.fee_for(key_input()).checked_mul(LEAST_WORTH);
@@ -232,5 +232,5 @@ fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
     let batch = Batch { payments, there, reasons: Vec::new(), policies: Vec::new(), rate, limit, wording };
     // Nodes also limit the size of unconfirmed transactions that depend on each other, to little more than that of a single one.
     let advice = (batch.payments.len() > 1 && !options.consent.dry_run).then_some(WAIT);
-    batch.carry_out(context, (&mut online, &lock), options.consent, advice)
+    batch.carry_out(context, (&mut online, &lock, &snapshot), options.consent, advice)
 }

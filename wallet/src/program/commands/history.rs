@@ -11,17 +11,18 @@ use tally_primitives::hash::Txid;
 use tally_primitives::text::BYTE_ORDER_MARK;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate, Height};
-use tally_rpc::transaction::{InputInfo, OutputInfo};
+use tally_rpc::transaction::{InputInfo, OutputInfo, TransactionInfo};
 
 use super::{Printed, look, to_json};
-use crate::ledger::{Entry, Label, Net, readable};
+use crate::ledger::{Ending, Entry, Label, Net, OwnedCoin, Snapshot, readable};
+use crate::orders::Status;
 use crate::payments::fees::WaitingError;
 use crate::payments::{OnlineWallet, Wallet, few};
 use crate::policies::UnixTime;
 use crate::program::args::pasted;
 use crate::program::formats::{render, text_or};
 use crate::program::{Context, Result};
-use crate::sources::{NodesError, Scope};
+use crate::sources::{Nodes, NodesError, Scope, describe};
 
 #[derive(Debug, Args)]
 pub struct HistoryArgs {
@@ -106,6 +107,14 @@ pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
 struct ShownTransaction {
     txid: Txid,
     label: Option<Label>,
+    /// The status of its order, until that is finished.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    status: Option<Status>,
+    /// Both as in the history, if no node has the transaction.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ended: Option<Ending>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    unsent: bool,
     /// `None` while it is unconfirmed.
     height: Option<Height>,
     time: Option<UnixTime>,
@@ -141,12 +150,17 @@ struct Memo {
 
 pub(super) fn show_transaction(context: &Context, options: &TransactionArgs) -> Result<Printed> {
     // A look first: it tells which addresses are the wallet's.
-    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
     let txid = options.txid;
-    if let Some(ended) = wallet.file.state().ended.get(&txid) {
-        return Err(WaitingError::Ended { txid, by: ended.replaced_by }.into());
-    }
-    let info = nodes.describe(&txid)?;
+    let entry = snapshot.history.iter().find(|entry| entry.txid == txid);
+    let (ended, unsent) = entry.map_or((None, false), |entry| (entry.ended.clone(), entry.is_unsent));
+    let status =
+        wallet.book.order_with(&txid).map(|place| wallet.book.review(&wallet.view).status(&wallet.book.orders[place]));
+    let info = match (describe_absent(&wallet, &mut nodes, &snapshot, &txid), &ended) {
+        (Some(info), _) => info,
+        (None, Some(ending)) => return Err(WaitingError::Ended { txid, by: ending.by }.into()),
+        (None, None) => nodes.describe(&txid)?,
+    };
     let place = info.place.as_ref().filter(|place| place.in_active_chain);
     let mut inputs = Vec::new();
     for input in &info.vin {
@@ -162,16 +176,37 @@ pub(super) fn show_transaction(context: &Context, options: &TransactionArgs) -> 
     let shown = ShownTransaction {
         txid,
         label: wallet.file.state().transaction_labels.get(&txid).cloned(),
+        status,
+        ended,
+        unsent,
         height: place.map(|place| Height::new((snapshot.height.get() + 1).saturating_sub(place.confirmations))),
         time: place.map(|place| UnixTime(place.time)),
         confirmations: place.map_or(0, |place| place.confirmations),
         size: info.size,
-        fee: info.fee.filter(|_| !inputs.is_empty()),
+        fee: info.fee.filter(|_| !inputs.is_empty() || status.is_some()),
         memo: Memo::new(info.memo),
         inputs,
         outputs,
     };
     Ok(Printed::new(context, &shown, shown.text()))
+}
+
+/// A transaction that the wallet has stored, and that the node does not have.
+fn describe_absent(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot, txid: &Txid) -> Option<TransactionInfo> {
+    let transaction = wallet.book.graph.get(txid).filter(|_| !wallet.view.has(txid))?;
+    let spent = |coin: &OutPoint| {
+        let own = snapshot.coins.iter().find(|own| own.outpoint == *coin).map(OwnedCoin::output);
+        own.or_else(|| {
+            let parent =
+                wallet.book.graph.get(&coin.txid).cloned().or_else(|| nodes.raw_transaction(&coin.txid).ok())?;
+            parent.outputs.get(usize::try_from(coin.index).ok()?).copied()
+        })
+    };
+    let fee = wallet.book.attempts().find(|attempt| attempt.txid == *txid).map(|attempt| attempt.fee);
+    Some(TransactionInfo {
+        fee: fee.filter(|fee| *fee > Amount::ZERO),
+        ..describe(transaction, &wallet.params.address_prefix, spent)
+    })
 }
 
 /// Describes the output that created `coin`.
@@ -203,8 +238,13 @@ impl ShownTransaction {
             (Some(height), Some(time)) => {
                 format!("Confirmations  {} (block {height}, {time} UTC)", self.confirmations)
             }
-            _ => "Confirmations  none yet".to_owned(),
+            _ if self.unsent => "Confirmations  none: not sent yet; the wallet tries again".to_owned(),
+            _ => format!(
+                "Confirmations  none{}",
+                self.ended.as_ref().map_or(" yet".to_owned(), |ended| format!(": {ended}"))
+            ),
         });
+        lines.extend(self.status.map(|status| format!("Its order      {status}")));
         if let Some(fee) = self.fee {
             let rate = FeeRate::of(fee, usize::try_from(self.size).unwrap_or(usize::MAX));
             lines.push(format!("Fee            {fee} TALLY  ({} bytes at {rate})", self.size));

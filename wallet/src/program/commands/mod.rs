@@ -16,6 +16,7 @@ mod contract;
 pub mod create;
 pub mod history;
 pub mod messages;
+pub mod orders;
 pub mod partial;
 mod paying;
 pub mod policy;
@@ -35,8 +36,9 @@ use super::args::{Arguments, Command};
 use super::context::{Context, command_for};
 use super::{ProgramError, Result};
 use crate::files::notice;
-use crate::ledger::Snapshot;
-use crate::payments::OnlineWallet;
+use crate::files::replace::FileLock;
+use crate::ledger::{ChangeSet, Snapshot};
+use crate::payments::{OnlineWallet, Wallet};
 use crate::sources::Scope;
 use partial::PartialCommand;
 
@@ -55,6 +57,8 @@ pub struct Printed {
     pub done: Option<String>,
     /// Why the result is not certain. The program ends with its exit code.
     pub doubt: Option<ProgramError>,
+    /// A wallet with a change that is true only once the result is printed.
+    reported: Option<Box<(Wallet, FileLock)>>,
 }
 
 impl Printed {
@@ -65,11 +69,22 @@ impl Printed {
     }
 
     fn plain(text: String) -> Printed {
-        Printed { text, done: None, doubt: None }
+        Printed { text, done: None, doubt: None, reported: None }
     }
 
     fn but(self, doubt: Option<ProgramError>) -> Printed {
         Printed { doubt, ..self }
+    }
+
+    /// Call this after printing. Until then, a killed program has reported nothing, and the next equal `send` repeats the order.
+    pub fn note_printed(&mut self) {
+        if let Some((mut wallet, lock)) = self.reported.take().map(|reported| *reported)
+            && let Err(error) = wallet.store(&lock, &ChangeSet::default())
+        {
+            notice::warning(format_args!(
+                "the next equal `wallet send` may repeat this payment instead of paying: {error}"
+            ));
+        }
     }
 
     pub fn as_str(&self) -> &str {
@@ -107,6 +122,7 @@ pub fn run(arguments: Arguments) -> Result<Printed> {
         Command::Labels(command) => addresses::move_labels(&context, &command),
         Command::Balance => coins::show_balance(&context),
         Command::Send(options) => send::run(&context, &options),
+        Command::Orders(options) => orders::run(&context, &options),
         Command::Bump(options) => replacing::bump(&context, &options),
         Command::SpeedUp(options) => replacing::speed_up(&context, &options),
         Command::Cancel(options) => replacing::cancel(&context, &options),

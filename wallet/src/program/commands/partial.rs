@@ -20,19 +20,21 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::tally::typed;
 use tally_rpc::address::AddressUtxo;
 
+use super::paying::warn_of_drops;
 use super::{Printed, sent_in};
 use crate::files::notice;
 use crate::files::replace::{check_place, write_atomically};
 use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
-use crate::ledger::{OwnedCoin, SentTransaction, Snapshot, spends};
+use crate::ledger::{OwnedCoin, Snapshot};
+use crate::orders::Stage;
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice, parse_rate};
-use crate::payments::fees::{WaitingError, list, warn_of_lost_payments};
+use crate::payments::fees::{WaitingError, list};
 use crate::payments::partial::{PartialError, PartialRequest, PartialTransaction, View, Viewer, create};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 use crate::payments::{Funds, OnlineWallet, Wallet, WalletError};
-use crate::policies::{Condition, KeyNames, PolicyUseError, UnixTime, largest_input};
+use crate::policies::{Condition, KeyNames, PolicyUseError, largest_input};
 use crate::program::args::parse_send_amount;
 use crate::program::formats::{self, first_line};
 use crate::program::{Context, ContextError, ProgramError, Result, prompt};
@@ -277,7 +279,9 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
         Some(name) => {
             let known = wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() })?;
             let policy = known.policy.clone();
-            (wallet.available_policy_coins(&mut nodes, &policy, None)?, policy)
+            // The look finds the coins that unsent payments have reserved.
+            wallet.sync(&mut nodes, Scope::Coins)?;
+            (wallet.available_policy_coins(&mut nodes, &policy, &[])?, policy)
         }
         None => {
             let snapshot = wallet.sync(&mut nodes, Scope::Coins)?;
@@ -375,22 +379,28 @@ pub struct Broadcast {
 /// Sends a transaction, unless it would replace another payment and nobody has allowed that. If it spends coins of `wallet`, the wallet remembers
 /// it like every payment.
 fn send_finished(
-    wallet: Option<Wallet>,
+    mut wallet: Option<Wallet>,
     mut nodes: Nodes,
     params: &Params,
     transaction: &Transaction,
     replacement: Replacement,
 ) -> Result<Txid> {
     let txid = transaction.txid();
-    let replaced = if let Some(mut wallet) = wallet
-        && is_payer(&mut wallet, transaction)?
-    {
-        send_own(&mut OnlineWallet { wallet, nodes }, transaction, replacement)?
-    } else {
-        let replaced = find_replaced(params, &mut nodes, None, transaction)?;
-        allow(&replaced, replacement)?;
-        nodes.submit(transaction)?;
-        replaced
+    let is_own = wallet.as_mut().map(|wallet| is_payer(wallet, transaction)).transpose()?.unwrap_or(false);
+    let replaced = match wallet {
+        Some(wallet) if is_own => send_own(&mut OnlineWallet { wallet, nodes }, transaction, replacement)?,
+        wallet => {
+            let replaced = find_replaced(params, &mut nodes, None, transaction)?;
+            allow(&replaced, replacement)?;
+            let sent = nodes.submit(transaction);
+            // Peers also refuse a confirmed transaction. If it pays this wallet, a look finds it.
+            let is_confirmed =
+                |mut wallet: Wallet| wallet.sync(&mut nodes, Scope::Coins).is_ok() && wallet.is_confirmed(&txid);
+            match sent {
+                Err(error) if error.is_unreachable() || !wallet.is_some_and(is_confirmed) => return Err(error.into()),
+                _ => replaced,
+            }
+        }
     };
     if !replaced.is_empty() {
         notice::note(format_args!("{txid} replaces {}", list(&replaced)));
@@ -406,20 +416,20 @@ pub(super) fn send_from(online: OnlineWallet, transaction: &Transaction, replace
 /// Returns the payments that the transaction has replaced.
 fn send_own(online: &mut OnlineWallet, transaction: &Transaction, replacement: Replacement) -> Result<Vec<Txid>> {
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
-    let payer = Some((&online.wallet, &snapshot));
-    let replaced = find_replaced(&online.wallet.params, &mut online.nodes, payer, transaction)?;
+    if online.wallet.is_confirmed(&transaction.txid()) {
+        return Ok(Vec::new());
+    }
+    let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(&snapshot), transaction)?;
     allow(&replaced, replacement)?;
     for txid in &replaced {
-        warn_of_lost_payments(*txid, &mut online.wallet)?;
+        let old = online.wallet.book.graph.get(txid).cloned().map_or_else(|| online.nodes.raw_transaction(txid), Ok)?;
+        let place = online.wallet.order_with(&old, Stage::Accepted)?;
+        // If the new transaction is another attempt of this order, the order is wanted again.
+        online.wallet.book.orders[place].cancel();
     }
-    let mut old = Vec::new();
-    for txid in &replaced {
-        old.push(match online.wallet.file.state().sent.get(txid) {
-            Some(sent) => sent.transaction.clone(),
-            None => online.nodes.raw_transaction(txid)?,
-        });
-    }
-    let outgoing = online.wallet.outgoing(SentTransaction::new(UnixTime::now(), transaction.clone()), &old);
+    let outgoing =
+        online.prepare_signed((&snapshot, &snapshot.coins), transaction, online.wallet.terms_of(transaction))?;
+    warn_of_drops(&online.wallet, &snapshot, &outgoing, &replaced);
     online.send_out(&lock, outgoing)?;
     Ok(replaced)
 }
@@ -449,26 +459,18 @@ fn allow(replaced: &[Txid], replacement: Replacement) -> Result<(), WaitingError
 fn find_replaced(
     params: &Params,
     nodes: &mut Nodes,
-    payer: Option<(&Wallet, &Snapshot)>,
+    payer: Option<&Snapshot>,
     transaction: &Transaction,
 ) -> Result<Vec<Txid>, WalletError> {
     let spent: BTreeSet<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
     let mut found = BTreeSet::new();
-    if let Some((_, snapshot)) = payer {
+    if let Some(snapshot) = payer {
         let coins = snapshot.coins.iter().filter(|coin| spent.contains(&coin.outpoint));
         found.extend(coins.filter_map(|coin| coin.spent_by));
         found.extend(spent.iter().filter_map(|coin| snapshot.promised.get(coin)));
     }
-    for coin in coins_of(params, nodes, transaction)? {
-        let outpoint = OutPoint { txid: coin.txid, index: coin.index };
-        if !spent.contains(&outpoint) {
-            continue;
-        }
-        found.extend(coin.spent_by);
-        if let Some((wallet, snapshot)) = payer.filter(|_| coin.spent_by.is_none()) {
-            found.extend(remembered(wallet, snapshot, outpoint));
-        }
-    }
+    let is_spent = |coin: &AddressUtxo| spent.contains(&OutPoint { txid: coin.txid, index: coin.index });
+    found.extend(coins_of(params, nodes, transaction)?.into_iter().filter(is_spent).filter_map(|coin| coin.spent_by));
     // The transaction itself may be in the mempool already.
     found.remove(&transaction.txid());
     Ok(found.into_iter().collect())
@@ -486,17 +488,6 @@ fn coins_of(params: &Params, nodes: &mut Nodes, transaction: &Transaction) -> Re
         Err(error) if error.needs_node() => Ok(Vec::new()),
         Err(error) => Err(error.into()),
     }
-}
-
-/// The wallet's payments with this coin of a policy that nodes have forgotten. For the wallet's own coins the snapshot knows that already.
-fn remembered(wallet: &Wallet, snapshot: &Snapshot, coin: OutPoint) -> Vec<Txid> {
-    if snapshot.coins.iter().any(|own| own.outpoint == coin) {
-        return Vec::new();
-    }
-    let state = wallet.file.state();
-    let sent =
-        state.sent.iter().filter(|(txid, sent)| spends(&sent.transaction, coin) && !state.ended.contains_key(txid));
-    sent.map(|(txid, _)| *txid).collect()
 }
 
 pub(super) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printed> {

@@ -4,22 +4,22 @@ use serde::Serialize;
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 use tally_process::tally::typed;
-use tally_wallet_core::outbox::Outgoing;
 
 use super::{Printed, sent_in};
 use crate::files::notice;
 use crate::files::replace::FileLock;
-use crate::ledger::{ChangeSet, Label, PaidPurpose, SentTransaction};
+use crate::ledger::{ChangeSet, Label, Record, Snapshot, saturating_sum};
+use crate::orders::{Attempt, Receipt, Stage, Status};
 use crate::payments::fees::ChosenRate;
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
-use crate::payments::{OnlineWallet, WalletError};
+use crate::payments::{OnlineWallet, Outgoing, REPEAT, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::program::args::Consent;
 use crate::program::{Context, ProgramError, Result, prompt};
+use crate::sources::NodesError;
 
 /// A payment that was sent, or would be.
 #[derive(Default, Serialize)]
@@ -34,7 +34,7 @@ pub(super) struct Sent {
     pub left: Option<Amount>,
     /// Payments to others that disappear together with the replaced one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub drops: Vec<Txid>,
+    drops: Vec<Txid>,
     /// The transaction, if it was not sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     hex: Option<String>,
@@ -49,48 +49,71 @@ pub(super) struct Sent {
     /// `unknown` if nobody can say whether a node has the payment. The wallet sends it again.
     #[serde(skip_serializing_if = "Option::is_none")]
     answer: Option<&'static str>,
-    /// Whether an earlier command has made this payment, for the same purpose.
+    /// The status of its order, unless this is a dry run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    status: Option<Status>,
+    /// Whether an earlier command has made this transaction.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     repeated: bool,
     /// Why the answer is unknown.
     #[serde(skip)]
-    doubt: Option<ProgramError>,
+    doubt: Option<NodesError>,
     /// What the owner has not seen yet; empty after the question.
     #[serde(skip)]
     summary: String,
 }
 
+/// The next attempt of an order, not signed yet.
 pub(super) struct Draft {
+    /// The position of the order.
+    pub order: usize,
     pub payment: Payment,
+    pub is_cancellation: bool,
     /// The keys of a policy; `None` for the wallet's own coins.
     pub signer: Option<OtherKeys>,
     pub missing: Option<String>,
     pub summary: String,
     pub question: &'static str,
-    pub replaces: Option<Transaction>,
+    pub replaces: Option<Txid>,
     pub label: Option<Label>,
-    /// The purpose, and [`order_of`](crate::payments::order_of) the payment.
-    pub purpose: Option<(Label, String)>,
+    /// What is stored together with the attempt.
+    pub notes: ChangeSet,
 }
 
-/// Signs a payment, and sends it if its owner agrees.
-pub(super) fn settle(online: &mut OnlineWallet, lock: &FileLock, draft: Draft, consent: Consent) -> Result<Sent> {
-    let Draft { payment, signer, missing, summary, question, replaces, label, purpose } = draft;
-    let account = &online.wallet.account;
+impl Draft {
+    pub fn new(order: usize, payment: Payment, summary: String, question: &'static str) -> Draft {
+        let (is_cancellation, signer, missing, replaces, label, notes) = Default::default();
+        Draft { order, payment, is_cancellation, signer, missing, summary, question, replaces, label, notes }
+    }
+}
+
+/// Signs an attempt, and sends it if its owner agrees. One that others must sign is stored and printed.
+pub(super) fn settle(
+    online: &mut OnlineWallet,
+    (lock, snapshot): (&FileLock, &Snapshot),
+    draft: Draft,
+    consent: Consent,
+) -> Result<Sent> {
+    let Draft { order, payment, is_cancellation, signer, missing, summary, question, replaces, label, notes } = draft;
+    let (account, genesis) = (&online.wallet.account, online.wallet.params.genesis_hash());
     let signer: &dyn Signer = match &signer {
         Some(keys) => keys,
         None => account,
     };
     let signed = account.can_sign() && missing.is_none();
-    let transaction = match signed {
-        true => payment.sign(signer, &online.wallet.params.genesis_hash())?,
-        false => payment.unsigned(signer)?,
-    };
-    let replaced = replaces.as_ref().map(Transaction::txid);
-    let sent = Sent::new(transaction.txid(), payment.fee, payment.size);
-    let mut sent = Sent { replaces: replaced, missing, signed, summary, ..sent };
+    let transaction = if signed { payment.sign(signer, &genesis)? } else { payment.unsigned(signer)? };
+    let (txid, fee, max_to) = (transaction.txid(), payment.fee, payment.max_to);
+    let stage = if signed { Stage::Unanswered } else { Stage::Draft };
+    let attempt = Attempt { fee, max_to, is_cancellation, ..Attempt::new(txid, UnixTime::now(), stage) };
+    let mut outgoing = online.prepare((snapshot, &payment.spent), order, attempt, transaction.clone())?;
+    outgoing.notes.merge(notes);
+    outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
+    let drops = warn_of_drops(&online.wallet, snapshot, &outgoing, replaces.as_slice());
+    let mut sent = Sent { replaces, drops, missing, signed, summary, ..Sent::new(txid, fee, payment.size) };
+    if consent.dry_run || !signed {
+        sent.hex = Some(hex::encode(encode::encode(&transaction)));
+    }
     if !signed {
-        let genesis = online.wallet.params.genesis_hash();
         let mut partial = PartialTransaction::of(&transaction, &payment.spent, genesis)?;
         if sent.missing.is_some() && !consent.dry_run {
             agree(&mut sent.summary, "Sign it for the others?", consent)?;
@@ -98,19 +121,48 @@ pub(super) fn settle(online: &mut OnlineWallet, lock: &FileLock, draft: Draft, c
         }
         sent.partial = Some(partial.to_text());
     }
-    if consent.dry_run || !signed {
-        sent.hex = Some(hex::encode(encode::encode(&transaction)));
-        return Ok(sent);
+    match (consent.dry_run, signed) {
+        (true, _) => return Ok(sent),
+        (false, false) => online.wallet.write_down(lock, &outgoing)?,
+        (false, true) => {
+            agree(&mut sent.summary, question, consent)?;
+            sent = sent.with_doubt(send(online, lock, outgoing)?);
+        }
     }
-    agree(&mut sent.summary, question, consent)?;
-    let mut notes = ChangeSet::default();
-    notes.transaction_labels.extend(label.map(|label| (sent.txid, Some(label))));
-    notes.purposes.extend(purpose.map(|(purpose, order)| {
-        (purpose, Some(PaidPurpose { txid: sent.txid, fee: sent.fee, size: sent.size, order }))
-    }));
-    let payment = SentTransaction { max_to: payment.max_to, ..SentTransaction::new(UnixTime::now(), transaction) };
-    let outgoing = online.wallet.outgoing(payment, replaces.as_slice()).with(notes);
-    Ok(sent.with_doubt(send(online, lock, outgoing)?))
+    let Wallet { book, view, .. } = &online.wallet;
+    Ok(Sent { status: book.order_with(&txid).map(|place| book.review(view).status(&book.orders[place])), ..sent })
+}
+
+/// Warns about payments to others that nodes drop together with the `replaced` ones, and returns them.
+pub(super) fn warn_of_drops(wallet: &Wallet, snapshot: &Snapshot, outgoing: &Outgoing, replaced: &[Txid]) -> Vec<Txid> {
+    let Some(old) = replaced.first() else { return Vec::new() };
+    let mut drops = outgoing.drops.clone();
+    for txid in &drops {
+        notice::warning(format_args!(
+            "your payment {txid} spends from {old} and disappears with it. Afterwards {REPEAT}"
+        ));
+    }
+    // Other copies of the wallet keep the orders of their payments.
+    let mut family = replaced.to_vec();
+    while let Some(parent) = family.pop() {
+        let spenders =
+            snapshot.coins.iter().filter(|coin| coin.outpoint.txid == parent).filter_map(|coin| coin.spent_by);
+        for txid in spenders {
+            let pays_others =
+                |paid: &Record| paid.txid == txid && paid.spent > saturating_sum([paid.received, paid.fee]);
+            if wallet.book.order_with(&txid).is_none()
+                && snapshot.waiting.iter().any(pays_others)
+                && !drops.contains(&txid)
+            {
+                notice::warning(format_args!(
+                    "the payment {txid} of another copy of this wallet spends from {old} and disappears with it. Only that copy can repeat it safely"
+                ));
+                drops.push(txid);
+            }
+            family.push(txid);
+        }
+    }
+    drops
 }
 
 fn is_true(value: &bool) -> bool {
@@ -127,10 +179,10 @@ pub(super) fn agree(summary: &mut String, question: &str, consent: Consent) -> R
 }
 
 /// Sends a payment. If the answer is missing, that is a result too: the payment may be on its way. Returns the error then, to be shown beside it.
-pub(super) fn send(online: &mut OnlineWallet, lock: &FileLock, outgoing: Outgoing) -> Result<Option<ProgramError>> {
+pub(super) fn send(online: &mut OnlineWallet, lock: &FileLock, outgoing: Outgoing) -> Result<Option<NodesError>> {
     match online.send_out(lock, outgoing) {
         Ok(()) => Ok(None),
-        Err(WalletError::Nodes(error)) if error.is_unanswered() => Ok(Some(error.into())),
+        Err(WalletError::Unanswered(error)) => Ok(Some(error)),
         Err(error) => Err(error.into()),
     }
 }
@@ -164,18 +216,31 @@ impl Sent {
         Sent { txid, fee, size, signed: true, ..Sent::default() }
     }
 
-    /// A payment that was made before.
-    pub fn before(paid: &PaidPurpose, doubt: Option<ProgramError>) -> Sent {
-        Sent { repeated: true, ..Sent::new(paid.txid, paid.fee, paid.size) }.with_doubt(doubt)
+    /// A transaction that was made before.
+    pub fn before(receipt: &Receipt) -> Sent {
+        let Receipt { txid, fee, size, status, .. } = *receipt;
+        let doubt = NodesError::Unanswered { txid, reasons: vec!["the node does not have it now".to_owned()] };
+        let sent = Sent { repeated: true, status: Some(status), ..Sent::new(txid, fee, size) };
+        sent.with_doubt((status == Status::Unsent).then_some(doubt))
     }
 
-    fn with_doubt(self, doubt: Option<ProgramError>) -> Sent {
+    fn with_doubt(self, doubt: Option<NodesError>) -> Sent {
         Sent { answer: doubt.is_some().then_some("unknown"), doubt, ..self }
     }
 
     pub fn print(self, context: &Context) -> Printed {
-        let done = sent_in(self.txid_if_sent().filter(|_| self.doubt.is_none()));
-        Printed { done, ..Printed::new(context, &self, self.text()) }.but(self.doubt)
+        let done = sent_in(Some(self.txid).filter(|_| self.hex.is_none() && self.doubt.is_none()));
+        let printed = Printed { done, ..Printed::new(context, &self, self.text()) };
+        printed.but(self.doubt.map(|doubt| WalletError::Unanswered(doubt).into()))
+    }
+
+    /// The result of a `send`. Unless it leaves a doubt, the next equal `send` is a new payment.
+    pub fn report(mut self, context: &Context, (mut wallet, lock): (Wallet, FileLock), consent: Consent) -> Printed {
+        if let Some(doubt) = self.doubt.take() {
+            return Printed::new(context, &self, self.text()).but(Some(ProgramError::Repeatable(doubt)));
+        }
+        wallet.book.note_reported(&self.txid);
+        Printed { reported: (!consent.dry_run).then(|| Box::new((wallet, lock))), ..self.print(context) }
     }
 
     fn text(&self) -> String {
@@ -204,9 +269,5 @@ impl Sent {
                 format!("{}\n{how} in transaction {}", self.summary, self.txid).trim_start().to_owned()
             }
         }
-    }
-
-    pub fn txid_if_sent(&self) -> Option<Txid> {
-        self.hex.is_none().then_some(self.txid)
     }
 }

@@ -12,17 +12,18 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::units::FeeRate;
 
 use super::Printed;
-use super::paying::{Draft, describe, fee_line, settle};
+use super::paying::{Draft, Sent, describe, fee_line, settle};
 use crate::files::replace::FileLock;
 use crate::keys::Keychain;
-use crate::ledger::{OwnedCoin, Snapshot, spends};
+use crate::ledger::{ChangeSet, OwnedCoin, Snapshot, spends};
+use crate::orders::{Attempt, Stage, Status, Terms};
 use crate::payments::fees::{self, ChosenRate, RateSource};
-use crate::payments::fees::{WaitingError, WaitingPayment, warn_of_lost_payments};
+use crate::payments::fees::{WaitingError, WaitingPayment};
 use crate::payments::plan::{self, Payment, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
 use crate::payments::selection::SelectionError;
 use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
 use crate::program::args::{FeeOptions, Paying, pasted};
-use crate::program::{Context, ProgramError, Result, prompt};
+use crate::program::{Context, Result, prompt};
 use crate::sources::{Parents, Scope};
 
 #[derive(Debug, Args)]
@@ -48,7 +49,10 @@ struct Replacing<'a> {
     context: &'a Context,
     online: OnlineWallet,
     lock: FileLock,
+    snapshot: Snapshot,
     waiting: WaitingPayment,
+    /// The position of its order.
+    order: usize,
     /// The coins that the payment spends.
     spent: Vec<OwnedCoin>,
     /// More coins that the new payment may spend.
@@ -59,17 +63,21 @@ struct Replacing<'a> {
 }
 
 impl<'a> Replacing<'a> {
-    fn open(context: &'a Context, options: &'a ChangeWaiting) -> Result<Replacing<'a>> {
-        let mut online = context.online()?;
-        let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
-        let waiting = WaitingPayment::find(options.payment, &mut online)?;
-        let (spent, spendable) = find_coins(&mut online, &snapshot, &waiting)?;
+    fn new(
+        (context, options): (&'a Context, &'a ChangeWaiting),
+        mut online: OnlineWallet,
+        (lock, snapshot): (FileLock, Snapshot),
+        txid: Txid,
+    ) -> Result<Replacing<'a>> {
+        let waiting = WaitingPayment::find(txid, &mut online)?;
+        let order = online.wallet.order_with(&waiting.transaction, Stage::Accepted)?;
+        let (spent, spendable) = find_coins(&mut online, &snapshot, &waiting, order)?;
         let incremental = fees::for_replacement(&mut online.nodes)?;
         let to_beat = waiting.to_beat(&spent, incremental);
         let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?;
         // Nodes demand less if the new payment is larger than the old one, but then it would hardly be faster.
         let rate = rate.above(to_beat.rate, incremental);
-        Ok(Replacing { context, online, lock, waiting, spent, spendable, to_beat, rate, options })
+        Ok(Replacing { context, online, lock, snapshot, waiting, order, spent, spendable, to_beat, rate, options })
     }
 
     fn fee(&self) -> &FeeOptions {
@@ -88,15 +96,15 @@ impl<'a> Replacing<'a> {
         Ok((payment, ChosenRate { rate: least, source: RateSource::Replacement }))
     }
 
-    fn settle(mut self, payment: Payment, summary: &[String], question: &'static str) -> Result<Printed> {
+    fn attempt(&self) -> Option<&Attempt> {
+        self.online.wallet.book.orders[self.order].attempt(&self.waiting.txid)
+    }
+
+    fn settle(mut self, draft: Draft) -> Result<Printed> {
         let SpendableCoins { signer, missing, .. } = self.spendable;
-        let replaces = Some(self.waiting.transaction.clone());
-        let summary = summary.join("\n");
-        let draft = Draft { payment, signer, missing, summary, question, replaces, label: None, purpose: None };
-        let drops = warn_of_lost_payments(self.waiting.txid, &mut self.online.wallet)?;
-        let mut sent = settle(&mut self.online, &self.lock, draft, self.options.paying.consent)?;
-        sent.drops = drops;
-        Ok(sent.print(self.context))
+        let draft = Draft { signer, missing, replaces: Some(self.waiting.txid), ..draft };
+        Ok(settle(&mut self.online, (&self.lock, &self.snapshot), draft, self.options.paying.consent)?
+            .print(self.context))
     }
 }
 
@@ -105,6 +113,7 @@ fn find_coins(
     online: &mut OnlineWallet,
     snapshot: &Snapshot,
     waiting: &WaitingPayment,
+    order: usize,
 ) -> Result<(Vec<OwnedCoin>, SpendableCoins), WalletError> {
     let OnlineWallet { wallet, nodes } = online;
     let inputs = &waiting.transaction.inputs;
@@ -115,7 +124,8 @@ fn find_coins(
         let (coins, change_to) = (others(wallet, snapshot, waiting), wallet.lock_back(snapshot, &spent)?);
         return Ok((spent, SpendableCoins { coins, change_to, ..wallet.own_spendable(snapshot)? }));
     };
-    let mut spendable = wallet.spendable_under(nodes, &name, Some(waiting.txid))?;
+    let attempts: Vec<Txid> = wallet.book.orders[order].attempts.iter().map(|attempt| attempt.txid).collect();
+    let mut spendable = wallet.spendable_under(nodes, &name, &attempts)?;
     let is_spent = |coin: &OwnedCoin| spends(&waiting.transaction, coin.outpoint);
     let (spent, others): (Vec<OwnedCoin>, Vec<OwnedCoin>) = spendable.coins.into_iter().partition(is_spent);
     if spent.len() != inputs.len() {
@@ -135,7 +145,9 @@ fn others(wallet: &Wallet, snapshot: &Snapshot, waiting: &WaitingPayment) -> Vec
 /// The higher fee comes from the change and from other coins. If these are not enough, and after `send … max`, only the recipient's amount is left.
 /// If the wallet has paid only itself, the fee comes from that payment first.
 pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
-    let mut old = Replacing::open(context, &options.change)?;
+    let mut online = context.paying(options.change.paying.consent)?;
+    let look = online.lock_and_sync(Scope::Coins)?;
+    let mut old = Replacing::new((context, &options.change), online, look, options.change.payment)?;
     let change = change_of(&mut old.online.wallet, &old.waiting, &old.spendable)?;
     let pays_itself = pays_itself(&mut old.online.wallet, &old.waiting, &old.spendable)?;
     let request = Request {
@@ -148,8 +160,7 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
         input_size: old.spendable.input_size,
         parents: Parents::default(),
     };
-    let state = old.online.wallet.file.state();
-    let max_to = state.sent.get(&old.waiting.txid).and_then(|sent| sent.max_to);
+    let max_to = old.attempt().and_then(|attempt| attempt.max_to);
     let no_coins: &[OwnedCoin] = &[];
     let at_their_cost = || old.plan(&from_payment_of(&request, max_to), no_coins);
     let with_others = || old.plan(&request, &old.spendable.coins);
@@ -161,13 +172,16 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
         false => with_others(),
     };
     let is_shortened = options.from_payment || pays_itself;
-    let (payment, rate) =
+    let (mut payment, rate) =
         planned.map_err(|error| explain(error.with_frozen(old.spendable.withheld.frozen), is_shortened))?;
     let addresses: Vec<Address> =
         request.recipients.iter().map(|recipient| old.online.wallet.address_to(recipient.to)).collect();
     let mut summary = vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now", old.to_beat.rate)];
     summary.extend(describe(&payment, &addresses, &rate));
-    old.settle(payment, &summary, "Replace it?")
+    payment.max_to = payment.max_to.or(max_to);
+    let is_cancellation = old.attempt().is_some_and(|attempt| attempt.is_cancellation);
+    let draft = Draft::new(old.order, payment, summary.join("\n"), "Replace it?");
+    old.settle(Draft { is_cancellation, ..draft })
 }
 
 /// Tries `next` if the money is not enough for what was `planned`.
@@ -239,45 +253,77 @@ fn recipients_of(waiting: &WaitingPayment, change: Option<LockHash>) -> Vec<Reci
     outputs.map(|output| Recipient { to: output.lock, amount: SendAmount::Exactly(output.value) }).collect()
 }
 
-/// After `--dry-run` a lost payment is not dropped.
+/// Cancels the order that has this transaction, whichever of its attempts it is.
+pub(super) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
+    let mut online = context.online()?;
+    online.wallet.may_resend = false;
+    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+    let (Wallet { book, view, .. }, mut txid) = (&online.wallet, options.payment);
+    if let Some(place) = book.order_with(&txid).filter(|_| !view.is_confirmed(&txid)) {
+        let (order, review) = (&book.orders[place], book.review(view));
+        // A node accepts a cancellation only if it has the coins.
+        let has_coins = |attempt: &&Attempt| {
+            view.has(&attempt.txid)
+                || book.graph.inputs(&attempt.txid).all(|coin| view.has(&coin.txid) || !book.graph.contains(&coin.txid))
+        };
+        let paid = order.payments().find(|attempt| view.is_confirmed(&attempt.txid));
+        match (paid.or(review.current(order).filter(has_coins)), review.receipt(order)) {
+            (Some(other), Some(receipt))
+                if order.is_cancelled && other.is_cancellation && other.txid != txid && view.has(&other.txid) =>
+            {
+                return Ok(Sent::before(&receipt).print(context));
+            }
+            (Some(current), _) if view.has(&current.txid) && !current.is_cancellation => txid = current.txid,
+            (Some(current), _) if !view.is_confirmed(&current.txid) && online.wallet.can_spend(&current.txid) => {
+                txid = current.txid
+            }
+            _ => return stop_sending(context, options, (&mut online.wallet, &lock), place),
+        }
+    }
+    replace(Replacing::new((context, options), online, (lock, snapshot), txid)?)
+}
+
 #[derive(Serialize)]
 struct Lost {
     lost: Txid,
+    /// False after `--dry-run`.
     dropped: bool,
+    status: Status,
 }
 
-/// A payment whose coins are lost has none to pay back: it is dropped, so that the wallet never sends it again.
-pub(super) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
-    match Replacing::open(context, options) {
-        Ok(old) => replace(old),
-        Err(error @ ProgramError::Wallet(WalletError::Waiting(WaitingError::Ended { by, .. }))) => {
-            drop_lost(context, options, by)?.ok_or(error)
-        }
-        Err(error) => Err(error),
-    }
-}
-
-/// Returns nothing if the payment is not lost, but replaced by another.
-fn drop_lost(context: &Context, options: &ChangeWaiting, by: Option<Txid>) -> Result<Option<Printed>> {
+/// Cancels an order that has no coins to pay back.
+fn stop_sending(
+    context: &Context,
+    options: &ChangeWaiting,
+    (wallet, lock): (&mut Wallet, &FileLock),
+    place: usize,
+) -> Result<Printed> {
     let (txid, consent) = (options.payment, options.paying.consent);
-    let mut wallet = context.open()?;
-    let state = wallet.file.state();
-    let is_dropped = state.ended.get(&txid).is_some_and(|ended| ended.is_dropped);
-    if !is_dropped && (by.is_some() || !state.sent.contains_key(&txid)) {
-        return Ok(None);
-    }
-    if !is_dropped && !consent.dry_run {
-        let question = format!("The coins of {txid} are lost. Drop it, so that it is not sent if they come back?");
+    let order = &mut wallet.book.orders[place];
+    if !order.is_cancelled && !consent.dry_run {
+        let question =
+            format!("The coins of {txid} cannot be spent now. Drop it, so that it is not sent if they come back?");
         prompt::agree(&question, consent.yes, "nothing was dropped")?;
-        let lock = wallet.lock()?;
-        wallet.record(&lock, wallet.dropped(txid, None))?;
+        order.cancel();
+        let was_reported = |attempt: &&mut Attempt| matches!(attempt.stage, Stage::Accepted | Stage::Unanswered);
+        order
+            .attempts
+            .iter_mut()
+            .filter(|attempt| !attempt.is_cancellation)
+            .filter(was_reported)
+            .for_each(|attempt| attempt.stage = Stage::Gone);
+        wallet.store(lock, &ChangeSet::default())?;
     }
-    let dropped = is_dropped || !consent.dry_run;
-    let text = match dropped {
-        true => format!("Dropped {txid}: this wallet does not send it again, even if its coins come back."),
-        false => format!("The coins of {txid} are lost. Without --dry-run, this command drops it for good."),
+    let order = &wallet.book.orders[place];
+    let (dropped, status) = (order.is_cancelled, wallet.book.review(&wallet.view).status(order));
+    let text = match status {
+        Status::Cancelled => format!("Dropped {txid}: it cannot confirm."),
+        _ if dropped => format!(
+            "Dropped {txid}: this wallet does not send it again. Others may still have it, so it may still confirm."
+        ),
+        _ => format!("The coins of {txid} cannot be spent now. Without --dry-run, this command drops it for good."),
     };
-    Ok(Some(Printed::new(context, &Lost { lost: txid, dropped }, text)))
+    Ok(Printed::new(context, &Lost { lost: txid, dropped, status }, text))
 }
 
 fn replace(old: Replacing<'_>) -> Result<Printed> {
@@ -303,11 +349,12 @@ fn replace(old: Replacing<'_>) -> Result<Printed> {
         format!("by paying {} TALLY of it {back}", payment.amount()),
         fee_line(&payment, &rate),
     ];
-    old.settle(payment, &summary, "Cancel the payment?")
+    let draft = Draft::new(old.order, payment, summary.join("\n"), "Cancel the payment?");
+    old.settle(Draft { is_cancellation: true, ..draft })
 }
 
 pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
-    let mut online = context.online()?;
+    let mut online = context.paying(options.paying.consent)?;
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
     let waiting = WaitingPayment::find(options.payment, &mut online)?;
     let output = waiting.best_output(&online.wallet, &snapshot)?;
@@ -340,8 +387,6 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
         format!("Fee     {:>17} TALLY  (for {} bytes more)", payment.fee, payment.size),
         format!("Back    {:>17} TALLY", payment.amount()),
     ];
-    let (summary, question) = (summary.join("\n"), "Send it?");
-    let (signer, missing, replaces, label, purpose) = Default::default();
-    let draft = Draft { payment, signer, missing, summary, question, replaces, label, purpose };
-    Ok(settle(&mut online, &lock, draft, options.paying.consent)?.print(context))
+    let draft = Draft::new(online.wallet.book.open(Terms::default(), None), payment, summary.join("\n"), "Send it?");
+    Ok(settle(&mut online, (&lock, &snapshot), draft, options.paying.consent)?.print(context))
 }

@@ -28,7 +28,7 @@ use crate::contracts::{ContractError, ContractView, Rival, Taking, margin_blocks
 use crate::files::replace::FileLock;
 use crate::files::state_file::{StateFile, check_free, relative};
 use crate::files::{armour, notice};
-use crate::payments::{OnlineWallet, WalletError, just_signed};
+use crate::payments::{OnlineWallet, WalletError};
 use crate::program::{Context, Result, command_for, prompt};
 use crate::sources::Scope;
 
@@ -592,8 +592,7 @@ impl<'a> Swap<'a> {
                 transaction
             }
         };
-        let outgoing = just_signed(&transaction).kept();
-        give.send_out(lock, outgoing)?;
+        give.send_funding(lock, &transaction)?;
         let message = format!(
             "Paid {amount} TALLY into the swap, in transaction {}.\nIf the partner does not answer, you can take them back from \
              block {refund_height}.\nNext: `wallet swap next {}` when there are new blocks.",

@@ -23,13 +23,12 @@ use crate::files::wallet_file::Closed;
 use crate::files::{network, notice};
 use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError, Words};
 use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
+use crate::orders::Terms;
 use crate::payments::fees::{self, ChosenRate};
 use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, PaymentError, Request, Signer, key_input};
 use crate::payments::selection::SelectionError;
-use crate::payments::{
-    OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, Wallet, WalletError, change_policy, just_signed,
-};
+use crate::payments::{OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, Wallet, WalletError, change_policy};
 use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::args::{Consent, Paying, gap_parser};
 use crate::program::prompt::PassphraseSource;
@@ -83,10 +82,10 @@ fn describe_rest(there: Amount, reasons: &[String]) -> String {
 }
 
 pub(super) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
-    let mut online = context.online()?;
+    let mut online = context.paying(options.paying.consent)?;
     let Source { piles, there, reasons, holdings, lock: _other } =
         Source::open(options, &mut online.wallet, &mut online.nodes)?;
-    let (lock, _) = online.lock_and_sync(Scope::Addresses)?;
+    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
     let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?;
     // Not a change address, whose coins count before they are confirmed: somebody else may know the other keys, and spend the coins first.
     let to = online.wallet.own_lock()?;
@@ -105,7 +104,7 @@ pub(super) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     }
     let (limit, wording) = (options.paying.fee.limit(), ("Take", "Take it?"));
     let batch = Batch { payments, there, reasons, policies, rate, limit, wording };
-    batch.carry_out(context, (&mut online, &lock), options.paying.consent, None)
+    batch.carry_out(context, (&mut online, &lock, &snapshot), options.paying.consent, None)
 }
 
 /// As many payments as necessary, each with its signer: a transaction has room for some hundred coins, all of one kind. Coins that are not worth
@@ -197,6 +196,7 @@ fn from_wallet(path: &Path, passphrase_file: Option<PathBuf>, wallet: &Wallet, n
     };
     let mut other = Wallet::new(closed.open(passphrase.as_ref())?, wallet.params.clone())?;
     check_other(&other.account, wallet)?;
+    other.may_resend = wallet.may_resend;
     let lock = other.lock()?;
     let snapshot = other.sync_locked(&lock, nodes, Scope::Coins)?;
     let (piles, holdings) = of_policies(&mut other, path, nodes)?;
@@ -340,7 +340,7 @@ fn of_policies(other: &mut Wallet, path: &Path, nodes: &mut Nodes) -> Result<(Ve
         }
         let (wallet, name) = (command_for(path), shell::word(&policy));
         let alone = format!("{wallet} send ADDRESS max --from {name}");
-        let (reason, command) = match other.spendable_under(nodes, &policy, None) {
+        let (reason, command) = match other.spendable_under(nodes, &policy, &[]) {
             Ok(SpendableCoins { signer, coins, input_size, .. }) => {
                 piles.extend(signer.map(|signer| Pile { signer: Box::new(signer), coins, input_size }));
                 ("unconfirmed, frozen, still locked, or not worth the fee".to_owned(), alone)
@@ -435,7 +435,7 @@ impl Batch {
     pub fn carry_out(
         self,
         context: &Context,
-        (online, lock): (&mut OnlineWallet, &FileLock),
+        (online, lock, snapshot): (&mut OnlineWallet, &FileLock, &Snapshot),
         consent: Consent,
         advice: Option<&str>,
     ) -> Result<Printed> {
@@ -459,8 +459,9 @@ impl Batch {
             let (txid, fee, size) = (transaction.txid(), payment.fee, payment.size);
             let hex = consent.dry_run.then(|| hex::encode(encode::encode(transaction)));
             if hex.is_none() {
-                let outgoing = just_signed(transaction);
-                doubt = send(online, lock, outgoing).inspect_err(|_| warn_of_sent(&transactions))?;
+                let outgoing = online.prepare_signed((snapshot, &payment.spent), transaction, Terms::default());
+                let sent = outgoing.map_err(Into::into).and_then(|outgoing| send(online, lock, outgoing));
+                doubt = sent.inspect_err(|_| warn_of_sent(&transactions))?;
             }
             lines.push(match (&hex, &doubt) {
                 (Some(hex), _) => format!("Nothing was sent. The transaction {txid}:\n{hex}"),
@@ -476,7 +477,8 @@ impl Batch {
         let sent = transactions.iter().filter(|sent| sent.hex.is_none() && sent.answer.is_none());
         let done = sent_in(sent.map(|sent| sent.txid));
         let swept = Swept { amount, fee, left, policies: self.policies, transactions };
-        Ok(Printed { done, ..Printed::new(context, &swept, lines.join("\n")) }.but(doubt))
+        Ok(Printed { done, ..Printed::new(context, &swept, lines.join("\n")) }
+            .but(doubt.map(|doubt| WalletError::Unanswered(doubt).into())))
     }
 
     fn summary(&self, amount: Amount, fee: Amount, left: Amount) -> String {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::transaction::Transaction;
@@ -470,6 +470,10 @@ impl LightClient {
     /// The wallet's transactions, after a synchronisation.
     pub fn transactions(&self) -> Option<&Transactions> {
         Some(&self.known.as_ref()?.findings.transactions)
+    }
+
+    pub fn block_hash(&self, height: Height) -> Option<BlockHash> {
+        self.known.as_ref()?.chain.hash_at(height)
     }
 
     pub fn describe(&self, txid: &Txid) -> Option<TransactionInfo> {

@@ -106,7 +106,7 @@ pub enum LightError {
         is_clock_doubtful: bool,
     },
     #[error(
-        "no peer accepted the transaction {txid}: its fee is too low, one of its coins is spent, or it spends from large unconfirmed \
+        "no peer accepted the transaction {txid}: a block has it already, its fee is too low, one of its coins is spent, or it spends from large unconfirmed \
          transactions and must wait for the next block"
     )]
     NotTaken { txid: Txid },

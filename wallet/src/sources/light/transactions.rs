@@ -5,19 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tally_consensus::inputs::{InputContext, check_inputs};
-use tally_primitives::address::{Address, AddressPrefix};
+use tally_primitives::address::AddressPrefix;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::{Coin, Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
-use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo, TransactionPlace};
+use tally_rpc::transaction::{TransactionInfo, TransactionPlace};
 
 use super::LightError;
 use super::chain::HeaderChain;
 use crate::keys::{Addresses, KeyPath};
 use crate::ledger::{OwnedCoin, Record, Rows, confirmations, spends_any};
 use crate::policies::UnixTime;
-use crate::sources::{Parents, Relatives};
+use crate::sources::{Parents, Relatives, describe};
 
 /// The evidence for a transaction that a peer has only announced.
 const CLAIMED: u8 = 0;
@@ -263,17 +263,6 @@ impl Transactions {
     /// Coins that others have spent in the transaction are unknown, and then its fee is unknown too.
     pub fn describe(&self, txid: &Txid, tip: Height, prefix: &AddressPrefix) -> Option<TransactionInfo> {
         let known = self.known.get(txid)?;
-        let transaction = &known.transaction;
-        let output = |n: u32, output: &Output| {
-            let address = Address::new(prefix.clone(), output.lock);
-            OutputInfo { value: output.value, n, lock: output.lock, address }
-        };
-        let spend = |input: &Input| {
-            let (txid, vout) = (input.outpoint.txid, input.outpoint.index);
-            let prevout = self.output(&input.outpoint).map(|(spent, _)| output(vout, spent));
-            InputInfo::Spend(Box::new(SpendInfo { txid, vout, witness: input.witness.clone(), prevout }))
-        };
-        let memo = hex::encode(&transaction.memo);
         let place = known.place.map(|(height, blockhash)| TransactionPlace {
             in_active_chain: true,
             blockhash,
@@ -281,21 +270,8 @@ impl Transactions {
             time: known.time,
             blocktime: known.time,
         });
-        Some(TransactionInfo {
-            txid: *txid,
-            hash: transaction.wtxid(),
-            version: transaction.version,
-            size: transaction.encoded_size() as u64,
-            vin: match transaction.is_coinbase() {
-                true => vec![InputInfo::Coinbase { coinbase: memo.clone() }],
-                false => transaction.inputs.iter().map(spend).collect(),
-            },
-            vout: (0..).zip(&transaction.outputs).map(|(n, paid)| output(n, paid)).collect(),
-            fee: self.fee_of(txid),
-            memo,
-            hex: None,
-            place,
-        })
+        let described = describe(&known.transaction, prefix, |coin| self.output(coin).map(|(spent, _)| *spent));
+        Some(TransactionInfo { fee: self.fee_of(txid), place, ..described })
     }
 
     /// `None` if some coins that the transaction spends are unknown.

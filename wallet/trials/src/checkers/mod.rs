@@ -8,7 +8,7 @@
 //! | [`policies`] | no policy that holds money is forgotten without a question |
 //! | [`files`] | files that are not the wallet's survive |
 //! | [`traps`] | a policy that locks coins for years, or forever, is not added without a warning |
-//! | [`advice`] | a command that a warning names works |
+//! | [`advice`] | a command that a warning names works, and advice never pays twice |
 //! | [`addresses`] | the words alone decide which address has which number |
 //! | [`sums`] | the wallets hold what was mined, less what was paid |
 
@@ -76,6 +76,6 @@ pub fn check(world: &mut World) -> Vec<Complaint> {
     // The restored wallets exist by now.
     complaints.extend(addresses::check(world));
     complaints.extend(files::check(world));
-    complaints.extend(advice::check(world));
+    complaints.extend(advice::check(world, &end));
     complaints
 }

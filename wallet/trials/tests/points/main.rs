@@ -3,6 +3,7 @@
 // Helpers of tests may panic as tests do.
 #![allow(clippy::unwrap_used)]
 
+mod orders;
 mod point_1;
 mod point_10;
 mod point_6;

@@ -1,7 +1,6 @@
 //! No payment disappears without a report.
 
 use serde_json::Value;
-use tally_primitives::hash::Txid;
 use tally_trials::border::{Break, Fault};
 use tally_trials::node::nobody;
 
@@ -29,7 +28,7 @@ fn a_late_replacement_reports_what_it_drops() {
     world.fault = Some(Fault { how: Break::Before, call: None, stays_down: false, has_second: false });
     assert_eq!(world.ok(alice, &["bump", &parent, "--yes"])["answer"], "unknown");
     let said = world.run(alice, &["balance"]);
-    let is_warning = |notice: &String| notice.contains(&child) && notice.contains("6.00000000 TALLY will not arrive");
+    let is_warning = |notice: &String| notice.contains(&child) && notice.contains("6.00000000 TALLY have not arrived");
     assert!(said.notices.iter().any(is_warning), "{said:?}");
     assert_sound(world);
 }
@@ -52,19 +51,13 @@ fn a_child_is_reported_wherever_the_connection_breaks() {
 #[test]
 fn no_advice_is_given_about_a_payment_that_is_replaced_in_the_same_look() {
     let (mut world, alice, _, _) = world();
-    // The wallet sends forgotten payments in the order of their ids. The old one is refused if it comes second.
-    let old_came_second = (1..=20).any(|person| {
-        let old = pay(&mut world, alice, &["send", &nobody(person).to_string(), "1"]);
-        world.fault = Some(Fault { how: Break::Before, call: None, stays_down: false, has_second: false });
-        let new = world.ok(alice, &["bump", &old, "--yes"])["txid"].as_str().unwrap().to_owned();
-        world.forget();
-        let said = world.run(alice, &["balance"]);
-        assert_eq!(said.notices.len(), 1, "{said:?}");
-        assert!(said.notices[0].ends_with(&format!("It replaces {old}")), "{said:?}");
-        world.mine(1);
-        new.parse::<Txid>().unwrap() < old.parse().unwrap()
-    });
-    assert!(old_came_second);
+    let old = pay(&mut world, alice, &["send", &nobody(1).to_string(), "1"]);
+    world.fault = Some(Fault { how: Break::Before, call: None, stays_down: false, has_second: false });
+    let new = world.ok(alice, &["bump", &old, "--yes"])["txid"].as_str().unwrap().to_owned();
+    world.forget();
+    let said = world.run(alice, &["balance"]);
+    assert!(said.notices[0].ends_with(&format!("{new}, which pays the same")), "{said:?}");
+    assert!(said.notices.iter().all(|notice| !notice.contains("`wallet")), "{said:?}");
     assert_sound(world);
 }
 

@@ -1,5 +1,6 @@
 //! A payment that is lost and comes back, or that its payer replaces, exists twice for the wallet.
 
+use serde_json::{Value, json};
 use tally_trials::deal::swap::agree;
 use tally_trials::node::nobody;
 use tally_trials::view::list;
@@ -7,8 +8,8 @@ use tally_trials::world::{WalletId, World};
 
 use crate::support::{TALLY, assert_sound, confirmed, entry, pay, world};
 
-/// Bob has paid Alice, and she has paid the rent with that. Then a reorganisation removes both payments. Returns the landlord's address and the ids.
-fn lose_the_rent(world: &mut World, alice: WalletId, bob: WalletId) -> (String, String, String) {
+/// Bob has paid Alice, and she has paid the rent with that. Returns the landlord's address and the ids.
+fn pay_the_rent(world: &mut World, alice: WalletId, bob: WalletId) -> (String, String, String) {
     let (landlord, address) = (nobody(9).to_string(), world.address(alice));
     let income = pay(world, bob, &["send", &address, "49"]);
     world.mine(1);
@@ -17,12 +18,23 @@ fn lose_the_rent(world: &mut World, alice: WalletId, bob: WalletId) -> (String, 
     let coin = format!("{income}:{}", coin["index"]);
     let rent = pay(world, alice, &["send", &landlord, "6", "--coins", &coin]);
     world.mine(1);
-    // Nobody sends them again on the new branch.
-    world.reorganise(2, World::forget);
-    let said = world.run(alice, &["balance"]);
-    let cancel = format!("`wallet cancel {rent}`");
-    assert!(said.notices.iter().any(|notice| notice.contains(&cancel)), "{said:?}");
     (landlord, income, rent)
+}
+
+/// A reorganisation removes both payments, and Bob cancels his. Returns the cancellation's block, whose removal brings his payment back.
+fn lose_the_rent(world: &mut World, (alice, bob): (WalletId, WalletId), income: &str, rent: &str) -> Value {
+    world.reorganise(2, World::forget);
+    pay(world, bob, &["cancel", income]);
+    world.mine(1);
+    let said = world.run(alice, &["balance"]);
+    assert!(said.notices.iter().any(|notice| notice.contains(&format!("`wallet cancel {rent}`"))), "{said:?}");
+    world.node.call("getbestblockhash", &[])
+}
+
+fn undo(world: &mut World, block: Value) {
+    world.node.call("invalidateblock", &[block]);
+    world.forget();
+    world.mine(2);
 }
 
 fn is_waiting(world: &World, txid: &str) -> bool {
@@ -30,76 +42,58 @@ fn is_waiting(world: &World, txid: &str) -> bool {
 }
 
 #[test]
-fn a_rent_that_was_paid_again_is_not_sent() {
-    let (mut world, alice, copy, bob) = world();
-    let (landlord, income, rent) = lose_the_rent(&mut world, alice, bob);
+fn a_lost_parent_is_sent_again_with_its_child() {
+    let (mut world, alice, _, bob) = world();
+    let (_, income, rent) = pay_the_rent(&mut world, alice, bob);
+    world.reorganise(2, World::forget);
+    assert_eq!(world.run(alice, &["balance"]).notices, [""; 0]);
+    assert!(is_waiting(&world, &income) && is_waiting(&world, &rent));
+    assert_sound(world);
+}
+
+#[test]
+fn a_lost_rent_is_paid_again_after_finality() {
+    let (mut world, alice, _, bob) = world();
+    let (landlord, income, rent) = pay_the_rent(&mut world, alice, bob);
+    lose_the_rent(&mut world, (alice, bob), &income, &rent);
+    let early = world.run(alice, &["send", &landlord, "6", "--yes"]);
+    assert!(early.error().unwrap().contains(&format!("{rent} may still confirm")), "{early:?}");
+    world.mine(100);
+    assert_eq!(world.ok(alice, &["orders"])[0]["status"], "failed");
     let again = pay(&mut world, alice, &["send", &landlord, "6"]);
-    // Bob's wallet sends his payment again, so the lost rent would be possible.
-    world.ok(bob, &["balance"]);
-    assert!(is_waiting(&world, &income));
-    for wallet in [alice, copy] {
-        world.ok(wallet, &["balance"]);
-        assert!(is_waiting(&world, &again) && !is_waiting(&world, &rent));
-    }
-    assert_eq!(entry(&mut world, alice, &rent)["ended"]["by"], again);
+    assert_eq!(world.ok(alice, &["orders"])[0]["attempts"], json!([rent, again]));
     assert_sound(world);
 }
 
 #[test]
 fn a_lost_payment_can_be_dropped_for_good() {
     let (mut world, alice, _, bob) = world();
-    let (_, income, rent) = lose_the_rent(&mut world, alice, bob);
+    let (_, income, rent) = pay_the_rent(&mut world, alice, bob);
+    let block = lose_the_rent(&mut world, (alice, bob), &income, &rent);
     assert_eq!(world.ok(alice, &["cancel", &rent, "--dry-run"])["dropped"], false);
-    assert_eq!(world.ok(alice, &["cancel", &rent, "--yes"])["dropped"], true);
-    world.ok(bob, &["balance"]);
+    // A second time it succeeds too, and changes nothing.
+    for _ in 0..2 {
+        assert_eq!(world.ok(alice, &["cancel", &rent, "--yes"])["dropped"], true);
+    }
+    undo(&mut world, block);
     world.ok(alice, &["balance"]);
     assert!(is_waiting(&world, &income) && !is_waiting(&world, &rent));
-    // A second time it succeeds too, and changes nothing.
-    assert_eq!(world.ok(alice, &["cancel", &rent, "--yes"])["dropped"], true);
-    assert_sound(world);
-}
-
-/// Cancelling the first payment takes the second one with it, so only the first has a way back of its own.
-#[test]
-fn a_chain_of_payments_comes_back_with_one_way_out() {
-    let (mut world, alice, _, bob) = world();
-    let address = world.address(alice);
-    let mut payments = vec![pay(&mut world, bob, &["send", &address, "49"])];
-    world.mine(1);
-    for number in [8, 9] {
-        let parent = payments.last().unwrap().clone();
-        let coins = world.ok(alice, &["coins"]);
-        let coin = list(&coins).iter().find(|coin| coin["txid"] == parent).unwrap();
-        let coin = format!("{parent}:{}", coin["index"]);
-        payments.push(pay(&mut world, alice, &["send", &nobody(number).to_string(), "6", "--coins", &coin]));
-    }
-    world.mine(1);
-    // Nobody sends them again on the new branch.
-    world.reorganise(2, World::forget);
-    world.ok(alice, &["balance"]);
-    world.ok(bob, &["balance"]);
-    let said = world.run(alice, &["balance"]);
-    let [_, first, second] = &payments[..] else { unreachable!() };
-    for way_back in [
-        format!("`wallet cancel {first}` takes it back"),
-        format!("{second} are back, so it was sent again; it spends from {first}"),
-    ] {
-        assert!(said.notices.iter().any(|notice| notice.contains(&way_back)), "{way_back}: {said:?}");
-    }
     assert_sound(world);
 }
 
 #[test]
 fn a_lost_payment_comes_back_with_a_word() {
     let (mut world, alice, _, bob) = world();
-    let (_, _, rent) = lose_the_rent(&mut world, alice, bob);
-    world.ok(bob, &["balance"]);
+    let (landlord, income, rent) = pay_the_rent(&mut world, alice, bob);
+    let block = lose_the_rent(&mut world, (alice, bob), &income, &rent);
+    undo(&mut world, block);
     let said = world.run(alice, &["balance"]);
-    assert!(is_waiting(&world, &rent));
     assert!(
-        said.notices.iter().any(|notice| notice.contains(&format!("{rent} are back, so it was sent again"))),
+        said.notices.iter().any(|notice| notice.contains(&format!("{rent} of 6.00000000 TALLY is back"))),
         "{said:?}"
     );
+    // The owner follows the earlier advice.
+    assert_eq!(pay(&mut world, alice, &["send", &landlord, "6"]), rent);
     assert_sound(world);
 }
 
@@ -148,9 +142,10 @@ fn a_swap_says_that_its_payments_coin_is_gone() {
     let mut worlds = World::pair(5);
     let (alice, bob) = (worlds[0].alice(), worlds[0].bob());
     let address = worlds[0].address(alice);
-    worlds[0].fund(bob, 1);
-    pay(&mut worlds[0], bob, &["send", &address, "40"]);
-    worlds[0].mine(1);
+    worlds[0].mine(3);
+    // A reward cannot be sent again.
+    worlds[0].mine_to(1, &address);
+    worlds[0].mine(2);
     let [state, _] = agree(&mut worlds, [alice, bob]);
     let next = |world: &mut World| {
         let said = world.ok(alice, &["swap", "next", &state, "--yes"]);
@@ -158,7 +153,7 @@ fn a_swap_says_that_its_payments_coin_is_gone() {
     };
     assert_eq!(next(&mut worlds[0]).0, "paid");
     worlds[0].mine(1);
-    worlds[0].reorganise(2, World::forget);
+    worlds[0].reorganise(4, World::forget);
     let (step, message) = next(&mut worlds[0]);
     assert!(
         step == "waiting_for_own_payment" && message.contains("a coin that does not exist now"),
@@ -197,6 +192,8 @@ fn a_payment_names_the_one_that_it_waits_for() {
     let mut notices = Vec::new();
     world.reorganise(2, |world| {
         world.forget();
+        // The wallet does not blame a node that is behind.
+        std::fs::remove_file(world.path("alice.cache")).unwrap();
         notices = world.run(alice, &["balance"]).notices;
     });
     let has = |text: String| notices.iter().any(|notice| notice.contains(&text));

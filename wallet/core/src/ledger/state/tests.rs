@@ -4,11 +4,9 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 
-use super::{
-    ChangeSet, GAP_LIMIT, KnownPolicy, Label, LabelError, Row, Rows, SentTransaction, State, export_labels,
-    import_labels,
-};
+use super::{ChangeSet, GAP_LIMIT, KnownPolicy, NotedPayment, Row, Rows, State, export_labels, import_labels};
 use crate::keys::Keychain;
+use crate::label::{Label, LabelError};
 use crate::policies::UnixTime;
 
 fn state_after(changes: &[ChangeSet]) -> State {
@@ -47,21 +45,17 @@ fn found_facts_merge_in_any_order() {
 
 #[test]
 fn the_last_change_of_a_setting_wins() {
-    let sent = SentTransaction::new(UnixTime(1), Transaction::coinbase(Height::new(5), b"", Vec::new()));
-    let txid = sent.transaction.txid();
     let say = [
         ChangeSet::label_address(LOCK, label("rent")),
         ChangeSet::label_transaction(TXID, label("May")),
         ChangeSet::label_coin(COIN, label("deposit")),
         ChangeSet::freeze(COIN, true),
-        ChangeSet::sent(sent),
     ];
     let unsay = [
         ChangeSet::label_address(LOCK, None),
         ChangeSet::label_transaction(TXID, None),
         ChangeSet::label_coin(COIN, None),
         ChangeSet::freeze(COIN, false),
-        ChangeSet { sent: [(txid, None)].into(), ..ChangeSet::default() },
     ];
     for (say, unsay) in say.into_iter().zip(unsay) {
         let mut state = State::default();
@@ -92,7 +86,10 @@ fn old_and_new_state_files_are_read() {
         ChangeSet::label_transaction(TXID, label("May")),
         ChangeSet::label_coin(COIN, label("deposit")),
         ChangeSet::freeze(COIN, true),
-        ChangeSet::sent(SentTransaction::new(UnixTime(1), transaction)),
+        ChangeSet {
+            noted: [(TXID, Some(NotedPayment { time: UnixTime(1), transaction }))].into(),
+            ..ChangeSet::default()
+        },
         ChangeSet::paid(LOCK, UnixTime(5)),
     ]);
     assert_eq!(serde_json::from_str::<State>(&serde_json::to_string(&state).unwrap()).unwrap(), state);

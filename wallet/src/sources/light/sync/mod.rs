@@ -30,7 +30,7 @@ use super::memory::{Findings, Scanned};
 use super::transactions::Own;
 use super::{LightError, PeerFault};
 use crate::keys::Addresses;
-use crate::ledger::{ChangeSet, KnownBlock, Rows, Update, parents_first};
+use crate::ledger::{ChangeSet, KnownBlock, Rows, Update};
 
 /// The wallet remembers at most this many announced transactions of a peer.
 const MAX_ANNOUNCED: usize = 5_000;
@@ -187,7 +187,7 @@ impl LightSync<'_> {
         if self.ask_stragglers() {
             return Err(Break::Again);
         }
-        self.exchange_pending(peer)?;
+        self.ask_for_pending(peer)?;
         Ok(true)
     }
 
@@ -487,8 +487,9 @@ struct Pending {
 }
 
 impl LightSync<'_> {
-    /// Asks a peer for what it has announced. If it does not accept the wallet's own transactions, asks the next peer too.
-    pub(super) fn exchange_pending(&mut self, first: usize) -> Outcome<()> {
+    /// Asks a peer for what it has announced. If it lacks a transaction that the wallet knows, asks the next peer too.
+    /// Nothing is sent here: the orders decide what to send again.
+    pub(super) fn ask_for_pending(&mut self, first: usize) -> Outcome<()> {
         let known = &self.findings.transactions;
         let bytes: usize = known.pending().map(Transaction::encoded_size).sum();
         let own: BTreeMap<Wtxid, Txid> =
@@ -499,9 +500,7 @@ impl LightSync<'_> {
         wanted.extend(pending.own.keys());
         let mut next = Some(first);
         while let Some(peer) = next {
-            self.request_pending(peer, Vec::new(), &Vec::from_iter(wanted), &mut pending)?;
-            let missing: Vec<Wtxid> = pending.own.keys().copied().collect();
-            self.request_pending(peer, self.own_in_order(&pending.own), &missing, &mut pending)?;
+            self.request_pending(peer, &Vec::from_iter(wanted), &mut pending)?;
             wanted = pending.own.keys().copied().collect();
             next = self.usable().find(|other| *other > peer).filter(|_| !wanted.is_empty());
         }
@@ -511,17 +510,9 @@ impl LightSync<'_> {
         Ok(())
     }
 
-    /// Sends these messages and requests the transactions that are `wanted`.
-    fn request_pending(
-        &mut self,
-        peer: usize,
-        mut messages: Vec<Message>,
-        wanted: &[Wtxid],
-        pending: &mut Pending,
-    ) -> Outcome<()> {
+    fn request_pending(&mut self, peer: usize, wanted: &[Wtxid], pending: &mut Pending) -> Outcome<()> {
         for part in wanted.chunks(MAX_GET_DATA_ITEMS) {
-            messages.push(Message::GetData(part.iter().copied().map(InventoryItem::Transaction).collect()));
-            self.ask(peer, std::mem::take(&mut messages))?;
+            self.ask(peer, vec![Message::GetData(part.iter().copied().map(InventoryItem::Transaction).collect())])?;
             let mut open: BTreeSet<Wtxid> = part.iter().copied().collect();
             while !open.is_empty() {
                 let (found, missing) = self.hear(|message| match message {
@@ -553,12 +544,5 @@ impl LightSync<'_> {
             room.count -= 1;
             room.bytes -= size;
         }
-    }
-
-    /// A node need not keep a transaction whose coins it does not know.
-    fn own_in_order(&self, own: &BTreeMap<Wtxid, Txid>) -> Vec<Message> {
-        let known = self.findings.transactions.pending().filter(|known| own.contains_key(&known.wtxid()));
-        let known: BTreeMap<Txid, &Transaction> = known.map(|known| (known.txid(), known)).collect();
-        parents_first(&known).into_iter().map(|txid| Message::Transaction(Arc::new(known[&txid].clone()))).collect()
     }
 }

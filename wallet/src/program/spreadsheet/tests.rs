@@ -2,7 +2,7 @@ use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
 
-use super::{Payee, parse};
+use super::{OpenQuote, Payee, parse, read_table};
 use crate::payments::plan::{SendAmount, most_recipients};
 
 fn address(number: u8) -> Address {
@@ -35,6 +35,47 @@ fn every_saved_form_pays_the_same() {
 }
 
 #[test]
+fn columns_are_found_by_their_headings() {
+    let anna = address(1);
+    for text in [
+        format!("address,invoice,amount,label\n{anna},417,2.5,Anna"),
+        format!("Name;Amount (TALLY);Invoice 2;Address\nAnna;2,5;417;{anna}"),
+        format!(",recipient,amount to pay,note\n0,{anna},2.5,Anna"),
+        format!("address,notches,label\n{anna},250000000,Anna"),
+        format!("address,Amount in notches,who\n{anna},250000000notch,Anna"),
+        format!("sender,to,value,currency,name\n{},{anna},2.5,TALLY,Anna", address(2)),
+        format!("Empfänger;Lohn;Wer\n{anna};2,5;Anna"),
+        format!("Dirección,Importe,Nombre\n{anna},2.5,Anna"),
+        format!("link,name\ntallystick:{anna}?amount=2.5,Anna"),
+    ] {
+        assert_eq!(paid(&text), Ok(vec![(250_000_000, Some("Anna".to_owned()))]), "{text}");
+        assert_eq!(parse(&text, &Params::devnet()).unwrap()[0].address, anna, "{text}");
+    }
+}
+
+#[test]
+fn unclear_columns_are_refused() {
+    let anna = address(1);
+    for (text, message) in [
+        (format!("address,amount,amount\n{anna},1,2"), "both 'amount' and 'amount' may be the amount"),
+        (format!("address,amount,notches\n{anna},1,200"), "both 'amount' and 'notches'"),
+        (format!("Adresse;Beleg;Lohn\n{anna};417;2,5"), "both 'Beleg' and 'Lohn'"),
+        (format!("old,new,amount\n{anna},{},1", address(2)), "both 'old' and 'new' may be the address"),
+        (format!("address,amount (EUR)\n{anna},1"), "'amount (EUR)' may not hold amounts of TALLY"),
+        (format!("address,amount in €\n{anna},1"), "may not hold amounts of TALLY"),
+        (format!("address,satoshis\n{anna},1000"), "may not hold amounts of TALLY"),
+        (format!("address,invoice\n{anna},417"), "may not hold amounts of TALLY"),
+        (format!("address,amount,unit\n{anna},1000,notches"), "names another unit"),
+        (format!("address,notches\n{anna},1000.5"), "not a whole number of notches"),
+        (format!("{anna},417,2.5"), "both '417' and '2.5' may be the amount"),
+        (format!("{anna};417;3"), "both '417' and '3' may be the amount"),
+    ] {
+        let error = parse(&text, &Params::devnet()).unwrap_err();
+        assert!(error.contains(message), "{text}: {error}");
+    }
+}
+
+#[test]
 fn a_clear_point_separates_decimals() {
     let anna = address(1);
     for text in [format!("{anna},1.234"), format!("{anna};1.2340"), format!("{anna},1.234\n{anna},1.234")] {
@@ -54,7 +95,7 @@ fn every_mistake_names_its_line() {
         (format!("{anna},1\n\n{bob}\n"), "line 3: there is no amount"),
         (format!("{anna},0.000001\n"), "line 1: 0.00000100 TALLY is too little"),
         ("address,amount\nAnna,1\n".to_owned(), "line 2: 'Anna' is not an address: addresses begin like dtally1q"),
-        (format!("name,amount,address\nAnna,1,{anna}\n"), "line 2: the address is not in the first column"),
+        (format!("Anna,1,{anna}\n"), "line 1: the address is not in the first column"),
         (format!("{anna},1.25E-05\n"), "line 1: '1.25E-05' is a rounded number"),
         (format!("{anna};1,25E-05\n"), "line 1: '1,25E-05' is a rounded number"),
         (format!("{anna};1,234\n"), "line 1: '1,234' can be read in two ways"),
@@ -81,4 +122,36 @@ fn too_many_recipients_are_refused() {
     assert!(parse(&line.repeat(most_recipients()), &Params::devnet()).is_ok());
     let error = parse(&line.repeat(most_recipients() + 1), &Params::devnet()).unwrap_err();
     assert!(error.contains("do not fit into one transaction"), "{error}");
+}
+
+fn cells(text: &str) -> Vec<(usize, Vec<String>)> {
+    read_table(text).unwrap().rows.into_iter().map(|row| (row.line, row.cells)).collect()
+}
+
+fn row(line: usize, cells: &[&str]) -> (usize, Vec<String>) {
+    (line, cells.iter().map(|cell| (*cell).to_owned()).collect())
+}
+
+#[test]
+fn every_separator_of_spreadsheets_is_understood() {
+    let expected = [row(1, &["address", "amount"]), row(2, &["a", "1.5"])];
+    let texts = [
+        "address,amount\na,1.5\n",
+        "address;amount\r\na;1.5\r\n",
+        "address\tamount\ra\t1.5\r",
+        "address, amount\n a , 1.5 \n,\n\n",
+    ];
+    for text in texts {
+        assert_eq!(cells(text), expected, "{text:?}");
+    }
+    assert_eq!(cells("sep=;\r\na;1,5\r\n"), [row(2, &["a", "1,5"])]);
+}
+
+#[test]
+fn quoted_cells_hold_anything() {
+    let text = "a,1,\"rent, \"\"May\"\"\"\n\"b\",2,\"two\nlines\"\nc,3,5\" pipe\n";
+    let expected =
+        [row(1, &["a", "1", "rent, \"May\""]), row(2, &["b", "2", "two\nlines"]), row(4, &["c", "3", "5\" pipe"])];
+    assert_eq!(cells(text), expected);
+    assert_eq!(read_table("a,1\nb,\"2\nc,3\n"), Err(OpenQuote { line: 2 }));
 }

@@ -1,0 +1,126 @@
+//! Wallet files of formats 1 to 4 stored transactions and purposes, but no orders. This file makes orders of them.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use tally_primitives::address::AddressPrefix;
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::transaction::Transaction;
+use tally_primitives::units::Amount;
+
+use super::{State, spends_any};
+use crate::label::Label;
+use crate::orders::{Attempt, Book, Receipt, Stage, Status, Terms, in_hex};
+use crate::policies::UnixTime;
+
+/// They stay in the file until the orders are stored for the first time.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OldPayments {
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    sent: BTreeMap<Txid, OldPayment>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    purposes: BTreeMap<Label, OldPurpose>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct OldPayment {
+    time: UnixTime,
+    #[serde(with = "in_hex")]
+    transaction: Transaction,
+    max_to: Option<LockHash>,
+    #[serde(default)]
+    is_unanswered: bool,
+    #[serde(default)]
+    replaces: Vec<Txid>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct OldPurpose {
+    txid: Txid,
+    fee: Amount,
+    size: usize,
+    /// See [`Terms::digest`].
+    order: String,
+}
+
+impl State {
+    /// The stored orders, and those that follow from the payments of an older file.
+    pub fn upgraded_book(&self, is_change: impl Fn(&LockHash) -> bool, prefix: &AddressPrefix) -> Book {
+        let mut book = self.book.clone();
+        let mut payments: Vec<(&Txid, &OldPayment)> = self.old.sent.iter().collect();
+        // Times have whole seconds, so a replacement may seem as old as its original. But it leaves less to the outputs.
+        let outputs = |old: &OldPayment| Amount::checked_sum(old.transaction.outputs.iter().map(|output| output.value));
+        payments.sort_by_key(|(_, old)| (old.time, !old.replaces.is_empty(), core::cmp::Reverse(outputs(old))));
+        for (txid, old) in payments {
+            self.upgrade_payment(&mut book, *txid, Terms::of(&old.transaction, old.max_to, &is_change, prefix));
+        }
+        for (purpose, old) in &self.old.purposes {
+            self.upgrade_purpose(&mut book, purpose, old);
+        }
+        book
+    }
+
+    /// Payments that replace each other form one order.
+    fn upgrade_payment(&self, book: &mut Book, txid: Txid, terms: Terms) {
+        let (old, ended) = (&self.old.sent[&txid], self.ended.get(&txid));
+        let conflicts = |attempt: &Attempt| {
+            book.graph.get(&attempt.txid).is_some_and(|other| spends_any(other, &old.transaction.inputs))
+        };
+        let pays_the_same = |other: &Terms| {
+            let is_paid = |to: LockHash| terms.recipients.iter().any(|recipient| recipient.to == to);
+            terms.recipients.is_empty() || other.recipients.iter().any(|recipient| is_paid(recipient.to))
+        };
+        let found =
+            book.orders.iter().position(|order| order.attempts.iter().any(conflicts) && pays_the_same(&order.terms));
+        let place = found.unwrap_or_else(|| book.open(terms.clone(), None));
+        let order = &mut book.orders[place];
+        let is_cancellation = terms.recipients.is_empty() && !order.terms.recipients.is_empty();
+        let stage = match ended {
+            Some(_) => Stage::Gone,
+            None if old.is_unanswered => Stage::Unanswered,
+            None => Stage::Accepted,
+        };
+        // The owner was told that an ended payment will not arrive, and may have paid in another way.
+        let is_withdrawn = ended.is_some();
+        // A replacement may have taken its fee from a recipient.
+        let mut recipients = order.terms.recipients.iter().map(|recipient| recipient.to);
+        let is_short = !is_cancellation && !order.terms.are_met_by(&old.transaction, old.max_to);
+        let shortened = recipients.find(|to| is_short && order.terms.are_met_by(&old.transaction, Some(*to)));
+        order.attempts.push(Attempt {
+            max_to: shortened.or(old.max_to),
+            is_cancellation,
+            is_withdrawn,
+            ..Attempt::new(txid, old.time, stage)
+        });
+        order.is_in_doubt |= old.is_unanswered && old.replaces.is_empty();
+        order.is_cancelled = false;
+        if is_cancellation || ended.is_some_and(|ended| ended.is_dropped) {
+            order.cancel();
+        }
+        book.graph.insert(old.transaction.clone());
+    }
+
+    fn upgrade_purpose(&self, book: &mut Book, purpose: &Label, old: &OldPurpose) {
+        let (purpose, digest) = (Some(purpose.clone()), old.order.clone());
+        let place = self.old.sent.contains_key(&old.txid).then(|| book.order_with(&old.txid)).flatten();
+        if let Some(order) = place.map(|place| &mut book.orders[place]).filter(|order| order.purpose.is_none()) {
+            (order.purpose, order.terms.digest) = (purpose, digest);
+            order
+                .attempts
+                .iter_mut()
+                .filter(|attempt| attempt.txid == old.txid)
+                .for_each(|attempt| attempt.fee = old.fee);
+            return;
+        }
+        let status = match self.ended.get(&old.txid) {
+            None => Status::Settled,
+            Some(ended) if ended.is_dropped && ended.replaced_by.is_none() => Status::Cancelled,
+            Some(_) => Status::Unknown,
+        };
+        let OldPurpose { txid, fee, size, .. } = *old;
+        book.receipts.push(Receipt { purpose, digest, status, txid, fee, size, time: None, pays_otherwise: false });
+    }
+}
+
+#[cfg(test)]
+mod tests;

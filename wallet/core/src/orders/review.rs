@@ -1,0 +1,320 @@
+//! The orders, as one view of the chain shows them: their statuses, and what to send again.
+//!
+//! A view may be stale or incomplete. That can make an order look blocked or unsent for a while. But only a *final* fact ends an attempt, so a poor
+//! view never allows a second payment.
+
+use core::fmt;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use tally_primitives::hash::Txid;
+use tally_primitives::transaction::{Input, OutPoint};
+use tally_primitives::units::Height;
+
+use super::graph::{Spends, with_descendants};
+use super::{Attempt, Book, Order, OrderError, Stage};
+
+/// The wallet assumes that no reorganisation is deeper than this.
+pub const FINAL_DEPTH: u32 = 100;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Place {
+    Mempool,
+    Block,
+    Final,
+}
+
+impl Place {
+    /// `height` is `None` in the mempool.
+    pub fn at(height: Option<Height>, tip: Height) -> Place {
+        match height {
+            None => Place::Mempool,
+            Some(height) if height.saturating_add(FINAL_DEPTH) <= tip => Place::Final,
+            Some(_) => Place::Block,
+        }
+    }
+}
+
+/// What a chain and a mempool say about the stored transactions.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct View {
+    pub places: BTreeMap<Txid, Place>,
+    /// Those of [`Review::open_inputs`] that are spent, or do not exist.
+    pub missing: BTreeSet<OutPoint>,
+    /// Transactions that spend the reward of a block at whose height another block is final.
+    pub orphaned: BTreeSet<Txid>,
+    /// Attempts that this view cannot show: light mode does not see the coins of policies.
+    pub hidden: BTreeSet<Txid>,
+}
+
+impl View {
+    pub fn has(&self, txid: &Txid) -> bool {
+        self.places.contains_key(txid)
+    }
+
+    pub fn is_confirmed(&self, txid: &Txid) -> bool {
+        self.places.get(txid) > Some(&Place::Mempool)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Status {
+    /// A final block has the payment.
+    Settled,
+    Paid,
+    /// The mempool has the payment.
+    Pending,
+    /// The view lacks the payment, and the wallet sends it again.
+    Unsent,
+    /// Somebody else must sign the payment.
+    Unsigned,
+    /// A node has refused the payment, so the wallet does not send it again. It may still confirm.
+    Paused,
+    /// Another transaction has its coins, or they are missing. It may still confirm.
+    Blocked,
+    /// No attempt can confirm.
+    Failed,
+    /// The owner has cancelled it, but it may still confirm.
+    Cancelling,
+    Cancelled,
+    /// See [`View::hidden`].
+    Unknown,
+}
+
+impl fmt::Display for Status {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&format!("{self:?}").to_lowercase())
+    }
+}
+
+impl Status {
+    /// Whether the wallet advises the owner to repeat `send`.
+    pub fn is_setback(self) -> bool {
+        matches!(self, Status::Unsent | Status::Paused | Status::Blocked | Status::Failed)
+    }
+}
+
+/// What has become of one transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    There(Place),
+    /// The wallet sends it again.
+    Unsent,
+    /// It conflicts with this transaction, which is there or unsent.
+    Replaced(Txid),
+    /// A coin that it needs is missing.
+    Lost,
+    /// A node could accept it, but the wallet does not send it.
+    Held,
+}
+
+#[derive(Debug)]
+pub struct Review<'a> {
+    pub(super) book: &'a Book,
+    pub(super) view: &'a View,
+    /// What the transactions in the view spend.
+    present: Spends,
+    /// The chain and the mempool as the wallet wants them: the view, with unsent transactions and without what they replace.
+    planned: BTreeSet<Txid>,
+    planned_spends: Spends,
+}
+
+impl Book {
+    pub fn review<'a>(&'a self, view: &'a View) -> Review<'a> {
+        let mut there: Vec<Txid> = view.places.keys().copied().collect();
+        // If a view contradicts itself, the deeper transaction counts.
+        there.sort_by_key(|txid| view.places[txid]);
+        let present = self.graph.spends(&there);
+        let (planned, planned_spends) = (there.into_iter().collect(), present.clone());
+        let mut review = Review { book: self, view, present, planned, planned_spends };
+        let held = self.attempts().filter(|attempt| attempt.is_held()).map(|attempt| attempt.txid).collect();
+        self.orders.iter().for_each(|order| review.plan_order(order, &held));
+        review.plan_ancestors(&held);
+        review
+    }
+}
+
+impl<'a> Review<'a> {
+    /// Plans the newest attempt that is possible, and that does what the owner wants.
+    fn plan_order(&mut self, order: &Order, held: &BTreeSet<Txid>) {
+        let (book, view) = (self.book, self.view);
+        if order.payments().any(|attempt| view.is_confirmed(&attempt.txid) || view.hidden.contains(&attempt.txid)) {
+            return;
+        }
+        let is_unwanted = |txid: &Txid| {
+            book.orders.iter().any(|other| other.is_cancelled && other.payments().any(|paid| paid.txid == *txid))
+        };
+        let may_replace =
+            |txid: &Txid| !view.is_confirmed(txid) && (order.attempt(txid).is_some() || is_unwanted(txid));
+        for attempt in order.attempts.iter().rev().filter(|attempt| attempt.is_cancellation == order.is_cancelled) {
+            if self.plan(attempt.txid, held, &may_replace) {
+                return;
+            }
+        }
+    }
+
+    /// Plans the ancestors of attempts that are not sent themselves. Without their coins, an order could be neither repeated nor cancelled.
+    fn plan_ancestors(&mut self, held: &BTreeSet<Txid>) {
+        let book = self.book;
+        let is_payment = |txid: &Txid| book.attempts().any(|other| other.txid == *txid && !other.is_cancellation);
+        for attempt in book.attempts() {
+            if !self.is_dead(attempt) && !self.view.hidden.contains(&attempt.txid) {
+                for txid in self.absent(attempt.txid) {
+                    if txid != attempt.txid && !is_payment(&txid) {
+                        self.plan(txid, held, &|_| false);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Plans a transaction with its ancestors, if that is possible.
+    fn plan(&mut self, txid: Txid, held: &BTreeSet<Txid>, may_replace: &dyn Fn(&Txid) -> bool) -> bool {
+        let graph = &self.book.graph;
+        let new = graph.lineage(&[txid], &|txid| self.planned.contains(txid));
+        let spends = graph.spends(&new);
+        let rivals: Vec<Txid> = spends.keys().filter_map(|coin| self.planned_spends.get(coin)).copied().collect();
+        let is_possible = graph.contains(&txid) && !self.lacks_coin(&spends) && rivals.iter().all(may_replace);
+        if !is_possible || new.iter().any(|txid| held.contains(txid)) {
+            return false;
+        }
+        for replaced in with_descendants(rivals, &self.planned_spends) {
+            self.planned.remove(&replaced);
+            self.planned_spends.retain(|_, by| *by != replaced);
+        }
+        self.planned.extend(new);
+        self.planned_spends.extend(spends);
+        true
+    }
+
+    fn lacks_coin(&self, spends: &Spends) -> bool {
+        spends.keys().any(|coin| self.view.missing.contains(coin) && !self.present.contains_key(coin))
+    }
+
+    /// A transaction and its ancestors, as far as the view lacks them.
+    fn absent(&self, txid: Txid) -> Vec<Txid> {
+        self.book.graph.lineage(&[txid], &|txid| self.view.has(txid))
+    }
+
+    /// The transactions in the view that conflict with this one.
+    pub(super) fn rivals(&self, txid: Txid) -> Vec<Txid> {
+        let spends = self.book.graph.spends(&self.absent(txid));
+        spends.keys().filter_map(|coin| self.present.get(coin)).copied().collect()
+    }
+
+    /// Whether no chain can contain an attempt any more. A missing coin is not enough, because it can come back.
+    pub(super) fn is_dead(&self, attempt: &Attempt) -> bool {
+        attempt.stage == Stage::Dead
+            || self.rivals(attempt.txid).iter().any(|rival| self.view.places[rival] == Place::Final)
+            || self.absent(attempt.txid).iter().any(|txid| self.view.orphaned.contains(txid))
+    }
+
+    /// The rule. Chooses among `coins`, in their order, some that make a new transaction conflict with all payments of the order that are not dead.
+    pub fn coins_that_exclude(&self, order: &Order, coins: &[OutPoint]) -> Result<Vec<OutPoint>, OrderError> {
+        let graph = &self.book.graph;
+        let mut chosen = Vec::new();
+        for old in order.payments().rev().filter(|attempt| !self.is_dead(attempt)) {
+            let spends = graph.all_spends(old.txid);
+            let excludes = |coin: &&OutPoint| graph.excludes(coin, &spends);
+            if !chosen.iter().any(|coin| excludes(&coin)) {
+                chosen.push(*coins.iter().find(excludes).ok_or(OrderError::MayConfirm { txid: old.txid })?);
+            }
+        }
+        Ok(chosen)
+    }
+
+    pub fn fate(&self, txid: Txid) -> Fate {
+        if let Some(place) = self.view.places.get(&txid) {
+            return Fate::There(*place);
+        }
+        if self.planned.contains(&txid) {
+            return Fate::Unsent;
+        }
+        let spends = self.book.graph.spends(&self.absent(txid));
+        let present = self.rivals(txid).into_iter().max_by_key(|rival| self.view.places[rival]);
+        let planned = || spends.iter().find_map(|(coin, own)| self.planned_spends.get(coin).filter(|by| *by != own));
+        match present.or_else(|| planned().copied()) {
+            Some(by) => Fate::Replaced(by),
+            None if self.lacks_coin(&spends) || spends.is_empty() => Fate::Lost,
+            None => Fate::Held,
+        }
+    }
+
+    pub fn status(&self, order: &Order) -> Status {
+        let place = order.payments().filter_map(|attempt| self.view.places.get(&attempt.txid)).max();
+        let newest = order.payments().rfind(|attempt| !self.is_dead(attempt));
+        match (place, newest) {
+            (Some(Place::Final), _) => Status::Settled,
+            (Some(Place::Block), _) => Status::Paid,
+            (_, None) if order.is_cancelled => Status::Cancelled,
+            (_, None) => Status::Failed,
+            _ if order.attempts.iter().any(|attempt| self.view.hidden.contains(&attempt.txid)) => Status::Unknown,
+            _ if order.is_cancelled => Status::Cancelling,
+            (Some(Place::Mempool), _) => Status::Pending,
+            _ if order.payments().any(|attempt| self.planned.contains(&attempt.txid)) => Status::Unsent,
+            (_, Some(newest)) if newest.stage == Stage::Draft && self.fate(newest.txid) == Fate::Held => {
+                Status::Unsigned
+            }
+            (_, Some(newest)) if newest.is_held() && newest.stage != Stage::Draft => Status::Paused,
+            _ => Status::Blocked,
+        }
+    }
+
+    /// The newest attempt that a node has, or could accept.
+    pub fn current<'o>(&self, order: &'o Order) -> Option<&'o Attempt> {
+        order.attempts.iter().rfind(|attempt| !matches!(self.fate(attempt.txid), Fate::Replaced(_) | Fate::Lost))
+    }
+
+    /// The attempt that the status is about. `None` only before the first one.
+    pub fn subject<'o>(&self, order: &'o Order) -> Option<&'o Attempt> {
+        let is_there = |attempt: &&Attempt| {
+            self.view.is_confirmed(&attempt.txid) || self.view.has(&attempt.txid) && !order.is_cancelled
+        };
+        let current = || self.current(order).filter(|attempt| order.is_cancelled || !attempt.is_cancellation);
+        order.payments().find(is_there).or_else(current).or_else(|| order.payments().next_back())
+    }
+
+    /// Whether a transaction is there or unsent, and the wallet does not replace it.
+    pub fn is_planned(&self, txid: &Txid) -> bool {
+        self.planned.contains(txid)
+    }
+
+    /// What to send again, parents first.
+    pub fn unsent(&self) -> Vec<Txid> {
+        self.book.graph.lineage(&Vec::from_iter(self.planned.iter().copied()), &|txid| self.view.has(txid))
+    }
+
+    /// The coins of the unsent transactions. No other payment may spend them.
+    pub fn reserved(&self) -> BTreeMap<OutPoint, Txid> {
+        self.book.graph.spends(&self.unsent())
+    }
+
+    /// The inputs of absent transactions about which the graph says nothing. The view must say whether their coins are missing.
+    pub fn open_inputs(&self) -> impl Iterator<Item = (Txid, &'a Input)> {
+        let graph = &self.book.graph;
+        let absent = graph.0.iter().filter(|(txid, _)| !self.view.has(txid));
+        let inputs = absent.flat_map(|(txid, stored)| stored.transaction.inputs.iter().map(|input| (*txid, input)));
+        inputs.filter(|(_, Input { outpoint, .. })| {
+            !self.present.contains_key(outpoint) && (self.view.has(&outpoint.txid) || !graph.contains(&outpoint.txid))
+        })
+    }
+
+    /// The transactions in the view that conflict with an attempt, and are not attempts themselves.
+    pub(super) fn strangers_that_conflict(&self) -> BTreeSet<Txid> {
+        let rivals = self.book.attempts().flat_map(|attempt| self.rivals(attempt.txid));
+        rivals.filter(|txid| self.book.order_with(txid).is_none()).collect()
+    }
+
+    /// The view after a node has accepted a stored transaction.
+    pub fn view_with(&self, txid: Txid) -> View {
+        let mut view = self.view.clone();
+        for replaced in with_descendants(self.rivals(txid), &self.present) {
+            view.places.remove(&replaced);
+        }
+        for new in self.absent(txid) {
+            view.places.insert(new, Place::Mempool);
+        }
+        view
+    }
+}

@@ -1,0 +1,244 @@
+//! What the owner reads about orders: a message when an attempt arrives or disappears, and the entries of the history for attempts that no node has.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::units::Amount;
+use tally_rpc::error::FORBIDDEN;
+
+use super::Wallet;
+use crate::files::notice;
+use crate::ledger::{
+    ChangeSet, CoinStatus, EndReason, EndedPayment, Ending, Entry, Net, OwnedCoin, Snapshot, saturating_sum,
+};
+use crate::orders::{Attempt, Fate, Order, Review, Stage, Status};
+use crate::sources::NodesError;
+
+/// The only advice for an order that has a setback.
+pub const REPEAT: &str = "repeat its `wallet send`, which cannot pay twice, and never pay in another way";
+
+/// The amount that each lock receives.
+type Payees = BTreeMap<LockHash, Amount>;
+
+impl Wallet {
+    /// The attempts that are no longer where the owner has last heard of them, with their new stages.
+    pub(super) fn news(&self) -> Vec<(Txid, Stage)> {
+        let review = self.book.review(&self.view);
+        let news = |attempt: &Attempt| match (attempt.stage, review.fate(attempt.txid)) {
+            (Stage::Unanswered | Stage::Refused | Stage::Gone, Fate::There(_)) if review.is_planned(&attempt.txid) => {
+                Some((attempt.txid, Stage::Accepted))
+            }
+            (_, Fate::There(_) | Fate::Unsent) => None,
+            (_, Fate::Replaced(by)) if !self.view.has(&by) => None,
+            (Stage::Unanswered | Stage::Accepted, _) => Some((attempt.txid, Stage::Gone)),
+            _ => None,
+        };
+        self.book.attempts().filter(|attempt| !self.view.hidden.contains(&attempt.txid)).filter_map(news).collect()
+    }
+
+    /// Prints the news, and notes that the owner has heard it. Labels and frozen coins move to the attempt that has arrived.
+    pub(super) fn tell_news(&mut self) -> ChangeSet {
+        let (news, review, mut changes) = (self.news(), self.book.review(&self.view), ChangeSet::default());
+        for (txid, stage) in &news {
+            let Some(order) = self.book.order_with(txid).map(|place| &self.book.orders[place]) else { continue };
+            let Some(attempt) = order.attempt(txid) else { continue };
+            match stage {
+                Stage::Accepted => self.tell_arrived(order, attempt),
+                _ => self.tell_gone(&review, order, attempt),
+            }
+            if let Some(there) = order.attempts.iter().rfind(|attempt| self.view.has(&attempt.txid)) {
+                changes.merge(self.inherit_notes(order, there.txid));
+            }
+        }
+        self.set_stages(&news);
+        changes
+    }
+
+    fn tell_arrived(&self, order: &Order, attempt: &Attempt) {
+        let (txid, amount) = (attempt.txid, saturating_sum(self.payees(&attempt.txid).into_values()));
+        let of = if amount > Amount::ZERO { format!(" of {amount} TALLY") } else { String::new() };
+        let replaces_another = order.attempts.iter().any(|other| other.stage == Stage::Accepted);
+        match attempt.stage {
+            // The message about that one names this one.
+            Stage::Gone if replaces_another => {}
+            _ if attempt.is_withdrawn || attempt.stage == Stage::Refused => notice::warning(format_args!(
+                "your payment {txid}{of} has reached a node after all, although this wallet did not send it again: do not pay it again"
+            )),
+            Stage::Gone => notice::note(format_args!("your lost payment {txid}{of} is back: do not pay it again")),
+            _ if attempt.is_cancellation => {
+                notice::note(format_args!("your cancellation {txid} had no answer, but a node has it"))
+            }
+            _ => notice::note(format_args!(
+                "your payment {txid}{of} had no answer, but a node has it: do not pay it again"
+            )),
+        }
+    }
+
+    fn tell_gone(&self, review: &Review<'_>, order: &Order, attempt: &Attempt) {
+        let (txid, status) = (attempt.txid, review.status(order));
+        let what = match review.fate(txid) {
+            Fate::Replaced(by) => format!("has lost its coins to another transaction, {by}"),
+            Fate::Held if attempt.is_withdrawn => "has left the mempool".to_owned(),
+            Fate::Held => "is lost: it spends from a payment that this wallet does not send again".to_owned(),
+            _ => "is lost: a coin that it spends does not exist now".to_owned(),
+        };
+        let payees = self.payees(&txid);
+        let result = match (status, review.subject(order)) {
+            (Status::Pending | Status::Paid | Status::Settled, _) | (Status::Cancelling, _)
+                if attempt.is_cancellation =>
+            {
+                let is_paid = order.payments().any(|paid| self.view.has(&paid.txid));
+                (if is_paid { ": the payment that it should cancel is made after all" } else { "" }).to_owned()
+            }
+            (Status::Pending | Status::Paid | Status::Settled | Status::Unsent, Some(new)) => {
+                difference(&payees, &self.payees(&new.txid))
+            }
+            (Status::Cancelling | Status::Cancelled, _) => ". You have cancelled it".to_owned(),
+            _ if order.terms.recipients.is_empty() => {
+                return notice::note(format_args!("your payment {txid} to yourself {what}; look at `wallet balance`"));
+            }
+            _ => {
+                let amount = saturating_sum(payees.into_values());
+                let missing = if amount > Amount::ZERO { format!("{amount} TALLY have") } else { "It has".to_owned() };
+                let future = if status == Status::Failed { "it cannot confirm" } else { "it may still confirm" };
+                let advice = match self.paying.as_ref().is_some_and(|terms| terms.digest == order.terms.digest) {
+                    true => String::new(),
+                    false => format!(". To pay, {REPEAT}. To stop, run `wallet cancel {txid}`"),
+                };
+                format!(". {missing} not arrived, and {future}{advice}")
+            }
+        };
+        notice::warning(format_args!("your payment {txid} {what}{result}"));
+    }
+
+    /// Warns about attempts that no node has accepted again.
+    pub(super) fn warn_of_unsent(&self, snapshot: &Snapshot, refusals: &BTreeMap<Txid, NodesError>) {
+        for attempt in self.book.attempts().filter(|attempt| !self.view.has(&attempt.txid)) {
+            let (txid, Some(error)) = (attempt.txid, refusals.get(&attempt.txid)) else { continue };
+            if snapshot.is_behind || error.is_unreachable() {
+                if attempt.stage == Stage::Unanswered || !snapshot.is_behind {
+                    warn_of_doubt(txid);
+                }
+                continue;
+            }
+            let coins: Vec<_> = self.book.graph.inputs(&txid).collect();
+            let is_immature = |coin: &OwnedCoin| {
+                let status = coin.status(snapshot.height, self.params.coinbase_maturity);
+                coins.contains(&coin.outpoint) && matches!(status, CoinStatus::Immature { .. })
+            };
+            let way_out = match (coins.iter().find(|coin| refusals.contains_key(&coin.txid)), error) {
+                (Some(coin), _) => format!("it spends from {}, which is not accepted either", coin.txid),
+                _ if snapshot.coins.iter().any(is_immature) => "its mined coin must mature again first".to_owned(),
+                (_, NodesError::Refused { source, .. }) if source.code == FORBIDDEN => {
+                    "the node lets this user only read, and another one must send it".to_owned()
+                }
+                _ if !self.account.can_sign() => "the wallet that has the words can take it back".to_owned(),
+                _ => format!("`wallet cancel {txid}` takes it back"),
+            };
+            notice::warning(format_args!(
+                "no node accepts your payment {txid} now, but it will be sent again: do not pay it twice; {way_out}"
+            ));
+        }
+    }
+
+    /// Nobody can say now what became of these attempts.
+    pub(super) fn warn_of_unanswered(&self) {
+        let attempts = self.file.state().book.attempts();
+        let open = attempts.filter(|attempt| attempt.stage == Stage::Unanswered && !attempt.is_withdrawn);
+        open.for_each(|attempt| warn_of_doubt(attempt.txid));
+    }
+
+    /// What others receive from a stored transaction.
+    pub(super) fn payees(&self, txid: &Txid) -> Payees {
+        let policies = &self.file.state().policies;
+        let is_ours = |lock: &LockHash| self.addresses.contains(lock) || policies.contains_key(lock);
+        let outputs = self.book.graph.get(txid).into_iter().flat_map(|transaction| &transaction.outputs);
+        let mut payees = Payees::new();
+        for output in outputs.filter(|output| !is_ours(&output.lock)) {
+            let sum = payees.entry(output.lock).or_default();
+            *sum = saturating_sum([*sum, output.value]);
+        }
+        payees
+    }
+
+    /// An attempt as the history remembers it. `None` if a node has it.
+    pub(super) fn ended(&self, review: &Review<'_>, attempt: &Attempt) -> Option<EndedPayment> {
+        let transaction = self.book.graph.get(&attempt.txid).filter(|_| !self.view.has(&attempt.txid))?;
+        let is_own = |lock: &LockHash| self.addresses.contains(lock);
+        // From one of its own addresses to another, the wallet receives nothing. From a policy it does.
+        let spends_own = transaction.inputs.iter().any(|input| is_own(&input.witness.policy.hash()));
+        let received = transaction.outputs.iter().filter(|output| !spends_own && is_own(&output.lock));
+        Some(EndedPayment {
+            time: attempt.time,
+            received: saturating_sum(received.map(|output| output.value)),
+            paid: saturating_sum(self.payees(&attempt.txid).into_values()),
+            replaced_by: if let Fate::Replaced(by) = review.fate(attempt.txid) { Some(by) } else { None },
+            is_reorganised: false,
+            is_dropped: false,
+        })
+    }
+
+    /// Inserts the transactions that no node has into the history: first those that will be sent again, and in the order of their times those that are gone.
+    pub(super) fn add_absent(&self, snapshot: &mut Snapshot) {
+        let mut ended = self.file.state().ended.clone();
+        ended.extend(snapshot.changes.ended.iter().filter_map(|(txid, new)| Some((*txid, new.clone()?))));
+        let review = self.book.review(&self.view);
+        let is_shown = |attempt: &&Attempt| matches!(attempt.stage, Stage::Unanswered | Stage::Accepted | Stage::Gone);
+        for attempt in self.book.attempts().filter(is_shown).filter(|attempt| !self.view.hidden.contains(&attempt.txid))
+        {
+            ended.remove(&attempt.txid);
+            ended.extend(self.ended(&review, attempt).map(|absent| (attempt.txid, absent)));
+        }
+        let is_there: BTreeSet<Txid> = snapshot.history.iter().map(|entry| entry.txid).collect();
+        let absent = ended.iter().filter(|(txid, _)| !is_there.contains(txid));
+        let mut absent: Vec<Entry> = absent.map(|(txid, ended)| entry(*txid, ended, review.is_planned(txid))).collect();
+        absent.sort_by_key(|entry| (!entry.is_unsent, Reverse(entry.time)));
+        let mut absent = absent.into_iter().peekable();
+        for entry in std::mem::take(&mut snapshot.history) {
+            let is_before = |other: &Entry| other.is_unsent || entry.height.is_some() && other.time >= entry.time;
+            while let Some(other) = absent.next_if(is_before) {
+                snapshot.history.push(other);
+            }
+            snapshot.history.push(entry);
+        }
+        snapshot.history.extend(absent);
+    }
+}
+
+fn warn_of_doubt(txid: Txid) {
+    notice::warning(format_args!(
+        "your payment {txid} may have been sent: do not pay it again. The wallet sends it again until a node has it"
+    ));
+}
+
+/// How the attempt that pays `new` differs from the one that it has replaced.
+fn difference(old: &Payees, new: &Payees) -> String {
+    let missing = |from: &Payees, to: &Payees| {
+        let less = |(lock, amount): (&LockHash, &Amount)| amount.checked_sub(to.get(lock).copied().unwrap_or_default());
+        saturating_sum(from.iter().filter_map(less))
+    };
+    match (missing(old, new), missing(new, old)) {
+        (Amount::ZERO, Amount::ZERO) => ", which pays the same".to_owned(),
+        (Amount::ZERO, more) => format!(", which pays {more} TALLY more to others"),
+        (less, _) => format!(", which pays {less} TALLY less to its recipients"),
+    }
+}
+
+fn entry(txid: Txid, absent: &EndedPayment, is_unsent: bool) -> Entry {
+    let reason = if absent.replaced_by.is_some() { EndReason::Replaced } else { EndReason::Lost };
+    let net = Net::new(absent.received, absent.paid);
+    let ending = Ending { reason, by: absent.replaced_by, net, is_reorganised: absent.is_reorganised };
+    Entry {
+        txid,
+        height: None,
+        time: absent.time,
+        net: if is_unsent { net } else { Net::new(Amount::ZERO, Amount::ZERO) },
+        fee: Amount::ZERO,
+        confirmations: 0,
+        ended: (!is_unsent).then_some(ending),
+        is_unsent,
+        is_ours: absent.paid > Amount::ZERO,
+        paths: Vec::new(),
+    }
+}

@@ -1,0 +1,306 @@
+//! Sequences in which a wallet that only stores transactions pays twice, or says something false.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use tally_trials::border::{Break, Fault};
+use tally_trials::ledger::Ledger;
+use tally_trials::node::nobody;
+use tally_trials::view::list;
+use tally_trials::world::{Light, WalletId, World};
+
+use crate::support::{TALLY, assert_sound, entry, pay, world};
+
+const CUT: Option<Fault> = Some(Fault { how: Break::Before, call: None, stays_down: false, has_second: false });
+
+/// Somebody who gets neither rewards nor other payments.
+fn shop(number: u8) -> String {
+    nobody(100 + number).to_string()
+}
+
+/// What the shops have got when all wallets have looked, and nothing waits.
+#[track_caller]
+fn assert_got(mut world: World, tally: &[u64]) {
+    world.settle();
+    let ledger = Ledger::read(&world.node);
+    let got: Vec<u64> = (0..).zip(tally).map(|(number, _)| ledger.at(&shop(number))).collect();
+    assert_eq!(got, tally.iter().map(|tally| tally * TALLY).collect::<Vec<_>>(), "{}", world.script.text());
+    assert_sound(world);
+}
+
+fn one_coin() -> (World, WalletId) {
+    let mut world = World::new(53);
+    let alice = world.alice();
+    world.fund(alice, 1);
+    (world, alice)
+}
+
+fn hex_of(world: &World, txid: &str) -> Value {
+    world.node.call("getrawtransaction", &[json!(txid), json!(0)])
+}
+
+/// A block from a miner who has heard of one transaction only.
+fn mine_only(world: &mut World, hex: Value) {
+    world.forget();
+    world.node.call("sendrawtransaction", &[hex]);
+    world.mine(1);
+}
+
+fn status(world: &mut World, wallet: WalletId, purpose: &str) -> Value {
+    world.ok(wallet, &["orders", "--purpose", purpose])[0]["status"].clone()
+}
+
+#[test]
+fn cancel_never_sends_the_payment() {
+    for light in [Light::Never, Light::Always] {
+        let (mut world, alice) = one_coin();
+        world.light = light;
+        let wrong = pay(&mut world, alice, &["send", &shop(0), "9"]);
+        world.forget();
+        for command in [&["cancel", &wrong, "--dry-run"][..], &["bump", &wrong, "--dry-run"], &["orders"]] {
+            world.ok(alice, command);
+            assert_eq!(world.waiting(), [], "{command:?}");
+        }
+        let cancellation = pay(&mut world, alice, &["cancel", &wrong]);
+        assert_eq!(pay(&mut world, alice, &["cancel", &wrong]), cancellation, "a second time it pays no second fee");
+        assert_got(world, &[0]);
+    }
+}
+
+#[test]
+fn a_killed_send_is_repeated_once() {
+    let (mut world, alice, ..) = world();
+    for (number, crash) in (0..).zip([("payment.written", 1), ("payment.sent", 1), ("file.done", 2)]) {
+        world.ok(alice, &["balance"]);
+        world.crash = Some(crash);
+        assert!(world.run(alice, &["send", &shop(number), "1", "--yes"]).result.is_err());
+        world.mine(1);
+        assert_eq!(world.ok(alice, &["send", &shop(number), "1", "--yes"])["repeated"], true, "{crash:?}");
+    }
+    // It is reported, so an equal command is a second payment.
+    pay(&mut world, alice, &["send", &shop(0), "1"]);
+    assert_got(world, &[2, 1, 1]);
+}
+
+#[test]
+fn a_doubt_outlasts_100_blocks() {
+    let (mut world, alice) = one_coin();
+    world.fault = CUT;
+    let first = pay(&mut world, alice, &["send", &shop(0), "1"]);
+    let shown = world.ok(alice, &["orders"]);
+    assert_eq!((&shown[0]["status"], &shown[0]["recipients"][0]["amount"]), (&json!("unsent"), &json!(TALLY)));
+    world.ok(alice, &["balance"]);
+    world.mine(101);
+    world.ok(alice, &["balance"]);
+    assert_eq!(pay(&mut world, alice, &["send", &shop(0), "1"]), first);
+    assert_eq!(world.ok(alice, &["orders"]), json!([]));
+    assert_got(world, &[1]);
+}
+
+#[test]
+fn a_dropped_child_is_paid_once_whichever_parent_confirms() {
+    for is_repeated_first in [false, true] {
+        let (mut world, alice) = one_coin();
+        let first = pay(&mut world, alice, &["send", &shop(0), "1"]);
+        let (hex, child) = (hex_of(&world, &first), ["send", &shop(1), "2"]);
+        pay(&mut world, alice, &child);
+        pay(&mut world, alice, &["bump", &first]);
+        if is_repeated_first {
+            pay(&mut world, alice, &child);
+        }
+        mine_only(&mut world, hex);
+        world.fund(alice, 1);
+        if !is_repeated_first {
+            pay(&mut world, alice, &child);
+        }
+        world.ok(alice, &["balance"]);
+        world.mine(102);
+        assert_got(world, &[1, 2]);
+    }
+}
+
+#[test]
+fn a_dropped_purpose_is_paid_from_the_new_change() {
+    let (mut world, alice) = one_coin();
+    let first = pay(&mut world, alice, &["send", &shop(0), "1", "--purpose", "ORDER-1"]);
+    let second = ["send", &shop(1), "2", "--purpose", "ORDER-2"];
+    pay(&mut world, alice, &second);
+    let bumped = pay(&mut world, alice, &["bump", &first]);
+    // Coin selection prefers this coin.
+    let address = world.address(alice);
+    let bob = world.bob();
+    world.fund(bob, 1);
+    pay(&mut world, bob, &["send", &address, "2.00000220"]);
+    world.mine(1);
+    assert_eq!([status(&mut world, alice, "ORDER-1"), status(&mut world, alice, "ORDER-2")], ["paid", "blocked"]);
+    let again = pay(&mut world, alice, &second);
+    let inputs = world.ok(alice, &["transaction", &again])["inputs"].clone();
+    assert!(list(&inputs).iter().any(|input| input["coin"].as_str().unwrap().starts_with(&bumped)), "{inputs}");
+    assert_got(world, &[1, 2]);
+}
+
+#[test]
+fn drops_names_each_waiting_order_once() {
+    let (mut world, alice) = one_coin();
+    let first = pay(&mut world, alice, &["send", &shop(0), "1"]);
+    let cancelled = pay(&mut world, alice, &["send", &shop(1), "3"]);
+    pay(&mut world, alice, &["cancel", &cancelled]);
+    let child = pay(&mut world, alice, &["send", &shop(2), "2"]);
+    let bumped = pay(&mut world, alice, &["bump", &child]);
+    assert_eq!(world.ok(alice, &["bump", &first, "--yes"])["drops"], json!([bumped]));
+    world.follow_advice();
+    assert_got(world, &[1, 0, 2]);
+}
+
+#[test]
+fn a_purpose_outlasts_the_loss_of_its_coin() {
+    let (mut world, alice, _, bob) = world();
+    let address = world.address(alice);
+    let income = pay(&mut world, bob, &["send", &address, "10"]);
+    world.mine(1);
+    let rent = ["send", &shop(0), "105", "--purpose", "RENT-MAY"];
+    let first = pay(&mut world, alice, &rent);
+    world.reorganise(1, World::forget);
+    world.mine(101);
+    assert_eq!(status(&mut world, alice, "RENT-MAY"), "unsent");
+    assert_eq!(pay(&mut world, alice, &rent), first);
+    assert_eq!(entry(&mut world, alice, &income)["confirmations"], 0);
+    assert_got(world, &[105]);
+}
+
+#[test]
+fn a_lost_reward_ends_its_payment_after_100_blocks() {
+    let (mut world, alice) = one_coin();
+    let rent = ["send", &shop(0), "5", "--purpose", "rent"];
+    pay(&mut world, alice, &rent);
+    world.node.call("invalidateblock", &[world.node.call("getblockhash", &[json!(1)])]);
+    world.mine(1);
+    world.fund(alice, 1);
+    assert_eq!(status(&mut world, alice, "rent"), "blocked");
+    assert!(world.run(alice, &[&rent[..], &["--yes"]].concat()).error().unwrap().contains("may still confirm"));
+    world.mine(100);
+    assert_eq!(status(&mut world, alice, "rent"), "failed");
+    pay(&mut world, alice, &rent);
+    assert_got(world, &[5]);
+}
+
+#[test]
+fn a_cosigners_bump_pays_the_order() {
+    let (mut world, alice, _, bob) = world();
+    let [a, b] = [alice, bob].map(|wallet| world.ok(wallet, &["policy", "key"])["key"].as_str().unwrap().to_owned());
+    let add = ["policy", "add", "family", &format!("alice={a} and bob={b}")];
+    let family = [alice, bob].map(|wallet| world.ok(wallet, &add))[0]["address"].as_str().unwrap().to_owned();
+    pay(&mut world, bob, &["send", &family, "10"]);
+    world.mine(1);
+    let file = world.path("roof");
+    world.ok(alice, &["partial", "create", &shop(0), "1", "--from", "family", "-o", &file]);
+    [alice, bob].into_iter().for_each(|wallet| drop(world.ok(wallet, &["sign", &file, "--yes", "-o", &file])));
+    let mut last = world.ok(alice, &["broadcast", &file])["txid"].as_str().unwrap().to_owned();
+    // First Alice raises the fee and Bob finishes. Then Bob raises it, and an old copy of Alice's wallet signs.
+    let laptop = world.copy(alice, "signer");
+    for (first, second) in [(alice, bob), (bob, laptop)] {
+        world.run_into(first, &["bump", &last, "--yes"], ("partial", "roof"));
+        world.ok(second, &["sign", &file, "--yes", "-o", &file]);
+        last = world.ok(second, &["broadcast", &file, "--replace"])["txid"].as_str().unwrap().to_owned();
+    }
+    world.mine(1);
+    let said = world.run(alice, &["orders"]);
+    assert!(said.notices[0].ends_with(&format!("{last}, which pays the same")), "{said:?}");
+    let order = &said.result.unwrap()[0];
+    assert_eq!((&order["status"], &order["txid"]), (&json!("paid"), &json!(last)));
+    assert_got(world, &[1]);
+}
+
+#[test]
+fn a_replacement_with_another_amount_is_reported() {
+    let (mut world, alice, copy, _) = world();
+    let all = ["send", &shop(0), "99.99999628", "--fee-rate", "1", "--purpose", "all", "--yes"];
+    let first = world.ok(alice, &all)["txid"].as_str().unwrap().to_owned();
+    let shortened = pay(&mut world, copy, &["bump", &first, "--from-payment"]);
+    let said = world.run(alice, &all);
+    assert!(said.error().unwrap().starts_with(&format!("{shortened} pays this order, but with other")), "{said:?}");
+    assert!(said.notices[0].contains("TALLY less to its recipients"), "{said:?}");
+}
+
+#[test]
+fn a_watching_wallet_pays_a_purpose_once() {
+    let (mut world, cold, ..) = world();
+    let key = world.ok(cold, &["xpub"])["xpub"].as_str().unwrap().to_owned();
+    let hot = world.create(world.owner(cold), "hot", &["create", "--no-passphrase", "--watch", &key]);
+    let (send, file) = (["send", &shop(0), "1", "--purpose", "ORDER-17", "--yes"], world.path("draft"));
+    let draft = world.run_into(hot, &send, ("partial", "draft")).result.unwrap();
+    assert_eq!((&draft["status"], &world.ok(hot, &send)["partial"]), (&json!("unsigned"), &draft["partial"]));
+    // The same recipient and amount for another purpose is another transaction.
+    assert_ne!(world.ok(hot, &["send", &shop(0), "1", "--purpose", "ORDER-18"])["txid"], draft["txid"]);
+    world.ok(cold, &["sign", &file, "--yes", "-o", &file]);
+    world.ok(cold, &["broadcast", &file]);
+    world.mine(1);
+    let again = world.ok(hot, &send);
+    assert_eq!((&again["txid"], &again["status"], again.get("partial")), (&draft["txid"], &json!("paid"), None));
+}
+
+#[test]
+fn purposes_that_look_the_same_are_one() {
+    let (mut world, alice) = one_coin();
+    for purpose in
+        ["M\u{fc}ller-17 a", "Mu\u{308}ller-17 a", "\u{feff}M\u{fc}ller-17 a", "M\u{fc}ller\u{2011}17\u{a0}a"]
+    {
+        pay(&mut world, alice, &["send", &shop(0), "1", "--purpose", purpose]);
+    }
+    assert_got(world, &[1]);
+}
+
+#[test]
+fn a_killed_table_keeps_its_labels() {
+    let (mut world, alice) = one_coin();
+    let file = world.path("wages.csv");
+    fs::write(&file, format!("address,invoice,amount,label\n{},417,2,Bob Berg\n", shop(0))).unwrap();
+    let wages = ["send", "--from-csv", &file, "--purpose", "WAGES", "--yes"];
+    world.crash = Some(("payment.sent", 1));
+    world.run(alice, &wages);
+    let txid = world.ok(alice, &wages)["txid"].as_str().unwrap().to_owned();
+    assert_eq!(entry(&mut world, alice, &txid)["label"], "Bob Berg");
+    assert_got(world, &[2]);
+}
+
+#[test]
+fn light_mode_does_not_call_a_confirmed_payment_refused() {
+    let (mut world, alice, _, bob) = world();
+    world.light = Light::Always;
+    let to_bob = world.address(bob);
+    let signed = world.ok(alice, &["send", &to_bob, "1", "--dry-run"]);
+    world.ok(alice, &["broadcast", signed["hex"].as_str().unwrap()]);
+    world.mine(1);
+    for wallet in [alice, bob] {
+        assert_eq!(world.ok(wallet, &["broadcast", signed["hex"].as_str().unwrap()])["txid"], signed["txid"]);
+    }
+    // The peer mines the very transaction after the wallet has looked, and before it asks for the transaction.
+    let send = ["send", &shop(0), "1", "--purpose", "ORDER-17"];
+    let hex = world.ok(alice, &[&send[..], &["--dry-run"]].concat())["hex"].clone();
+    world.meanwhile = Some(Box::new(move |world| {
+        world.node.call("sendrawtransaction", &[hex]);
+        world.mine(1);
+        world.node.wait_for_filters();
+    }));
+    let sent = world.ok(alice, &[&send[..], &["--yes"]].concat());
+    assert_eq!((&sent["status"], &sent["txid"]), (&json!("paid"), &json!(pay(&mut world, alice, &send))));
+    assert_got(world, &[1]);
+}
+
+#[test]
+fn a_closing_without_an_answer_must_be_repeated() {
+    let (mut world, guest, _, cafe) = world();
+    let (key, address) = (world.ok(cafe, &["policy", "key"])["key"].as_str().unwrap().to_owned(), world.address(cafe));
+    let [paying, earning, message] = ["paying", "earning", "message"].map(|name| world.path(name));
+    world.run_into(guest, &["channel", "open", &paying, &key, &address, "2", "--yes"], ("message", "message"));
+    world.mine(1);
+    world.ok(cafe, &["channel", "accept", &earning, &message, "--confirmations", "1"]);
+    world.run_into(guest, &["channel", "pay", &paying, "1.5"], ("message", "message"));
+    world.ok(cafe, &["channel", "receive", &earning, &message]);
+    world.fault = CUT;
+    let said = world.run(cafe, &["channel", "close", &earning]);
+    assert!(said.notices.last().unwrap().starts_with("hint: repeat this command now"), "{said:?}");
+    world.follow_advice();
+    world.mine(1);
+    assert_eq!(world.ok(cafe, &["channel", "status", &earning])["state"], "closed");
+}
