@@ -71,6 +71,8 @@ def test_lost_answer_is_found_again(network: Network, proxy: Proxy) -> None:
     network.mine()
     assert payment.confirmations == 1
     assert network.bob.balance == 1005
+    with pytest.warns(TallyWarning, match="had no answer, but a node has it"):
+        assert network.alice.pay(network.bob, 5) != payment, "the first one was reported"
 
 
 def test_payment_without_an_answer_says_so(network: Network, proxy: Proxy, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -104,6 +106,10 @@ def test_purpose_is_paid_once(network: Network) -> None:
     with pytest.raises(Refused, match="ORDER-17"):
         alice.pay(bob, 6, purpose="ORDER-17")
     alice.pay(bob, 5, purpose="ORDER-18")
+    assert [(order.purpose, order.status) for order in alice.orders if order.purpose] == [("ORDER-18", "pending"), ("ORDER-17", "paid")]
+    found = alice.order("ORDER-17")
+    assert found is not None
+    assert (found.txid, found.fee, alice.order("ORDER-19")) == (payment.txid, payment.fee, None)
     network.mine()
     assert bob.balance == 1010
 

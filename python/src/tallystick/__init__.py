@@ -25,7 +25,7 @@ from .peer import Message, Peer
 from .sweeps import sweep
 from .table import Table
 from .transaction import Field, Output, Transaction
-from .wallet import Coin, Entry, Payment, Wallet
+from .wallet import Coin, Entry, Order, Payment, Wallet
 from .worlds import World
 
 __all__ = [
@@ -45,6 +45,7 @@ __all__ = [
     "NodeDown",
     "NotRunning",
     "Output",
+    "Order",
     "Payment",
     "Peer",
     "Policy",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from types import NoneType
 from typing import TYPE_CHECKING, Any, Protocol, SupportsFloat, TypeVar
@@ -142,6 +143,20 @@ class Entry:
     """The person who was paid, or who has paid, if it is one of the network."""
 
 
+@dataclass(frozen=True)
+class Order:
+    """Something that a wallet was asked to pay. However many transactions it takes, only one of them can be confirmed."""
+
+    purpose: str | None
+    status: str
+    """Such as `pending`, `paid`, `blocked` or `cancelled`. `wallet orders --help` explains them all."""
+    txid: str
+    """The transaction that the status is about."""
+    fee: Amount
+    time: int | None
+    """In seconds since 1970."""
+
+
 class Wallet:
     """The wallet of a person."""
 
@@ -177,23 +192,29 @@ class Wallet:
         return [*self._network.programs.wallet, "--wallet", str(self._network.directory / f"{self.name}.wallet")]
 
     def pay(
-        self, to: Receiver | str, amount: AnyAmount, *, fee_rate: SupportsFloat | None = None, coins: Iterable[Coin] = (), purpose: str | None = None
+        self,
+        to: Receiver | str,
+        amount: AnyAmount,
+        *,
+        fee_rate: SupportsFloat | None = None,
+        coins: Iterable[Coin] = (),
+        purpose: str | None = None,
+        again: bool = False,
     ) -> Payment:
         """Pays an amount in TALLY to a wallet, a policy or an address. Returns when the payment has spread over all links that are not cut.
 
         A number is rounded to the nearest notch. The payment's `amount` says what was paid.
 
         `fee_rate` is in notches per byte. With `coins`, it spends exactly these. For the same `purpose`, such as `"ORDER-17"`, it pays at most once:
-        repeated, it returns the first payment.
+        repeated, it returns the first payment. Without a purpose, it repeats an equal payment that is in doubt, unless you say `again=True`.
         """
         found, exact = receiver(to, self.node), exactly(amount)
-        expect(purpose, (str, NoneType), "a purpose is a text", 'alice.pay(bob, 5, purpose="ORDER-17")')
-        for_purpose = [] if purpose is None else [f"--purpose={purpose}"]
-        return self.run_payment(self._order(found, exact, fee_rate, coins, "--yes", *for_purpose), lambda sent: self._payment(found, exact, sent))
+        options = ["--yes", *_for_purpose(purpose), *(["--again"] if again else [])]
+        return self.run_payment(self._order(found, exact, fee_rate, coins, *options), lambda sent: self._payment(found, exact, sent))
 
     def sign(self, to: Receiver | str, amount: AnyAmount, *, fee_rate: SupportsFloat | None = None, coins: Iterable[Coin] = ()) -> Transaction:
         """The same payment, signed but not sent. `node.send_transaction` sends it."""
-        signed = self._run(self._order(receiver(to, self.node), exactly(amount), fee_rate, coins, "--dry-run"))
+        signed = self._run(self._order(receiver(to, self.node), exactly(amount), fee_rate, coins, "--again", "--dry-run"))
         return Transaction(signed["hex"], program=self._network.programs)
 
     def _order(self, to: Receiver, amount: Amount, fee_rate: SupportsFloat | None, coins: Iterable[Coin], *options: str) -> list[str]:
@@ -215,6 +236,10 @@ class Wallet:
             if sent.get("answer") == "unknown":
                 shield.tell(f"payment {txid} may have been sent. Do not pay again: the wallet sends it whenever you use it")
                 self._wait_for_answer(txid)
+                if words[0] == "send" and "--again" not in words:
+                    # The wallet must know that the caller gets this result, or it would take the next equal payment for a repetition.
+                    with suppress(Refused):
+                        sent = self._run([command.BACKGROUND, *words], text)
             shield.tell(f"payment {txid} was sent before the interrupt. The same call pays again, unless it has a `purpose`")
             self._network.spread(txid)
             return finish(sent)
@@ -231,7 +256,7 @@ class Wallet:
                 problem = refusal.message
                 return False
             if "ended" in entry:
-                raise Refused(f"payment {txid} is lost, because another one has spent its coins", "the wallet's `history` shows what was paid")
+                raise Refused(f"payment {txid} is lost, because another one has spent its coins", "repeat the same call: it cannot pay twice")
             return not entry.get("unsent")
 
         try:
@@ -302,6 +327,20 @@ class Wallet:
         )
 
     @property
+    def orders(self) -> Table[Order]:
+        """What it was asked to pay, the newest first. A finished order without a purpose is only in the `history`."""
+        return Table(self._orders())
+
+    def order(self, purpose: str) -> Order | None:
+        """Looks up the order with this purpose, if there is one. It pays nothing."""
+        expect(purpose, str, "a purpose is a text", 'alice.order("ORDER-17")')
+        return next(iter(self._orders(purpose)), None)
+
+    def _orders(self, purpose: str | None = None) -> list[Order]:
+        found = self.run("orders", *_for_purpose(purpose))
+        return [Order(order["purpose"], order["status"], order["txid"], tally(order["fee"]), order["time"]) for order in found]
+
+    @property
     def history(self) -> Table[Entry]:
         """What it has paid and got, the newest first."""
         return self._history()
@@ -340,3 +379,8 @@ class Wallet:
             return f"<{self.name}: {self._balance(command.BACKGROUND)} TALLY>"
         except (NotRunning, Refused):
             return f"<{self.name}: no node answers>"
+
+
+def _for_purpose(purpose: str | None) -> list[str]:
+    expect(purpose, (str, NoneType), "a purpose is a text", 'alice.pay(bob, 5, purpose="ORDER-17")')
+    return [] if purpose is None else [f"--purpose={purpose}"]
