@@ -236,7 +236,7 @@ class Wallet:
             if sent.get("answer") == "unknown":
                 shield.tell(f"payment {txid} may have been sent. Do not pay again: the wallet sends it whenever you use it")
                 self._wait_for_answer(txid)
-                if words[0] == "send" and "--again" not in words:
+                if words[0] == "send":
                     # The wallet must know that the caller gets this result, or it would take the next equal payment for a repetition.
                     with suppress(Refused):
                         sent = self._run([command.BACKGROUND, *words], text)
@@ -256,7 +256,7 @@ class Wallet:
                 problem = refusal.message
                 return False
             if "ended" in entry:
-                raise Refused(f"payment {txid} is lost, because another one has spent its coins", "repeat the same call: it cannot pay twice")
+                raise Refused(f"payment {txid} is lost, because another one has spent its coins", "repeat the call without `again`: it cannot pay twice")
             return not entry.get("unsent")
 
         try:

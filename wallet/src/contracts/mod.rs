@@ -113,7 +113,7 @@ impl OnlineWallet {
     fn setback_of(&mut self, funding: &Transaction) -> Result<Option<Setback>> {
         let txid = funding.txid();
         if self.wallet.book.order_with(&txid).is_none() {
-            if self.wallet.file.state().ended.contains_key(&txid) {
+            if self.wallet.file.state().ended.get(&txid).is_some_and(|ended| !ended.is_reorganised) {
                 return Ok(Some(Setback::Cancelled));
             }
             // A restored wallet learns the payment from the state file. The contract decides whether it is sent.

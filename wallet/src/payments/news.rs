@@ -16,7 +16,8 @@ use crate::orders::{Attempt, Fate, Order, Review, Stage, Status};
 use crate::sources::NodesError;
 
 /// The only advice for an order that has a setback.
-pub const REPEAT: &str = "repeat its `wallet send`, which cannot pay twice, and never pay in another way";
+pub const REPEAT: &str =
+    "repeat its `wallet send` without --again, which cannot pay twice, and never pay in another way";
 
 /// The amount that each lock receives.
 type Payees = BTreeMap<LockHash, Amount>;
@@ -104,12 +105,23 @@ impl Wallet {
                 let future = if status == Status::Failed { "it cannot confirm" } else { "it may still confirm" };
                 let advice = match self.paying.as_ref().is_some_and(|terms| terms.digest == order.terms.digest) {
                     true => String::new(),
-                    false => format!(". To pay, {REPEAT}. To stop, run `wallet cancel {txid}`"),
+                    // A swap or channel goes on with its own commands.
+                    false if amount == Amount::ZERO => format!(". To stop it, run `wallet cancel {txid}`"),
+                    false => {
+                        format!(". To pay, {REPEAT}{}. To stop, run `wallet cancel {txid}`", self.source_of(&txid))
+                    }
                 };
                 format!(". {missing} not arrived, and {future}{advice}")
             }
         };
         notice::warning(format_args!("your payment {txid} {what}{result}"));
+    }
+
+    /// A payment from a policy may have been made with `wallet partial`, and then its owner has never typed that `wallet send`.
+    fn source_of(&self, txid: &Txid) -> String {
+        let input = self.book.graph.get(txid).and_then(|transaction| transaction.inputs.first());
+        let policy = input.and_then(|input| self.file.state().policies.get(&input.witness.policy.hash()));
+        policy.map(|policy| format!(". It needs --from {}", policy.name)).unwrap_or_default()
     }
 
     /// Warns about attempts that no node has accepted again.

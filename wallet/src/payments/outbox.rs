@@ -14,7 +14,7 @@ use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::files::{failpoint, notice};
 use crate::ledger::{ChangeSet, Label, OwnedCoin, Snapshot, spends};
-use crate::orders::{Attempt, Fate, OrderError, Place, Repeat, Stage, Status, Terms};
+use crate::orders::{Attempt, Fate, Place, Repeat, Stage, Status, Terms};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError, Scope};
 
@@ -69,8 +69,7 @@ impl OnlineWallet {
         terms: Terms,
     ) -> Result<Outgoing> {
         let (txid, wallet) = (transaction.txid(), &mut self.wallet);
-        let place = wallet.book.order_with(&txid).or_else(|| wallet.book.order_for(&wallet.view, transaction));
-        let place = place.unwrap_or_else(|| wallet.book.open(terms, None));
+        let place = wallet.order_joined_by(transaction).unwrap_or_else(|| wallet.book.open(terms, None));
         let new = Attempt::new(txid, UnixTime::now(), Stage::Unanswered);
         let attempt = match wallet.book.orders[place].attempt(&txid) {
             Some(known) => Attempt { stage: new.stage, is_withdrawn: false, ..known.clone() },
@@ -102,7 +101,7 @@ impl OnlineWallet {
                 wallet.book.attempt_mut(&txid).into_iter().for_each(|attempt| attempt.stage = outgoing.if_refused)
             }
         }
-        wallet.book.note_setbacks(&wallet.view);
+        wallet.book.note_setbacks(&wallet.view, wallet.may_resend);
         if let Err(error) = wallet.store(lock, &ChangeSet::default())
             && sent.as_ref().is_err_and(|error| !error.is_unanswered())
         {
@@ -122,7 +121,7 @@ impl OnlineWallet {
 
 impl Wallet {
     /// The earlier order that a `send` repeats.
-    pub fn repeat(&mut self, terms: &Terms, purpose: Option<&Label>) -> Result<Option<Repeat>> {
+    pub fn repeat(&self, terms: &Terms, (purpose, is_again): (Option<&Label>, bool)) -> Result<Option<Repeat>> {
         let archived = purpose.map(|purpose| self.archived_receipts(Some(purpose))).transpose()?.unwrap_or_default();
         // The look of this very command has sent them again, and the owner may have noticed that they were missing.
         let mut book = self.book.clone();
@@ -131,12 +130,12 @@ impl Wallet {
         {
             order.is_in_doubt = true;
         }
-        match book.review(&self.view).repeat(terms, purpose, &archived)? {
-            Some(Repeat::Report(receipt)) if receipt.pays_otherwise => {
-                Err(OrderError::PaidOtherwise { txid: receipt.txid }.into())
-            }
-            repeat => Ok(repeat),
-        }
+        Ok(book.review(&self.view).repeat(terms, (purpose, is_again), &archived)?)
+    }
+
+    /// The order that has this transaction, or that it pays.
+    pub fn order_joined_by(&self, transaction: &Transaction) -> Option<usize> {
+        self.book.order_with(&transaction.txid()).or_else(|| self.book.order_for(&self.view, transaction))
     }
 
     pub fn terms_of(&self, transaction: &Transaction) -> Terms {
@@ -244,7 +243,7 @@ impl Wallet {
         if !self.resent.is_empty() {
             snapshot = self.look_again(nodes, snapshot.is_behind)?;
             // A peer need not announce what it has just accepted.
-            for txid in self.resent.clone() {
+            for txid in Vec::from_iter(self.resent.iter().filter(|txid| !self.view.has(txid)).copied()) {
                 self.view = self.book.review(&self.view).view_with(txid);
             }
         }
@@ -259,7 +258,7 @@ impl Wallet {
     fn has_work(&self, snapshot: &Snapshot) -> bool {
         let mut book = self.book.clone();
         if !snapshot.is_behind {
-            book.note_setbacks(&self.view);
+            book.note_setbacks(&self.view, self.may_resend);
         }
         if self.is_heard(snapshot) {
             book.tidy(&self.view);
@@ -289,7 +288,7 @@ impl Wallet {
     /// Tells the news and tidies the book. Returns what else must be stored with it.
     fn conclude(&mut self, snapshot: &Snapshot) -> ChangeSet {
         if !snapshot.is_behind {
-            self.book.note_setbacks(&self.view);
+            self.book.note_setbacks(&self.view, self.may_resend);
         }
         if !self.is_heard(snapshot) {
             return ChangeSet::default();

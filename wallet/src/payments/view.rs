@@ -32,7 +32,8 @@ struct Foreign {
 impl Wallet {
     /// Reads the stored orders, and finds out what the chain and the mempool say about them.
     pub(super) fn observe(&mut self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<()> {
-        let mut book = self.file.state().upgraded_book(|lock| self.is_change(lock), &self.params.address_prefix);
+        let row_of = |lock: &LockHash| self.addresses.path_of(lock).map(|path| path.keychain);
+        let mut book = self.file.state().upgraded_book(row_of, &self.params.address_prefix);
         let mut view = View::default();
         if !book.orders.is_empty() {
             let own = snapshot.waiting.iter().chain(self.ledger.records());

@@ -61,8 +61,12 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let named = context::wallet_named(&arguments.global).map(shell::word);
     match commands::run(arguments) {
         Ok(mut printed) => {
-            let code = print_result(&printed);
-            printed.note_printed();
+            let written = writeln!(io::stdout().lock(), "{}", printed.as_str());
+            // A caller that has died does not learn the exit code either.
+            if !written.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::BrokenPipe) {
+                printed.note_printed();
+            }
+            let code = code_after_printing(written, &printed);
             printed.doubt.as_ref().map_or(code, |doubt| fail(doubt, named.as_deref()))
         }
         Err(error) => fail(&error, named.as_deref()),
@@ -81,8 +85,8 @@ fn for_wallet(hint: &str, wallet: &str) -> String {
     hint.replace("`wallet ", &named).replace(&format!("{named}restore"), "`wallet restore")
 }
 
-fn print_result(printed: &Printed) -> ExitCode {
-    match (writeln!(io::stdout().lock(), "{}", printed.as_str()), &printed.done) {
+fn code_after_printing(written: io::Result<()>, printed: &Printed) -> ExitCode {
+    match (written, &printed.done) {
         (Ok(()), _) => ExitCode::SUCCESS,
         // With an error, a script would pay again.
         (Err(error), Some(done)) => {
@@ -408,7 +412,7 @@ fn for_waiting(error: &WaitingError) -> Option<&'static str> {
         WaitingError::NotOurs { .. } => "if it pays this wallet, `wallet speed-up` can speed it up",
         WaitingError::NothingForUs { .. } => "if this wallet made the payment, `wallet bump` can replace it",
         WaitingError::Ended { .. } => {
-            "`wallet orders` shows the status of its order; if that is blocked or failed, repeat its `wallet send`"
+            "`wallet orders` shows the status of its order; if that is blocked or failed, repeat its `wallet send` without --again"
         }
         WaitingError::SpentBy { .. } => "bump or speed up that one",
         WaitingError::FastEnough { .. } | WaitingError::TooLow { .. } => "name a higher rate with --fee-rate",

@@ -161,6 +161,11 @@ impl Columns {
         amounts.retain(|column| *column != address);
         let amount = match only(&amounts, "amount")? {
             Some(column) => Some(column),
+            None if !holding(|cell| cell.parse::<PaymentRequest>().is_ok_and(|link| link.amount.is_some()))
+                .is_empty() =>
+            {
+                None
+            }
             None => only(&holding(is_numeric), "amount")?,
         };
         amount.map_or(Ok(()), |column| check_amount_heading(heading.cell(column)))?;
@@ -190,7 +195,7 @@ fn check_amount_heading(heading: &str) -> Result<(), String> {
         true => {
             words(heading).iter().all(is_known) && !(has_word(heading, "tally") && has_word(heading, "notch notches"))
         }
-        false => words(heading).len() == 1 && !has_word(heading, OTHER_WORDS),
+        false => words(heading).len() == 1 && !has_word(heading, OTHER_WORDS) && !has_word(heading, LABEL_WORDS),
     };
     if has_sign || !is_clear {
         return Err(format!("the column '{heading}' may not hold amounts of TALLY: if it does, call it amount"));

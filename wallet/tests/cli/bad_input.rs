@@ -188,7 +188,7 @@ fn files_without_end_are_refused() {
     let endless = ["film", "/dev/zero"].into_iter().filter(|name| home.path(name).exists());
     for name in endless {
         let cases: [(&[&str], i32); 5] = [
-            (&["--network", name, "balance"], 1),
+            (&["--network", name, "balance"], 2),
             (&["--cookie", name, "balance"], 2),
             (&["--rpc-user", "me", "--rpc-password-file", name, "balance"], 2),
             (&["send", "--from-csv", name], 2),

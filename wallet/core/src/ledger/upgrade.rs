@@ -9,6 +9,7 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 
 use super::{State, spends_any};
+use crate::keys::Keychain;
 use crate::label::Label;
 use crate::orders::{Attempt, Book, Receipt, Stage, Status, Terms, in_hex};
 use crate::policies::UnixTime;
@@ -44,15 +45,17 @@ struct OldPurpose {
 }
 
 impl State {
-    /// The stored orders, and those that follow from the payments of an older file.
-    pub fn upgraded_book(&self, is_change: impl Fn(&LockHash) -> bool, prefix: &AddressPrefix) -> Book {
+    /// The stored orders, and those that follow from the payments of an older file. `row_of` recognises the wallet's addresses.
+    pub fn upgraded_book(&self, row_of: impl Fn(&LockHash) -> Option<Keychain>, prefix: &AddressPrefix) -> Book {
         let mut book = self.book.clone();
         let mut payments: Vec<(&Txid, &OldPayment)> = self.old.sent.iter().collect();
         // Times have whole seconds, so a replacement may seem as old as its original. But it leaves less to the outputs.
         let outputs = |old: &OldPayment| Amount::checked_sum(old.transaction.outputs.iter().map(|output| output.value));
         payments.sort_by_key(|(_, old)| (old.time, !old.replaces.is_empty(), core::cmp::Reverse(outputs(old))));
         for (txid, old) in payments {
-            self.upgrade_payment(&mut book, *txid, Terms::of(&old.transaction, old.max_to, &is_change, prefix));
+            let terms = Terms::of(&old.transaction, old.max_to, |lock| row_of(lock) == Some(Keychain::Change), prefix);
+            let pays_itself = terms.recipients.iter().all(|recipient| row_of(&recipient.to).is_some());
+            self.upgrade_payment(&mut book, *txid, (terms, pays_itself));
         }
         for (purpose, old) in &self.old.purposes {
             self.upgrade_purpose(&mut book, purpose, old);
@@ -61,20 +64,22 @@ impl State {
     }
 
     /// Payments that replace each other form one order.
-    fn upgrade_payment(&self, book: &mut Book, txid: Txid, terms: Terms) {
+    fn upgrade_payment(&self, book: &mut Book, txid: Txid, (terms, pays_itself): (Terms, bool)) {
         let (old, ended) = (&self.old.sent[&txid], self.ended.get(&txid));
         let conflicts = |attempt: &Attempt| {
             book.graph.get(&attempt.txid).is_some_and(|other| spends_any(other, &old.transaction.inputs))
         };
         let pays_the_same = |other: &Terms| {
             let is_paid = |to: LockHash| terms.recipients.iter().any(|recipient| recipient.to == to);
-            terms.recipients.is_empty() || other.recipients.iter().any(|recipient| is_paid(recipient.to))
+            other.recipients.iter().any(|recipient| is_paid(recipient.to))
         };
-        let found =
-            book.orders.iter().position(|order| order.attempts.iter().any(conflicts) && pays_the_same(&order.terms));
+        let found = book
+            .orders
+            .iter()
+            .position(|order| order.attempts.iter().any(conflicts) && (pays_itself || pays_the_same(&order.terms)));
         let place = found.unwrap_or_else(|| book.open(terms.clone(), None));
         let order = &mut book.orders[place];
-        let is_cancellation = terms.recipients.is_empty() && !order.terms.recipients.is_empty();
+        let is_cancellation = !order.terms.recipients.is_empty() && !pays_the_same(&order.terms);
         let stage = match ended {
             Some(_) => Stage::Gone,
             None if old.is_unanswered => Stage::Unanswered,

@@ -55,6 +55,8 @@ pub struct Order {
     pub is_cancelled: bool,
     /// Whether the owner has a reason to repeat `send`: it reported no result, or the order had a setback since.
     pub is_in_doubt: bool,
+    /// Whether `send --again` has made it, and has reported no result yet. Until then the same command repeats it.
+    pub is_again: bool,
     /// The oldest first.
     pub attempts: Vec<Attempt>,
 }

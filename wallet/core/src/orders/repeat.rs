@@ -5,7 +5,7 @@
 
 use tally_primitives::hash::Txid;
 
-use super::{Book, Order, Receipt, Review, Status, Terms, View};
+use super::{Book, Order, Receipt, Review, Stage, Status, Terms, View};
 use crate::label::Label;
 
 /// What a `send` does about an earlier order.
@@ -48,17 +48,17 @@ impl Review<'_> {
     pub fn repeat(
         &self,
         terms: &Terms,
-        purpose: Option<&Label>,
+        (purpose, is_again): (Option<&Label>, bool),
         archived: &[Receipt],
     ) -> Result<Option<Repeat>, OrderError> {
         let wanted = purpose.map(Label::normalised);
         let has_purpose = |other: &Option<Label>| other.as_ref().map(Label::normalised) == wanted;
         let orders = self.book.orders.iter().enumerate().filter(|(_, order)| match purpose {
             Some(_) => has_purpose(&order.purpose),
-            None => order.terms.digest == terms.digest && self.invites_repeat(order),
+            None => order.terms.digest == terms.digest && self.invites_repeat(order) && (order.is_again || !is_again),
         });
         let orders = orders.filter_map(|(place, order)| Some((Some(place), self.receipt(order)?)));
-        let receipts = self.book.receipts.iter().chain(archived);
+        let receipts = self.book.receipts.iter().chain(archived).filter(|_| !is_again);
         let receipts = receipts
             .filter(|receipt| has_purpose(&receipt.purpose) && (purpose.is_some() || receipt.digest == terms.digest));
         // Several may fit. Older wallets have paid purposes that look the same, and equal orders can be in doubt together.
@@ -82,17 +82,28 @@ impl Review<'_> {
 
     fn invites_repeat(&self, order: &Order) -> bool {
         match self.status(order) {
-            Status::Settled | Status::Paid | Status::Pending | Status::Unknown => order.is_in_doubt,
+            Status::Settled | Status::Paid | Status::Pending | Status::Unknown => {
+                order.is_in_doubt || order.lacks_answer()
+            }
             status => status != Status::Cancelled,
         }
     }
 }
 
+impl Order {
+    fn lacks_answer(&self) -> bool {
+        self.payments().any(|attempt| attempt.stage == Stage::Unanswered)
+    }
+}
+
 impl Book {
-    /// Remembers which orders have a setback. The owner may repeat them later, when the setback is long over.
-    pub fn note_setbacks(&mut self, view: &View) {
+    /// Remembers which orders have a setback. The owner may repeat them later, when the setback is long over. If the wallet has not tried to send
+    /// again, an unsent order has none yet.
+    pub fn note_setbacks(&mut self, view: &View, has_resent: bool) {
         let review = self.review(view);
-        let setbacks: Vec<bool> = self.orders.iter().map(|order| review.status(order).is_setback()).collect();
+        let is_setback = |status: Status| status.is_setback() && (has_resent || status != Status::Unsent);
+        let setbacks: Vec<bool> =
+            self.orders.iter().map(|order| is_setback(review.status(order)) || order.lacks_answer()).collect();
         self.orders.iter_mut().zip(setbacks).for_each(|(order, has_setback)| order.is_in_doubt |= has_setback);
     }
 
@@ -100,7 +111,11 @@ impl Book {
     pub fn note_reported(&mut self, txid: &Txid) {
         self.receipts.retain(|receipt| receipt.purpose.is_some() || receipt.txid != *txid);
         if let Some(place) = self.order_with(txid) {
-            self.orders[place].is_in_doubt = false;
+            let order = &mut self.orders[place];
+            (order.is_in_doubt, order.is_again) = (false, false);
+            for attempt in order.attempts.iter_mut().filter(|attempt| attempt.stage == Stage::Unanswered) {
+                attempt.stage = if attempt.txid == *txid { Stage::Accepted } else { Stage::Gone };
+            }
         }
     }
 }

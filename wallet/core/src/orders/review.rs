@@ -157,14 +157,16 @@ impl<'a> Review<'a> {
     /// Plans the ancestors of attempts that are not sent themselves. Without their coins, an order could be neither repeated nor cancelled.
     fn plan_ancestors(&mut self, held: &BTreeSet<Txid>) {
         let book = self.book;
-        let is_payment = |txid: &Txid| book.attempts().any(|other| other.txid == *txid && !other.is_cancellation);
-        for attempt in book.attempts() {
-            if !self.is_dead(attempt) && !self.view.hidden.contains(&attempt.txid) {
-                for txid in self.absent(attempt.txid) {
-                    if txid != attempt.txid && !is_payment(&txid) {
-                        self.plan(txid, held, &|_| false);
-                    }
-                }
+        let is_open = |attempt: &&Attempt| {
+            !self.planned.contains(&attempt.txid) && !self.view.hidden.contains(&attempt.txid) && !self.is_dead(attempt)
+        };
+        let parents = book.attempts().filter(is_open).flat_map(|attempt| book.graph.inputs(&attempt.txid));
+        let parents: Vec<Txid> = parents.map(|coin| coin.txid).collect();
+        let payments: BTreeSet<Txid> =
+            book.orders.iter().flat_map(Order::payments).map(|attempt| attempt.txid).collect();
+        for txid in book.graph.lineage(&parents, &|txid| self.view.has(txid)) {
+            if !payments.contains(&txid) {
+                self.plan(txid, held, &|_| false);
             }
         }
     }

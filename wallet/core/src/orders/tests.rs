@@ -51,11 +51,15 @@ fn a_receipt_decides_about_its_purpose() {
         pays_otherwise: false,
     };
     let (book, view) = (Book::default(), View::default());
-    let repeat = |receipts: &[Receipt]| book.review(&view).repeat(&paid, Some(&purpose), receipts);
+    let repeat = |receipts: &[Receipt]| book.review(&view).repeat(&paid, (Some(&purpose), false), receipts);
     let (settled, different) = (receipt(Status::Settled, &paid), receipt(Status::Settled, &other));
     assert_eq!(repeat(&[]), Ok(None));
     assert_eq!(repeat(&[different.clone(), settled.clone()]), Ok(Some(Repeat::Report(settled.clone()))));
     assert!(matches!(repeat(&[different]), Err(OrderError::Different { .. })));
     assert!(matches!(repeat(&[receipt(Status::Cancelled, &paid)]), Err(OrderError::Ended { .. })));
-    assert_eq!(book.review(&view).repeat(&paid, None, &[settled]), Ok(None), "without the purpose it is a new payment");
+    assert_eq!(
+        book.review(&view).repeat(&paid, (None, false), &[settled]),
+        Ok(None),
+        "without the purpose it is a new payment"
+    );
 }

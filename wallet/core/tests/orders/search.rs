@@ -167,7 +167,7 @@ impl Search {
             Bill::Open => self.world.has_purposes.then(|| label(name)),
             Bill::Renewed => Some(label(&format!("{name} again"))),
         };
-        let repeat = wallet.book.review(&wallet.view).repeat(&self.terms[bill], purpose.as_ref(), &[]);
+        let repeat = wallet.book.review(&wallet.view).repeat(&self.terms[bill], (purpose.as_ref(), false), &[]);
         let place = match repeat {
             Ok(None) => wallet.book.open(self.terms[bill].clone(), purpose),
             Ok(Some(Repeat::Sign(place))) => place,

@@ -72,7 +72,7 @@ impl Wallet {
         }
         adopt(&mut book, &view, off);
         if off != Some(Rule::RememberSetbacks) {
-            book.note_setbacks(&view);
+            book.note_setbacks(&view, true);
         }
         for order in &mut book.orders {
             // Only an order without a purpose needs its doubt, and fewer states are quicker.
@@ -80,7 +80,7 @@ impl Wallet {
             for attempt in order.attempts.iter_mut() {
                 attempt.is_withdrawn &= off != Some(Rule::HoldWithdrawn);
                 if attempt.stage != Stage::Dead && view.has(&attempt.txid) {
-                    attempt.stage = Stage::Unanswered;
+                    attempt.stage = if order.purpose.is_none() { Stage::Accepted } else { Stage::Unanswered };
                 }
             }
         }

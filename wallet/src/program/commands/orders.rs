@@ -49,6 +49,10 @@ struct ShownOrder {
     time: Option<UnixTime>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pays_otherwise: bool,
+    /// Whether an equal `send` without a purpose repeats it, also when its setback is over.
+    in_doubt: bool,
+    #[serde(skip)]
+    needs_repeat: bool,
     /// Both are empty once the order has shrunk to a receipt.
     recipients: Vec<ShownRecipient>,
     attempts: Vec<Txid>,
@@ -87,7 +91,14 @@ fn show(wallet: &Wallet, receipt: Receipt, order: &Order) -> ShownOrder {
     let recipients = order.terms.recipients.iter();
     let recipients = recipients.map(|paid| ShownRecipient { address: wallet.address_to(paid.to), amount: paid.amount });
     let attempts = order.attempts.iter().map(|attempt| attempt.txid).collect();
-    ShownOrder { purpose, status, txid, fee, time, pays_otherwise, recipients: recipients.collect(), attempts }
+    // Only a stored doubt makes the advice safe.
+    let stored = &wallet.file.state().book;
+    let in_doubt = order.is_in_doubt && stored.order_with(&txid).is_some_and(|place| stored.orders[place].is_in_doubt);
+    // An older wallet has told its owner to pay in another way.
+    let is_wanted = !order.terms.recipients.is_empty() && order.payments().any(|attempt| !attempt.is_withdrawn);
+    let needs_repeat = status.is_setback() && is_wanted && (in_doubt || purpose.is_some());
+    let (in_doubt, recipients) = (in_doubt || purpose.is_none() && order.attempts.is_empty(), recipients.collect());
+    ShownOrder { purpose, status, txid, fee, time, pays_otherwise, in_doubt, needs_repeat, recipients, attempts }
 }
 
 fn text(orders: &[ShownOrder]) -> String {
@@ -109,8 +120,11 @@ fn text(orders: &[ShownOrder]) -> String {
         ]
     };
     let table = render(["time (UTC)", "status", ">TALLY", "transaction", "purpose"], orders.iter().map(row));
-    match orders.iter().find(|order| order.status.is_setback() && !order.recipients.is_empty()) {
-        Some(order) => format!("{table}\n\n{}", examples_in(&format!("If an order is {}, {REPEAT}.", order.status))),
+    match orders.iter().find(|order| order.needs_repeat) {
+        Some(order) => format!(
+            "{table}\n\n{}",
+            examples_in(&format!("The order of {} is {}: {REPEAT}.", order.txid, order.status))
+        ),
         None => table,
     }
 }

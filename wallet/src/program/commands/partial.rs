@@ -1,7 +1,7 @@
 //! `wallet partial`: transactions that several people sign on several machines. `wallet broadcast` sends these and others, which were made some time ago. Another
 //! payment may spend the same coins by now (a double spend). Nodes keep only one of the two: the one that pays the higher fee.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ use crate::files::replace::{check_place, write_atomically};
 use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
-use crate::ledger::{OwnedCoin, Snapshot};
+use crate::ledger::{ChangeSet, OwnedCoin, Snapshot};
 use crate::orders::Stage;
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice, parse_rate};
 use crate::payments::fees::{WaitingError, list};
@@ -421,17 +421,25 @@ fn send_own(online: &mut OnlineWallet, transaction: &Transaction, replacement: R
     }
     let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(&snapshot), transaction)?;
     allow(&replaced, replacement)?;
+    let mut displaced = BTreeMap::new();
     for txid in &replaced {
         let old = online.wallet.book.graph.get(txid).cloned().map_or_else(|| online.nodes.raw_transaction(txid), Ok)?;
         let place = online.wallet.order_with(&old, Stage::Accepted)?;
-        // If the new transaction is another attempt of this order, the order is wanted again.
-        online.wallet.book.orders[place].cancel();
+        displaced.insert(place, online.wallet.book.orders[place].clone());
     }
-    let outgoing =
-        online.prepare_signed((&snapshot, &snapshot.coins), transaction, online.wallet.terms_of(transaction))?;
+    // The owner gives these orders up, unless the new transaction pays one of them.
+    let joined = online.wallet.order_joined_by(transaction);
+    displaced.retain(|place, _| Some(*place) != joined);
+    displaced.keys().for_each(|place| online.wallet.book.orders[*place].cancel());
+    let terms = online.wallet.terms_of(transaction);
+    let outgoing = online.prepare_signed((&snapshot, &snapshot.coins), transaction, terms)?;
     warn_of_drops(&online.wallet, &snapshot, &outgoing, &replaced);
-    online.send_out(&lock, outgoing)?;
-    Ok(replaced)
+    let sent = online.send_out(&lock, outgoing);
+    if matches!(sent, Err(WalletError::Nodes(_))) {
+        displaced.into_iter().for_each(|(place, wanted)| online.wallet.book.orders[place] = wanted);
+        online.wallet.store(&lock, &ChangeSet::default())?;
+    }
+    Ok(sent.map(|()| replaced)?)
 }
 
 /// Whether a transaction spends coins of this wallet, or of a policy that it takes part in.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use tally_primitives::address::Address;
-use tally_primitives::hash::LockHash;
+use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
@@ -14,7 +14,7 @@ use super::Printed;
 use super::paying::{Draft, Sent, describe, settle};
 use crate::files::notice;
 use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, sum};
-use crate::orders::{OrderError, Repeat, Stage, Terms};
+use crate::orders::{OrderError, Receipt, Repeat, Stage, Terms};
 use crate::payments::addresses::PaymentRequest;
 use crate::payments::fees::{self, ChosenRate};
 use crate::payments::plan::{self, Payment, Recipient, Request, SendAmount};
@@ -119,12 +119,21 @@ pub(super) fn run(context: &Context, options: &Send) -> Result<Printed> {
     let terms = Terms::new(recipients, &online.wallet.params.address_prefix);
     online.wallet.paying = (!options.again).then(|| terms.clone());
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
-    let repeat = if options.again { None } else { online.wallet.repeat(&terms, options.purpose.as_ref())? };
+    let is_preview = options.again && options.paying.consent.dry_run;
+    let repeat = online.wallet.repeat(&terms, (options.purpose.as_ref(), options.again))?.filter(|_| !is_preview);
     let place = match repeat {
+        Some(Repeat::Report(Receipt { txid, pays_otherwise: true, .. })) => {
+            // The error is this order's result.
+            online.wallet.book.note_reported(&txid);
+            if !options.paying.consent.dry_run {
+                online.wallet.store(&lock, &ChangeSet::default())?;
+            }
+            return Err(OrderError::PaidOtherwise { txid }.into());
+        }
         Some(Repeat::Report(receipt)) => {
             if options.purpose.is_none() && !context.is_background {
                 notice::note(
-                    "an equal payment was in doubt, so this command repeats it. For a second payment, add --again",
+                    "an equal payment was in doubt, so this command repeats it. For a second payment, use --again",
                 );
             }
             return Ok(Sent::before(&receipt).report(context, (online.wallet, lock), options.paying.consent));
@@ -132,8 +141,9 @@ pub(super) fn run(context: &Context, options: &Send) -> Result<Printed> {
         Some(Repeat::Sign(place)) => place,
         None => online.wallet.book.open(terms.clone(), options.purpose.clone()),
     };
-    online.wallet.book.orders[place].change_terms(terms);
-    online.wallet.book.orders[place].is_in_doubt = true;
+    let order = &mut online.wallet.book.orders[place];
+    order.change_terms(terms);
+    (order.is_in_doubt, order.is_again) = (true, options.again);
     let (draft, left) = draft(&mut online, &snapshot, options, (place, &payees))?;
     let mut sent = settle(&mut online, (&lock, &snapshot), draft, options.paying.consent)?;
     sent.left = left;
@@ -149,8 +159,10 @@ fn draft(
 ) -> Result<(Draft, Option<Amount>)> {
     let fee = &options.paying.fee;
     let rate = fees::choose(fee.choice(), &mut online.nodes)?;
+    // If others must sign too, a repeated order gets a draft, like its replacement would.
+    let earlier: Vec<Txid> = online.wallet.book.orders[place].payments().map(|attempt| attempt.txid).collect();
     let mut spendable = match &options.from {
-        Some(name) => online.wallet.spendable_under(&mut online.nodes, name, &[])?,
+        Some(name) => online.wallet.spendable_under(&mut online.nodes, name, &earlier)?,
         None => online.wallet.own_spendable(snapshot)?,
     };
     let names = Vec::from_iter(options.coins.iter().copied().collect::<BTreeSet<OutPoint>>());
@@ -180,14 +192,13 @@ fn draft(
     if payment.change.is_some() && spendable.signer.is_some() && !spendable.keeps_change() {
         summary.push("The change goes to this wallet: under the policy it would have to wait again.".to_owned());
     }
-    match online.wallet.book.orders[place].payments().next_back() {
-        Some(earlier) => {
-            summary.push(format!("This repeats your payment {}: only one of them can confirm.", earlier.txid))
-        }
+    match earlier.last() {
+        Some(earlier) => summary.push(format!("This repeats your payment {earlier}: only one of them can confirm.")),
         None => summary.extend(reused(&online.wallet, payees)),
     }
     let draft = Draft::new(place, payment, summary.join("\n"), "Send it?");
-    let draft = Draft { signer: spendable.signer, label: options.label.clone(), notes: labels_of(payees), ..draft };
+    let SpendableCoins { signer, missing, .. } = spendable;
+    let draft = Draft { signer, missing, label: options.label.clone(), notes: labels_of(payees), ..draft };
     Ok((draft, left.and_then(|left| Amount::checked_sum(left.into_iter().map(|(amount, _)| amount)))))
 }
 

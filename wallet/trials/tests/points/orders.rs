@@ -83,6 +83,42 @@ fn a_killed_send_is_repeated_once() {
 }
 
 #[test]
+fn any_missing_answer_makes_a_repetition_safe() {
+    let (mut world, alice, ..) = world();
+    let send = ["send", &shop(0), "1"];
+    let first = pay(&mut world, alice, &send);
+    world.crash = Some(("payment.sent", 1));
+    world.run(alice, &["bump", &first, "--yes"]);
+    pay(&mut world, alice, &send);
+    let again = [&send[..], &["--again"]].concat();
+    world.fault = CUT;
+    assert_eq!(pay(&mut world, alice, &again), pay(&mut world, alice, &again));
+    assert_got(world, &[2]);
+}
+
+#[test]
+fn a_forgetful_node_puts_no_reported_payment_in_doubt() {
+    let (mut world, alice) = one_coin();
+    pay(&mut world, alice, &["send", &shop(0), "1"]);
+    world.forget();
+    assert_eq!(world.ok(alice, &["orders"])[0]["in_doubt"], false);
+    assert_eq!(world.run(alice, &["balance"]).notices, [""; 0]);
+    pay(&mut world, alice, &["send", &shop(0), "1"]);
+    assert_got(world, &[2]);
+}
+
+#[test]
+fn a_refused_replacement_cancels_nothing() {
+    let (mut world, alice) = one_coin();
+    let cheap = world.ok(alice, &["send", &shop(1), "1", "--dry-run"]);
+    pay(&mut world, alice, &["send", &shop(0), "2", "--purpose", "rent", "--fee-rate", "5"]);
+    assert!(world.run(alice, &["broadcast", cheap["hex"].as_str().unwrap(), "--replace"]).result.is_err());
+    assert_eq!(status(&mut world, alice, "rent"), "pending");
+    world.forget();
+    assert_got(world, &[2, 0]);
+}
+
+#[test]
 fn a_doubt_outlasts_100_blocks() {
     let (mut world, alice) = one_coin();
     world.fault = CUT;
@@ -220,6 +256,7 @@ fn a_replacement_with_another_amount_is_reported() {
     let said = world.run(alice, &all);
     assert!(said.error().unwrap().starts_with(&format!("{shortened} pays this order, but with other")), "{said:?}");
     assert!(said.notices[0].contains("TALLY less to its recipients"), "{said:?}");
+    assert_eq!(world.ok(alice, &["orders"])[0]["pays_otherwise"], true);
 }
 
 #[test]

@@ -6,10 +6,11 @@ use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{Input, OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 
+use crate::keys::Keychain;
 use crate::ledger::State;
 use crate::orders::{Status, View};
 
-const CHANGE: u8 = 0;
+const OWN: u8 = 0;
 
 /// Spends a coin, and pays `value` to a lock.
 fn payment(coin: u8, to: u8, value: u64) -> Transaction {
@@ -22,7 +23,7 @@ fn payment(coin: u8, to: u8, value: u64) -> Transaction {
 #[test]
 fn everything_that_waits_in_format_4_becomes_an_order() {
     let [unanswered, original, bump, cancelled, cancellation, lost, forgotten] =
-        [(1, 1, 900), (2, 2, 900), (2, 2, 800), (3, 3, 900), (3, CHANGE, 800), (4, 4, 900), (5, 5, 900)]
+        [(1, 1, 900), (2, 2, 900), (2, 2, 800), (3, 3, 900), (3, OWN, 800), (4, 4, 900), (5, 5, 900)]
             .map(|(coin, to, value)| payment(coin, to, value));
     let sent = |paid: &Transaction, replaces: &[Txid]| {
         let more = json!({"time": 7, "transaction": hex::encode(encode(paid)), "is_unanswered": *paid == unanswered, "replaces": replaces});
@@ -50,8 +51,8 @@ fn everything_that_waits_in_format_4_becomes_an_order() {
     });
     let state: State = serde_json::from_value(state).unwrap();
     assert_eq!(serde_json::from_value::<State>(json!(state)).unwrap(), state, "a change of labels loses nothing");
-    let is_change = |lock: &LockHash| *lock == LockHash::from_bytes([CHANGE; 32]);
-    let (book, view) = (state.upgraded_book(is_change, &Params::devnet().address_prefix), View::default());
+    let row_of = |lock: &LockHash| (*lock == LockHash::from_bytes([OWN; 32])).then_some(Keychain::Receive);
+    let (book, view) = (state.upgraded_book(row_of, &Params::devnet().address_prefix), View::default());
     let review = book.review(&view);
     let receipts = book.orders.iter().filter_map(|order| review.receipt(order)).chain(book.receipts.clone());
     let mut found: Vec<_> =
