@@ -159,15 +159,18 @@ impl Columns {
         let address = only(&addresses, "address")?.or(named.first().copied()).unwrap_or(0);
         let mut amounts = called(AMOUNT_WORDS);
         amounts.retain(|column| *column != address);
-        let amount = match only(&amounts, "amount")? {
-            Some(column) => Some(column),
-            None if !holding(|cell| cell.parse::<PaymentRequest>().is_ok_and(|link| link.amount.is_some()))
-                .is_empty() =>
-            {
-                None
+        let mut numbers = holding(is_numeric);
+        if !holding(|cell| cell.parse::<PaymentRequest>().is_ok_and(|link| link.amount.is_some())).is_empty() {
+            // The links have amounts, so numbers that are something else do no harm.
+            numbers.retain(|column| !called(OTHER_WORDS).contains(column) && !called(LABEL_WORDS).contains(column));
+            if let Some(column) = numbers.first().filter(|_| amounts.is_empty()) {
+                return Err(format!(
+                    "both the links and '{}' may have the amount: rename that column",
+                    heading.cell(*column)
+                ));
             }
-            None => only(&holding(is_numeric), "amount")?,
-        };
+        }
+        let amount = only(if amounts.is_empty() { &numbers } else { &amounts }, "amount")?;
         amount.map_or(Ok(()), |column| check_amount_heading(heading.cell(column)))?;
         let is_foreign = |cell: &str| !cell.is_empty() && !cell.eq_ignore_ascii_case("tally");
         if let Some(column) = called(UNIT_WORDS).into_iter().find(|column| holding(is_foreign).contains(column)) {

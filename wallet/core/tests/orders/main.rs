@@ -13,6 +13,9 @@
 //!
 //! The worlds have no amounts, fees or mined coins. `wallet/tests` and `wallet/trials` have those.
 
+// Helpers of tests may panic as tests do.
+#![allow(clippy::unwrap_used)]
+
 mod chain;
 mod search;
 mod wallet;

@@ -32,7 +32,7 @@ fn receipt(number: usize) -> Receipt {
 }
 
 fn append(wallet: &Path, account: &Account, numbers: std::ops::Range<usize>) -> Result<String, FileError> {
-    let paid = BTreeMap::from([(LockHash::ZERO, UnixTime(numbers.start as u32))]);
+    let paid = BTreeMap::from([(LockHash::ZERO, UnixTime(numbers.start.try_into().unwrap()))]);
     Archive::open(wallet, account, None)?.append(NETWORK, &numbers.map(receipt).collect::<Vec<_>>(), &paid)
 }
 

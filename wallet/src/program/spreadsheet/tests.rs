@@ -46,7 +46,7 @@ fn columns_are_found_by_their_headings() {
         format!("sender,to,value,currency,name\n{},{anna},2.5,TALLY,Anna", address(2)),
         format!("Empfänger;Lohn;Wer\n{anna};2,5;Anna"),
         format!("Dirección,Importe,Nombre\n{anna},2.5,Anna"),
-        format!("link,room,name\ntallystick:{anna}?amount=2.5,2024,Anna"),
+        format!("link,invoice,name\ntallystick:{anna}?amount=2.5,2024,Anna"),
     ] {
         assert_eq!(paid(&text), Ok(vec![(250_000_000, Some("Anna".to_owned()))]), "{text}");
         assert_eq!(parse(&text, &Params::devnet()).unwrap()[0].address, anna, "{text}");
@@ -65,6 +65,7 @@ fn unclear_columns_are_refused() {
         (format!("address,amount in €\n{anna},1"), "may not hold amounts of TALLY"),
         (format!("address,satoshis\n{anna},1000"), "may not hold amounts of TALLY"),
         (format!("address,label\n{anna},2024"), "may not hold amounts of TALLY"),
+        (format!("link,room\ntallystick:{anna}?amount=2.5,2024"), "both the links and 'room'"),
         (format!("address,invoice\n{anna},417"), "may not hold amounts of TALLY"),
         (format!("address,amount,unit\n{anna},1000,notches"), "names another unit"),
         (format!("address,notches\n{anna},1000.5"), "not a whole number of notches"),
