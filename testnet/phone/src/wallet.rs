@@ -312,7 +312,7 @@ impl Wallet {
     /// Forgets payments that no reorganisation can change any more. Returns whether there is something new to keep.
     pub fn forget_settled(&mut self, node: &Node) -> bool {
         let count = self.book.orders.len();
-        self.book.tidy(&self.view(node));
+        self.book.tidy(&self.view(node), &[]);
         self.heights.retain(|txid, _| self.book.graph.contains(txid));
         self.book.orders.len() < count
     }

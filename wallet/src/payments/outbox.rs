@@ -14,7 +14,7 @@ use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::files::{failpoint, notice};
 use crate::ledger::{ChangeSet, Label, OwnedCoin, Snapshot, spends};
-use crate::orders::{Attempt, Fate, Place, Repeat, Stage, Status, Terms};
+use crate::orders::{Attempt, Fate, Order, Place, Repeat, Stage, Status, Terms};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError, Scope};
 
@@ -256,21 +256,18 @@ impl Wallet {
     }
 
     fn has_work(&self, snapshot: &Snapshot) -> bool {
-        let mut book = self.book.clone();
+        let (mut book, untold) = (self.book.clone(), self.untold());
         if !snapshot.is_behind {
             book.note_setbacks(&self.view, self.may_resend);
-        }
-        if self.is_heard(snapshot) {
-            book.tidy(&self.view);
+            book.tidy(&self.view, &untold);
         }
         book != self.file.state().book
-            || self.is_heard(snapshot) && !self.news().is_empty()
+            || !snapshot.is_behind && !self.is_background && !untold.is_empty()
             || self.may_resend && !self.book.review(&self.view).unsent().is_empty()
     }
 
-    /// Whether the owner hears the news of this look. Otherwise the news waits, and so do finished orders.
-    fn is_heard(&self, snapshot: &Snapshot) -> bool {
-        !self.is_background && !snapshot.is_behind
+    fn untold(&self) -> Vec<Txid> {
+        self.news().into_iter().map(|(txid, _)| txid).collect()
     }
 
     /// Returns why nodes have not accepted some of the transactions.
@@ -285,17 +282,16 @@ impl Wallet {
         refusals
     }
 
-    /// Tells the news and tidies the book. Returns what else must be stored with it.
+    /// Tells the news and tidies the book, unless the node is behind. Returns what else must be stored with it.
     fn conclude(&mut self, snapshot: &Snapshot) -> ChangeSet {
-        if !snapshot.is_behind {
-            self.book.note_setbacks(&self.view, self.may_resend);
-        }
-        if !self.is_heard(snapshot) {
+        if snapshot.is_behind {
             return ChangeSet::default();
         }
-        let mut changes = self.tell_news();
-        let review = self.book.review(&self.view);
-        for order in self.book.orders.iter().filter(|order| review.is_finished(order)) {
+        self.book.note_setbacks(&self.view, self.may_resend);
+        let mut changes = if self.is_background { ChangeSet::default() } else { self.tell_news() };
+        let (review, untold) = (self.book.review(&self.view), self.untold());
+        let is_told = |order: &&Order| untold.iter().all(|txid| order.attempt(txid).is_none());
+        for order in self.book.orders.iter().filter(is_told).filter(|order| review.is_finished(order)) {
             for attempt in
                 order.attempts.iter().filter(|attempt| matches!(attempt.stage, Stage::Accepted | Stage::Gone))
             {
@@ -305,7 +301,7 @@ impl Wallet {
                 }
             }
         }
-        self.book.tidy(&self.view);
+        self.book.tidy(&self.view, &untold);
         changes
     }
 }

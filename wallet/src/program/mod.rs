@@ -227,7 +227,7 @@ impl ProgramError {
         Some(match self {
             ProgramError::Wallet(error) => return hint_for(error),
             ProgramError::Repeatable(_) => {
-                "repeat this command, which cannot pay twice, and never pay in another way. Any other command sends the payment again too. \
+                "repeat this command, which cannot pay twice, and never pay in another way. `wallet balance` sends the payment again too. \
                  `wallet orders` shows it, and `wallet cancel TXID` takes it back"
             }
             ProgramError::Config(ConfigError::Invalid { .. }) => {

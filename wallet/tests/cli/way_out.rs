@@ -263,9 +263,12 @@ fn a_warning_waits_until_a_person_looks() {
     fs::copy(home.path("alice"), home.path("laptop")).unwrap();
     fs::copy(home.path("alice.toml"), home.path("laptop.toml")).unwrap();
     assert_eq!(home.run(&["--wallet", "laptop", "cancel", &first, "--yes"]).code, 0);
-    node.mine();
+    alice(&home, &["--background", "send", &bob, "1", "--yes"]);
+    (0..=100).for_each(|_| node.mine());
     let background = alice(&home, &["--background", "balance"]);
     assert_eq!((background.code, background.stderr.as_str()), (0, ""), "{background:?}");
+    let orders = alice(&home, &["--background", "orders", "--json"]).json();
+    assert_eq!(orders.as_array().unwrap().len(), 1, "only the order with news is kept: {orders}");
     assert!(alice(&home, &["balance"]).stderr.contains("4.00000000 TALLY have not arrived"));
     assert_eq!(alice(&home, &["balance"]).stderr, "");
 }

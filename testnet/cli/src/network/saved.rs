@@ -17,7 +17,7 @@ use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tally_primitives::date::utc;
-use tally_process::files::NewFile;
+use tally_process::files::{NewFile, beside};
 use tally_process::shell;
 use tally_process::system::OpenOptionsExt;
 use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
@@ -177,7 +177,8 @@ pub fn save(
     let settings = Settings::of_existing(layout)?;
     let mut inside = vec![layout.network_file(), layout.settings(), layout.channels(), layout.class()];
     for name in owners(layout)?.0 {
-        inside.extend([layout.wallet(&name), people::file_of(layout, &name)]);
+        let receipts = beside(&layout.wallet(&name), wallets::RECEIPTS);
+        inside.extend([layout.wallet(&name), receipts, people::file_of(layout, &name)]);
     }
     for node in (0..settings.nodes.into()).map(|index| layout.node_dir(&node_name(index))) {
         inside.extend(NODE_FILES.iter().chain(&NODE_DIRS).map(|name| node.join(name)));
@@ -233,7 +234,10 @@ fn belongs(path: &Path) -> bool {
     let is_person = |name: &str| FIRST_OWNERS.contains(&name) || parse_name(name).is_ok();
     match parts[..] {
         ["network.toml" | "settings.json" | "class.json"] => true,
-        [file] => people::name_in(file).is_some() || file.strip_suffix(".wallet").is_some_and(is_person),
+        [file] => {
+            let wallet = file.strip_suffix(wallets::RECEIPTS).unwrap_or(file);
+            people::name_in(file).is_some() || wallet.strip_suffix(".wallet").is_some_and(is_person)
+        }
         ["channels", _, "payer" | "receiver"] => true,
         [node, file] => is_node(node) && NODE_FILES.contains(&file),
         [node, dir, ..] => is_node(node) && NODE_DIRS.contains(&dir),

@@ -179,6 +179,7 @@ impl<'a> Wallet<'a> {
             let (from, to) = (self.layout.wallet(&name), self.layout.wallet(self.person));
             replace_file(&from, &to).and_then(|()| sync_name(&to)).map_err(Error::file("replace", to))?;
             remove(self.layout, &name, &ENDINGS)?;
+            remove(self.layout, self.person, &[RECEIPTS])?;
         }
         forget_chain(self.layout, self.person)
     }
@@ -257,7 +258,10 @@ impl WalletState {
 }
 
 /// The endings of a wallet's own files, after `NAME.wallet`. A copy that the user made has another ending.
-pub const ENDINGS: [&str; 6] = ["", ".toml", ".cache", ".lock", ".headers", ".light"];
+pub const ENDINGS: [&str; 7] = ["", ".toml", ".cache", ".lock", ".headers", ".light", RECEIPTS];
+
+/// The finished purposes of a busy wallet. Unlike the caches, they cannot be found again.
+pub const RECEIPTS: &str = ".receipts";
 
 /// The owner of a wallet's file, by its name: `carol` for `carol.wallet` and for `carol.wallet.cache`.
 pub fn owner_of(file: &str) -> Option<&str> {

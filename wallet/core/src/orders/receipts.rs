@@ -5,7 +5,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 
-use super::{Book, Order, Review, Stage, Status, View};
+use super::{Book, Order, Place, Review, Stage, Status, View};
 use crate::label::Label;
 use crate::policies::UnixTime;
 
@@ -53,12 +53,17 @@ impl Review<'_> {
 }
 
 impl Book {
-    /// Turns finished orders into receipts, and forgets the transactions that no order needs.
-    pub fn tidy(&mut self, view: &View) {
+    /// Turns finished orders into receipts, and forgets the transactions that no order needs. An order stays as it is while the owner has not
+    /// heard the news about one of its attempts, which are among `untold`.
+    pub fn tidy(&mut self, view: &View, untold: &[Txid]) {
         let review = self.review(view);
         let (mut orders, mut receipts) = (Vec::new(), Vec::new());
         for order in &self.orders {
             let mut kept = order.clone();
+            if untold.iter().any(|txid| order.attempt(txid).is_some()) {
+                orders.push(kept);
+                continue;
+            }
             // This must be stored, because the final transaction that proves it is forgotten below.
             for attempt in kept.attempts.iter_mut().filter(|_| review.is_finished(order)) {
                 attempt.stage = Stage::Dead;
@@ -79,7 +84,7 @@ impl Book {
         }
         let open = orders.iter().flat_map(|order| &order.attempts).filter(|attempt| attempt.stage != Stage::Dead);
         let open: Vec<Txid> = open.map(|attempt| attempt.txid).collect();
-        let is_final = |txid: &Txid| view.places.get(txid) == Some(&super::Place::Final);
+        let is_final = |txid: &Txid| view.places.get(txid) == Some(&Place::Final);
         let mut needed = self.graph.lineage(&open, &is_final);
         let rivals: Vec<Txid> = open.iter().flat_map(|txid| review.rivals(*txid)).collect();
         needed.extend(open.into_iter().chain(rivals));

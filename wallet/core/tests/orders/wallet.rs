@@ -84,7 +84,7 @@ impl Wallet {
                 }
             }
         }
-        book.tidy(&view);
+        book.tidy(&view, &[]);
         let unsent = book.review(&view).unsent().into_iter().map(|txid| universe.by_txid[&txid]);
         let planned = unsent.fold(network.pool.clone(), |pool, id| {
             assert!(universe.all[id].inputs.iter().all(|coin| pool.contains(coin)), "parents are sent first");

@@ -34,7 +34,14 @@ fn pack<W: Write>(file: W, entries: &[(&str, EntryType, &str)]) -> W {
 
 #[test]
 fn only_files_of_a_network_belong_into_it() {
-    for name in ["network.toml", "alice.wallet", "carol.person.json", "node-1/genesis", "node-12/index/a/0.sst"] {
+    for name in [
+        "network.toml",
+        "alice.wallet",
+        "bob.wallet.receipts",
+        "carol.person.json",
+        "node-1/genesis",
+        "node-12/index/a/0.sst",
+    ] {
         assert!(belongs(Path::new(name)), "{name}");
     }
     let others = [
