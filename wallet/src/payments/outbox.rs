@@ -190,13 +190,15 @@ impl Wallet {
         self.store(lock, &outgoing.notes).map_err(WalletError::NotWritten)
     }
 
-    /// The owner knows what the new attempt replaces, so no later look reports it.
+    /// The owner knows what the new attempt replaces, so no later look reports it. What was gone before is still news.
     fn note_accepted(&mut self, txid: Txid) {
+        let untold = self.untold();
         self.view = self.book.review(&self.view).view_with(txid);
         let review = self.book.review(&self.view);
         let is_replaced = |attempt: &&Attempt| {
             matches!(attempt.stage, Stage::Accepted | Stage::Unanswered)
                 && review.fate(attempt.txid) == Fate::Replaced(txid)
+                && !untold.contains(&attempt.txid)
         };
         let replaced = self.book.attempts().filter(is_replaced).map(|attempt| (attempt.txid, Stage::Gone));
         let stages: Vec<(Txid, Stage)> = replaced.chain([(txid, Stage::Accepted)]).collect();

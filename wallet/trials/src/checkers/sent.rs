@@ -48,7 +48,7 @@ pub fn check(world: &World, End { ledger, views }: &End) -> Vec<Complaint> {
     complaints
 }
 
-/// Whether the wallet that sent the payment has reported its end, or was told to replace it.
+/// Whether the wallet that sent the payment has reported its end, or was told to replace or to drop it.
 fn is_told(world: &World, place: usize, txid: &Txid) -> bool {
     let (txid, wallet) = (txid.to_string(), world.log[place].wallet);
     world.log[place + 1..].iter().filter(|done| done.wallet == wallet).any(|done| {
@@ -56,7 +56,7 @@ fn is_told(world: &World, place: usize, txid: &Txid) -> bool {
         let was_killed = done.said.result == Err(Failure::KilledPaying);
         let replaces = match done.arguments.as_slice() {
             [command, old, ..] if was_killed && (command == "bump" || command == "cancel") => Some(old.as_str()),
-            _ => done.said.text("replaces"),
+            _ => done.said.text("replaces").or_else(|| done.said.text("lost")),
         };
         replaces == Some(&txid) || done.said.notices.iter().any(|notice| notice.contains(&txid))
     })

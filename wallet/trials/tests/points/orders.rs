@@ -260,6 +260,29 @@ fn a_replacement_with_another_amount_is_reported() {
 }
 
 #[test]
+fn a_bump_does_not_hide_an_earlier_replacement() {
+    let (mut world, alice, copy, _) = world();
+    world.mine(2);
+    let first = pay(&mut world, alice, &["send", &shop(0), "1"]);
+    let second = pay(&mut world, copy, &["bump", &first]);
+    // While her node is behind, Alice gets no news.
+    world.reorganise(1, |world| drop(pay(world, alice, &["bump", &second])));
+    let said = world.run(alice, &["balance"]);
+    assert!(said.notices.iter().any(|notice| notice.contains(&first)), "{said:?}");
+    assert_got(world, &[1]);
+}
+
+#[test]
+fn a_cancellation_that_cannot_be_sent_is_no_silent_end() {
+    let (mut world, alice) = one_coin();
+    pay(&mut world, alice, &["send", &shop(0), "1"]);
+    let child = pay(&mut world, alice, &["send", &shop(1), "2"]);
+    world.forget();
+    assert_eq!(world.ok(alice, &["cancel", &child, "--yes"])["lost"], child);
+    assert_got(world, &[1, 0]);
+}
+
+#[test]
 fn a_watching_wallet_pays_a_purpose_once() {
     let (mut world, cold, ..) = world();
     let key = world.ok(cold, &["xpub"])["xpub"].as_str().unwrap().to_owned();
