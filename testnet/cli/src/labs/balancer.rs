@@ -49,6 +49,7 @@ const NAMES: [&str; 6] = [
     "one node dead, health checks",
     "blue-green upgrade",
 ];
+const VERSION_HEADER: &str = "Settings-Version";
 const TITLE: &str = "Answers that go back in time, or get lost";
 
 const ROUND_ROBIN: &str = "lb_policy round_robin";
@@ -176,6 +177,14 @@ impl Visitor {
         answer.ok()?.body_mut().read_json::<Value>().ok()?["height"].as_u64()
     }
 
+    /// Whether this version of the proxy's settings answers.
+    fn meets(&self, version: u32) -> bool {
+        let Ok(mut answer) = self.agent.get(&self.url).call() else { return false };
+        // Only an answer that is read to its end leaves the connection open.
+        answer.body_mut().read_to_vec().is_ok()
+            && answer.headers().get(VERSION_HEADER).is_some_and(|found| *found == version.to_string())
+    }
+
     fn ask(&self, requests: usize) -> Result<Answers, Error> {
         self.ask_while(|asked| asked < requests)
     }
@@ -207,6 +216,8 @@ struct Proxy {
     front: SocketAddr,
     admin: SocketAddr,
     visitor: Visitor,
+    /// How often its settings have changed.
+    version: u32,
 }
 
 impl Proxy {
@@ -217,7 +228,7 @@ impl Proxy {
         let (front, admin) =
             (front.map_err(Error::system("find a free port"))?, admin.map_err(Error::system("find a free port"))?);
         let (file, log) = (dir.join("Caddyfile"), dir.join("caddy.log"));
-        fs::write(&file, caddyfile(front, admin, nodes, ROUND_ROBIN)).map_err(Error::file("write", &file))?;
+        fs::write(&file, caddyfile(front, admin, nodes, (0, ROUND_ROBIN))).map_err(Error::file("write", &file))?;
         let mut command = Command::new("caddy");
         command.args(["run", "--adapter", "caddyfile", "--config"]).arg(&file).process_group(0);
         // It saves its settings there, and must not replace those of the user's own Caddy.
@@ -229,16 +240,20 @@ impl Proxy {
         let process = command.spawn().map_err(|source| Error::Start { path: "caddy".into(), source })?;
         let agent = Agent::config_builder().proxy(None).timeout_global(Some(LIMIT)).build().into();
         let visitor = Visitor { agent, url: format!("http://{front}/health") };
-        let mut proxy = Proxy { process, dir: dir.to_owned(), front, admin, visitor };
+        let mut proxy = Proxy { process, dir: dir.to_owned(), front, admin, visitor, version: 0 };
         proxy.wait_until("does not start", |_| TcpStream::connect_timeout(&front, Duration::from_secs(1)).is_ok())?;
         Ok(proxy)
     }
 
-    /// Gives the running proxy other nodes and settings, as `caddy reload` does.
+    /// Gives the running proxy other nodes and settings, as `caddy reload` does. The old ones serve open connections for a moment longer.
     fn change(&mut self, nodes: &[SocketAddr], settings: &str) -> Result<(), Error> {
+        self.version += 1;
+        let version = self.version;
+        let text = caddyfile(self.front, self.admin, nodes, (version, settings));
         let request = self.visitor.agent.post(format!("http://{}/load", self.admin)).content_type("text/caddyfile");
-        let loaded = request.header("Connection", "close").send(caddyfile(self.front, self.admin, nodes, settings));
-        loaded.map(drop).map_err(|error| self.failed("refuses its settings", &error.to_string()))
+        let loaded = request.header("Connection", "close").send(text);
+        loaded.map_err(|error| self.failed("refuses its settings", &error.to_string()))?;
+        self.wait_until("does not use its new settings", |visitor| visitor.meets(version))
     }
 
     /// Waits until a health check has failed: round robin then passes all three places without an error.
@@ -271,8 +286,9 @@ impl Drop for Proxy {
     }
 }
 
-fn caddyfile(front: SocketAddr, admin: SocketAddr, nodes: &[SocketAddr], settings: &str) -> String {
+fn caddyfile(front: SocketAddr, admin: SocketAddr, nodes: &[SocketAddr], (version, settings): (u32, &str)) -> String {
     let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
     let nodes = nodes.join(" ");
-    format!("{{\nadmin {admin}\n}}\nhttp://{front} {{\nbind 127.0.0.1\nreverse_proxy {nodes} {{\n{settings}\n}}\n}}\n")
+    let site = format!("bind 127.0.0.1\nheader {VERSION_HEADER} {version}\nreverse_proxy {nodes} {{\n{settings}\n}}");
+    format!("{{\nadmin {admin}\n}}\nhttp://{front} {{\n{site}\n}}\n")
 }
