@@ -39,8 +39,12 @@ pub fn check(world: &World, End { ledger, views }: &End) -> Vec<Complaint> {
             }
             _ => {}
         }
-        // A payment to oneself that was lost when the owner replaced the one before it is no loss: the history has it.
-        let is_no_loss = ended.is_some_and(|ended| ended["reason"] == "replaced" && ended["net"] == 0);
+        // A payment to oneself that was lost when the owner replaced the one before it is no loss: the history has it. If the replacement is lost
+        // later, the history calls both lost.
+        let has_replaced = |later: &Done| later.wallet == done.wallet && later.said.text("replaces").is_some();
+        let is_no_loss = ended.is_some_and(|ended| {
+            ended["net"] == 0 && (ended["reason"] == "replaced" || world.log[place + 1..].iter().any(has_replaced))
+        });
         if !is_alive && !is_no_loss && !is_told(world, place, &txid) {
             complain(TOLD, "it cannot be confirmed any more, and no warning says so".to_owned());
         }
