@@ -44,9 +44,10 @@ impl Wallet {
         for (txid, stage) in &news {
             let Some(order) = self.book.order_with(txid).map(|place| &self.book.orders[place]) else { continue };
             let Some(attempt) = order.attempt(txid) else { continue };
+            let newest_gone = order.payments().rfind(|other| news.contains(&(other.txid, Stage::Gone)));
             match stage {
                 Stage::Accepted => self.tell_arrived(order, attempt),
-                _ => self.tell_gone(&review, order, attempt),
+                _ => self.tell_gone(&review, order, attempt, newest_gone.map_or(*txid, |newest| newest.txid)),
             }
             if let Some(there) = order.attempts.iter().rfind(|attempt| self.view.has(&attempt.txid)) {
                 changes.merge(self.inherit_notes(order, there.txid));
@@ -76,7 +77,8 @@ impl Wallet {
         }
     }
 
-    fn tell_gone(&self, review: &Review<'_>, order: &Order, attempt: &Attempt) {
+    /// Only the warning about the `newest` payment that is gone gives advice. Whoever read it twice would repeat `send` twice.
+    fn tell_gone(&self, review: &Review<'_>, order: &Order, attempt: &Attempt, newest: Txid) {
         let (txid, status) = (attempt.txid, review.status(order));
         let what = match review.fate(txid) {
             Fate::Replaced(by) => format!("has lost its coins to another transaction, {by}"),
@@ -99,6 +101,7 @@ impl Wallet {
             _ if order.terms.recipients.is_empty() => {
                 return notice::note(format_args!("your payment {txid} to yourself {what}; look at `wallet balance`"));
             }
+            _ if txid != newest => format!(". It is the same order as {newest}"),
             _ => {
                 let amount = saturating_sum(payees.into_values());
                 let missing = if amount > Amount::ZERO { format!("{amount} TALLY have") } else { "It has".to_owned() };

@@ -273,6 +273,18 @@ fn a_bump_does_not_hide_an_earlier_replacement() {
 }
 
 #[test]
+fn two_attempts_that_end_together_get_one_advice() {
+    let (mut world, alice, copy, _) = world();
+    let first = pay(&mut world, alice, &["send", &shop(0), "1"]);
+    world.fault = CUT;
+    world.run(alice, &["bump", &first, "--yes"]);
+    pay(&mut world, copy, &["cancel", &first]);
+    let notices = world.run(alice, &["balance"]).notices;
+    assert_eq!(notices.len(), 2, "{notices:?}");
+    assert_eq!(notices.iter().filter(|notice| notice.contains("repeat its")).count(), 1, "{notices:?}");
+}
+
+#[test]
 fn a_cancellation_that_cannot_be_sent_is_no_silent_end() {
     let (mut world, alice) = one_coin();
     pay(&mut world, alice, &["send", &shop(0), "1"]);
