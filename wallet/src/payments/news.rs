@@ -77,7 +77,7 @@ impl Wallet {
         }
     }
 
-    /// Only the warning about the `newest` payment that is gone gives advice. Whoever read it twice would repeat `send` twice.
+    /// Only the warning about the `newest` payment that is gone gives advice. Otherwise the owner might repeat `send` twice.
     fn tell_gone(&self, review: &Review<'_>, order: &Order, attempt: &Attempt, newest: Txid) {
         let (txid, status) = (attempt.txid, review.status(order));
         let what = match review.fate(txid) {

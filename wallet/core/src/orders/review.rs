@@ -95,7 +95,7 @@ impl Status {
     }
 }
 
-/// What has become of one transaction.
+/// The state of one transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     There(Place),
@@ -282,7 +282,7 @@ impl<'a> Review<'a> {
         self.planned.contains(txid)
     }
 
-    /// What to send again, parents first.
+    /// The transactions to send again, parents first.
     pub fn unsent(&self) -> Vec<Txid> {
         self.book.graph.lineage(&Vec::from_iter(self.planned.iter().copied()), &|txid| self.view.has(txid))
     }

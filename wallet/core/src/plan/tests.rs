@@ -188,9 +188,9 @@ fn an_absurd_fee_is_refused_unless_meant() {
     assert!(matches!(usual(100_000_000, 40_000), Err(PaymentError::FeeAboveLimit { .. })));
     usual(520, 2).unwrap();
     assert!(matches!(usual(519, 2), Err(PaymentError::FeeAboveAmount { .. })));
-    let dear = Request { rate: FeeRate::from_notches_per_byte(5_000), ..request(notches(1_000)) };
-    assert!(matches!(plan(&dear, &coins), Err(PaymentError::FeeAboveLimit { .. })));
-    plan(&Request { limit: FeeLimit::UpTo(Amount::ONE_TALLY), ..dear }, &coins).unwrap();
+    let costly = Request { rate: FeeRate::from_notches_per_byte(5_000), ..request(notches(1_000)) };
+    assert!(matches!(plan(&costly, &coins), Err(PaymentError::FeeAboveLimit { .. })));
+    plan(&Request { limit: FeeLimit::UpTo(Amount::ONE_TALLY), ..costly }, &coins).unwrap();
 }
 
 #[test]

@@ -39,7 +39,7 @@ pub fn check(world: &World, End { ledger, views }: &End) -> Vec<Complaint> {
             }
             _ => {}
         }
-        // A payment to oneself that was lost when the owner replaced the one before it is no loss: the history has it. If the replacement is lost
+        // A payment to oneself needs no warning if the owner has replaced its parent: the history shows it. If the replacement is lost
         // later, the history calls both lost.
         let has_replaced = |later: &Done| later.wallet == done.wallet && later.said.text("replaces").is_some();
         let is_no_loss = ended.is_some_and(|ended| {

@@ -317,7 +317,7 @@ pub(super) async fn verifychain(context: &Context, arguments: &Arguments) -> Res
     let verified = loop {
         let first = context.store.blocks_from();
         let verified = verify(context, level, if blocks == 0 { u32::MAX } else { blocks }).await;
-        // A block that was pruned during the check is missing, but that is no damage.
+        // A block that was pruned during the check is missing, but the data is not corrupt.
         if verified.is_ok() || context.store.blocks_from() == first {
             break verified;
         }
