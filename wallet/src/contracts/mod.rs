@@ -124,7 +124,7 @@ impl OnlineWallet {
         }
         let Wallet { book, view, .. } = &self.wallet;
         let order = book.order_with(&txid).map(|place| &book.orders[place]);
-        let is_over = order.is_none_or(|order| order.is_cancelled || book.review(view).is_finished(order));
+        let is_over = order.is_none_or(|order| order.is_cancelled || book.review(view).status(order).is_finished());
         Ok(match book.review(view).fate(txid) {
             Fate::There(_) | Fate::Unsent => None,
             Fate::Replaced(by) if view.is_confirmed(&by) => Some(Setback::Cancelled),

@@ -13,8 +13,8 @@ use super::{OnlineWallet, Result, Wallet, WalletError};
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::files::{failpoint, notice};
-use crate::ledger::{ChangeSet, Label, OwnedCoin, Snapshot, spends};
-use crate::orders::{Attempt, Fate, Order, Place, Repeat, Stage, Status, Terms};
+use crate::ledger::{ChangeSet, OwnedCoin, Snapshot, spends};
+use crate::orders::{Attempt, Fate, Order, Place, Repeat, Stage, Status, Terms, Wish};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError, Scope};
 
@@ -121,8 +121,9 @@ impl OnlineWallet {
 
 impl Wallet {
     /// The earlier order that a `send` repeats.
-    pub fn repeat(&self, terms: &Terms, (purpose, is_again): (Option<&Label>, bool)) -> Result<Option<Repeat>> {
-        let archived = purpose.map(|purpose| self.archived_receipts(Some(purpose))).transpose()?.unwrap_or_default();
+    pub fn repeat(&self, wish: Wish<'_>) -> Result<Option<Repeat>> {
+        let archived =
+            wish.purpose.map(|purpose| self.archived_receipts(Some(purpose))).transpose()?.unwrap_or_default();
         // The look of this very command has sent them again, and the owner may have noticed that they were missing.
         let mut book = self.book.clone();
         for order in
@@ -130,7 +131,7 @@ impl Wallet {
         {
             order.is_in_doubt = true;
         }
-        Ok(book.review(&self.view).repeat(terms, (purpose, is_again), &archived)?)
+        Ok(book.review(&self.view).repeat(wish, &archived)?)
     }
 
     /// The order that has this transaction, or that it pays.
@@ -293,7 +294,7 @@ impl Wallet {
         let mut changes = if self.is_background { ChangeSet::default() } else { self.tell_news() };
         let (review, untold) = (self.book.review(&self.view), self.untold());
         let is_told = |order: &&Order| untold.iter().all(|txid| order.attempt(txid).is_none());
-        for order in self.book.orders.iter().filter(is_told).filter(|order| review.is_finished(order)) {
+        for order in self.book.orders.iter().filter(is_told).filter(|order| review.status(order).is_finished()) {
             for attempt in
                 order.attempts.iter().filter(|attempt| matches!(attempt.stage, Stage::Accepted | Stage::Gone))
             {

@@ -34,7 +34,7 @@ use crate::policies::UnixTime;
 
 pub use graph::{Graph, Stored, in_hex};
 pub use receipts::Receipt;
-pub use repeat::{OrderError, Repeat};
+pub use repeat::{OrderError, Repeat, Wish};
 pub use review::{FINAL_DEPTH, Fate, Place, Review, Status, View};
 
 /// The orders of a wallet on one network.

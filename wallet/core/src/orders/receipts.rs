@@ -45,11 +45,6 @@ impl Review<'_> {
             pays_otherwise: !attempt.is_cancellation && transaction.is_some_and(differs),
         })
     }
-
-    /// Whether none of the order's transactions can change its status any more.
-    pub fn is_finished(&self, order: &Order) -> bool {
-        matches!(self.status(order), Status::Settled | Status::Cancelled | Status::Failed)
-    }
 }
 
 impl Book {
@@ -64,12 +59,13 @@ impl Book {
                 orders.push(kept);
                 continue;
             }
+            let status = review.status(order);
             // This must be stored, because the final transaction that proves it is forgotten below.
-            for attempt in kept.attempts.iter_mut().filter(|_| review.is_finished(order)) {
+            for attempt in kept.attempts.iter_mut().filter(|_| status.is_finished()) {
                 attempt.stage = Stage::Dead;
             }
             let was_sent = || order.payments().any(|attempt| !matches!(attempt.stage, Stage::Draft | Stage::Refused));
-            match review.status(order) {
+            match status {
                 Status::Settled if order.is_in_doubt && !order.terms.recipients.is_empty() => {
                     receipts.extend(review.receipt(order));
                 }

@@ -3,10 +3,23 @@
 //! With a purpose, `send` repeats the order that has this purpose. Without one, it repeats an order with the same recipients and amounts that is in
 //! doubt. Once a `send` has reported that order, the next equal one is a new payment.
 
-use tally_primitives::hash::Txid;
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::spending::SpendingPolicy;
+use tally_primitives::transaction::Input;
 
-use super::{Book, Order, Receipt, Review, Stage, Status, Terms, View};
+use super::{Book, Order, Receipt, Review, SendAmount, Stage, Status, Terms, View};
 use crate::label::Label;
+
+/// What a `send` asks for.
+#[derive(Clone, Copy, Debug)]
+pub struct Wish<'a> {
+    pub terms: &'a Terms,
+    pub purpose: Option<&'a Label>,
+    /// The policy whose coins it spends, if not the wallet's own.
+    pub from: Option<LockHash>,
+    /// Whether the owner wants a second, equal payment.
+    pub is_again: bool,
+}
 
 /// What a `send` does about an earlier order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,17 +58,13 @@ fn ended(status: Status) -> &'static str {
 
 impl Review<'_> {
     /// What a `send` does. `None` if it is a new order. `archived` are the receipts that have left the book, as far as they may have the purpose.
-    pub fn repeat(
-        &self,
-        terms: &Terms,
-        (purpose, is_again): (Option<&Label>, bool),
-        archived: &[Receipt],
-    ) -> Result<Option<Repeat>, OrderError> {
+    pub fn repeat(&self, wish: Wish<'_>, archived: &[Receipt]) -> Result<Option<Repeat>, OrderError> {
+        let Wish { terms, purpose, is_again, .. } = wish;
         let wanted = purpose.map(Label::normalised);
         let has_purpose = |other: &Option<Label>| other.as_ref().map(Label::normalised) == wanted;
         let orders = self.book.orders.iter().enumerate().filter(|(_, order)| match purpose {
             Some(_) => has_purpose(&order.purpose),
-            None => order.terms.digest == terms.digest && self.invites_repeat(order) && (order.is_again || !is_again),
+            None => self.is_equal(order, wish) && self.invites_repeat(order) && (order.is_again || !is_again),
         });
         let orders = orders.filter_map(|(place, order)| Some((Some(place), self.receipt(order)?)));
         let receipts = self.book.receipts.iter().chain(archived).filter(|_| !is_again);
@@ -78,6 +87,18 @@ impl Review<'_> {
             (Status::Blocked, Some(place), _) => Ok(Some(Repeat::Sign(place))),
             _ => Ok(Some(Repeat::Report(receipt))),
         }
+    }
+
+    /// `max` from one policy is another amount than `max` from another one, or from the wallet's own coins.
+    fn is_equal(&self, order: &Order, wish: Wish<'_>) -> bool {
+        let has_max = wish.terms.recipients.iter().any(|recipient| recipient.amount == SendAmount::Max);
+        let is_source = |Input { witness, .. }: &Input| match wish.from {
+            Some(lock) => witness.policy.hash() == lock,
+            None => matches!(witness.policy, SpendingPolicy::Key(_)),
+        };
+        let mut sent = order.payments().map(|attempt| self.book.graph.get(&attempt.txid));
+        order.terms.digest == wish.terms.digest
+            && (!has_max || sent.any(|paid| paid.is_none_or(|paid| paid.inputs.iter().any(is_source))))
     }
 
     fn invites_repeat(&self, order: &Order) -> bool {

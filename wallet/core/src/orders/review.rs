@@ -93,6 +93,11 @@ impl Status {
     pub fn is_setback(self) -> bool {
         matches!(self, Status::Unsent | Status::Paused | Status::Blocked | Status::Failed)
     }
+
+    /// Whether none of the order's transactions can change it any more.
+    pub fn is_finished(self) -> bool {
+        matches!(self, Status::Settled | Status::Cancelled | Status::Failed)
+    }
 }
 
 /// The state of one transaction.

@@ -3,7 +3,7 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
-use super::{Book, OrderError, Receipt, Recipient, Repeat, SendAmount, Status, Terms, View};
+use super::{Book, OrderError, Receipt, Recipient, Repeat, SendAmount, Status, Terms, View, Wish};
 
 fn lock(number: u8) -> LockHash {
     LockHash::from_bytes([number; 32])
@@ -51,14 +51,15 @@ fn a_receipt_decides_about_its_purpose() {
         pays_otherwise: false,
     };
     let (book, view) = (Book::default(), View::default());
-    let repeat = |receipts: &[Receipt]| book.review(&view).repeat(&paid, (Some(&purpose), false), receipts);
+    let wish = Wish { terms: &paid, purpose: Some(&purpose), from: None, is_again: false };
+    let repeat = |receipts: &[Receipt]| book.review(&view).repeat(wish, receipts);
     let (settled, different) = (receipt(Status::Settled, &paid), receipt(Status::Settled, &other));
     assert_eq!(repeat(&[]), Ok(None));
     assert_eq!(repeat(&[different.clone(), settled.clone()]), Ok(Some(Repeat::Report(settled.clone()))));
     assert!(matches!(repeat(&[different]), Err(OrderError::Different { .. })));
     assert!(matches!(repeat(&[receipt(Status::Cancelled, &paid)]), Err(OrderError::Ended { .. })));
     assert_eq!(
-        book.review(&view).repeat(&paid, (None, false), &[settled]),
+        book.review(&view).repeat(Wish { purpose: None, ..wish }, &[settled]),
         Ok(None),
         "without the purpose it is a new payment"
     );

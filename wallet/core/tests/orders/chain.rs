@@ -132,7 +132,7 @@ impl Universe {
 /// Each set includes the one before.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Network {
-    /// What is final.
+    /// The transactions in final blocks.
     pub last: Set,
     pub chain: Set,
     pub pool: Set,

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use tally_wallet_core::orders::{Book, Order, Repeat, Stage, Status, Terms};
+use tally_wallet_core::orders::{Book, Order, Repeat, Stage, Status, Terms, Wish};
 
 use crate::chain::{Id, Network, Set, Signer, Universe};
 use crate::wallet::{Rule, Wallet, label, terms};
@@ -167,7 +167,8 @@ impl Search {
             Bill::Open => self.world.has_purposes.then(|| label(name)),
             Bill::Renewed => Some(label(&format!("{name} again"))),
         };
-        let repeat = wallet.book.review(&wallet.view).repeat(&self.terms[bill], (purpose.as_ref(), false), &[]);
+        let wish = Wish { terms: &self.terms[bill], purpose: purpose.as_ref(), from: None, is_again: false };
+        let repeat = wallet.book.review(&wallet.view).repeat(wish, &[]);
         let place = match repeat {
             Ok(None) => wallet.book.open(self.terms[bill].clone(), purpose),
             Ok(Some(Repeat::Sign(place))) => place,

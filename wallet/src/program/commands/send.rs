@@ -14,7 +14,7 @@ use super::Printed;
 use super::paying::{Draft, Sent, describe, settle};
 use crate::files::notice;
 use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, sum};
-use crate::orders::{OrderError, Receipt, Repeat, Stage, Terms};
+use crate::orders::{OrderError, Receipt, Repeat, Stage, Terms, Wish};
 use crate::payments::addresses::PaymentRequest;
 use crate::payments::fees::{self, ChosenRate};
 use crate::payments::plan::{self, Payment, Recipient, Request, SendAmount};
@@ -120,7 +120,9 @@ pub(super) fn run(context: &Context, options: &Send) -> Result<Printed> {
     online.wallet.paying = (!options.again).then(|| terms.clone());
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
     let is_preview = options.again && options.paying.consent.dry_run;
-    let repeat = online.wallet.repeat(&terms, (options.purpose.as_ref(), options.again))?.filter(|_| !is_preview);
+    let from = options.from.as_ref().and_then(|name| online.wallet.policy_named(name)).map(|known| known.policy.hash());
+    let wish = Wish { terms: &terms, purpose: options.purpose.as_ref(), from, is_again: options.again };
+    let repeat = online.wallet.repeat(wish)?.filter(|_| !is_preview);
     let place = match repeat {
         Some(Repeat::Report(Receipt { txid, pays_otherwise: true, .. })) => {
             // The error is this order's result.

@@ -86,7 +86,7 @@ fn look(world: &mut World, restored: WalletId, policies: &[Policy]) -> Result<Vi
 
 fn can_spend(world: &mut World, wallet: WalletId, policy: &str) -> bool {
     let to = nobody(0).to_string();
-    let arguments = ["send", &to, "max", "--from", policy, "--fee-rate", "1", "--dry-run"];
+    let arguments = ["send", &to, "max", "--from", policy, "--fee-rate", "1", "--again", "--dry-run"];
     world.run(wallet, &arguments).result.is_ok()
 }
 

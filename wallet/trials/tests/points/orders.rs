@@ -376,3 +376,22 @@ fn a_closing_without_an_answer_must_be_repeated() {
     world.mine(1);
     assert_eq!(world.ok(cafe, &["channel", "status", &earning])["state"], "closed");
 }
+
+#[test]
+fn max_repeats_only_from_the_same_source() {
+    let (mut world, alice) = one_coin();
+    let savings = world.ok(alice, &["policy", "add", "savings", "me and older(1 blocks)", "--yes"]);
+    pay(&mut world, alice, &["send", savings["address"].as_str().unwrap(), "5"]);
+    world.mine(2);
+    let to = shop(0);
+    let (own, saved) = (["send", &to, "max", "--yes"], ["send", &to, "max", "--from", "savings", "--yes"]);
+    for command in [&own[..], &saved] {
+        world.crash = Some(("payment.sent", 1));
+        world.run(alice, command);
+    }
+    let sent = world.node.call("getrawmempool", &[]);
+    let repeated = [&saved[..], &own].map(|command| world.ok(alice, command)["txid"].clone());
+    assert_eq!(list(&sent).len(), 2);
+    assert!(repeated[0] != repeated[1] && repeated.iter().all(|txid| list(&sent).contains(txid)));
+    assert_sound(world);
+}
