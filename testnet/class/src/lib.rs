@@ -1,19 +1,13 @@
-//! A class: people whose phones are nodes of a network. Each phone has one WebSocket to the lecturer's machine, which forwards frames between phones and
-//! nodes as if there were cables between them. So every phone has several peers, and news hop from phone to phone.
-//!
-//! **Forbids** sockets, clocks and the node: the owner brings connections and the time, and carries out what [`Class`] says. What nodes say to each other is
-//! encrypted, and passes through here as bytes.
-//!
-//! A module imports only from those above it in this table:
-//!
-//! | module | what |
-//! |---|---|
-//! | [`words`] | what a phone and the class say to each other, as JSON |
-//! | [`frames`] | what travels through a cable, and how a relay packs the frames of many phones |
-//! | [`class`] | [`Class`]: seats, cables, votes, and what the lecturer decides |
+//! The class: people's phones join the network that the control room shows. [`tally_class`] decides who is linked to whom; here are the connections. Phones
+//! reach the control room's own server, or a [`relay`] that both sides call. So does the computer of a [`student`].
 
-pub mod class;
-pub mod frames;
-pub mod words;
+pub(crate) mod bridge;
+mod join;
+pub(crate) mod line;
+mod link;
+pub mod relay;
+mod stranger;
+pub mod student;
 
-pub use class::{Class, Do, End, Limits};
+pub(crate) use bridge::{ClassBridge, ClassPlan};
+pub(crate) use join::routes;
