@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use tally_class::words::{self, Question, ToPhone, VERSION};
+use tally_class_core::words::{self, Question, ToPhone, VERSION};
 use tally_phone::view::View;
 use tally_phone::{Out, Phone, Start};
 use tally_primitives::hash::BlockHash;

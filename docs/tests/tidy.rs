@@ -9,7 +9,7 @@ const KNOTS: [(&str, &str, &str, &str); 1] =
     [("shared/consensus", "error", "header", "an error says how far ahead a header may be dated")];
 
 /// Which crates of the workspace a crate may import, and which its tests may besides. A new crate is entered here, with the edges that it needs.
-const EDGES: [(&str, &[&str], &[&str]); 31] = [
+const EDGES: [(&str, &[&str], &[&str]); 36] = [
     ("tally-lanes", &[], &[]),
     ("tally-primitives", &["tally-lanes"], &[]),
     ("tally-process", &["tally-primitives"], &[]),
@@ -57,16 +57,73 @@ const EDGES: [(&str, &[&str], &[&str]); 31] = [
     ("tally-trials", &["tally-primitives", "tally-rpc", "tally-node", "tally-wallet"], &["tally-node-core"]),
     ("tally-kernels", &["tally-lanes"], &[]),
     ("tally-miner", &["tally-primitives", "tally-process", "tally-rpc", "tally-stratum", "tally-kernels"], &[]),
-    // A simulated network is on stage too: its attackers and its links are the ones that the stage knows.
+    ("tally-testnet-core", &["tally-primitives"], &[]),
     (
-        "tally-sim",
-        &["tally-primitives", "tally-consensus", "tally-wire", "tally-meet", "tally-node-core", "tally-stage"],
+        "tally-net",
+        &["tally-primitives", "tally-process", "tally-rpc", "tally-launch", "tally-tls", "tally-testnet-core"],
         &[],
     ),
-    ("tally-stage", &["tally-primitives", "tally-rpc"], &[]),
-    ("tally-class", &["tally-primitives"], &[]),
+    ("tally-sim", &["tally-primitives", "tally-consensus", "tally-wire", "tally-node-core", "tally-testnet-core"], &[]),
+    ("tally-stage", &["tally-primitives", "tally-rpc", "tally-testnet-core"], &[]),
+    (
+        "tally-room",
+        &[
+            "tally-primitives",
+            "tally-process",
+            "tally-rpc",
+            "tally-tls",
+            "tally-web",
+            "tally-testnet-core",
+            "tally-net",
+            "tally-stage",
+            "tally-class",
+            "tally-class-core",
+        ],
+        &[],
+    ),
+    (
+        "tally-labs",
+        &[
+            "tally-primitives",
+            "tally-process",
+            "tally-consensus",
+            "tally-wire",
+            "tally-meet",
+            "tally-rpc",
+            "tally-launch",
+            "tally-node-core",
+            "tally-testnet-core",
+            "tally-net",
+            "tally-sim",
+            "tally-examiner",
+        ],
+        &[],
+    ),
+    ("tally-class-core", &["tally-primitives"], &[]),
+    (
+        "tally-class",
+        &[
+            "tally-primitives",
+            "tally-process",
+            "tally-rpc",
+            "tally-launch",
+            "tally-quic",
+            "tally-tls",
+            "tally-web",
+            "tally-wire",
+            "tally-testnet-core",
+            "tally-net",
+            "tally-stage",
+            "tally-class-core",
+        ],
+        &[],
+    ),
     // The only other place where a node and a wallet are in one program.
-    ("tally-phone", &["tally-primitives", "tally-class", "tally-node-core", "tally-wallet-core", "tally-wire"], &[]),
+    (
+        "tally-phone",
+        &["tally-primitives", "tally-class-core", "tally-node-core", "tally-wallet-core", "tally-wire"],
+        &[],
+    ),
     ("tally-examiner", &["tally-primitives", "tally-consensus", "tally-wire", "tally-rpc", "tally-launch"], &[]),
     (
         "tally-playground",
@@ -77,6 +134,8 @@ const EDGES: [(&str, &[&str], &[&str]); 31] = [
             "tally-node-core",
             "tally-sim",
             "tally-stage",
+            "tally-testnet-core",
+            "tally-labs",
             "tally-web",
         ],
         &[],
@@ -87,20 +146,20 @@ const EDGES: [(&str, &[&str], &[&str]); 31] = [
             "tally-primitives",
             "tally-process",
             "tally-rpc",
-            "tally-launch",
-            "tally-sim",
-            "tally-stage",
-            "tally-class",
-            "tally-examiner",
-            "tally-quic",
             "tally-tls",
             "tally-web",
-            "tally-wire",
+            "tally-testnet-core",
+            "tally-net",
+            "tally-room",
+            "tally-stage",
+            "tally-labs",
+            "tally-class",
+            "tally-examiner",
         ],
         &[],
     ),
     // The one crate that has all programs in it, and the one that no other imports.
-    ("tallystick", &["tally-process", "tally-node", "tally-wallet", "tally-miner", "tally-testnet"], &[]),
+    ("tallystick", &["tally-process", "tally-node", "tally-wallet", "tally-miner", "tally-testnet"], &["tally-net"]),
     (
         "tally-benches",
         &[
@@ -112,23 +171,29 @@ const EDGES: [(&str, &[&str], &[&str]); 31] = [
             "tally-node-core",
             "tally-rpc",
             "tally-sim",
-            "tally-class",
+            "tally-class-core",
             "tally-phone",
         ],
         &["tally-wallet-core"],
     ),
     ("tally-docs", &["tally-testing"], &["tally-rpc"]),
     ("tally-testing", &["tally-primitives", "tally-process", "tally-wire", "tally-rpc", "tally-launch"], &[]),
-    (
-        "tally-system",
-        &["tally-process", "tally-rpc", "tally-launch", "tally-testnet", "tally-docs", "tally-testing"],
-        &[],
-    ),
+    ("tally-system", &["tally-process", "tally-rpc", "tally-launch", "tally-net", "tally-docs", "tally-testing"], &[]),
 ];
 
 /// The code of the programs that people run.
-const PROGRAM_FOLDERS: [&str; 6] =
-    ["shared/process/src", "node/daemon/src", "wallet/src", "miner/app/src", "testnet/cli/src", "tally/src"];
+const PROGRAM_FOLDERS: [&str; 10] = [
+    "shared/process/src",
+    "node/daemon/src",
+    "wallet/src",
+    "miner/app/src",
+    "testnet/net/src",
+    "testnet/room/src",
+    "testnet/labs/src",
+    "testnet/class/src",
+    "testnet/cli/src",
+    "tally/src",
+];
 
 /// The module with what operating systems do differently, and the words that belong there.
 const SYSTEM_MODULE: &str = "shared/process/src/system";
@@ -144,7 +209,7 @@ const SYSTEM_WORDS: [&str; 8] = [
 ];
 
 /// Folders whose result must depend on their arguments alone, and the words that would break that.
-const PURE_FOLDERS: [&str; 12] = [
+const PURE_FOLDERS: [&str; 14] = [
     "shared/meet/src",
     "shared/lanes/src",
     "shared/primitives/src",
@@ -155,8 +220,10 @@ const PURE_FOLDERS: [&str; 12] = [
     "testnet/sim/src",
     "testnet/stage/src",
     "testnet/browser/src",
-    "testnet/class/src",
-    "testnet/phone/src",
+    "testnet/core/src",
+    "testnet/labs/src/simulated",
+    "testnet/class/core/src",
+    "testnet/class/phone/src",
 ];
 const IMPURE_WORDS: [&str; 14] = [
     "HashMap",
@@ -179,7 +246,7 @@ const IMPURE_WORDS: [&str; 14] = [
 const PURE_NEVERTHELESS: [(&str, &str, &str); 2] = [
     ("node/core/src/chain/ids.rs", "HashMap", "its hasher is the same in every run, unless a program sets a key"),
     (
-        "testnet/phone/src/exports.rs",
+        "testnet/class/phone/src/exports.rs",
         "getrandom",
         "the browser gives random bytes, and there is no other source in a module",
     ),
@@ -194,7 +261,7 @@ const UNSAFE_NEVERTHELESS: [(&str, &str); 2] = [
         "testnet/browser/src/exports.rs",
         "JavaScript finds functions by their names, and the attribute that keeps a name counts as unsafe",
     ),
-    ("testnet/phone/src/exports.rs", "the same, and JavaScript fills memory with random bytes"),
+    ("testnet/class/phone/src/exports.rs", "the same, and JavaScript fills memory with random bytes"),
 ];
 
 /// The wallet's program. The rest of the crate is a library that does not know it, and these words would tie the two together.
@@ -264,11 +331,11 @@ fn modules_import_only_from_below() {
         if let Some(row) = architecture.lines().find(|line| line.starts_with(&row))
             && markdown::inline_code(row)[1..] != map
         {
-            complaints.push(format!("ARCHITECTURE.md: the rooms of {} are {}", manifest.folder, map.join(", ")));
+            complaints.push(format!("ARCHITECTURE.md: the modules of {} are {}", manifest.folder, map.join(", ")));
         }
         for file in files.iter().filter(|file| !file.path.ends_with("tests.rs") && !file.path.contains("/tests/")) {
             let path = file.path[source.len() + 1..].trim_end_matches(".rs").trim_end_matches("/mod");
-            let Some(own) = path.split('/').next().and_then(|room| map.iter().position(|name| name == room)) else {
+            let Some(own) = path.split('/').next().and_then(|top| map.iter().position(|name| name == top)) else {
                 continue;
             };
             for (line, name) in rust::names_at_top(&rust::code_only(&file.text), path.split('/').count()) {
@@ -446,4 +513,18 @@ fn imports_run_one_way() {
         }
     }
     assert_none("imports that ARCHITECTURE.md does not allow", &complaints);
+}
+
+/// These crates must be readable without the school around them, so not even another crate may bring it in.
+#[test]
+fn network_and_simulator_import_no_school() {
+    let manifests = Manifest::all();
+    let school = ["tally-labs", "tally-class", "tally-class-core", "tally-stage", "tally-room", "tally-playground"];
+    for (name, also) in [("tally-net", Some("tally-sim")), ("tally-sim", None)] {
+        let mut open = vec![name.to_owned()];
+        while let Some(next) = open.pop() {
+            assert!(!school.contains(&&*next) && also != Some(&*next), "{name} imports {next}");
+            open.extend(manifests.iter().filter(|it| it.name == next).flat_map(|it| it.edges("dependencies")));
+        }
+    }
 }

@@ -13,7 +13,7 @@ use tally_testing::node::wait_for;
 fn command(program: &Path, directory: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(program);
     command.args(arguments).current_dir(directory).env("HOME", directory).stdin(Stdio::null());
-    tally_testnet::network::programs::without_settings(&mut command);
+    tally_net::network::programs::without_settings(&mut command);
     command
 }
 

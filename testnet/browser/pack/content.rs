@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use serde_json::Value;
-use tally_stage::languages::Language;
+use tally_testnet_core::languages::Language;
 
 /// The speeds of the network's time, as multiples of real time. The last one means as fast as it goes, and `time.js` writes how fast that is.
 const PACES: [(&str, &str); 5] = [("0.25", "¼×"), ("1", "1×"), ("10", "10×"), ("60", "60×"), ("Infinity", "")];

@@ -15,9 +15,9 @@ use tally_sim::play::actions::{node_down, outside};
 use tally_sim::play::settings::MAX_SHARE;
 use tally_sim::play::{Done, Play};
 use tally_sim::world::host::Host;
-use tally_stage::controls::{Action, read_amount};
 use tally_stage::model;
-use tally_stage::refusal::Refusal;
+use tally_testnet_core::controls::{Action, read_amount};
+use tally_testnet_core::refusal::Refusal;
 
 /// One request may mine this many blocks.
 const MOST_BLOCKS: u32 = 100;

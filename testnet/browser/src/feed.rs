@@ -14,7 +14,7 @@ use tally_sim::world::host::address_of;
 use tally_sim::world::news::{Item, News, What};
 use tally_stage::model::{Event, NetworkView, PulseKind, WalletView};
 use tally_stage::room::{Ask, Parties, Report, Room, Setup};
-use tally_stage::topology::Link;
+use tally_testnet_core::topology::Link;
 
 use crate::inside;
 

@@ -3,10 +3,10 @@
 use serde_json::{Value, json};
 use tally_primitives::block::Block;
 use tally_sim::play::{self, Play, Settings, Story};
-use tally_stage::controls::Action;
-use tally_stage::languages::Said;
 use tally_stage::model;
-use tally_stage::refusal::Refusal;
+use tally_testnet_core::controls::Action;
+use tally_testnet_core::languages::Said;
+use tally_testnet_core::refusal::Refusal;
 
 use crate::controls::{self, Drafts};
 use crate::feed::Stage;

@@ -17,8 +17,8 @@ use tally_sim::play::actions::{no_such_node, node_down};
 use tally_sim::world::World;
 use tally_sim::world::host::{PORT, host_at};
 use tally_sim::world::news::{Letter, Refused, Way};
-use tally_stage::refusal::Refusal;
 use tally_stage::room::Described;
+use tally_testnet_core::refusal::Refusal;
 use tally_wire::Message;
 
 use crate::words::{self, Names};

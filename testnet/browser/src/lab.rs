@@ -1,9 +1,9 @@
 //! The labs of the page: each question measures a little more, and gets everything that was measured so far beside the theory.
 
 use serde_json::{Value, json};
-use tally_sim::labs::Plot;
-use tally_sim::labs::live::{LiveLab, MAX_PARTS, Question};
-use tally_stage::refusal::Refusal;
+use tally_labs::lab::Plot;
+use tally_labs::simulated::live::{LiveLab, MAX_PARTS, Question};
+use tally_testnet_core::refusal::Refusal;
 
 use crate::question::LabQuestion;
 

@@ -37,7 +37,7 @@ pub mod question;
 pub mod words;
 
 use serde_json::Value;
-use tally_stage::refusal::Refusal;
+use tally_testnet_core::refusal::Refusal;
 
 use crate::game::Game;
 use crate::lab::Bench;

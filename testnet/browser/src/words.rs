@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tally_primitives::hash::{Txid, Wtxid};
 use tally_primitives::printable::one_line;
 use tally_primitives::transaction::Transaction;
-use tally_stage::languages::Said;
+use tally_testnet_core::languages::Said;
 use tally_wire::{InventoryItem, Message};
 
 /// Digits of a hash that are shown at both ends, as on the rest of the page.

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tally_sim::play::Story;
-use tally_stage::controls::Action;
+use tally_testnet_core::controls::Action;
 
 use crate::calls::Page;
 

@@ -179,7 +179,7 @@ function slip(x, degrees, isKept, from, to, sign) {
     return at(x, 96, {}, turned(degrees, paper, ...names, sign, verdict(62, -62, isKept)));
 }
 
-/** What the node has refused: see `Fraud` in testnet/phone/src/view.rs. */
+/** What the node has refused: see `Fraud` in testnet/class/phone/src/view.rs. */
 export function refusing(name, { fraud, payer, kept, refused }) {
     const same = () => at(0, 40, {}, ring(15, "coin"));
     const scrawl = svg("path", { d: "M-56 52c12-32 18-32 16-8s12 6 20-8 12 0 10 10 18-6 26-10 18 4 40 0", class: "wire" });

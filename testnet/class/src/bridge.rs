@@ -8,29 +8,29 @@ use std::time::Duration;
 
 use qrcode::{Color, EcLevel, QrCode};
 use serde::{Deserialize, Serialize};
-use tally_class::class::{Caller, SavedSeat};
-use tally_class::frames::{self, Relayed};
-use tally_class::words::Entry;
-use tally_class::{Class, Do, End, Limits};
+use tally_class_core::class::{Caller, SavedSeat};
+use tally_class_core::frames::{self, Relayed};
+use tally_class_core::words::Entry;
+use tally_class_core::{Class, Do, End, Limits};
+use tally_net::files::{self, Error, Layout};
+use tally_net::network::{Clock, NodeState, Person};
+use tally_net::nodes::lock;
 use tally_primitives::address::{Address, AddressPrefix};
 use tally_primitives::hash::sha256;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::Transaction;
 use tally_process::system::raise_open_files;
 use tally_stage::model::{ClassView, ClassWarning, PulseKind, Reached};
+use tally_stage::room::Room;
 use tally_stage::room::phones::PhoneReport;
-use tally_stage::topology::Link;
+use tally_testnet_core::topology::Link;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
-use super::line::{Line, PAUSE, Queue, is_written};
+use super::queue::{PAUSE, Queue, QueueWriter, is_written};
 use super::stranger::Stranger;
-use crate::control::Hub;
-use crate::files::{self, Error, Layout};
-use crate::network::Person;
-use crate::nodes::lock;
 
 /// The most phones of a class, with those that sleep.
 pub const MAX_PHONES: usize = 500;
@@ -84,7 +84,7 @@ pub fn check_saved(layout: &Layout) -> Result<(), Error> {
 
 pub struct ClassBridge {
     pub plan: ClassPlan,
-    hub: Arc<Hub>,
+    clock: Clock,
     state: Mutex<State>,
     /// The program for the phones' nodes, compressed with gzip.
     pub program: Option<Vec<u8>>,
@@ -97,9 +97,10 @@ pub struct ClassBridge {
 #[derive(Default)]
 struct State {
     class: Class,
-    lines: BTreeMap<Caller, Line>,
+    nodes: Vec<NodeState>,
+    lines: BTreeMap<Caller, QueueWriter>,
     /// The ends of cables at the network's nodes.
-    to_nodes: BTreeMap<u32, Line>,
+    to_nodes: BTreeMap<u32, QueueWriter>,
     /// The same for cables of a stranger who offers this payment.
     strangers: BTreeMap<u32, Stranger>,
     offered: Option<Transaction>,
@@ -116,26 +117,26 @@ struct State {
 }
 
 impl ClassBridge {
-    pub fn open(plan: ClassPlan, hub: &Arc<Hub>, layout: &Layout) -> Result<Arc<ClassBridge>, Error> {
+    pub fn open(plan: ClassPlan, clock: Clock, layout: &Layout) -> Result<Arc<ClassBridge>, Error> {
         raise_open_files(OPEN_FILES);
         let limits = Limits { seats: MAX_PHONES, hashes_per_second: plan.hashes_per_second };
         let mut class = Class::new(limits, plan.params.to_toml(), plan.nodes);
         let SavedClass { mut secret, seats } = files::load_json(layout, &layout.class())?.unwrap_or_default();
         if secret.is_empty() {
-            secret = crate::control::access::new_token()?;
+            secret = tally_net::web::new_token()?;
         }
         let on_stage = (0..seats.len()).filter(|seat| seats[*seat].lock.is_some()).collect();
         class.restore(seats);
-        let now_ms = hub.now_ms();
+        let now_ms = clock.now_ms();
         class.count_questions_from(u32::try_from(now_ms % u64::from(u32::MAX)).unwrap_or_default());
         class.set_others(entries(&plan.people));
         let program = find_program();
         let view = ClassView { name: plan.name.clone(), has_program: program.is_some(), ..ClassView::default() };
         let state = State { class, on_stage, view, shown: (u64::MAX, 0), ..State::default() };
-        let (hub, file) = (Arc::clone(hub), layout.class());
+        let file = layout.class();
         Ok(Arc::new(ClassBridge {
             plan,
-            hub,
+            clock,
             state: Mutex::new(state),
             program,
             secret,
@@ -168,8 +169,9 @@ impl ClassBridge {
         lock(&self.state).view.address.clone()
     }
 
-    /// Call this when somebody without a phone came, such as with `testnet person`.
-    pub fn set_people(self: &Arc<ClassBridge>, people: &[Person]) {
+    /// Call this when nodes got other addresses, or when somebody without a phone came.
+    pub fn set_network(self: &Arc<ClassBridge>, nodes: &[NodeState], people: &[Person]) {
+        lock(&self.state).nodes = nodes.to_vec();
         self.with(|class, _| class.set_others(entries(people)));
     }
 
@@ -188,13 +190,13 @@ impl ClassBridge {
     }
 
     pub fn warn(&self, warning: ClassWarning) {
-        let now_ms = self.hub.now_ms();
+        let now_ms = self.clock.now_ms();
         lock(&self.state).warn(warning, now_ms);
     }
 
     /// Changes the class, and carries out what follows.
     pub fn with<R>(self: &Arc<ClassBridge>, act: impl FnOnce(&mut Class, u64) -> R) -> R {
-        let now_ms = self.hub.now_ms();
+        let now_ms = self.clock.now_ms();
         let mut state = lock(&self.state);
         let result = act(&mut state.class, now_ms);
         loop {
@@ -209,7 +211,7 @@ impl ClassBridge {
     fn carry_out(self: &Arc<ClassBridge>, state: &mut State, what: Do, now_ms: u64) {
         match what {
             Do::Say { to, text } => state.send(to, Relayed::Text(text)),
-            Do::Send { to, frame } if state.lines.get(&to).is_some_and(Line::is_overloaded) => {
+            Do::Send { to, frame } if state.lines.get(&to).is_some_and(QueueWriter::is_overloaded) => {
                 frames::split(&frame).into_iter().for_each(|(cable, _)| state.class.remove_overloaded(cable));
             }
             Do::Send { to, frame } => state.send(to, Relayed::Frame(frame)),
@@ -226,8 +228,8 @@ impl ClassBridge {
                 }
             }
             Do::Dial { cable, node } => {
-                let address = self.hub.nodes().get(node).and_then(|node| Some(node.reachable()?.listen));
-                let (to_node, queue) = Line::new();
+                let address = state.nodes.get(node).and_then(|node| Some(node.reachable()?.listen));
+                let (to_node, queue) = QueueWriter::new();
                 state.to_nodes.insert(cable, to_node);
                 if let Some(runtime) = self.runtime.get() {
                     runtime.spawn(Arc::clone(self).connect_cable(cable, address, queue));
@@ -259,8 +261,8 @@ impl ClassBridge {
     }
 
     /// A phone's connection began.
-    pub fn came(&self, line: Line) -> Caller {
-        let now_ms = self.hub.now_ms();
+    pub fn came(&self, line: QueueWriter) -> Caller {
+        let now_ms = self.clock.now_ms();
         let mut state = lock(&self.state);
         state.next_caller += 1;
         let caller = state.next_caller;
@@ -316,28 +318,25 @@ impl ClassBridge {
     fn is_busy(&self, cable: u32) -> bool {
         let state = lock(&self.state);
         let line = state.class.caller_at(cable).and_then(|caller| state.lines.get(&caller));
-        line.is_some_and(Line::is_busy)
+        line.is_some_and(QueueWriter::is_busy)
     }
 
-    /// Looks after the class as long as the server runs.
-    pub async fn run(self: Arc<ClassBridge>) {
+    /// Looks after the class as long as the server runs. `on_stage` lends the state of the page.
+    pub async fn run(self: Arc<ClassBridge>, on_stage: impl Fn(&dyn Fn(&mut Room, u64))) {
         let _ = self.runtime.set(Handle::current());
-        if let Some(relay) = self.plan.relay.clone() {
-            tokio::spawn(super::link::keep(Arc::clone(&self), relay));
-        }
         let mut ticks = interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
             self.with(Class::tick);
-            self.show();
+            self.show(&on_stage);
             self.save();
         }
     }
 
     /// Tells the stage what has changed.
-    fn show(&self) {
-        let now_ms = self.hub.now_ms();
+    fn show(&self, on_stage: impl Fn(&dyn Fn(&mut Room, u64))) {
+        let now_ms = self.clock.now_ms();
         let (news, report) = {
             let mut state = lock(&self.state);
             state.end_warnings(now_ms);
@@ -352,12 +351,12 @@ impl ClassBridge {
                 news.into_iter().filter_map(|one| Some((place(End::Seat(one.seat))?, one.from.and_then(place), one)));
             (news.collect::<Vec<_>>(), report)
         };
-        self.hub.with(|room, now_ms| {
-            if let Some((phones, cables, view)) = report {
-                room.set_phones(&phones, &cables);
-                room.set_class(view);
+        on_stage(&|room, now_ms| {
+            if let Some((phones, cables, view)) = &report {
+                room.set_phones(phones, cables);
+                room.set_class(view.clone());
             }
-            for (to, from, one) in news {
+            for (to, from, one) in news.iter().copied() {
                 room.relayed(PulseKind::Block, &one.tip.to_string(), from, to, now_ms);
                 room.tip(to, one.tip, one.height, 0);
             }
@@ -366,7 +365,7 @@ impl ClassBridge {
 
     /// Keeps the seats for the next lesson. If this fails, the next change tries again.
     fn save(&self) {
-        let now_ms = self.hub.now_ms();
+        let now_ms = self.clock.now_ms();
         let mut state = lock(&self.state);
         if now_ms < state.saved_ms + SAVE_MS {
             return;

@@ -9,17 +9,17 @@ use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
 use maud::{DOCTYPE, Markup, html};
-use tally_class::frames::MAX_FRAME_BYTES;
+use tally_class_core::frames::MAX_FRAME_BYTES;
 use tally_primitives::hash::sha256;
-use tally_stage::languages::Language;
 use tally_stage::model::Reached;
 use tally_stage::page::SCRIPTS as STAGE_SCRIPTS;
 use tally_stage::scripts::{Script, join};
+use tally_testnet_core::languages::Language;
 use tally_web::page;
 use tally_web::site::SiteUrl;
 
 use super::bridge::{ClassBridge, qr_path};
-use super::line::{Line, attend};
+use super::queue::{QueueWriter, attend};
 
 pub const SCRIPT: &str = "/join.js";
 const STYLE: &str = "/join.css";
@@ -28,7 +28,7 @@ pub const PROGRAM: &str = "/phone.wasm";
 
 macro_rules! scripts {
     ($($name:literal)+) => {
-        [$(($name, include_str!(concat!("page/", $name)))),+]
+        [$(($name, include_str!(concat!("../page/", $name)))),+]
     };
 }
 
@@ -86,8 +86,8 @@ fn waiting() -> Markup {
 pub fn assets<S: Clone + Send + Sync + 'static>() -> Router<S> {
     Router::new()
         .route(SCRIPT, get(|| async { page::javascript(WHOLE_SCRIPT.as_str()) }))
-        .route("/node-of-phone.js", get(|| async { page::worker(include_str!("page/node.js")) }))
-        .route(STYLE, get(|| async { page::css(include_str!("page/join.css")) }))
+        .route("/node-of-phone.js", get(|| async { page::worker(include_str!("../page/node.js")) }))
+        .route(STYLE, get(|| async { page::css(include_str!("../page/join.css")) }))
 }
 
 /// The program for the phones' nodes.
@@ -140,7 +140,7 @@ async fn open(State(bridge): State<Arc<ClassBridge>>) -> Response {
 
 async fn connect(State(bridge): State<Arc<ClassBridge>>, upgrade: WebSocketUpgrade) -> Response {
     limited(upgrade).on_upgrade(|socket| async move {
-        let (line, queue) = Line::new();
+        let (line, queue) = QueueWriter::new();
         let caller = bridge.came(line);
         attend(socket, queue, None, |what| bridge.hear(caller, &what)).await;
         bridge.gone(caller);

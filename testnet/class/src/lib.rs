@@ -1,13 +1,27 @@
-//! The class: people's phones join the network that the control room shows. [`tally_class`] decides who is linked to whom; here are the connections. Phones
-//! reach the control room's own server, or a [`relay`] that both sides call. So does the computer of a [`student`].
+//! The host of a class: people's phones and computers join a network. [`tally_class_core`] decides who is linked to whom; here are the connections. The
+//! phones' page is in the folder `page`.
+//!
+//! **Forbids** to import the control room, which imports this crate.
+//!
+//! A module imports only from those above it in this table:
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`queue`] | what waits for a connection |
+//! | [`stranger`] | a peer that offers a fraudulent payment |
+//! | [`bridge`] | drives the class, and connects it to the network's nodes |
+//! | [`join`] | the page that phones open |
+//! | [`relay`] | `testnet relay`, for a Wi-Fi that isolates devices |
+//! | [`link`] | the lecturer's connection to a relay |
+//! | [`student`] | `testnet join`: a computer takes part with a real node |
 
-pub(crate) mod bridge;
+pub mod bridge;
 mod join;
-pub(crate) mod line;
-mod link;
+pub mod link;
+mod queue;
 pub mod relay;
 mod stranger;
 pub mod student;
 
-pub(crate) use bridge::{ClassBridge, ClassPlan};
-pub(crate) use join::routes;
+pub use bridge::{ClassBridge, ClassPlan};
+pub use join::routes;

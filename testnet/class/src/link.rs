@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use axum::http::HeaderMap;
 use futures_util::{SinkExt, StreamExt};
-use tally_class::frames::{MAX_FRAME_BYTES, MAX_TEXT_BYTES, Notice, Relayed};
+use tally_class_core::frames::{MAX_FRAME_BYTES, MAX_TEXT_BYTES, Notice, Relayed};
 use tally_process::lines;
 use tally_stage::model::ClassWarning;
 use tally_tls::client::{Trust, configure, explain};
@@ -24,7 +24,7 @@ use tokio_tungstenite::tungstenite::{self, Message};
 use tokio_tungstenite::{WebSocketStream, client_async};
 
 use super::bridge::ClassBridge;
-use super::line::{Line, OVERLOADED_BYTES, is_written};
+use super::queue::{OVERLOADED_BYTES, QueueWriter, is_written};
 use super::relay::SECRET_HEADER;
 
 /// Before the next attempt to connect.
@@ -102,7 +102,7 @@ async fn call(bridge: &Arc<ClassBridge>, relay: &str) -> Result<(), String> {
 
 /// Passes on what the phones and the class say, until the connection ends.
 async fn pass_on(bridge: &Arc<ClassBridge>, socket: Socket) {
-    let (line, mut queue) = Line::new();
+    let (line, mut queue) = QueueWriter::new();
     let (mut to_relay, mut from_relay) = socket.split();
     let takes_long_texts = AtomicBool::new(false);
     let sending = async {

@@ -16,8 +16,12 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use clap::Args as ClapArgs;
 use futures_util::{SinkExt, StreamExt};
-use tally_class::frames::{MAX_RELAYED_BYTES, Notice, Relayed};
-use tally_class::words::{Refusal, ToPhone};
+use tally_class_core::frames::{MAX_RELAYED_BYTES, Notice, Relayed};
+use tally_class_core::words::{Refusal, ToPhone};
+use tally_net::files::Error;
+use tally_net::nodes::lock;
+use tally_net::terminal::{Interrupts, show_warnings, tell_line};
+use tally_net::web::{CertificateArgs, THIS_MACHINE};
 use tally_process::lines;
 use tally_process::listen::ListenAddress;
 use tally_process::system::raise_open_files;
@@ -32,12 +36,7 @@ use tokio::time::{sleep, timeout};
 
 use super::bridge::{code_of, find_program};
 use super::join::{PROGRAM, assets, code, limited, page, program};
-use super::line::{Line, Queue, attend, is_written};
-use crate::control::THIS_MACHINE;
-use crate::control::access::CertificateArgs;
-use crate::files::Error;
-use crate::nodes::lock;
-use crate::terminal::{Interrupts, show_warnings, tell_line};
+use super::queue::{Queue, QueueWriter, attend, is_written};
 
 /// Proves that a class belongs to who calls.
 pub const SECRET_HEADER: &str = "x-tally-class";
@@ -84,8 +83,8 @@ struct Relay {
 
 /// A class whose lecturer is there.
 struct Meeting {
-    class: Line,
-    phones: Mutex<BTreeMap<u32, Line>>,
+    class: QueueWriter,
+    phones: Mutex<BTreeMap<u32, QueueWriter>>,
     /// One for each phone that may still come.
     places: Semaphore,
     next_phone: AtomicU32,
@@ -97,7 +96,7 @@ struct Meeting {
 }
 
 impl Meeting {
-    fn new(class: Line, args: &RelayArgs) -> Meeting {
+    fn new(class: QueueWriter, args: &RelayArgs) -> Meeting {
         let meeting = Meeting {
             class,
             phones: Mutex::default(),
@@ -144,7 +143,7 @@ impl Meeting {
             return refuse(socket).await;
         };
         let number = self.next_phone.fetch_add(1, Ordering::Relaxed);
-        let ((line, queue), class) = (Line::new(), self.class.to(number));
+        let ((line, queue), class) = (QueueWriter::new(), self.class.to(number));
         lock(&self.phones).insert(number, line);
         if class.send(Relayed::Came) {
             attend(socket, queue, Some(&class), |what| _ = class.send(what)).await;
@@ -288,7 +287,7 @@ async fn lecturer(
     }
     let upgrade = upgrade.max_message_size(MAX_RELAYED_BYTES).max_frame_size(MAX_RELAYED_BYTES);
     upgrade.on_upgrade(|socket| async move {
-        let (line, queue) = Line::new();
+        let (line, queue) = QueueWriter::new();
         let meeting = Arc::new(Meeting::new(line, &relay.args));
         // An earlier connection of the same class ends with its phones, which call again.
         lock(&relay.classes).insert(class.clone(), Arc::clone(&meeting));

@@ -14,12 +14,14 @@ use std::time::{Duration, Instant};
 
 use clap::Args as ClapArgs;
 use futures_util::{SinkExt, StreamExt};
-use tally_class::frames;
-use tally_class::words::{Phone, Refusal, SeatState, ToPhone, VERSION};
+use tally_class_core::frames;
+use tally_class_core::words::{Phone, Refusal, SeatState, ToPhone, VERSION};
+use tally_net::files::Error;
+use tally_net::terminal::{Interrupts, print_line};
 use tally_primitives::hash::LockHash;
 use tally_primitives::printable::one_line;
 use tally_process::arguments;
-use tally_stage::words::short;
+use tally_testnet_core::words::short;
 use tally_web::site::SiteUrl;
 use tokio::net::lookup_host;
 use tokio::time::{MissedTickBehavior, interval, timeout};
@@ -27,8 +29,6 @@ use tokio_tungstenite::tungstenite::Message;
 
 use super::link::{PAUSE, Socket, open_socket};
 use super::relay::MEETING_HEADER;
-use crate::files::Error;
-use crate::terminal::{Interrupts, print_line};
 use cables::Cables;
 use computer::{Computer, StudentDir};
 
@@ -149,7 +149,7 @@ impl Student {
     }
 
     fn refused(&self, reason: &str) -> Error {
-        Error::NoClass { address: self.address.to_string(), reason: one_line(reason) }
+        Error::other(format!("cannot join the class at {}: {}", self.address, one_line(reason)))
     }
 }
 
@@ -168,7 +168,7 @@ async fn welcome(socket: &mut Socket) -> Result<ToPhone, Ended> {
 }
 
 async fn say(socket: &mut Socket, what: &Phone) -> Result<(), Ended> {
-    send(socket, Message::text(crate::files::json(what)?)).await
+    send(socket, Message::text(tally_net::files::json(what)?)).await
 }
 
 async fn send(socket: &mut Socket, message: Message) -> Result<(), Ended> {

@@ -6,7 +6,7 @@
 //! 1. Here: add a variant to [`Action`], and its sentence to [`Action::said`].
 //! 2. `page/en.js`: add the sentence's text, and one for each new [`Refusal`].
 //! 3. `page/de.js`: translate them.
-//! 4. `testnet/cli/src/control/controls.rs`: carry it out on real nodes. The compiler shows the place.
+//! 4. `testnet/room/src/controls.rs`: carry it out on real nodes. The compiler shows the place.
 //! 5. `testnet/sim/src/play/actions.rs`: add a row at the end of `FORMS`, and carry it out on simulated nodes. Links can contain it then. Without a row,
 //!    the playground refuses it.
 //! 6. Give people a way to it: a button, as for each node in `page/nodes.js`, or a subcommand in `testnet/cli/src/commands/mod.rs`. Python has it

@@ -1,5 +1,5 @@
-//! The words of the pages, the missions and the worksheets. Each language has one file, which the scripts of the page read too: `page/en.js`. What a text may
-//! contain is explained in `page/words.js`.
+//! The words of the pages, the missions and the worksheets. Each language has one file, which the scripts of the page read too: `languages/en.js`. What a text may
+//! contain is explained in `testnet/stage/src/page/words.js`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use serde_json::Value;
 use unic_langid::LanguageIdentifier;
 
 /// The files by the codes of their languages. The first one is complete and the others follow it, so it helps out where a text is missing.
-pub const FILES: [(&str, &str); 2] = [("en", include_str!("page/en.js")), ("de", include_str!("page/de.js"))];
+pub const FILES: [(&str, &str); 2] = [("en", include_str!("languages/en.js")), ("de", include_str!("languages/de.js"))];
 
 /// The order in which a text lists its plural forms. A language uses some of them.
 const FORMS: [PluralCategory; 6] = [

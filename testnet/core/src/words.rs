@@ -24,3 +24,9 @@ pub fn short(hash: &str) -> String {
         _ => hash.to_owned(),
     }
 }
+
+/// A number without its fraction.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a cast from f64 saturates")]
+pub fn whole(number: f64) -> usize {
+    number as usize
+}

@@ -1,72 +1,10 @@
-//! Labs: a question about networks, a theory that answers it, and an experiment that tests the theory.
-//!
-//! A simulation alone proves little, since a wrong model gives wrong figures with many digits. So every lab has a
-//! formula, most of them published ones, and fails if the experiment contradicts it. Each lab's file reads in the same
-//! order: the question and the formula at the top, what can be set, the experiment, and the row that compares both.
-//!
-//! An experiment is a function of its seed. It does not matter on how many cores the runs are spread.
-//!
-//! A new lab is a type here that implements [`Lab`], a subcommand in `testnet/cli/src/labs/mod.rs`, and a line in
-//! `testnet/cli/src/labs/all.rs`, so that every change is checked against it.
-//!
-//! All labs use [`statistics`]. A web page asks [`live`] labs, which measure a little at a time.
-//!
-//! | lab | question |
-//! |---|---|
-//! | [`gossip`] | what it costs to spread a payment |
-//! | [`latency`] | how many blocks are lost because news travels slowly |
-//! | [`partition`] | what is lost when a split network reconnects |
-//! | [`eclipse`] | how likely an attacker controls all outbound peers of a node |
-//! | [`churn`] | how well a node keeps up that is often offline |
-//! | [`mod@line`] | when a new block waits on its way to a peer |
-//! | [`routers`] | which nodes at home can call each other |
-//! | [`lookup`] | how many hops it takes to find an identity, and what it costs to surround one |
-//! | [`pow`] | how many hashes a block costs, and why no block is ever due |
-//! | [`intervals`] | how far apart blocks are, and how long confirmations take |
-//! | [`retarget`] | how the difficulty follows the hash rate, with two rules |
-//! | [`spv`] | how much a light client downloads, and which lies it detects |
-//! | [`fees`] | which transactions get into a block, and at what price |
-//! | [`double_spend`] | how often an attacker who mines in private undoes a payment |
-//! | [`selfish`] | what a miner earns by withholding blocks, and the best way to do it |
-//! | [`upgrade`] | how long new rules take, and what a hard fork does |
-//! | [`cap`] | what clients can read and write during a partition, and what holds afterwards |
-//! | [`votes`], [`streamlet`] | what the same partition does to a network that votes instead of mining |
-//! | `encodings` | how many spellings a payment has in Protobuf, CBOR, JSON and here (feature `encodings`) |
-//! | [`bitflip`] | which flipped bits a checksum detects |
-//! | [`utxo`], [`accounts`], [`ledgers`] | the same payments with coins and with accounts |
-
-pub mod accounts;
-pub mod bitflip;
-pub mod cap;
-pub mod churn;
-pub mod double_spend;
-pub mod eclipse;
-#[cfg(feature = "encodings")]
-pub mod encodings;
-pub mod fees;
-pub mod gossip;
-pub mod intervals;
-pub mod latency;
-pub mod ledgers;
-pub mod line;
-pub mod live;
-pub mod lookup;
-pub mod partition;
-pub mod pow;
-pub mod retarget;
-pub mod routers;
-pub mod selfish;
-pub mod spv;
-pub mod statistics;
-pub mod streamlet;
-pub mod upgrade;
-pub mod utxo;
-pub mod votes;
+//! What every lab has: an experiment, a table that compares it with the theory, and a plot.
 
 use serde::Serialize;
 use tally_node_core::input::Random;
 
-pub use statistics::{Estimate, RULE, Share, Uncertain, all_allow};
+pub use crate::statistics::{Estimate, RULE, Share, Uncertain, all_allow};
+pub use tally_testnet_core::words::whole;
 
 /// A question, and how to answer it.
 pub trait Lab: Sync {
@@ -138,23 +76,17 @@ impl Run {
     }
 
     /// This run's part of a `total` that the runs of a point share as evenly as they can.
-    fn part_of(self, total: u64) -> u64 {
+    pub(crate) fn part_of(self, total: u64) -> u64 {
         total / self.worlds + u64::from(self.number % self.worlds < total % self.worlds)
     }
 }
 
 /// A fraction in [0, 1) with 53 random bits, all that a float can hold.
-fn fraction(random: &mut Random) -> f64 {
+pub(crate) fn fraction(random: &mut Random) -> f64 {
     (random.next_u64() >> 11) as f64 / (1_u64 << 53) as f64
 }
 
-/// A number without its fraction.
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a cast from f64 saturates")]
-pub fn whole(number: f64) -> usize {
-    number as usize
-}
-
-fn happens(probability: f64, random: &mut Random) -> bool {
+pub(crate) fn happens(probability: f64, random: &mut Random) -> bool {
     fraction(random) < probability
 }
 

@@ -148,30 +148,6 @@ impl Uncertain for Share {
     }
 }
 
-/// The numbers of hits that are no surprise when each of `trials` trials succeeds with this probability. On either side
-/// of the range lies at most half of what the confidence leaves (the binomial distribution, exactly).
-pub fn usual_hits(trials: u32, probability: f64, confidence: f64) -> (u32, u32) {
-    let tail = (1.0 - confidence) / 2.0;
-    let mut weights = vec![0.0; trials as usize + 1];
-    weights[0] = 1.0;
-    for done in 0..trials as usize {
-        for hits in (0..=done + 1).rev() {
-            let missed = if hits <= done { weights[hits] * (1.0 - probability) } else { 0.0 };
-            let hit = if hits > 0 { weights[hits - 1] * probability } else { 0.0 };
-            weights[hits] = missed + hit;
-        }
-    }
-    let beyond = |weights: &mut dyn Iterator<Item = &f64>| {
-        let mut sum = 0.0;
-        let outside = weights.take_while(|weight| {
-            sum += **weight;
-            sum <= tail
-        });
-        u32::try_from(outside.count()).unwrap_or(trials).min(trials)
-    };
-    (beyond(&mut weights.iter()), trials - beyond(&mut weights.iter().rev()))
-}
-
 /// How many standard errors Student's t distribution stays within, with this confidence and this many degrees of
 /// freedom.
 pub fn student(confidence: f64, freedom: usize) -> f64 {

@@ -1,10 +1,12 @@
 //! What commands print, how lines of a terminal are redrawn in place, and Ctrl-C.
 
 use std::io::{self, BufRead, ErrorKind, Write};
+use std::ops::RangeInclusive;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
 use anstyle::{AnsiColor, Style};
+use clap::builder::TypedValueParser;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 use tally_primitives::printable;
@@ -14,6 +16,12 @@ use terminal_size::{Height, Width, terminal_size_of};
 use tracing::Level;
 
 use crate::files::{self, Error};
+
+/// Reads a number in a range, or says what was expected.
+pub fn number_in(range: RangeInclusive<f64>, expected: impl Into<String>) -> impl TypedValueParser<Value = f64> {
+    let error = format!("expected {}", expected.into());
+    move |text: &str| text.parse().ok().filter(|number| range.contains(number)).ok_or_else(|| error.clone())
+}
 
 /// Asks the user at the terminal. Everything but "y" and "yes" means no.
 pub fn confirm(question: &str) -> Result<bool, Error> {

@@ -3,29 +3,25 @@
 //! again.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 use std::{env, thread};
 
-use clap::Args as ClapArgs;
 use maud::{DOCTYPE, html};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tally_net::files::{self, Error, Layout};
+use tally_net::web::{TOKEN_BYTES, new_token};
 use tally_primitives::hash::Fingerprint;
 use tally_process::system::{CommandExt, OPENER};
 use tally_rpc::client;
-use tally_stage::controls::Action;
 use tally_stage::model::Snapshot;
+use tally_testnet_core::controls::Action;
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::client::Trust;
 use tally_tls::server::ServerCertificate;
 
-use crate::files::{self, Error, Layout};
-
 pub const TOKEN_HEADER: &str = "x-tally-token";
-
-const TOKEN_BYTES: usize = 16;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ControlFile {
@@ -39,24 +35,6 @@ pub struct ControlFile {
     /// Where others open the page, if the user has named that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub public: Option<String>,
-}
-
-/// The certificate of a page, from the user's files.
-#[derive(Clone, Debug, ClapArgs)]
-pub struct CertificateArgs {
-    /// Encrypt the page (https://) with the certificate in this PEM file; when the file is renewed, it is read again
-    #[arg(long, value_name = "FILE")]
-    pub tls_certificate: Option<PathBuf>,
-    /// PEM file with the key of that certificate [default: the certificate's file]
-    #[arg(long, value_name = "FILE", requires = "tls_certificate")]
-    pub tls_key: Option<PathBuf>,
-}
-
-impl CertificateArgs {
-    pub fn files(&self) -> Option<CertificateFiles> {
-        let certificate = self.tls_certificate.clone()?;
-        Some(CertificateFiles { key: self.tls_key.clone().unwrap_or_else(|| certificate.clone()), certificate })
-    }
 }
 
 /// The certificate of the control room. When it is renewed, the subcommands learn it from the file.
@@ -134,12 +112,6 @@ pub fn lasting_token(layout: &Layout) -> Result<String, Error> {
     ControlFile::last(layout).map(|last| last.token).filter(is_whole).map_or_else(new_token, Ok)
 }
 
-pub fn new_token() -> Result<String, Error> {
-    let mut bytes = [0; TOKEN_BYTES];
-    getrandom::fill(&mut bytes).map_err(Error::system("get random bytes"))?;
-    Ok(hex::encode(bytes))
-}
-
 /// Whether a token is the right one. Always compares all of it: the time must not tell how many characters were right.
 pub fn same_token(given: &str, right: &str) -> bool {
     let differences = given.bytes().zip(right.bytes()).fold(0, |sum, (a, b)| sum | (a ^ b));
@@ -207,7 +179,7 @@ fn agent(layout: &Layout, file: &ControlFile) -> ureq::Agent {
 }
 
 fn unreadable(url: &str, error: &ureq::Error) -> Error {
-    Error::Refused { message: format!("cannot read the answer of {url}: {error}"), hint: None, code: 1 }
+    Error::other(format!("cannot read the answer of {url}: {error}"))
 }
 
 /// Opens a page in the browser that `BROWSER` names, or in the usual one. The page's address contains a token, and other users can read command lines. So

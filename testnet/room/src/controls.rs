@@ -1,13 +1,21 @@
 //! Carries out the controls, for the page and for the subcommands.
 
-use std::fs::File;
-use std::process::{Child, Stdio};
+mod phones;
+
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
+use tally_class::ClassBridge;
+use tally_net::files::{Error, Layout};
+use tally_net::network::people::{self, Person};
+use tally_net::network::{Conditions, MAX_RATE, NodeState, Pace, Programs, Settings, Wallet, rules, saved};
+use tally_net::nodes::{
+    Cable, Supervisor, Wiring, change_settings, client, delay, links, lock, patient_client, raw_block, save_date,
+    set_date_of_all,
+};
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
 use tally_primitives::filter_commitment::FilterCommitment;
@@ -18,22 +26,14 @@ use tally_primitives::units::Amount;
 use tally_process::system::CommandExt;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::mining::BlockTemplate;
-use tally_stage::controls::{Action, read_amount};
-use tally_stage::languages::Said;
 use tally_stage::model;
-use tally_stage::refusal::Refusal;
 use tally_stage::room::Parties;
-use tally_stage::topology::{self, Link};
+use tally_testnet_core::controls::{Action, read_amount};
+use tally_testnet_core::refusal::Refusal;
+use tally_testnet_core::topology::{self, Link};
 
-use super::Hub;
-use crate::control::class::ClassBridge;
-use crate::files::{self, Error, Layout};
-use crate::network::people::{self, Person};
-use crate::network::{Conditions, MAX_RATE, NodeState, Pace, Programs, Settings, Wallet, rules, saved};
-use crate::nodes::{
-    Cable, Supervisor, Wiring, change_settings, client, delay, end_attackers, end_child, links, lock, patient_client,
-    raw_block, save_date, set_date_of_all,
-};
+use crate::attack::{AttackProcess, attack_runs, is_running};
+use crate::hub::Hub;
 
 pub(super) const MINE_LIMIT: Duration = Duration::from_secs(120);
 
@@ -622,179 +622,3 @@ fn no_such_wallet(name: &str, people: &[Person]) -> Error {
     let values = json!({ "name": format!("{name:?}"), "known": names.join(", ") });
     Refusal::new("refusal.wallet", values).with_hint("hint.person").into()
 }
-
-fn attack_runs() -> Error {
-    Refusal::plain("refusal.attack-runs").with_hint("hint.wait").with_code(1).into()
-}
-
-/// How long an attack may take to stop before it is killed: longer than its miner and its node may take together.
-const STOP_LIMIT: Duration = Duration::from_secs(20);
-
-/// How long the node of a killed attack may take to end.
-const NODE_LIMIT: Duration = Duration::from_secs(5);
-
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-
-const MAX_CONFIRMATIONS: u32 = 100;
-
-/// The attack that was started in the control room, at most one at a time. It runs as a process of its own, `testnet attack`, and ends with the network at
-/// the latest.
-#[derive(Debug, Default)]
-pub struct AttackProcess {
-    state: Mutex<AttackState>,
-}
-
-#[derive(Debug, Default)]
-struct AttackState {
-    child: Option<Child>,
-    /// Whether an attack was asked to stop, and still runs.
-    stopping: bool,
-    /// Whether the last attack ended by itself.
-    over: bool,
-    /// Whether the room closes, so that no attack may start any more.
-    closed: bool,
-}
-
-impl AttackProcess {
-    /// Attacks with this share of the whole hash rate, for a merchant who waits for these confirmations. With `steps`, the attack waits before each phase
-    /// until the user lets it continue.
-    pub fn start(
-        &self,
-        programs: &Programs,
-        layout: &Layout,
-        share: f64,
-        confirmations: u32,
-        steps: bool,
-    ) -> Result<Value, Error> {
-        if !(0.01..=0.99).contains(&share) {
-            return Err(Refusal::new("refusal.bad-share", json!({ "share": share })).into());
-        }
-        if confirmations > MAX_CONFIRMATIONS {
-            let values = json!({ "high": MAX_CONFIRMATIONS, "confirmations": confirmations });
-            return Err(Refusal::new("refusal.confirmations", values).into());
-        }
-        let mut state = lock(&self.state);
-        if state.closed {
-            return Err(layout.not_running());
-        }
-        if state.child.is_some() || state.stopping {
-            return Err(attack_runs());
-        }
-        let path = layout.attack_log();
-        let log = File::create(&path).map_err(Error::file("write", &path))?;
-        let errors = log.try_clone().map_err(Error::file("write", &path))?;
-        let mut command = programs.testnet.command();
-        command.arg("attack").arg("--dir").arg(layout.dir()).args(["--share", &share.to_string()]);
-        command.args(["--confirmations", &confirmations.to_string(), "--auto"]);
-        if steps {
-            command.arg("--steps");
-        }
-        // Ctrl-C in a terminal reaches the whole process group. We stop the attack ourselves, before the nodes.
-        command.stdin(Stdio::null()).stdout(log).stderr(errors).process_group(0);
-        let child = command.spawn().map_err(programs.testnet.start_error())?;
-        let pid = child.id();
-        (state.child, state.over) = (Some(child), false);
-        Ok(json!({ "pid": pid }))
-    }
-
-    pub fn stop(&self, layout: &Layout) -> Result<Value, Error> {
-        let nothing = if lock(&self.state).over { "refusal.attack-over" } else { "refusal.no-attack" };
-        let child = self.take().ok_or(Refusal::plain(nothing).with_code(1))?;
-        let pid = child.id();
-        self.end(child, layout);
-        Ok(json!({ "pid": pid }))
-    }
-
-    /// Notices the end of the attack. If it failed, returns the end of its log.
-    pub fn failure(&self, layout: &Layout) -> Option<Said> {
-        let mut state = lock(&self.state);
-        let status = state.child.as_mut()?.try_wait().ok()??;
-        (state.child, state.over) = (None, true);
-        if status.success() {
-            return None;
-        }
-        let log = files::last_lines(&layout.attack_log(), 0, 2).join(" / ");
-        Some(Said::new("notice.attack-failed", json!({ "log": log })))
-    }
-
-    /// Stops the attack, if one runs. No other can start after this.
-    pub fn close(&self, layout: &Layout) {
-        lock(&self.state).closed = true;
-        if let Some(child) = self.take() {
-            self.end(child, layout);
-        }
-    }
-
-    fn take(&self) -> Option<Child> {
-        let mut state = lock(&self.state);
-        let child = state.child.take()?;
-        state.stopping = true;
-        Some(child)
-    }
-
-    /// Asks a process to end, and kills it if it does not. The lock is free during this time, so other requests do not have to wait.
-    fn end(&self, mut child: Child, layout: &Layout) {
-        end_child(&mut child, STOP_LIMIT);
-        clear_killed(layout);
-        lock(&self.state).stopping = false;
-    }
-}
-
-/// Watches an attack whose record is unfinished, no matter who started it. A killed attack cannot finish its record, and the page would show it as
-/// running forever.
-#[derive(Debug, Default)]
-pub struct RecordWatch {
-    last_look: Option<Instant>,
-    /// Whether the attack did not run at the last look.
-    was_gone: bool,
-}
-
-impl RecordWatch {
-    /// Clears away the attack if it was killed. Call it often: it looks once a second.
-    pub fn look(&mut self, layout: &Layout) {
-        if self.last_look.is_some_and(|last| last.elapsed() < LOOK_EVERY) {
-            return;
-        }
-        self.last_look = Some(Instant::now());
-        let is_gone = !is_running(layout);
-        // An attack that fails frees its lock just before it finishes its record. So one look is not enough.
-        if std::mem::replace(&mut self.was_gone, is_gone) && is_gone {
-            let layout = layout.clone();
-            // The caller looks after the whole network, and cannot wait until the attacker's node has ended.
-            std::thread::spawn(move || clear_killed(&layout));
-        }
-    }
-}
-
-pub fn is_finished(record: &Value) -> bool {
-    record["phase"] == "done"
-}
-
-/// Whether an attack on this network runs: it holds the lock of the attacker's directory.
-fn is_running(layout: &Layout) -> bool {
-    let attackers = Layout::open(Some(&layout.attackers_dir()));
-    attackers.is_ok_and(|attackers| attackers.is_locked().unwrap_or(true))
-}
-
-/// Removes the unfinished record of a killed attack, and ends its node and its miner. Does nothing while an attack runs.
-fn clear_killed(layout: &Layout) {
-    let Ok(attackers) = Layout::open(Some(&layout.attackers_dir())) else {
-        return remove_unfinished(layout);
-    };
-    // Until the end, so that no new attack starts in between.
-    let Ok(_lock) = attackers.lock(Duration::ZERO) else {
-        return;
-    };
-    remove_unfinished(layout);
-    end_attackers(&attackers, NODE_LIMIT);
-}
-
-fn remove_unfinished(layout: &Layout) {
-    if !files::json_in(&layout.attack()).is_some_and(|record| is_finished(&record)) {
-        // If this fails, the next look tries again.
-        let _ = files::remove_if_there(&layout.attack());
-    }
-}
-
-#[cfg(test)]
-mod tests;

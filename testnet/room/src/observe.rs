@@ -9,6 +9,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
+use tally_net::files::{self, Layout, MINER};
+use tally_net::network::{Addresses, Program, Wallet};
+use tally_net::nodes::{client_with, lock};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::printable;
 use tally_primitives::units::Height;
@@ -24,10 +27,7 @@ use tally_stage::room::{Ask, Decoded, Described, Report, Room};
 use tungstenite::client::IntoClientRequest;
 use tungstenite::{Message, WebSocket};
 
-use super::Hub;
-use crate::files::{self, Layout, MINER};
-use crate::network::{Addresses, Program, Wallet};
-use crate::nodes::{client_with, lock};
+use crate::hub::Hub;
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(2);
 

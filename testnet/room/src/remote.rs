@@ -7,23 +7,23 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Args as ClapArgs;
+use tally_net::files::Error;
+use tally_net::network::{Addresses, NodeState, rules};
+use tally_net::terminal::{Interrupts, show_warnings, tell_line};
+use tally_net::web::{CertificateArgs, THIS_MACHINE};
 use tally_primitives::params::Params;
 use tally_process::listen::ListenAddress;
 use tally_rpc::client::Auth;
 use tally_stage::model::NetworkView;
 use tally_stage::room::Setup;
-use tally_stage::topology::Link;
+use tally_testnet_core::topology::Link;
 use tally_tls::server::ServerCertificate;
 use tally_web::security::AllowedHosts;
 use tally_web::site::SiteUrl;
 
-use super::access::CertificateArgs;
 use super::observe::observe;
 use super::server::Server;
-use super::{Hub, THIS_MACHINE};
-use crate::files::Error;
-use crate::network::{Addresses, NodeState, rules};
-use crate::terminal::{Interrupts, show_warnings, tell_line};
+use crate::hub::Hub;
 
 /// Between two searches for the nodes' addresses.
 const LOOK: Duration = Duration::from_secs(1);

@@ -19,10 +19,12 @@ use axum::{Extension, Json, Router};
 use futures_util::stream;
 use maud::{DOCTYPE, PreEscaped, html};
 use serde_json::{Value, json};
+use tally_class::bridge::MAX_PHONES;
+use tally_net::files::Error;
 use tally_primitives::hash::BlockHash;
-use tally_stage::controls::Action;
 use tally_stage::page as stage;
 use tally_stage::scripts::{Script, join};
+use tally_testnet_core::controls::Action;
 use tally_tls::server::ServerCertificate;
 use tally_web::door::{Door, Pass};
 use tally_web::listener::Limited;
@@ -34,13 +36,10 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast, oneshot};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-use super::Hub;
-use super::access::{self, TOKEN_HEADER, same_token};
+use super::access::{TOKEN_HEADER, same_token};
 use super::controls::{self, Controls};
 use super::visitors::Visitors;
-use crate::control::class;
-use crate::control::class::bridge::MAX_PHONES;
-use crate::files::Error;
+use crate::hub::Hub;
 
 const BATCH: Duration = Duration::from_millis(80);
 
@@ -123,7 +122,7 @@ impl Server {
         certificate: Option<ServerCertificate>,
     ) -> Result<Server, Error> {
         // Nobody learns this token.
-        Server::open(address, hub, None, hosts, access::new_token()?.into(), None, certificate)
+        Server::open(address, hub, None, hosts, tally_net::web::new_token()?.into(), None, certificate)
     }
 
     fn open(
@@ -196,7 +195,7 @@ async fn serve(listener: TcpListener, app: App, encryption: Option<Encryption>) 
         None => routes,
     };
     // Phones have no token, and see nothing of the control room.
-    let routes = bridge.iter().fold(routes, |routes, bridge| routes.merge(class::routes(bridge.clone())));
+    let routes = bridge.iter().fold(routes, |routes, bridge| routes.merge(tally_class::routes(bridge.clone())));
     let routes = protect_site(routes, hosts);
     // While phones load the page, each has some more connections.
     let connections = CONNECTIONS + if bridge.is_some() { 2 * MAX_PHONES } else { 0 };
@@ -215,7 +214,12 @@ async fn serve(listener: TcpListener, app: App, encryption: Option<Encryption>) 
     };
     let looking_after_class = async {
         match bridge {
-            Some(bridge) => bridge.run().await,
+            Some(bridge) => {
+                if let Some(relay) = bridge.plan.relay.clone() {
+                    tokio::spawn(tally_class::link::keep(Arc::clone(&bridge), relay));
+                }
+                bridge.run(|change| hub.with(change)).await;
+            }
             None => pending().await,
         }
     };

@@ -6,15 +6,15 @@ use std::sync::Arc;
 
 use axum::http::header;
 use axum::http::request::Parts;
+use tally_net::files::{self, Error, Layout};
+use tally_net::network::now_seconds;
 use tally_process::files::shared_secret;
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, KEY_BYTES, TokenError, TokenKey};
-use tally_stage::topology;
+use tally_testnet_core::topology;
 use tally_web::door::Porter;
 
 use super::access::{self, TOKEN_HEADER, same_token};
-use crate::files::{self, Error, Layout};
-use crate::network::now_seconds;
 
 /// How long a browser stays logged in that has the token of the controls.
 const OWNERS_SECONDS: u32 = 30 * 24 * 60 * 60;

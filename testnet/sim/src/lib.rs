@@ -20,7 +20,6 @@
 //! | [`network`] | which host calls which, and how long messages travel |
 //! | [`world`] | [`world::World`]: hosts with real nodes, all that can go wrong, and checkers |
 //! | [`scenario`] | a network and all that happens to it, from a seed; thousands of them |
-//! | [`labs`] | questions about networks, answered by experiments and compared with theory |
 //! | [`play`] | a world that somebody plays with, and links that repeat it |
 //! | [`globe`] | a world of six regions with thousands of nodes |
 //!
@@ -35,7 +34,6 @@
 
 pub mod events;
 pub mod globe;
-pub mod labs;
 pub mod network;
 pub mod play;
 pub mod scenario;

@@ -7,24 +7,12 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | [`topology`] | which nodes are linked |
-//! | [`words`] | counts, amounts and hashes for people |
-//! | [`languages`] | all words of the pages, in each language |
-//! | [`refusal`] | why somebody does not get what they asked for |
-//! | [`controls`] | what somebody can do to a network, and how to add to that |
-//! | [`attack`] | how the 51 % attack goes, and the states of all attacks |
 //! | [`model`] | the JSON that the page gets |
 //! | [`room`] | what the page shows, as state |
 //! | [`page`] | HTML, scripts and styles |
 //! | [`scripts`] | one script made of many modules |
 
-pub mod attack;
-pub mod controls;
-pub mod languages;
 pub mod model;
 pub mod page;
-pub mod refusal;
 pub mod room;
 pub mod scripts;
-pub mod topology;
-pub mod words;

@@ -12,9 +12,8 @@ use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::RemovalReason;
-
-use crate::attack::{Eclipse, SelfishPool};
-use crate::languages::Said;
+use tally_testnet_core::attack::{Eclipse, SelfishPool};
+use tally_testnet_core::languages::Said;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Snapshot {

@@ -13,12 +13,12 @@ mod welcome;
 
 use maud::{Markup, html};
 use serde_json::Value;
-
-use crate::languages::Language;
+use tally_testnet_core::languages::{FILES, Language};
 
 macro_rules! scripts {
     ($($name:literal)+) => {
-        [$(($name, include_str!(concat!("page/", $name)))),+]
+        // The links `page/en.js` and `page/de.js` serve only the tests and the type checker.
+        [$(($name, include_str!(concat!("page/", $name)))),+, ("en.js", FILES[0].1), ("de.js", FILES[1].1)]
     };
 }
 
@@ -47,8 +47,8 @@ pub const SCRIPTS: [(&str, &str); 63] = scripts![
     "lecture.js" "plan.js" "plans.js" "notes.js" "desk.js" "clicker.js"
     // The details: facts and news, the tree of blocks, nodes, links, figures, payments, the attack, forms.
     "head.js" "branches.js" "tree.js" "nodes.js" "links.js" "meters.js" "payments.js" "race.js" "controls.js"
-    // Helpers for elements and text; a person's circle; what the browser remembers; all words, in each language.
-    "dom.js" "face.js" "memory.js" "words.js" "en.js" "de.js"
+    // Helpers for elements and text; a person's circle; what the browser remembers; how to say a sentence.
+    "dom.js" "face.js" "memory.js" "words.js"
 ];
 
 /// The styles, after those of all pages.

@@ -16,14 +16,14 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::Event as NodeEvent;
+use tally_testnet_core::attack::{Eclipse, SelfishPool};
+use tally_testnet_core::languages::Said;
+use tally_testnet_core::topology::Link;
 
-use crate::attack::{Eclipse, SelfishPool};
-use crate::languages::Said;
 use crate::model::{
     ClassView, Event, Intervals, LinkState, LinkView, NetworkView, NewRules, NodeView, PulseKind, Share, Snapshot,
     WalletView,
 };
-use crate::topology::Link;
 use gossip::Gossip;
 use missions::Missions;
 use payments::{Owners, Payments};

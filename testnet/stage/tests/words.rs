@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use tally_stage::languages::FILES;
 use tally_stage::room::missions::MISSIONS;
+use tally_testnet_core::languages::FILES;
 
 /// Names of files look like keys.
 const EXTENSIONS: [&str; 7] = ["js", "json", "css", "html", "log", "md", "toml"];
@@ -33,7 +33,7 @@ fn sources() -> Vec<(String, String)> {
 /// Only missions compute theirs.
 #[test]
 fn texts_and_their_uses_agree() {
-    let lines = FILES[0].1.lines().chain(include_str!("../../cli/src/control/class/page/en.js").lines());
+    let lines = FILES[0].1.lines().chain(include_str!("../../class/page/en.js").lines());
     let texts: BTreeSet<&str> = lines.filter_map(|line| line.trim().strip_prefix('"')?.split('"').next()).collect();
     let groups: BTreeSet<&str> = texts.iter().filter_map(|key| key.split('.').next()).collect();
     let about = ["task", "hint", "missing", "done"];
@@ -113,7 +113,7 @@ fn strings(script: &str) -> Vec<String> {
 
 /// The phones' scripts pass classes as arguments.
 fn are_classes_of_phones(string: &str) -> bool {
-    let styles = include_str!("../../cli/src/control/class/page/join.css");
+    let styles = include_str!("../../class/page/join.css");
     string.split(' ').all(|word| styles.contains(&format!(".{word}")))
 }
 

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 use tally_launch::relay::RelayProcess;
+use tally_net::files::Layout;
+use tally_net::nodes::processes::{End, signal};
 use tally_rpc::client::{Auth, Client};
-use tally_testnet::files::Layout;
-use tally_testnet::nodes::processes::{End, signal};
 
 /// Nothing takes longer than this, even while the machine is busy with other tests.
 pub const PATIENCE: Duration = Duration::from_secs(120);
@@ -25,7 +25,7 @@ pub fn programs() -> PathBuf {
 pub fn testnet<I: IntoIterator<Item = S>, S: AsRef<OsStr>>(arguments: I) -> Command {
     let mut command = Command::new(programs().join("testnet"));
     command.args(arguments);
-    tally_testnet::network::programs::without_settings(&mut command);
+    tally_net::network::programs::without_settings(&mut command);
     command
 }
 
@@ -117,7 +117,7 @@ impl Net {
     pub fn wallet(&self, person: &str, arguments: &[&str]) -> Value {
         let mut command = Command::new(programs().join("wallet"));
         command.arg("--wallet").arg(self.layout.wallet(person)).args(arguments).arg("--json");
-        tally_testnet::network::programs::without_settings(&mut command);
+        tally_net::network::programs::without_settings(&mut command);
         let (code, stdout, stderr) = outcome(&mut command);
         assert_eq!(code, 0, "{arguments:?}: {stderr}");
         serde_json::from_str(&stdout).expect("JSON")

@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use serde::Serialize;
-use tally_class::frames::{MAX_PIECE_BYTES, join, split};
-use tally_class::words::{self, SeatState, ToPhone};
+use tally_class_core::frames::{MAX_PIECE_BYTES, join, split};
+use tally_class_core::words::{self, SeatState, ToPhone};
 use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::event::Event;
 use tally_node_core::node::discovery::outbound::FindingConfig;

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tally_class::words::ToPhone;
+use tally_class_core::words::ToPhone;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Amount;
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tally_class::words::{self, Entry, VERSION};
-use tally_class::{Class, Do, End, Limits};
+use tally_class_core::words::{self, Entry, VERSION};
+use tally_class_core::{Class, Do, End, Limits};
 use tally_phone::phone::NotPaid;
 use tally_phone::view::{Fraud, LineView, Trouble, View};
 use tally_phone::{Out, Phone, Start};

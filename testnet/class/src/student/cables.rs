@@ -8,7 +8,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tally_class::frames;
+use tally_class_core::frames;
+use tally_net::nodes::links;
 use tally_rpc::client::Client;
 use tally_rpc::network::PeerInfo;
 use tally_wire::identity::NodeId;
@@ -17,8 +18,6 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
-
-use crate::nodes::links;
 
 /// After this time without a direct connection, the cable carries the bytes. The node keeps trying.
 const DIRECT_PATIENCE: Duration = Duration::from_secs(6);

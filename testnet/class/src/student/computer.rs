@@ -8,8 +8,15 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tally_class::words::SeatState;
+use tally_class_core::words::SeatState;
 use tally_launch::NodeProcess;
+use tally_net::files::{self, Error, Layout};
+use tally_net::network::wallets::{self, RpcEndpoint};
+use tally_net::network::{self, Addresses, Programs, Wallet, rules};
+use tally_net::nodes::processes::End;
+use tally_net::nodes::{end_ours, signal};
+use tally_net::terminal::{Interrupts, print_line};
+use tally_net::web::new_token;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::miner_name::MinerName;
@@ -20,14 +27,6 @@ use tally_process::shell;
 use tally_process::system::CommandExt;
 use tally_rpc::client::{Client, ClientError, Timeouts};
 use tally_rpc::network::PeerInfo;
-
-use crate::control::access::new_token;
-use crate::files::{self, Error, Layout};
-use crate::network::wallets::{self, RpcEndpoint};
-use crate::network::{self, Addresses, Programs, Wallet, rules};
-use crate::nodes::processes::End;
-use crate::nodes::{end_ours, signal};
-use crate::terminal::{Interrupts, print_line};
 
 /// With the name of a network's node, one that a killed run has left is found again.
 const NODE: &str = "node-1";

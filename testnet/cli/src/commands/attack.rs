@@ -3,17 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args as ClapArgs;
+use tally_net::attack::race::{self, Setting};
+use tally_net::attack::{AttackScreen, Make, Outcome, OwnNetwork, Series};
+use tally_net::files::{Error, Layout};
+use tally_net::network::Programs;
+use tally_net::terminal::{Interrupts, number_in, pass_or_fail, print_json, print_line, tell_line};
 use tally_process::lines::say;
 use tally_process::shell;
-use tally_stage::attack::Terms;
+use tally_testnet_core::attack::{Terms, formula};
 
 use super::parse_hash_rate;
-use crate::attack::race::{self, Setting};
-use crate::attack::{self, AttackScreen, Make, Outcome, OwnNetwork, Series};
-use crate::files::{Error, Layout};
-use crate::labs::number_in;
-use crate::network::Programs;
-use crate::terminal::{Interrupts, pass_or_fail, print_json, print_line, tell_line};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -76,7 +75,7 @@ pub fn run(args: &AttackArgs) -> Result<(), Error> {
     let interrupts = Interrupts::catch()?;
     let programs = Programs::find()?;
     programs.miner()?;
-    let terms = attack::terms(args.share, args.confirmations, args.give_up);
+    let terms = formula::terms(args.share, args.confirmations, args.give_up);
     if let Some(runs) = args.repeat {
         return series(args, runs, terms, &programs, &interrupts);
     }

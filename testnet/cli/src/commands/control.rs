@@ -1,17 +1,17 @@
 //! The controls as subcommands: each does what the page of the control room can do. It sends a request to the running `up`, and prints its answer.
 
 use serde_json::Value;
+use tally_net::files::{Error, Layout};
+use tally_net::network::wallets::may_be_sent;
+use tally_net::network::{Programs, State, Wallet};
+use tally_net::terminal::{self, print_done};
 use tally_primitives::units::Amount;
 use tally_process::lines::say;
-use tally_stage::controls::Action;
-use tally_stage::refusal::BAD_REQUEST;
+use tally_room::access;
+use tally_testnet_core::controls::Action;
+use tally_testnet_core::refusal::BAD_REQUEST;
 
 use super::CommonArgs;
-use crate::control::access;
-use crate::files::{Error, Layout};
-use crate::network::wallets::may_be_sent;
-use crate::network::{Programs, State, Wallet};
-use crate::terminal::{self, print_done};
 
 /// Why a network stands still that somebody left in the middle of a lesson.
 pub const ATTACK_WAITS: &str =

@@ -11,13 +11,13 @@ use tally_examiner::examine;
 use tally_examiner::report::{Score, score, to_json, to_junit};
 use tally_examiner::stages::{Question, RuleId, STAGES};
 use tally_examiner::student::Given;
+use tally_net::files::Error;
+use tally_net::network::programs::{self, Programs};
+use tally_net::terminal::{print_json, print_line};
 use tally_process::server::ServerAddress;
 use tally_process::system::CommandExt;
 
 use super::guard;
-use crate::files::Error;
-use crate::network::programs::{self, Programs};
-use crate::terminal::{print_json, print_line};
 
 /// How long each of several addresses may take to answer.
 const LOOK: Duration = Duration::from_secs(2);
@@ -90,7 +90,7 @@ fn find(server: &ServerAddress) -> Result<SocketAddr, Error> {
 
 pub fn run(args: &ExamineArgs) -> Result<(), Error> {
     if let (Some(path), true) = (&args.network, args.write_network) {
-        return Ok(tally_examiner::write_network(path)?);
+        return Ok(tally_examiner::write_network(path).map_err(Error::other)?);
     }
     if args.guard {
         return guard::run(&args.program);
@@ -127,7 +127,8 @@ pub fn run(args: &ExamineArgs) -> Result<(), Error> {
             let _ = print_line(&format!("Stage {stage}: {}", STAGES[stage - 1].name));
         }
         let _ = print_line(&answer.in_words());
-    })?;
+    })
+    .map_err(Error::other)?;
     if answers.is_empty() {
         return Err(Error::bad("no question of these stages is about these rules"));
     }
@@ -140,7 +141,11 @@ pub fn run(args: &ExamineArgs) -> Result<(), Error> {
     } else {
         print_line(&format!("{points} of {of} points"))?;
     }
-    if mistakes == 0 { Ok(()) } else { Err(Error::Examined { mistakes }) }
+    match mistakes {
+        0 => Ok(()),
+        1 => Err(Error::other("1 answer is not right")),
+        _ => Err(Error::other(format!("{mistakes} answers are not right"))),
+    }
 }
 
 #[cfg(test)]

@@ -2,16 +2,14 @@
 //! examination, however it ends.
 
 use std::ffi::OsString;
-use std::io;
 use std::process::{self, Stdio};
 use std::sync::Arc;
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
+use tally_net::files::Error;
+use tally_net::terminal::tell_line;
 use tally_process::system::{Family, open_output};
-
-use crate::files::Error;
-use crate::terminal::tell_line;
 
 /// Between two attempts to kill everything, and their number. Programs of other users can stay.
 const PAUSE: Duration = Duration::from_millis(10);

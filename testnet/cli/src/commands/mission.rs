@@ -6,15 +6,15 @@ use std::time::Duration;
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use serde_json::{Value, json};
+use tally_net::files::{Error, Layout};
+use tally_net::terminal::{Colours, aligned, print_json, print_line};
 use tally_process::arguments;
-use tally_stage::languages::{Language, Said};
+use tally_room::access;
 use tally_stage::model::MissionView;
 use tally_stage::room::missions::{MISSIONS, Mission, find};
+use tally_testnet_core::languages::{Language, Said};
 
 use super::CommonArgs;
-use crate::control::access;
-use crate::files::{Error, Layout};
-use crate::terminal::{Colours, aligned, print_json, print_line};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\

@@ -11,7 +11,6 @@ mod save;
 mod status;
 mod token;
 mod up;
-mod worksheet;
 
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -20,18 +19,19 @@ use std::process::ExitCode;
 
 use clap::{Args as ClapArgs, CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
+use tally_class::relay::{self, RelayArgs};
+use tally_class::student::{self, JoinArgs};
+use tally_labs::commands::timings::{self, TimingsArgs};
+use tally_labs::commands::{self as labs, LabArgs};
+use tally_labs::worksheet::{self, WorksheetArgs};
+use tally_net::files::{Error, Layout};
+use tally_net::network::MAX_RATE;
+use tally_net::terminal::written;
 use tally_process::{arguments, lines};
-use tally_sim::labs::whole;
-use tally_stage::controls::Action;
+use tally_room::remote::{self, WatchArgs};
+use tally_testnet_core::controls::Action;
+use tally_testnet_core::words::whole;
 
-use crate::control::class::relay::{self, RelayArgs};
-use crate::control::class::student::{self, JoinArgs};
-use crate::control::remote::{self, WatchArgs};
-use crate::files::{Error, Layout};
-use crate::labs::timings::{self, TimingsArgs};
-use crate::labs::{self, LabArgs};
-use crate::network::MAX_RATE;
-use crate::terminal::written;
 use attack::AttackArgs;
 use down::DownArgs;
 use examine::ExamineArgs;
@@ -40,7 +40,6 @@ use people::{PersonArgs, ResetArgs};
 use save::SaveArgs;
 use token::TokenArgs;
 use up::UpArgs;
-use worksheet::WorksheetArgs;
 
 /// The command line starts with the program's name. Wrong usage ends the process.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
@@ -328,17 +327,6 @@ impl DirArgs {
     pub fn open(&self) -> Result<Layout, Error> {
         Layout::open(self.dir.as_deref())
     }
-}
-
-/// Reads a web address, without the part behind the `#`.
-fn parse_url(text: &str) -> Result<String, String> {
-    let address = text.split('#').next().unwrap_or_default();
-    let is_web =
-        ["https://", "http://"].iter().any(|start| address.strip_prefix(start).is_some_and(|rest| !rest.is_empty()));
-    if is_web && address.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Ok(address.to_owned());
-    }
-    Err("expected a web address, which begins with https:// or http://".to_owned())
 }
 
 /// Reads `400000`, `400k`, `1.5M`, `2G`, with `H/s` behind it or not.

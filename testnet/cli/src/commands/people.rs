@@ -3,19 +3,19 @@
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
+use tally_class::bridge;
+use tally_net::cleanup::{clean_up, delete_nodes, take_over};
+use tally_net::files::{self, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
+use tally_net::network::people::{self, Added, parse_name};
+use tally_net::network::{self, Programs, Settings, State, Wallet, rules, wallets};
+use tally_net::terminal::{print_done, print_json, print_line};
 use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 use tally_process::lines::say;
 use tally_process::shell;
-use tally_stage::words::short_amount;
+use tally_testnet_core::words::short_amount;
 
 use super::CommonArgs;
-use super::down::{clean_up, delete_nodes, take_over};
-use crate::control::class::bridge;
-use crate::files::{self, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
-use crate::network::people::{self, Added, parse_name};
-use crate::network::{self, Programs, Settings, State, Wallet, rules, wallets};
-use crate::terminal::{print_done, print_json, print_line};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\

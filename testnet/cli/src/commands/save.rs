@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
+use tally_net::files::{self, Error, Layout};
+use tally_net::network::{Conditions, Settings, saved};
+use tally_net::nodes::our_processes;
+use tally_net::terminal::{Interrupts, print_done};
 use tally_process::files::{NewFile, sync_name};
 use tally_process::lines::say;
 use tally_process::system::replace_file;
+use tally_room::access;
 
 use super::CommonArgs;
-use crate::control::access;
-use crate::files::{self, Error, Layout};
-use crate::network::{Conditions, Settings, saved};
-use crate::nodes::our_processes;
-use crate::terminal::{Interrupts, print_done};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\

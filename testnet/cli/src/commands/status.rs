@@ -5,21 +5,21 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
 use serde::Serialize;
+use tally_net::attack::attack_waits;
+use tally_net::files::{Error, Layout, PEOPLE};
+use tally_net::network::{NodeState, State, people};
+use tally_net::nodes::homes::{Call, calls};
+use tally_net::nodes::{Health, Watch, our_processes};
+use tally_net::terminal::{Colours, Size, aligned, print_json, print_line};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_process::lines::say;
 use tally_process::shell;
-use tally_stage::words::short;
+use tally_room::access::ControlFile;
+use tally_testnet_core::words::short;
 
 use super::CommonArgs;
 use super::control::ATTACK_WAITS;
-use crate::attack::attack_waits;
-use crate::control::access::ControlFile;
-use crate::files::{Error, Layout, PEOPLE};
-use crate::network::{NodeState, State, people};
-use crate::nodes::homes::{Call, calls};
-use crate::nodes::{Health, Watch, our_processes};
-use crate::terminal::{Colours, Size, aligned, print_json, print_line};
 
 pub fn run(args: &CommonArgs) -> Result<(), Error> {
     let layout = args.dir.open()?;

@@ -1,7 +1,7 @@
 use clap::{CommandFactory, Parser};
+use tally_net::routers::Router;
 
 use super::{Args, Command, parse_hash_rate};
-use crate::routers::Router;
 
 #[test]
 fn the_command_line_is_valid() {

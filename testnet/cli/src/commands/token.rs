@@ -2,13 +2,13 @@
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
+use tally_net::files::Error;
+use tally_net::network::Settings;
+use tally_net::terminal::print_done;
+use tally_room::visitors;
 use tally_rpc::token::parse_time;
 
 use super::CommonArgs;
-use crate::control::visitors;
-use crate::files::Error;
-use crate::network::Settings;
-use crate::terminal::print_done;
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\

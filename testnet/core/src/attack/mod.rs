@@ -5,6 +5,8 @@
 //! ([`Standing::see`]), ask for the next [`Step`], and do it. The race must be the one of the theory, so it needs a sharp start: all honest nodes get the
 //! payment at the same moment, and the attacker's miner starts at that moment.
 
+pub mod formula;
+
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};

@@ -7,13 +7,13 @@ use std::time::Instant;
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use serde_json::Value;
+use tally_net::files::Error;
+use tally_net::network::programs;
+use tally_net::terminal::{pass_or_fail, print_json, print_line};
 use tally_process::lines::say;
 use tally_process::tally::typed;
 
 use super::balancer;
-use crate::files::Error;
-use crate::network::programs;
-use crate::terminal::{pass_or_fail, print_json, print_line};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -121,7 +121,7 @@ pub(super) fn run(args: &AllArgs) -> Result<(), Error> {
     } else {
         print_line(&format!("{}: {} of {count} labs in {seconds:.1} s", pass_or_fail(bad == 0), count - bad))?;
     }
-    if bad == 0 { Ok(()) } else { Err(Error::LabsFailed { failed: bad, labs: count }) }
+    if bad == 0 { Ok(()) } else { Err(Error::other(format!("{bad} of {count} labs failed"))) }
 }
 
 impl Entry {

@@ -16,15 +16,15 @@ use std::time::{Duration, Instant};
 
 use clap::Args as ClapArgs;
 use serde_json::Value;
+use tally_net::files::{Error, TemporaryDir};
+use tally_net::network::{Program, Programs};
 use tally_process::system::CommandExt;
-use tally_sim::labs::{Axis, LabReport, Plot, Row, Share};
 use ureq::Agent;
 
 use super::measure::OutputArgs;
 use super::plot::{self, Bar, COLOURS};
 use super::real::{LIMIT, RealNode, catch_ctrl_c, go_on, wait};
-use crate::files::{Error, TemporaryDir};
-use crate::network::{Program, Programs};
+use crate::lab::{Axis, LabReport, Plot, Row, Share};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -59,7 +59,8 @@ pub(super) fn run(args: &BalancerArgs) -> Result<(), Error> {
     args.output.check()?;
     let program = Programs::find()?.node;
     if !has_caddy() {
-        return Err(Error::NoCaddy);
+        let hint = "install it: `sudo apt install caddy`, `brew install caddy`, or from caddyserver.com/download";
+        return Err(Error::other("this lab needs the Caddy proxy, but `caddy` is not on the PATH").with_hint(hint));
     }
     catch_ctrl_c()?;
     let dir = TemporaryDir::new("balancer", false)?;
@@ -275,7 +276,7 @@ impl Proxy {
     /// An error with the last line of Caddy's log.
     fn failed(&self, what: &'static str, otherwise: &str) -> Error {
         let log = fs::read_to_string(self.dir.join("caddy.log")).unwrap_or_default();
-        Error::LabProxy { what, reason: log.lines().last().unwrap_or(otherwise).to_owned() }
+        Error::other(format!("the lab's proxy Caddy {what}: {}", log.lines().last().unwrap_or(otherwise)))
     }
 }
 

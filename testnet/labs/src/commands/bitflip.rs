@@ -11,6 +11,9 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use clap::Args as ClapArgs;
+use tally_net::files::{Error, TemporaryDir};
+use tally_net::network::{Program, Programs};
+use tally_net::nodes::raw_block;
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
@@ -18,15 +21,12 @@ use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 use tally_process::lines::say;
 use tally_rpc::client::{Client, ClientError};
-use tally_sim::labs::bitflip::Bitflip;
-use tally_sim::labs::{Effort, Run};
 use tally_sim::testing;
 
 use super::measure::{MeasureArgs, on_all_cores};
 use super::real::{Ended, LIMIT, RealNode, catch_ctrl_c, known_address, refused, run_offline, wait};
-use crate::files::{Error, TemporaryDir};
-use crate::network::{Program, Programs};
-use crate::nodes::raw_block;
+use crate::lab::{Effort, Run};
+use crate::simulated::bitflip::Bitflip;
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\

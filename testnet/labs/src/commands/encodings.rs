@@ -1,19 +1,19 @@
-//! `testnet lab encodings`: adds the speed to what [`tally_sim::labs::encodings`] finds, and draws the bytes as strips.
+//! `testnet lab encodings`: adds the speed to what [`crate::simulated::encodings`] finds, and draws the bytes as strips.
 
 use std::collections::BTreeSet;
 use std::hint::black_box;
 use std::ops::Range;
 
 use clap::Args as ClapArgs;
+use tally_net::files::Error;
 use tally_primitives::hash::sha256d;
 use tally_primitives::transaction::Transaction;
-use tally_sim::labs::encodings::{Encoding, NewField, compressed_size, random_parts, usual_payment};
-use tally_sim::labs::{Axis, LabReport, Plot, Row};
 
 use super::measure::{OutputArgs, on_all_cores};
 use super::plot::{self, COLOURS, GREY, HEIGHT, WIDTH};
 use super::timings::seconds_each;
-use crate::files::Error;
+use crate::lab::{Axis, LabReport, Plot, Row};
+use crate::simulated::encodings::{Encoding, NewField, compressed_size, random_parts, usual_payment};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use clap::Args as ClapArgs;
 use rayon::iter::{FromParallelIterator, IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
-use tally_sim::labs::{Effort, Lab, LabReport, Measurement, Row, whole};
+use tally_net::files::{self, Error};
+use tally_net::terminal::{aligned, pass_or_fail, print_json, print_line, progress_bar};
 
 use super::plot;
-use crate::files::{self, Error};
-use crate::terminal::{aligned, pass_or_fail, print_json, print_line, progress_bar};
+use crate::lab::{Effort, Lab, LabReport, Measurement, Row, whole};
 
 /// Does something for each number on all cores. The results are in order, so the number of threads changes nothing.
 pub(super) fn on_all_cores<T: Send, C: FromParallelIterator<T>>(
@@ -83,7 +83,8 @@ impl OutputArgs {
     pub(super) fn finish_with(&self, report: &LabReport, drawing: &str, notes: &[String]) -> Result<(), Error> {
         let print = || if self.json { print_json(&to_json(report)) } else { print_report(report, notes) };
         self.show(&format!("lab-{}.svg", report.lab), drawing, print)?;
-        if report.pass() { Ok(()) } else { Err(Error::LabFailed { lab: report.lab }) }
+        let failure = format!("lab {}: the measurements do not fit the theory", report.lab);
+        if report.pass() { Ok(()) } else { Err(Error::other(failure)) }
     }
 
     /// Writes a drawing, usually to the file `name`, and prints the results.
@@ -114,7 +115,11 @@ fn refuse_other_file(path: &Path) -> Result<(), Error> {
     match files::read(path) {
         Ok(content) if content.is_empty() || plot::is_drawing(&content) => Ok(()),
         Err(error) if error.kind() != ErrorKind::FileTooLarge => Err(Error::file("read", path)(error)),
-        _ => Err(Error::NotAPlot { path: path.to_owned() }),
+        _ => {
+            let message =
+                format!("{} exists and is not a plot that `testnet lab` drew; it stays as it is", path.display());
+            Err(Error::other(message).with_hint("name another file with --plot FILE, or draw nothing with --no-plot"))
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! `testnet lab`: questions about networks, answered by the simulator. [`tally_sim::labs`] has the labs themselves. Here is the command line of each.
+//! `testnet lab`: questions about networks, answered by the simulator. [`crate::simulated`] has the labs themselves. Here is the command line of each.
 
 mod all;
 mod balancer;
@@ -15,30 +15,31 @@ use std::ops::RangeInclusive;
 use clap::builder::TypedValueParser;
 use clap::{Args as ClapArgs, Subcommand, ValueEnum};
 use serde::Serialize;
+use tally_net::files::Error;
+use tally_net::terminal::{number_in, print_json, print_line};
 use tally_process::lines::note_slow_build;
-use tally_sim::labs::accounts::AccountsLab;
-use tally_sim::labs::cap::Cap;
-use tally_sim::labs::churn::{self, Churn};
-use tally_sim::labs::double_spend::{DoubleSpend, Race, Rule};
-use tally_sim::labs::eclipse::{self, Eclipse};
-use tally_sim::labs::fees::{Fees, LOADS};
-use tally_sim::labs::gossip::{self, Gossip};
-use tally_sim::labs::intervals::{Intervals, MAX_CONFIRMATIONS};
-use tally_sim::labs::latency::{self, Latency};
-use tally_sim::labs::line::{Line, MAX_MBIT};
-use tally_sim::labs::lookup::LookupLab;
-use tally_sim::labs::partition::{self, Partition};
-use tally_sim::labs::pow::{MAX_ZERO_BITS, Pow};
-use tally_sim::labs::retarget::Retarget;
-use tally_sim::labs::routers::{MAX_PERCENT, Routers};
-use tally_sim::labs::selfish::Selfish;
-use tally_sim::labs::spv::{MAX_TRANSACTIONS, Spv};
-use tally_sim::labs::upgrade::Upgrade;
-use tally_sim::labs::utxo::Utxo;
-use tally_sim::labs::votes::Votes;
+use tally_testnet_core::attack::formula::{Race, Rule};
 
-use crate::files::Error;
-use crate::terminal::{print_json, print_line};
+use crate::simulated::accounts::AccountsLab;
+use crate::simulated::cap::Cap;
+use crate::simulated::churn::{self, Churn};
+use crate::simulated::double_spend::DoubleSpend;
+use crate::simulated::eclipse::{self, Eclipse};
+use crate::simulated::fees::{Fees, LOADS};
+use crate::simulated::gossip::{self, Gossip};
+use crate::simulated::intervals::{Intervals, MAX_CONFIRMATIONS};
+use crate::simulated::latency::{self, Latency};
+use crate::simulated::line::{Line, MAX_MBIT};
+use crate::simulated::lookup::LookupLab;
+use crate::simulated::partition::{self, Partition};
+use crate::simulated::pow::{MAX_ZERO_BITS, Pow};
+use crate::simulated::retarget::Retarget;
+use crate::simulated::routers::{MAX_PERCENT, Routers};
+use crate::simulated::selfish::Selfish;
+use crate::simulated::spv::{MAX_TRANSACTIONS, Spv};
+use crate::simulated::upgrade::Upgrade;
+use crate::simulated::utxo::Utxo;
+use crate::simulated::votes::Votes;
 use all::AllArgs;
 use balancer::BalancerArgs;
 use bitflip::BitflipArgs;
@@ -379,7 +380,7 @@ pub enum RuleChoice {
 /// Runs of the labs that need no nodes.
 const RACE_WORLDS: usize = 50;
 
-pub(super) fn run(lab: LabCommand) -> Result<(), Error> {
+pub fn run(lab: LabCommand) -> Result<(), Error> {
     if !matches!(lab, LabCommand::List { .. } | LabCommand::Balancer(_)) {
         note_slow_build("a lab");
     }
@@ -433,12 +434,6 @@ pub(super) fn run(lab: LabCommand) -> Result<(), Error> {
         LabCommand::Encodings(args) => encodings::run(&args),
         LabCommand::Balancer(args) => balancer::run(&args),
     }
-}
-
-/// Reads a number in a range, or says what was expected.
-pub fn number_in(range: RangeInclusive<f64>, expected: impl Into<String>) -> impl TypedValueParser<Value = f64> {
-    let error = format!("expected {}", expected.into());
-    move |text: &str| text.parse().ok().filter(|number| range.contains(number)).ok_or_else(|| error.clone())
 }
 
 fn below_half() -> impl TypedValueParser<Value = f64> {

@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use tally_sim::labs::{Axis, Plot, Point, Series};
+use crate::lab::{Axis, Plot, Point, Series};
 
 pub const WIDTH: f64 = 720.0;
 pub const HEIGHT: f64 = 440.0;

@@ -7,6 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use tally_launch::NodeProcess;
+use tally_net::files::Error;
+use tally_net::network::Program;
 use tally_primitives::address::Address;
 use tally_primitives::params::Params;
 use tally_primitives::units::Height;
@@ -14,9 +16,6 @@ use tally_process::signals;
 use tally_process::system::{CommandExt, End, signal};
 use tally_rpc::client::{Client, ClientError, Timeouts};
 use tally_sim::testing;
-
-use crate::files::Error;
-use crate::network::Program;
 
 /// Becomes true with Ctrl-C. We then stop the nodes and remove the files before we exit.
 static INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -154,7 +153,7 @@ pub fn wait(end: Instant, what: &'static str) -> Result<(), Error> {
 
 pub fn node_failed(what: &'static str, reason: &str) -> Error {
     let last = reason.trim().lines().last().unwrap_or_default().to_owned();
-    Error::LabNode { what, reason: last }
+    Error::other(format!("the lab's node {what}: {last}"))
 }
 
 pub fn refused(error: ClientError) -> Error {

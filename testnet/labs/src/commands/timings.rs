@@ -12,17 +12,17 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_examiner::chain::Chain;
 use tally_examiner::peer::{Peer, Silence};
+use tally_net::files::{Error, TemporaryDir};
+use tally_net::network::Programs;
+use tally_net::terminal::{Colours, aligned, print_json, print_line};
 use tally_primitives::hash::{SigHash, sha256d};
 use tally_primitives::params::Params;
-use tally_sim::labs::whole;
 use tally_sim::{Random, testing};
+use tally_testnet_core::words::whole;
 
 use super::measure::OutputArgs;
 use super::plot::{self, Bar, COLOURS, GREY};
 use super::real::{LIMIT, RealNode, catch_ctrl_c, go_on, node_failed};
-use crate::files::{Error, TemporaryDir};
-use crate::network::Programs;
-use crate::terminal::{Colours, aligned, print_json, print_line};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(

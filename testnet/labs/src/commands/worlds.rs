@@ -7,14 +7,14 @@ use std::num::NonZeroU32;
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
+use tally_net::files::Error;
+use tally_net::terminal::{print_json, print_line, progress_bar};
 use tally_process::lines;
 use tally_sim::play::{Play, Story, Summary};
 use tally_sim::scenario::{Report, Scenario, WorldsSummary};
-use tally_stage::topology::node_name;
+use tally_testnet_core::topology::node_name;
 
 use super::measure::on_all_cores;
-use crate::files::Error;
-use crate::terminal::{print_json, print_line, progress_bar};
 use record::Record;
 
 #[derive(Clone, Debug, ClapArgs)]
@@ -45,7 +45,7 @@ pub(super) fn run(args: &WorldsArgs) -> Result<(), Error> {
     if args.json { print_json(&summary) } else { print_summary(&summary) }?;
     match summary.failed {
         0 => Ok(()),
-        failed => Err(Error::WorldsFailed { failed, worlds: summary.worlds }),
+        failed => Err(Error::other(format!("{failed} of {} worlds failed", summary.worlds))),
     }
 }
 

@@ -20,8 +20,8 @@
 
 use tally_node_core::input::Random;
 
-use crate::labs::ledgers::{Accounts, COIN_VALUE, Coins, Dependencies, Payment, keys, payments};
-use crate::labs::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain};
+use crate::simulated::ledgers::{Accounts, COIN_VALUE, Coins, Dependencies, Payment, keys, payments};
 
 /// People, their coins, and blocks with payments before a replay.
 const PEOPLE: usize = 6;

@@ -24,11 +24,11 @@ use tally_node_core::input::Random;
 use tally_node_core::testing::{self, TestChain};
 use tally_primitives::encode;
 use tally_primitives::hash::sha256d;
+use tally_sim::network::{Network, all_linked};
+use tally_sim::world::{Miner, World, WorldConfig};
 use tally_wire::{Decoder, Message, encode_frame};
 
-use crate::labs::{About, Axis, Figures, Lab, Row, Run, Series, Share};
-use crate::network::{Network, all_linked};
-use crate::world::{Miner, World, WorldConfig};
+use crate::lab::{About, Axis, Figures, Lab, Row, Run, Series, Share};
 
 /// The most bits that random damage flips. The fewest are two, since single bits are tried one by one.
 const MOST_FLIPS: u64 = 16;

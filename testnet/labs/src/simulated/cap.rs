@@ -22,10 +22,10 @@ use core::cmp::Ordering;
 use tally_node_core::input::Random;
 use tally_node_core::testing;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
+use tally_sim::world::World;
 
-use crate::labs::partition::{HOSTS, meet, split_world};
-use crate::labs::{About, Axis, Figures, Lab, Row, Run, Series, Share, Uncertain};
-use crate::world::World;
+use crate::lab::{About, Axis, Figures, Lab, Row, Run, Series, Share, Uncertain};
+use crate::simulated::partition::{HOSTS, meet, split_world};
 
 /// Between two blocks, so that every node on a side has the last one when the next is found.
 const SPACING_MS: u64 = 1_000;

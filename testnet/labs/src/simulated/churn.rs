@@ -28,11 +28,11 @@
 //! and whether c is what the theory assumes.
 
 use tally_node_core::input::Random;
+use tally_sim::events::VirtualTime;
+use tally_sim::network::Network;
+use tally_sim::world::{Death, Event, Miner, World, WorldConfig};
 
-use crate::events::VirtualTime;
-use crate::labs::{About, Axis, Estimate, Lab, RULE, Row, Run, Series, Uncertain};
-use crate::network::Network;
-use crate::world::{Death, Event, Miner, World, WorldConfig};
+use crate::lab::{About, Axis, Estimate, Lab, RULE, Row, Run, Series, Uncertain};
 
 /// Nodes that always run, and mine.
 const STABLE: usize = 3;

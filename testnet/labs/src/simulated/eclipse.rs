@@ -31,7 +31,7 @@ use tally_primitives::pow::Work;
 use tally_primitives::units::{Height, Timestamp};
 use tally_wire::{Message, Services, Version};
 
-use crate::labs::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain};
+use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain};
 
 /// Addresses that the node has heard of.
 const ADDRESSES: usize = 400;

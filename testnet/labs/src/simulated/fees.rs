@@ -28,7 +28,7 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 
-use crate::labs::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, fraction, whole};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, fraction, whole};
 
 /// Bytes for transactions in a block.
 const ROOM: usize = MAX_BLOCK_SIZE - RESERVED_SIZE;

@@ -12,12 +12,12 @@
 use std::collections::VecDeque;
 
 use tally_node_core::testing;
+use tally_sim::events::{EventQueue, VirtualTime};
+use tally_sim::network::{Link, Network, Topology, neighbours};
+use tally_sim::world::{World, WorldConfig};
 use tally_wire::MessageKind;
 
-use crate::events::{EventQueue, VirtualTime};
-use crate::labs::{About, Axis, Estimate, Lab, Row, Run, Series};
-use crate::network::{Link, Network, Topology, neighbours};
-use crate::world::{World, WorldConfig};
+use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series};
 
 pub const SIZES: [usize; 5] = [10, 30, 100, 300, 1_000];
 

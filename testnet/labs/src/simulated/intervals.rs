@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 
 use tally_node_core::input::Random;
 
-use crate::labs::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, Uncertain, all_allow, fraction};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, Uncertain, all_allow, fraction};
 
 /// The most confirmations that can be waited for.
 pub const MAX_CONFIRMATIONS: u32 = 100;

@@ -17,9 +17,10 @@
 //! D a mixture. Every block is submitted to the other nodes D after it was found. Checks, forks and the choice between
 //! two equal blocks are the nodes' own. Measured: the share of blocks that are not in the chain at the end.
 
-use crate::labs::{About, Axis, Estimate, Lab, RULE, Row, Run, Series, Uncertain};
-use crate::network::Network;
-use crate::world::{Miner, World, WorldConfig};
+use tally_sim::network::Network;
+use tally_sim::world::{Miner, World, WorldConfig};
+
+use crate::lab::{About, Axis, Estimate, Lab, RULE, Row, Run, Series, Uncertain};
 
 const MINERS: usize = 20;
 

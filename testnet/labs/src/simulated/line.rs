@@ -28,7 +28,7 @@ use tally_node_core::input::Random;
 use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_wire::frame::MAX_PIECE_BYTES;
 
-use crate::labs::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain, all_allow, happens, whole};
+use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain, all_allow, happens, whole};
 
 /// The window cannot fill a faster line.
 pub const MAX_MBIT: u32 = 30;

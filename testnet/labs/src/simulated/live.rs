@@ -5,11 +5,13 @@
 //! value can be set, for which a page shows a slider. A part takes about a tenth of a second in a browser, so that the
 //! page never waits for long.
 
-use crate::labs::double_spend::{DoubleSpend, Race, Rule, nakamoto};
-use crate::labs::latency::{self, Latency};
-use crate::labs::partition::{self, Partition};
-use crate::labs::selfish::{self, Selfish};
-use crate::labs::{About, Effort, Estimate, Lab, Point, Run, Series, Uncertain, whole};
+use tally_testnet_core::attack::formula::{Race, Rule};
+
+use crate::lab::{About, Effort, Estimate, Lab, Point, Run, Series, Uncertain, whole};
+use crate::simulated::double_spend::{DoubleSpend, nakamoto};
+use crate::simulated::latency::{self, Latency};
+use crate::simulated::partition::{self, Partition};
+use crate::simulated::selfish::{self, Selfish};
 
 /// After this many parts the intervals are narrower than a dot on the screen.
 pub const MAX_PARTS: usize = 2_000;

@@ -29,8 +29,8 @@ use tally_meet::table::{Contact, Id, Table};
 use tally_node_core::input::Random;
 use tally_wire::groups::{AddressGroups, Scope};
 
-use crate::labs::eclipse::all_hostile;
-use crate::labs::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain, whole};
+use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain, whole};
+use crate::simulated::eclipse::all_hostile;
 
 /// Look-ups in each world whose hops are counted.
 const LOOKUPS: usize = 20;

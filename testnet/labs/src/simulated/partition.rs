@@ -13,10 +13,10 @@
 
 use tally_node_core::testing;
 use tally_primitives::transaction::Transaction;
+use tally_sim::network::{Network, all_linked};
+use tally_sim::world::{Miner, World, WorldConfig};
 
-use crate::labs::{About, Axis, Estimate, Lab, Row, Run, Series, Uncertain};
-use crate::network::{Network, all_linked};
-use crate::world::{Miner, World, WorldConfig};
+use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Uncertain};
 
 pub(super) const HOSTS: usize = 10;
 /// Hosts of the larger side. The others are the smaller one.

@@ -15,9 +15,9 @@ use tally_primitives::block::Header;
 use tally_primitives::hash::MerkleRoot;
 use tally_primitives::params::Params;
 use tally_primitives::pow::Target;
+use tally_sim::events::random_hash;
 
-use crate::events::random_hash;
-use crate::labs::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, Share, Uncertain, all_allow, whole};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, Share, Uncertain, all_allow, whole};
 
 /// The most zero bits that can be asked for: a search takes 16 million hashes.
 pub const MAX_ZERO_BITS: u32 = 24;

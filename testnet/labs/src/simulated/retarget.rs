@@ -33,9 +33,9 @@ use tally_primitives::params::Params;
 use tally_primitives::pow::CompactTarget;
 use tally_primitives::units::Height;
 
-use crate::labs::intervals::exponential;
-use crate::labs::pow::chance;
-use crate::labs::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, whole};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, whole};
+use crate::simulated::intervals::exponential;
+use crate::simulated::pow::chance;
 
 const SECONDS_PER_HOUR: f64 = 3_600.0;
 

@@ -23,10 +23,10 @@ use tally_meet::{Finder, FinderConfig};
 use tally_node_core::input::Random;
 use tally_primitives::hash::sha256;
 use tally_primitives::units::Timestamp;
+use tally_sim::events::{EventQueue, VirtualTime};
 use tally_wire::groups::AddressGroups;
 
-use crate::events::{EventQueue, VirtualTime};
-use crate::labs::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain};
 
 /// The most symmetric routers, and the most port-restricted ones.
 pub const MAX_PERCENT: u32 = 50;

@@ -9,7 +9,7 @@
 //! which is more than α as soon as α > (1 − γ) / (3 − 2γ) (I. Eyal and E. G. Sirer, "Majority is not enough: Bitcoin
 //! mining is vulnerable", 2014).
 //!
-//! Experiment: the race is a walk, as in [`double_spend`](crate::labs::double_spend). Who finds the next block is a coin toss, and no
+//! Experiment: the race is a walk, as in [`double_spend`](crate::simulated::double_spend). Who finds the next block is a coin toss, and no
 //! nodes take part. Measured: the pool's share of the blocks that end up in the chain. Beside it is what the best
 //! strategy would earn ([`best_revenue`]).
 //!
@@ -26,21 +26,15 @@
 //! A policy that gets more of (1 − ρ) A − ρ H has a larger share. When there is none, ρ is the best.
 
 use tally_node_core::input::Random;
+use tally_testnet_core::attack::formula::revenue;
 
-use crate::labs::{About, Axis, Estimate, Figures, Lab, RULE, Row, Run, Series, Uncertain, happens};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, RULE, Row, Run, Series, Uncertain, happens};
 
 #[derive(Clone, Debug)]
 pub struct Selfish {
     /// The share of the other miners that works on the pool's block when two are equally high.
     pub gamma: f64,
     pub blocks: u64,
-}
-
-/// The pool's long-run share of the chain's blocks (Eyal and Sirer, equation 8).
-pub fn revenue(share: f64, gamma: f64) -> f64 {
-    let others = 1.0 - share;
-    let gained = share * others * others * (4.0 * share + gamma * (1.0 - 2.0 * share)) - share.powi(3);
-    gained / (1.0 - share * (1.0 + (2.0 - share) * share))
 }
 
 /// The share of the hash rate from which on selfish mining pays.

@@ -27,9 +27,9 @@ use tally_primitives::params::Params;
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, MAX_ENCODED_SIZE, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
+use tally_sim::events::random_hash;
 
-use crate::events::random_hash;
-use crate::labs::{About, Axis, Estimate, Figures, Lab, Row, Run, Series};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series};
 
 /// The most transactions that fit into a block here.
 pub const MAX_TRANSACTIONS: u32 = 4_500;

@@ -19,10 +19,10 @@ use tally_node_core::testing::{self, TestChain};
 use tally_primitives::deployment::{Deployment, DeploymentState, RuleChange};
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
+use tally_sim::network::{Network, all_linked};
+use tally_sim::world::{World, WorldConfig};
 
-use crate::labs::{About, Axis, Estimate, Lab, Row, Run, Series, Share, happens};
-use crate::network::{Network, all_linked};
-use crate::world::{World, WorldConfig};
+use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Share, happens};
 
 const WINDOW: u32 = 20;
 const THRESHOLD: u32 = 15;

@@ -10,7 +10,7 @@
 //!
 //! With as many coins as payments it is 1: a processor of its own could check each payment.
 //!
-//! The same payments go through accounts ([`ledgers`](crate::labs::ledgers)), where every payment depends on the last
+//! The same payments go through accounts ([`ledgers`](crate::simulated::ledgers)), where every payment depends on the last
 //! one that touched the payer or the payee, whatever coins there are. After every block both ledgers must give
 //! everybody the same balance, to the notch.
 //!
@@ -22,8 +22,10 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 
-use crate::labs::ledgers::{ACCOUNT_BYTES, Accounts, COIN_VALUE, Coins, Dependencies, PAYMENT_BYTES, keys, payments};
-use crate::labs::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain};
+use crate::simulated::ledgers::{
+    ACCOUNT_BYTES, Accounts, COIN_VALUE, Coins, Dependencies, PAYMENT_BYTES, keys, payments,
+};
 
 /// Blocks in a run. The first finds wallets as the theory assumes them. After the others the balances are compared,
 /// too.

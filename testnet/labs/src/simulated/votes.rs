@@ -19,9 +19,9 @@ use std::collections::BTreeSet;
 
 use tally_node_core::input::Random;
 
-use crate::labs::partition::HOSTS;
-use crate::labs::streamlet::{BlockId, Blocks, GENESIS, Validator, contradict, is_quorum};
-use crate::labs::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain};
+use crate::simulated::partition::HOSTS;
+use crate::simulated::streamlet::{BlockId, Blocks, GENESIS, Validator, contradict, is_quorum};
 
 /// How long a split lasts. A side with a quorum needs longer once in 20,000 splits.
 const SPLIT_EPOCHS: u32 = 60;

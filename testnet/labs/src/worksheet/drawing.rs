@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use qrcode::{Color, EcLevel, QrCode};
 use serde_json::{Value, json};
-use tally_stage::languages::Language;
+use tally_testnet_core::languages::Language;
 
 use super::moment::{Block, COLUMNS, Moment};
 

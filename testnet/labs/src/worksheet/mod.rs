@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args as ClapArgs;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
-use tally_stage::languages::Language;
-use tally_stage::words::counted;
+use tally_net::files::{self, Error};
+use tally_net::terminal::{print_line, progress_bar};
+use tally_net::web::parse_url;
+use tally_testnet_core::languages::Language;
+use tally_testnet_core::words::counted;
 
-use super::parse_url;
-use crate::files::{self, Error};
-use crate::terminal::{print_line, progress_bar};
 use paper::{Paper, Sheet};
 use questions::{Topic, ask};
 
@@ -111,7 +111,9 @@ fn refuse_other_file(path: &Path) -> Result<(), Error> {
     }
     let content = files::read(path).map_err(Error::file("read", path))?;
     let is_ours = content.is_empty() || String::from_utf8_lossy(&content).contains(paper::MARK);
-    if is_ours { Ok(()) } else { Err(Error::NotAWorksheet { path: path.to_owned() }) }
+    let message =
+        format!("{} exists and is not a worksheet that `testnet worksheet` made; it stays as it is", path.display());
+    if is_ours { Ok(()) } else { Err(Error::other(message).with_hint("name another file")) }
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use serde_json::Value;
-use tally_stage::languages::Language;
+use tally_testnet_core::languages::Language;
 
 use super::drawing;
 use super::questions::{Question, Topic};

@@ -5,11 +5,11 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 use tally_primitives::hash::MerkleRoot;
 use tally_sim::Random;
-use tally_sim::labs::double_spend::{probability, terms};
 use tally_sim::play::{Action, Play, Story};
-use tally_stage::attack::Phase;
-use tally_stage::languages::Language;
-use tally_stage::words::short_amount;
+use tally_testnet_core::attack::Phase;
+use tally_testnet_core::attack::formula::{probability, terms};
+use tally_testnet_core::languages::Language;
+use tally_testnet_core::words::short_amount;
 
 use super::drawing;
 use super::moment::{Moment, Payment};

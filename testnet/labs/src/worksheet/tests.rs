@@ -3,11 +3,11 @@ use std::sync::LazyLock;
 use clap::Parser;
 use tally_primitives::units::Amount;
 use tally_sim::play::{Action, Play, Story};
+use tally_testnet_core::languages::Language;
 
 use super::paper::{Paper, Sheet};
 use super::questions::{Question, Topic};
 use super::{WorksheetArgs, make, parse_url};
-use tally_stage::languages::Language;
 
 const URL: &str = "https://example.org/playground.html";
 /// The places of questions on a sheet with all topics.

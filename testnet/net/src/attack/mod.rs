@@ -7,7 +7,7 @@
 //! A module imports only from those above it: [`nodes`] of both sides, [`screen`], [`race`].
 
 mod nodes;
-pub(crate) mod race;
+pub mod race;
 mod screen;
 
 use std::collections::BTreeSet;
@@ -19,9 +19,9 @@ use serde_json::Value;
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_process::files::FileLock;
-use tally_sim::labs::statistics::usual_hits;
-use tally_sim::labs::whole;
-use tally_stage::attack::{Standing, Terms, Verdict};
+use tally_testnet_core::attack::formula::{probability, usual_hits};
+use tally_testnet_core::attack::{Standing, Terms, Verdict};
+use tally_testnet_core::words::whole;
 
 use crate::files::{self, Error, FIRST_OWNERS, Layout, TemporaryDir};
 use crate::network::{self, NetworkSize, Programs, rules, wallets};
@@ -29,7 +29,6 @@ use crate::nodes::{Plan, Supervisor, Watch, Wiring, links, missing};
 use crate::terminal::Interrupts;
 
 pub use screen::AttackScreen;
-pub use tally_sim::labs::double_spend::{probability, terms};
 
 /// The result that `--json` prints.
 #[derive(Clone, Debug, PartialEq, Serialize)]

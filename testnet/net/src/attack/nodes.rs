@@ -18,8 +18,8 @@ use tally_process::system::CommandExt;
 use tally_rpc::chain::{ChainTip, ChainTipStatus, HeaderInfo};
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, VERIFY_ALREADY_IN_CHAIN};
-use tally_stage::attack::PrivateBlock;
-use tally_stage::topology;
+use tally_testnet_core::attack::PrivateBlock;
+use tally_testnet_core::topology;
 
 use crate::files::{self, ATTACKER, Error, Layout};
 use crate::network::{self, NodeState, Program, Programs, Settings, State};

@@ -1,4 +1,4 @@
-//! Carries out the attack on real nodes. [`Standing`](tally_stage::attack::Standing) says what to do next, as it does for the simulated nodes of the
+//! Carries out the attack on real nodes. [`Standing`](tally_testnet_core::attack::Standing) says what to do next, as it does for the simulated nodes of the
 //! playground.
 //!
 //! The race needs a sharp start. The payment goes to all honest nodes at the same moment, and the attacker's miner starts at that moment. Miners include
@@ -15,8 +15,8 @@ use tally_primitives::encode;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint, Transaction};
 use tally_rpc::client::Client;
-use tally_stage::attack::{AttackersNode, PRICE_TALLY, Phase, Step, Terms};
-use tally_stage::languages::Said;
+use tally_testnet_core::attack::{AttackersNode, PRICE_TALLY, Phase, Step, Terms};
+use tally_testnet_core::languages::Said;
 
 use super::nodes::{Attacker, AttackersDir, Honest, Tip, longest_disconnected};
 use super::screen::AttackScreen;

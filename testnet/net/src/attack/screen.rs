@@ -5,8 +5,8 @@ use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::Instant;
 
 use tally_process::lines::{is_capable, say};
-use tally_stage::attack::{Phase, Standing};
-use tally_stage::words::counted;
+use tally_testnet_core::attack::{Phase, Standing};
+use tally_testnet_core::words::counted;
 
 use crate::files::Error;
 use crate::terminal::{Colours, Screen, Size, clock, tell_line, written};

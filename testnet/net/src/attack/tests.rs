@@ -2,8 +2,8 @@ use serde_json::json;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Height;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
-use tally_sim::labs::double_spend::{probability, terms};
-use tally_stage::attack::{Phase, Standing, Terms, Verdict};
+use tally_testnet_core::attack::formula::{probability, terms};
+use tally_testnet_core::attack::{Phase, Standing, Terms, Verdict};
 
 use super::nodes::longest_disconnected;
 use super::{Outcome, Record, Series, screen};

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use tally_launch::StartError;
 use tally_process::shell;
 use tally_rpc::client::ClientError;
-use tally_stage::refusal::Refusal;
+use tally_testnet_core::refusal::Refusal;
 use tally_tls::certificate::CertificateError;
 
 /// Every failure of `testnet`. `dir` is the network's directory.
@@ -27,11 +27,6 @@ pub enum Error {
     NotRunning { dir: PathBuf },
     #[error("{} holds {found}, but is not a network that `testnet up` made", dir.display())]
     NotOurs { dir: PathBuf, found: String },
-    /// The drawing of a lab would replace a file that is not a drawing.
-    #[error("{} exists and is not a plot that `testnet lab` drew; it stays as it is", path.display())]
-    NotAPlot { path: PathBuf },
-    #[error("{} exists and is not a worksheet that `testnet worksheet` made; it stays as it is", path.display())]
-    NotAWorksheet { path: PathBuf },
     /// `testnet save` would replace a file that is not a saved network.
     #[error("{} exists and is not a network that `testnet save` saved; it stays as it is", path.display())]
     NotReplaced { path: PathBuf },
@@ -56,8 +51,6 @@ pub enum Error {
     Wallet { command: String, reason: String },
     #[error("port {port} ({purpose}) is in use by another program")]
     PortInUse { port: u16, purpose: String },
-    #[error("cannot join the class at {address}: {reason}")]
-    NoClass { address: String, reason: String },
     #[error("cannot make routers on this machine: {reason}")]
     NoRouters { reason: String },
     /// A node ended, or does not answer, where all nodes are needed. `how` is a verb phrase.
@@ -81,13 +74,9 @@ pub enum Error {
     /// There are no tokens, because everybody may look.
     #[error("the network in {} is open: everybody who reaches its address may look", dir.display())]
     NotClosed { dir: PathBuf },
-    /// The control room or another program refuses. The error is passed on as that program wrote it.
+    /// The error of the control room, a lab or another program, as that wrote it.
     #[error("{message}")]
     Refused { message: String, hint: Option<String>, code: u8 },
-    #[error("{failed} of {worlds} worlds failed")]
-    WorldsFailed { failed: usize, worlds: u64 },
-    #[error("lab {lab}: the measurements do not fit the theory")]
-    LabFailed { lab: &'static str },
     #[error("no node mines in {}: an attack is a race against other miners", dir.display())]
     NobodyMines { dir: PathBuf },
     #[error("another `testnet attack`{} attacks {}", pid.map(|pid| format!(" (pid {pid})")).unwrap_or_default(), dir.display())]
@@ -98,20 +87,6 @@ pub enum Error {
     /// By Ctrl-C or another signal.
     #[error("interrupted before the end")]
     Interrupted,
-    #[error("{failed} of {labs} labs failed")]
-    LabsFailed { failed: usize, labs: usize },
-    #[error("{mistakes} {} not right", if *mistakes == 1 { "answer is" } else { "answers are" })]
-    Examined { mistakes: usize },
-    #[error(transparent)]
-    Exam(#[from] tally_examiner::ExamError),
-    /// The real node of a lab does not do what the lab needs. `what` is a verb phrase.
-    #[error("the lab's node {what}: {reason}")]
-    LabNode { what: &'static str, reason: String },
-    #[error("this lab needs the Caddy proxy, but `caddy` is not on the PATH")]
-    NoCaddy,
-    /// `what` is a verb phrase.
-    #[error("the lab's proxy Caddy {what}: {reason}")]
-    LabProxy { what: &'static str, reason: String },
     /// `what` is something that the system always has, such as "get random numbers".
     #[error("cannot {what}: {reason}")]
     System { what: &'static str, reason: String },
@@ -121,6 +96,14 @@ impl Error {
     /// For `map_err`: a failure of something that the system always has.
     pub fn system<E: Display>(what: &'static str) -> impl FnOnce(E) -> Error {
         move |error| Error::System { what, reason: error.to_string() }
+    }
+
+    pub fn other(message: impl Display) -> Error {
+        Error::Refused { message: message.to_string(), hint: None, code: 1 }
+    }
+
+    pub fn with_hint(self, hint: &str) -> Error {
+        Error::Refused { message: self.to_string(), hint: Some(hint.to_owned()), code: self.exit_code() }
     }
 
     pub fn bad(reason: impl Into<String>) -> Error {
@@ -188,8 +171,7 @@ impl Error {
                 format!("start one with `testnet up --dir {}`, or choose another --dir", shell::word(dir))
             }
             Error::NotOurs { dir, .. } => format!("choose another --dir, or empty {} yourself", dir.display()),
-            Error::NotAPlot { .. } => "name another file with --plot FILE, or draw nothing with --no-plot".to_owned(),
-            Error::NotAWorksheet { .. } | Error::NotReplaced { .. } => "name another file".to_owned(),
+            Error::NotReplaced { .. } => "name another file".to_owned(),
             Error::NotSaved { .. } => "copy the file again, or save the network again with `testnet save`".to_owned(),
             Error::OtherFormat { .. } => "use the same version of Tallystick on both machines".to_owned(),
             Error::NotEmpty { dir, .. } => format!(
@@ -204,10 +186,6 @@ impl Error {
             Error::PortInUse { .. } => "choose another --base-port, or omit it to use free ports".to_owned(),
             Error::NoRouters { .. } => {
                 "routers need Linux, root, and the programs unshare, ip and nft (util-linux, iproute2, nftables)"
-                    .to_owned()
-            }
-            Error::NoCaddy => {
-                "install it: `sudo apt install caddy`, `brew install caddy`, or from caddyserver.com/download"
                     .to_owned()
             }
             Error::NotInStep { dir, .. } => format!("see {}/node-*/node.log", dir.display()),

@@ -1,7 +1,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use tally_stage::topology;
+use tally_testnet_core::topology;
 
 use super::{Error, Layout, last_lines, read_if_there, remove_if_there, replace, usual_form};
 

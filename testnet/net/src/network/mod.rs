@@ -1,17 +1,17 @@
 //! What a network consists of: its rules, its people with their wallets, and its settings. This file makes all of it in a directory, unless that holds
 //! other files; and it has what is remembered of a network.
 
-pub(crate) mod people;
+pub mod people;
 pub mod programs;
-pub(crate) mod rules;
+pub mod rules;
 pub mod saved;
-pub(crate) mod wallets;
+pub mod wallets;
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::panic::resume_unwind;
 use std::thread;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -20,7 +20,7 @@ use tally_primitives::params::Params;
 use tally_primitives::units::Amount;
 use tally_process::files::is_lock_file;
 use tally_rpc::node_file::NodeFile;
-use tally_stage::refusal::Refusal;
+use tally_testnet_core::refusal::Refusal;
 
 use crate::files::{self, Error, FIRST_OWNERS, Layout, json_in, load_json, save_json};
 use crate::routers::Router;
@@ -263,6 +263,23 @@ impl State {
             let known: Vec<&str> = self.nodes.iter().map(|node| node.name.as_str()).collect();
             Refusal::new("refusal.node-list", json!({ "name": format!("{name:?}"), "known": known.join(", ") })).into()
         })
+    }
+}
+
+/// The time of day. It is read once and measured from then on, so a change of the machine's clock does no harm.
+#[derive(Clone, Copy, Debug)]
+pub struct Clock(Instant, Duration);
+
+impl Default for Clock {
+    fn default() -> Clock {
+        Clock(Instant::now(), since_epoch())
+    }
+}
+
+impl Clock {
+    /// In milliseconds since the Unix epoch.
+    pub fn now_ms(&self) -> u64 {
+        u64::try_from((self.1 + self.0.elapsed()).as_millis()).unwrap_or(u64::MAX)
     }
 }
 

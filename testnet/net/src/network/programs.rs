@@ -55,7 +55,7 @@ impl Program {
     }
 
     /// For `map_err`: the program could not be started.
-    pub(crate) fn start_error(&self) -> impl FnOnce(io::Error) -> Error + use<> {
+    pub fn start_error(&self) -> impl FnOnce(io::Error) -> Error + use<> {
         let path = self.path.clone();
         move |source| Error::Start { path, source }
     }
@@ -67,7 +67,7 @@ pub struct Programs {
     pub wallet: Program,
     pub testnet: Program,
     /// Only some commands need it, see [`Programs::miner`].
-    pub(crate) miner: Program,
+    pub miner: Program,
 }
 
 impl Programs {

@@ -21,7 +21,7 @@ use tally_process::files::{NewFile, beside};
 use tally_process::shell;
 use tally_process::system::OpenOptionsExt;
 use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
-use tally_stage::topology::node_name;
+use tally_testnet_core::topology::node_name;
 use tar::{Archive, Builder, Entry, Header, HeaderMode};
 
 use super::people::{self, parse_name};

@@ -13,11 +13,10 @@ use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 use tally_process::files::{beside, sync_name};
 use tally_process::system::replace_file;
-use tally_stage::topology::home;
+use tally_testnet_core::topology::home;
 
-use super::Program;
 use super::people::Added;
-use super::{NodeState, State};
+use super::{NodeState, Program, State};
 use crate::files::{self, Error, Layout, MINER};
 
 /// A person's wallet, as the wallet program shows it.

@@ -12,8 +12,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
-use tally_stage::refusal::Refusal;
-use tally_stage::topology::{self, Link};
+use tally_testnet_core::refusal::Refusal;
+use tally_testnet_core::topology::{self, Link};
 
 use super::{Homes, homes, lock};
 use crate::files::Error;

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 use serde::Serialize;
 use serde_json::Value;
 use tally_rpc::client::ClientError;
-use tally_stage::topology::{self, Link};
+use tally_testnet_core::topology::{self, Link};
 
 use super::links::{client, patient_client};
 use super::{Plan, Ports, lock};

@@ -13,7 +13,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::error::{CLIENT_NODE_ALREADY_ADDED, CLIENT_NODE_NOT_ADDED, CLIENT_NODE_NOT_CONNECTED};
-use tally_stage::topology::{Link, degrees, links};
+use tally_testnet_core::topology::{Link, degrees, links};
 
 use super::{Cable, Wiring};
 use crate::files::Layout;

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use tally_launch::NodeProcess;
 use tally_process::system::{End, ending_signal};
 use tally_rpc::node_file::NodeFile;
-use tally_stage::topology::Link;
+use tally_testnet_core::topology::Link;
 
 use crate::files::{self, Error, Layout};
 use crate::network::saved::date;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tally_launch::NodeProcess;
 use tally_primitives::address::Address;
 use tally_process::system::CommandExt;
-use tally_stage::topology::{self, links};
+use tally_testnet_core::topology::{self, links};
 
 use crate::files::{Error, Layout};
 use crate::network::{Addresses, MAX_NODES, Program, Settings};

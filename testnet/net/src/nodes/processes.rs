@@ -6,7 +6,7 @@ use std::process::Child;
 use std::time::{Duration, Instant};
 
 use tally_process::system::{CommandLine, command_lines};
-use tally_stage::topology;
+use tally_testnet_core::topology;
 
 use crate::files::Layout;
 

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use tally_process::system::{End, signal};
-use tally_stage::topology::{self, Link};
+use tally_testnet_core::topology::{self, Link};
 
 use super::plan::Plan;
 use super::processes::our_processes;
@@ -29,7 +29,7 @@ while :; do read -r _ <&3; done
 const HEAD: &str = "echo \"$listen\" >> \"$dir/starts\"\necho \"$arguments\" > \"$dir/arguments\"\necho 'it starts'\n";
 
 /// Runs the script in place of a node.
-const SCRIPTED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/scripted");
+const SCRIPTED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripted");
 
 struct Fixture {
     _dir: tempfile::TempDir,

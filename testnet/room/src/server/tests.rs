@@ -7,25 +7,27 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use tally_net::files::Layout;
+use tally_net::network::{Pace, Program, Programs, Settings};
+use tally_net::nodes::Supervisor;
+use tally_net::web::new_token;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_rpc::client::Auth;
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
-use tally_stage::languages::Said;
 use tally_stage::model::NetworkView;
 use tally_stage::page::content;
 use tally_stage::room::Setup;
+use tally_testnet_core::languages::Said;
 use tungstenite::client::IntoClientRequest;
 
 use super::{CONNECTIONS, Server, embedded, frame, router_assets, scripts};
-use crate::control::access::{ControlFile, new_token, same_token};
-use crate::control::controls::AttackProcess;
-use crate::control::controls::Controls;
-use crate::control::{Hub, visitors};
-use crate::files::Layout;
-use crate::network::{Pace, Program, Programs, Settings};
-use crate::nodes::Supervisor;
+use crate::access::{ControlFile, same_token};
+use crate::attack::AttackProcess;
+use crate::controls::Controls;
+use crate::hub::Hub;
+use crate::visitors;
 
 #[test]
 fn the_server_has_all_scripts_once() {
@@ -58,7 +60,7 @@ fn a_frame_has_the_page_in_one_file() {
 const TOKEN: &str = "0123456789abcdef";
 
 /// Takes the place of the wallet and of `testnet attack`. It runs the file `script` of the network's directory.
-const SCRIPTED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/scripted");
+const SCRIPTED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../net/tests/scripted");
 
 /// A room without nodes.
 impl Server {
@@ -97,7 +99,7 @@ fn fixture_at(script: &str, is_closed: bool, public: Option<&str>) -> Fixture {
         can_upgrade: false,
     };
     let setup = Setup { network, names: vec![], links: vec![], wallets: vec![] };
-    let prefix = crate::network::rules::fresh(1, 1).expect("a network").address_prefix;
+    let prefix = tally_net::network::rules::fresh(1, 1).expect("a network").address_prefix;
     let address = |byte: u8| Address::new(prefix.clone(), LockHash::from_bytes([byte; 32]));
     let controls = Arc::new(Controls {
         layout: layout.clone(),

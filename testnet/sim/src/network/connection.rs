@@ -145,7 +145,7 @@ pub(crate) fn pieces(magic: u32, message: &Message, random: &mut Random) -> Vec<
 
 /// Bits that flip on the lines between hosts. This happens to pieces of frames, so only in framed worlds.
 #[derive(Debug)]
-pub(crate) struct Damage {
+pub struct Damage {
     /// One of this many pieces gets a wrong bit. With `None` no piece does.
     pub one_in: Option<u64>,
     pub flipped: u64,

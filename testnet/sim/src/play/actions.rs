@@ -1,4 +1,4 @@
-//! Which controls a world has, and how each is carried out. [`tally_stage::controls`] says how to add one.
+//! Which controls a world has, and how each is carried out. [`tally_testnet_core::controls`] says how to add one.
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::{Amount, Height};
-use tally_stage::controls::{self, read_amount};
-use tally_stage::languages::Said;
-use tally_stage::topology::node_name;
-use tally_stage::words::short_amount;
+use tally_testnet_core::controls::{self, read_amount};
+use tally_testnet_core::languages::Said;
+use tally_testnet_core::topology::node_name;
+use tally_testnet_core::words::short_amount;
 
 use crate::network::Link;
 use crate::play::mining::memo_of;

@@ -25,7 +25,7 @@ use tally_primitives::params::{Allocation, Params};
 use tally_primitives::pow::Target;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height, Timestamp};
-use tally_stage::topology::node_name;
+use tally_testnet_core::topology::node_name;
 
 use crate::events::draw_by_share;
 use crate::play::settings::USUAL_SHARE;

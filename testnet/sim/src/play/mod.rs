@@ -19,8 +19,8 @@ use tally_node_core::node::Node;
 use tally_node_core::testing;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Timestamp;
-use tally_stage::attack::Standing;
-use tally_stage::topology::node_name;
+use tally_testnet_core::attack::Standing;
+use tally_testnet_core::topology::node_name;
 
 use crate::events::{LogHash, VirtualTime};
 use crate::network::regions::Region;
@@ -36,7 +36,7 @@ pub use crate::play::attackers::selfish::Pool;
 pub use crate::play::people::Person;
 pub use crate::play::settings::{Delay, Settings};
 pub use crate::play::story::Story;
-pub use tally_stage::refusal::Refusal;
+pub use tally_testnet_core::refusal::Refusal;
 
 /// Mean delay before a node announces a payment: as in a network whose blocks come often.
 const TRICKLE_MS: u64 = 50;

@@ -11,7 +11,7 @@ use tally_primitives::hash::LockHash;
 use tally_primitives::keys::SecretKey;
 use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate};
-use tally_stage::topology::{home, node_name};
+use tally_testnet_core::topology::{home, node_name};
 
 use crate::play::actions::node_down;
 use crate::play::settings::NAMES;

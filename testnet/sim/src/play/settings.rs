@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tally_node_core::input::Random;
-use tally_stage::languages::Said;
-use tally_stage::refusal::Refusal;
-use tally_stage::topology;
+use tally_testnet_core::languages::Said;
+use tally_testnet_core::refusal::Refusal;
+use tally_testnet_core::topology;
 
 use crate::network::Link;
 

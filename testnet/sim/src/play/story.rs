@@ -12,8 +12,8 @@ use std::str::FromStr;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tally_primitives::units::Amount;
-use tally_stage::controls::read_amount;
-use tally_stage::words::short_amount;
+use tally_testnet_core::controls::read_amount;
+use tally_testnet_core::words::short_amount;
 
 use crate::events::LogHash;
 use crate::play::actions::{FORMS, Field, Form, fill_form, find_form, percent};

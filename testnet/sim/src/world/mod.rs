@@ -151,7 +151,7 @@ pub struct World {
     pub(crate) connections: Vec<Option<Box<Connection>>>,
     pub(crate) packets: Slab<Packet>,
     pub(crate) queue: EventQueue<Next>,
-    pub(crate) random: Random,
+    pub random: Random,
     pub(crate) log: EventLog,
     pub(crate) transit: Transit,
     pub(crate) partition: Option<Partition>,
@@ -160,7 +160,7 @@ pub struct World {
     /// Of somebody who plays with the world.
     pub(crate) ears: Option<Box<Ears>>,
     pub(crate) framed: bool,
-    pub(crate) damage: Damage,
+    pub damage: Damage,
     pub(crate) counts_bytes: bool,
     pub(crate) violations: Vec<String>,
     pub(crate) supply: Supply,
@@ -172,7 +172,7 @@ pub struct World {
     pub(crate) payments_mean_ms: Option<u64>,
     pub(crate) mining: bool,
     /// The delay after which a new block is submitted to all hosts, for labs without a network between them.
-    pub(crate) submits_after_ms: Option<u64>,
+    pub submits_after_ms: Option<u64>,
     pub(crate) mischief_allowed: bool,
     /// Whether any host has a hostile owner.
     pub(crate) corrupted: bool,

@@ -2,8 +2,7 @@
 
 use maud::{Markup, html};
 use serde_json::Value;
-
-use crate::languages::Language;
+use tally_testnet_core::languages::Language;
 
 /// The views that explain one thing, with their titles.
 const INSIDE: [(&str, &str); 5] = [

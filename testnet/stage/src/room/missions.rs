@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, VecDeque};
 use serde_json::{Value, json};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Amount;
+use tally_testnet_core::languages::Said;
+use tally_testnet_core::refusal::Refusal;
+use tally_testnet_core::words::short_amount;
 
 use super::Room;
 use super::tree::{Tree, TreeBlock};
-use crate::languages::Said;
 use crate::model::{Event, MissionView, PaymentView};
-use crate::refusal::Refusal;
-use crate::words::short_amount;
 
 pub struct Mission {
     pub name: &'static str,

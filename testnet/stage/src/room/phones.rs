@@ -3,10 +3,10 @@
 use tally_primitives::address::Address;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
+use tally_testnet_core::topology::Link;
 
 use super::{Connection, Connections, Room};
 use crate::model::{ClassView, Event, NodeView};
-use crate::topology::Link;
 
 /// How a phone's node is.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -12,11 +12,11 @@ use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::units::{Amount, Height};
+use tally_testnet_core::topology::{links, node_name};
 
 use super::tree::Described;
 use super::{EVENTS_WAITING, Report, Room, Setup};
 use crate::model::{BlockView, Event, NetworkView, Snapshot, WalletView};
-use crate::topology::{links, node_name};
 
 pub(super) const START_MS: u64 = 1_800_000_000_000;
 

@@ -8,9 +8,9 @@ use serde_json::Value;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
+use tally_testnet_core::attack::{Eclipse, PrivateBlock, SelfishPool};
 
 use super::Room;
-use crate::attack::{Eclipse, PrivateBlock, SelfishPool};
 use crate::model::{BlockView, Event};
 
 /// Enough for 100 intervals.

@@ -1,4 +1,4 @@
-//! Random histories go to the node's core and to `testnet/student/node.py`. Both must give the same verdict, follow the same
+//! Random histories go to the node's core and to `testnet/examiner/student/node.py`. Both must give the same verdict, follow the same
 //! chain, and have the same coins. A difference is a fault in one of them, or in the text of the rules.
 //!
 //! ```console
@@ -62,7 +62,7 @@ struct Judge {
 
 impl Judge {
     fn start(network: &Path) -> Judge {
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../testnet/student/judge.py");
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../testnet/examiner/student/judge.py");
         let mut command = Command::new("python3");
         command.arg("-B").arg(script).arg(network).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn().expect("Python 3.11 is installed");

@@ -1,4 +1,4 @@
-//! The examiner and the smallest node, `testnet/student/node.py`. These tests need Python 3.11.
+//! The examiner and the smallest node, `testnet/examiner/student/node.py`. These tests need Python 3.11.
 
 mod histories;
 mod points;

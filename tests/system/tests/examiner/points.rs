@@ -12,7 +12,7 @@ use tally_examiner::report::{Answer, Result as Outcome};
 use tally_examiner::stages::{Question, RuleId, STAGES};
 use tally_examiner::student::Given;
 
-const NODE: &str = include_str!("../../../../testnet/student/node.py");
+const NODE: &str = include_str!("../../../../testnet/examiner/student/node.py");
 
 /// Examines a copy of the smallest node, which may have been changed.
 fn examined(node: &str, patience: u64, is_wanted: impl Fn(usize, &Question) -> bool) -> Vec<Answer> {

@@ -1,6 +1,6 @@
 //! The lab about bits that flip on the wire.
 
-use tally_sim::labs::bitflip::Bitflip;
+use tally_labs::simulated::bitflip::Bitflip;
 
 use super::run_lab;
 

@@ -1,11 +1,11 @@
 //! The labs about blocks: their formulas against published figures, and what is measured against the formulas.
 
+use tally_labs::lab::{Effort, LabReport, Measurement, Row};
+use tally_labs::simulated::intervals::{Intervals, erlang};
+use tally_labs::simulated::pow::{Pow, chance, longer, target_of};
+use tally_labs::simulated::retarget::Retarget;
 use tally_primitives::params::Params;
 use tally_primitives::pow::{CompactTarget, Target};
-use tally_sim::labs::intervals::{Intervals, erlang};
-use tally_sim::labs::pow::{Pow, chance, longer, target_of};
-use tally_sim::labs::retarget::Retarget;
-use tally_sim::labs::{Effort, LabReport, Measurement, Row};
 
 use super::run_lab;
 

@@ -1,11 +1,11 @@
 //! The labs about the way to a peer: one line, two routers, and the look-up of an identity.
 
+use tally_labs::lab::Row;
+use tally_labs::simulated::line::Line;
+use tally_labs::simulated::lookup::{LookupLab, expected_hops};
+use tally_labs::simulated::routers::{Kind, Routers, call};
 use tally_meet::output::NoWay;
 use tally_sim::Random;
-use tally_sim::labs::Row;
-use tally_sim::labs::line::Line;
-use tally_sim::labs::lookup::{LookupLab, expected_hops};
-use tally_sim::labs::routers::{Kind, Routers, call};
 
 use super::run_lab;
 

@@ -1,9 +1,9 @@
 //! The lab about what can be read in a split: its formula against cases counted by hand, and splits against the
 //! formula.
 
-use tally_sim::labs::LabReport;
-use tally_sim::labs::cap::{Cap, undone};
-use tally_sim::labs::statistics::Share;
+use tally_labs::lab::LabReport;
+use tally_labs::simulated::cap::{Cap, undone};
+use tally_labs::statistics::Share;
 
 use super::run_lab;
 

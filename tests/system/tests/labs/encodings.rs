@@ -1,6 +1,6 @@
 //! One payment in four encodings.
 
-use tally_sim::labs::encodings::{Encoding, NewField, compressed_size, random_parts, usual_payment};
+use tally_labs::simulated::encodings::{Encoding, NewField, compressed_size, random_parts, usual_payment};
 
 #[test]
 fn every_encoding_reads_what_it_wrote() {

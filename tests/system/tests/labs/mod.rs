@@ -12,7 +12,7 @@ mod payments;
 mod races;
 mod votes;
 
-use tally_sim::labs::{Effort, Lab, LabReport, Measurement};
+use tally_labs::lab::{Effort, Lab, LabReport, Measurement};
 
 /// Runs a lab with this seed, that many worlds for each point, and these points.
 fn run_lab<L: Lab>(lab: &L, seed: u64, worlds: usize, points: &[L::Point]) -> LabReport {

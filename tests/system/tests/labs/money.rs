@@ -1,10 +1,10 @@
 //! The labs about coins and accounts: their formulas against figures that can be counted by hand, and the payments
 //! against the formulas.
 
+use tally_labs::simulated::accounts::{self, AccountsLab};
+use tally_labs::simulated::ledgers::{Accounts, Coins, Dependencies, Payment, Refusal, keys, payments};
+use tally_labs::simulated::utxo::{self, Utxo};
 use tally_node_core::input::Random;
-use tally_sim::labs::accounts::{self, AccountsLab};
-use tally_sim::labs::ledgers::{Accounts, Coins, Dependencies, Payment, Refusal, keys, payments};
-use tally_sim::labs::utxo::{self, Utxo};
 
 use super::run_lab;
 

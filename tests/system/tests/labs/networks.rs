@@ -1,13 +1,13 @@
 //! The labs, small: each must find its theory, whatever the seed.
 
-use tally_sim::labs::LabReport;
-use tally_sim::labs::churn::{Churn, SESSIONS_S};
-use tally_sim::labs::eclipse::{Eclipse, PERCENTS, all_hostile};
-use tally_sim::labs::gossip::{Gossip, flood};
-use tally_sim::labs::latency::{DELAYS_PER_MILLE, Latency, estimate, stale_share};
-use tally_sim::labs::live::{LiveLab, Question};
-use tally_sim::labs::partition::{LENGTHS, Partition};
-use tally_sim::labs::statistics::{Estimate, Share, Uncertain, student};
+use tally_labs::lab::LabReport;
+use tally_labs::simulated::churn::{Churn, SESSIONS_S};
+use tally_labs::simulated::eclipse::{Eclipse, PERCENTS, all_hostile};
+use tally_labs::simulated::gossip::{Gossip, flood};
+use tally_labs::simulated::latency::{DELAYS_PER_MILLE, Latency, estimate, stale_share};
+use tally_labs::simulated::live::{LiveLab, Question};
+use tally_labs::simulated::partition::{LENGTHS, Partition};
+use tally_labs::statistics::{Estimate, Share, Uncertain, student};
 
 use super::run_lab;
 
@@ -147,7 +147,7 @@ fn a_watched_lab_approaches_its_theory() {
 
 #[test]
 fn one_rare_hit_refutes_no_theory() {
-    use tally_sim::labs::{Share, Uncertain};
+    use tally_labs::lab::{Share, Uncertain};
     // It comes in 7 of 100 such series, and three hits in one of 20,000.
     assert!(Share { hits: 1, trials: 20 }.allows(0.0036));
     assert!(!Share { hits: 3, trials: 20 }.allows(0.0036));

@@ -1,10 +1,10 @@
 //! The labs about payments: proofs for light clients, and places in a block.
 
+use tally_labs::lab::Row;
+use tally_labs::simulated::fees::{Fees, best_fees, clearing_price, least_fee};
+use tally_labs::simulated::spv::{Spv, accepts, rows_above, smallest};
 use tally_primitives::hash::{Wtxid, sha256d};
 use tally_primitives::merkle::{MerkleProof, root};
-use tally_sim::labs::Row;
-use tally_sim::labs::fees::{Fees, best_fees, clearing_price, least_fee};
-use tally_sim::labs::spv::{Spv, accepts, rows_above, smallest};
 
 use super::run_lab;
 

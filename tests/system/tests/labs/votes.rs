@@ -1,8 +1,8 @@
 //! Streamlet's three rules, and the lab that splits its validators.
 
-use tally_sim::labs::Row;
-use tally_sim::labs::streamlet::{BlockId, Blocks, GENESIS, Validator};
-use tally_sim::labs::votes::{Votes, epochs_to_finality};
+use tally_labs::lab::Row;
+use tally_labs::simulated::streamlet::{BlockId, Blocks, GENESIS, Validator};
+use tally_labs::simulated::votes::{Votes, epochs_to_finality};
 
 use super::run_lab;
 

@@ -7,10 +7,10 @@ use std::process::{Command, Stdio};
 use serde_json::{Value, json};
 use tally_launch::relay::RelayProcess;
 use tally_launch::without_settings;
+use tally_net::routers::{Home, Internet, Router};
 use tally_rpc::client::{Auth, Client};
 use tally_rpc::node_file::NodeFile;
 use tally_system::network::{Background, Net, outcome, programs, start_relay, testnet, until};
-use tally_testnet::routers::{Home, Internet, Router};
 
 use super::{or_skip, together};
 

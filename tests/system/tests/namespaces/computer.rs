@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use tally_launch::{NodeProcess, without_settings};
+use tally_net::routers::{Door, Namespace};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
@@ -17,7 +18,6 @@ use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Tr
 use tally_primitives::units::Amount;
 use tally_rpc::client::{Client, Timeouts};
 use tally_system::network::{programs, until};
-use tally_testnet::routers::{Door, Namespace};
 use tempfile::TempDir;
 
 /// Coins of the genesis block.

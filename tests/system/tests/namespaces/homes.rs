@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use clap::ValueEnum;
 use serde_json::Value;
 use tally_launch::without_settings;
+use tally_net::routers::{Home, Internet, MEMORY_SECONDS, Router};
 use tally_system::network::{outcome, programs, until};
-use tally_testnet::routers::{Home, Internet, MEMORY_SECONDS, Router};
 
 use super::computer::{Node, measured, payment};
 use super::{alone, or_skip, together};

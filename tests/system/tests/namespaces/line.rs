@@ -7,8 +7,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
+use tally_net::routers::Namespace;
 use tally_system::network::until;
-use tally_testnet::routers::Namespace;
 
 use super::computer::{COINS, Node, measured, owner, payment};
 use super::{alone, or_skip};

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::time::Duration;
 
 use clap::ValueEnum;
-use tally_testnet::routers::{Door, Home, Internet, Router};
+use tally_net::routers::{Door, Home, Internet, Router};
 
 use super::{or_skip, together};
 

@@ -6,13 +6,13 @@ use std::process::Command;
 
 use serde_json::Value;
 use tally_launch::NodeProcess;
+use tally_net::routers::Namespace;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
 use tally_sim::network::{Latency, Network};
 use tally_sim::world::{World, WorldConfig};
 use tally_system::network::{programs, until};
-use tally_testnet::routers::Namespace;
 use tempfile::TempDir;
 
 use super::line::{Line, Quality};
@@ -84,7 +84,7 @@ impl Net {
     fn inside(&self, host: usize) -> Command {
         let mut command = Command::new("nsenter");
         command.arg(format!("--net={}", self.hosts[host].path())).arg(programs().join("node"));
-        tally_testnet::network::programs::without_settings(&mut command);
+        tally_net::network::programs::without_settings(&mut command);
         command
     }
 

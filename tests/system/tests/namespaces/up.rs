@@ -1,8 +1,8 @@
 //! `testnet up --routers`.
 
 use serde_json::{Value, json};
+use tally_net::routers::{Internet, Router};
 use tally_system::network::{Net, outcome, testnet, until};
-use tally_testnet::routers::{Internet, Router};
 
 use super::{or_skip, together};
 

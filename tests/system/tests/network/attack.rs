@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
+use tally_net::nodes::processes::{End, our_processes, signal};
 use tally_rpc::client::Client;
 use tally_system::network::{Net, nodes, outcome, testnet, until};
-use tally_testnet::nodes::processes::{End, our_processes, signal};
 
 /// An attack that makes its network in `dir`.
 fn attack(dir: &Path, arguments: &[&str]) -> Command {

@@ -6,13 +6,13 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use tally_benches::phones::Tab;
-use tally_class::frames::{self, MAX_PIECE_BYTES, Relayed};
+use tally_class_core::frames::{self, MAX_PIECE_BYTES, Relayed};
 use tally_launch::relay::RelayProcess;
+use tally_net::network::Settings;
 use tally_phone::view::{Catch, Fraud};
 use tally_primitives::params::{Allocation, Params};
 use tally_primitives::units::Amount;
 use tally_system::network::{Net, PATIENCE, outcome, programs, start_relay, testnet, until};
-use tally_testnet::network::Settings;
 use tally_tls::certificate::CertificateFiles;
 use tungstenite::{Message, WebSocket};
 
@@ -155,7 +155,7 @@ fn opens_in_wallet(class: &Class, tab: &Tab) {
     let node = &class.net.report["nodes"][0];
     let wallet = |arguments: &[&str]| {
         let mut command = Command::new(programs().join("wallet"));
-        tally_testnet::network::programs::without_settings(&mut command);
+        tally_net::network::programs::without_settings(&mut command);
         command.arg("--wallet").arg(class.net.layout.wallet("of-phone")).args(arguments);
         command.args([
             "--rpc",

@@ -4,11 +4,11 @@ use std::fs;
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
+use tally_net::files::Layout;
+use tally_net::nodes::processes::{End, our_processes, signal};
 use tally_primitives::hash::BlockHash;
+use tally_room::access::ControlFile;
 use tally_system::network::{Net, nodes, outcome, programs, testnet, until};
-use tally_testnet::control::access::ControlFile;
-use tally_testnet::files::Layout;
-use tally_testnet::nodes::processes::{End, our_processes, signal};
 
 /// A network without miners: all blocks are made on demand.
 const ON_DEMAND: [&str; 6] = ["--nodes", "4", "--hashrate", "0", "--spacing", "1"];

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
+use tally_net::nodes::processes::{End, signal};
 use tally_system::network::{Net, client, nodes, outcome, testnet, until};
-use tally_testnet::nodes::processes::{End, signal};
 
 fn pid(node: &Value) -> Option<u32> {
     node["pid"].as_u64().and_then(|pid| u32::try_from(pid).ok())

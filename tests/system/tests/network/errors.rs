@@ -6,9 +6,9 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
+use tally_net::files::Layout;
+use tally_net::nodes::processes::our_processes;
 use tally_system::network::{Net, nodes, outcome, programs, testnet};
-use tally_testnet::files::Layout;
-use tally_testnet::nodes::processes::our_processes;
 
 /// Runs a command that must fail without starting a process. Returns its exit code and its error.
 #[track_caller]
@@ -101,7 +101,7 @@ fn a_missing_program() {
 #[test]
 fn a_node_that_does_not_start() {
     let wallet = programs().join("wallet");
-    let scripted = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../testnet/cli/tests/programs/scripted");
+    let scripted = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../testnet/net/tests/scripted");
     let bin = bin(&[("node", &scripted), ("wallet", &wallet)]);
     let dir = tempfile::tempdir().expect("a directory");
     drop(Net::up(dir.path(), &["--nodes", "2", "--hashrate", "0"]));

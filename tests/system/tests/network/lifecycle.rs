@@ -4,9 +4,9 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use tally_net::network::programs::without_settings;
+use tally_net::nodes::processes::our_processes;
 use tally_system::network::{Background, Net, nodes, outcome, programs, testnet, until};
-use tally_testnet::network::programs::without_settings;
-use tally_testnet::nodes::processes::our_processes;
 
 fn down(dir: &Path, arguments: &[&str]) -> Command {
     let mut command = testnet(["down", "--json", "--dir"]);
@@ -15,7 +15,7 @@ fn down(dir: &Path, arguments: &[&str]) -> Command {
 }
 
 #[track_caller]
-fn assert_nothing_is_left(net: &tally_testnet::files::Layout) {
+fn assert_nothing_is_left(net: &tally_net::files::Layout) {
     assert_eq!(our_processes(net), []);
     assert!(!net.state().exists());
     for name in ["node-1", "node-2"] {

@@ -5,8 +5,8 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use serde_json::Value;
+use tally_net::nodes::processes::{End, signal};
 use tally_system::network::{Net, nodes, until};
-use tally_testnet::nodes::processes::{End, signal};
 
 /// Connects as a miner without an address. Returns the first half of the coinbase in its first job.
 fn first_job(url: &str) -> String {

@@ -1,13 +1,12 @@
 //! A network that is split and joined again.
 
 use serde_json::{Value, json};
+use tally_net::nodes::links;
 use tally_primitives::hash::BlockHash;
 use tally_rpc::client::Client;
 use tally_rpc::error::CLIENT_NODE_NOT_ADDED;
 use tally_system::network::{Net, nodes, until};
-
-use tally_stage::topology;
-use tally_testnet::nodes::links;
+use tally_testnet_core::topology;
 
 const NODES: usize = 4;
 

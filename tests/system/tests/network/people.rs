@@ -1,9 +1,9 @@
 //! `testnet person`, many blocks on demand, and `testnet reset`.
 
 use serde_json::{Value, json};
+use tally_net::files::Layout;
 use tally_primitives::units::Height;
 use tally_system::network::{Net, outcome, testnet, until};
-use tally_testnet::files::Layout;
 
 const TALLY: u64 = 100_000_000;
 

@@ -7,9 +7,9 @@ use std::process::Command;
 
 use flate2::read::GzDecoder;
 use serde_json::Value;
+use tally_net::network::Settings;
+use tally_net::network::programs::without_settings;
 use tally_system::network::{Net, nodes, outcome, programs, testnet, until};
-use tally_testnet::network::Settings;
-use tally_testnet::network::programs::without_settings;
 use tar::{Archive, Builder, Header};
 
 /// Slows a link, mines 5 blocks, lets alice pay bob, and separates the last node. No miner works, so everything stays as it is.

@@ -5,8 +5,8 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
+use tally_net::nodes::processes::{End, signal};
 use tally_system::network::{Background, Net, nodes, testnet, until};
-use tally_testnet::nodes::processes::{End, signal};
 
 /// Watches the first node of a network, only with its address and password.
 pub fn shows_a_remote_node(net: &Net) {

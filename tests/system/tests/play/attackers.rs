@@ -1,9 +1,9 @@
 //! Attackers succeed as often as theory says, with real blocks on real nodes.
 
-use tally_sim::labs::selfish::revenue;
+use tally_labs::simulated::selfish::revenue;
 use tally_sim::play::{Action, Delay, Play, Settings};
 use tally_sim::world::news::What;
-use tally_stage::attack::{Phase, Standing};
+use tally_testnet_core::attack::{Phase, Standing};
 
 use super::{act, agree, heights, play, small, wait};
 

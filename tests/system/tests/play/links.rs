@@ -4,7 +4,7 @@ use tally_node_core::input::Random;
 use tally_primitives::units::Amount;
 use tally_sim::play::story::MAX_LINK_LENGTH;
 use tally_sim::play::{Action, Delay, Play, Settings, Story};
-use tally_stage::words::short_amount;
+use tally_testnet_core::words::short_amount;
 
 /// Draws an action that a world of ten nodes and four people could have.
 fn random_action(random: &mut Random) -> Action {

@@ -3,7 +3,7 @@
 use tally_primitives::units::Amount;
 use tally_sim::play::{Action, Done, Play, Settings};
 use tally_sim::world::news::What;
-use tally_stage::words::short_amount;
+use tally_testnet_core::words::short_amount;
 
 use super::{act, agree, play, settle, small, wait};
 

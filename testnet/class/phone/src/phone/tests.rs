@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use tally_class::words::ToPhone;
+use tally_class_core::words::ToPhone;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;

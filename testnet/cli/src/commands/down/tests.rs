@@ -1,5 +1,8 @@
 use std::fs;
 
+use tally_net::files::Layout;
+use tally_net::network::people::Added;
+use tally_net::network::wallets::configure;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
@@ -7,9 +10,6 @@ use tally_primitives::units::Amount;
 
 use super::{DownArgs, run};
 use crate::commands::DirArgs;
-use crate::files::Layout;
-use crate::network::people::Added;
-use crate::network::wallets::configure;
 
 fn down(layout: &Layout, delete: bool) {
     down_with(layout, delete, false);
@@ -41,7 +41,7 @@ fn a_wallet_that_somebody_brought_keeps_its_files() {
     const OWN: &str = "network = \"devnet\"\n";
     let parent = tempfile::tempdir().expect("a directory");
     let layout = Layout::create(Some(&parent.path().join("net"))).expect("a layout");
-    let params = crate::network::rules::fresh(1_000, 3).expect("random numbers");
+    let params = tally_net::network::rules::fresh(1_000, 3).expect("random numbers");
     fs::write(layout.network_file(), params.to_toml()).expect("written");
     let beside = |name: &str, ending: &str| layout.dir().join(format!("{name}.wallet{ending}"));
     for (name, is_made_here) in [("carol", false), ("dave", false), ("erin", true)] {
@@ -78,7 +78,7 @@ fn only_files_that_up_made_are_deleted() {
             fs::write(layout.dir().join(name), "{").expect("written");
         }
         // One damaged file does not prevent that the network is recognised.
-        let params = crate::network::rules::fresh(1_000, 3).expect("random numbers");
+        let params = tally_net::network::rules::fresh(1_000, 3).expect("random numbers");
         fs::write(layout.network_file(), params.to_toml()).expect("written");
         fs::write(layout.node_file("node-1"), "{").expect("written");
     };

@@ -1,13 +1,13 @@
 use serde_json::json;
+use tally_net::files::Layout;
+use tally_net::network::{Addresses, NodeState, State};
+use tally_net::nodes::Health;
+use tally_net::terminal::Colours;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
-use tally_stage::words::short;
+use tally_testnet_core::words::short;
 
 use super::{NodeReport, Report, table, table_within};
-use crate::files::Layout;
-use crate::network::{Addresses, NodeState, State};
-use crate::nodes::Health;
-use crate::terminal::Colours;
 
 #[test]
 fn the_json_has_the_documented_fields() {

@@ -10,28 +10,29 @@ use std::time::{Duration, Instant};
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args as ClapArgs, ValueEnum};
+use tally_class::ClassPlan;
+use tally_net::cleanup::{clean_up, delete, delete_all};
+use tally_net::files::{Error, Layout};
+use tally_net::network::{
+    self, Conditions, MAX_NODES, NetworkSize, Person, Programs, Settings, State, people, rules, saved, wallets,
+};
+use tally_net::nodes::homes::{Call, calls};
+use tally_net::nodes::{
+    Health, Homes, Notice, Plan, Ports, Supervisor, Watch, delay, links, lock, missing, save_date, set_date_of_all,
+};
+use tally_net::routers::{Internet, Router};
+use tally_net::terminal::{Interrupts, warnings};
+use tally_net::web::{CertificateArgs, THIS_MACHINE, parse_url};
 use tally_primitives::params::Params;
 use tally_process::listen::ListenAddress;
-use tally_stage::topology::{self, Link};
+use tally_room::access::{self, ControlFile};
+use tally_room::{ControlRoom, Opening, visitors};
+use tally_testnet_core::topology::{self, Link};
 use tally_tls::certificate::{CertificateFiles, addresses_of};
 use tally_web::site::SiteUrl;
 
-use super::down::{clean_up, delete, delete_all};
 use super::status::Report;
-use super::{DirArgs, parse_hash_rate, parse_url};
-use crate::control::access::{self, CertificateArgs, ControlFile};
-use crate::control::class::ClassPlan;
-use crate::control::{ControlRoom, Opening, THIS_MACHINE, visitors};
-use crate::files::{Error, Layout};
-use crate::network::{
-    self, Conditions, MAX_NODES, NetworkSize, Person, Programs, Settings, State, people, rules, saved, wallets,
-};
-use crate::nodes::homes::{Call, calls};
-use crate::nodes::{
-    Health, Homes, Notice, Plan, Ports, Supervisor, Watch, delay, links, lock, missing, save_date, set_date_of_all,
-};
-use crate::routers::{Internet, Router};
-use crate::terminal::{Interrupts, warnings};
+use super::{DirArgs, parse_hash_rate};
 use output::Output;
 
 #[derive(Clone, Debug, ClapArgs)]
@@ -318,7 +319,7 @@ impl Run {
             None => open(THIS_MACHINE),
             Some(Err(Error::Web { .. })) => {
                 // A page that is still open may have sent the token to that program. Without the file, there will be a new token.
-                crate::files::remove_if_there(&self.layout.room())?;
+                tally_net::files::remove_if_there(&self.layout.room())?;
                 open(THIS_MACHINE)
             }
             Some(opened) => opened,
@@ -454,8 +455,8 @@ impl Run {
         let interrupts = &self.interrupts;
         // Nodes need not save what is deleted next.
         self.supervisor().stop(|| is_temporary || interrupts.wait(Duration::ZERO));
-        crate::files::remove_if_there(&self.layout.state())?;
-        crate::files::remove_if_there(&self.layout.entrance())?;
+        tally_net::files::remove_if_there(&self.layout.state())?;
+        tally_net::files::remove_if_there(&self.layout.entrance())?;
         // A control that was interrupted while it mined did not save the date of its blocks.
         let ahead = self.supervisor().clock_ahead_seconds();
         if ahead > self.settings.clock_ahead_seconds {

@@ -8,19 +8,19 @@ use std::time::{Duration, Instant};
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use serde_json::json;
+use tally_net::files::{Error, Layout, usual_dir};
+use tally_net::network::people::balances;
+use tally_net::network::{NodeState, Person, Programs, Settings};
+use tally_net::nodes::Notice;
+use tally_net::terminal::{Colours, Screen, Size, clock, to_json};
 use tally_primitives::hash::BlockHash;
 use tally_process::lines::{self, Lossy, is_capable};
 use tally_process::shell;
 use tally_process::tally::{commands_in, typed};
-use tally_stage::languages::Said;
-use tally_stage::words::{short, short_amount};
+use tally_testnet_core::languages::Said;
+use tally_testnet_core::words::{short, short_amount};
 
 use crate::commands::status::{self, Report, common_tip};
-use crate::files::{Error, Layout, usual_dir};
-use crate::network::people::balances;
-use crate::network::{NodeState, Person, Programs, Settings};
-use crate::nodes::Notice;
-use crate::terminal::{Colours, Screen, Size, clock, to_json};
 
 /// Lines of notices that stay on the screen: the latest ones.
 const NOTICES_SHOWN: usize = 6;

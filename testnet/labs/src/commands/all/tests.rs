@@ -1,15 +1,17 @@
 //! The table of labs must match the command line.
 
-use clap::{CommandFactory, Parser};
+use clap::Args;
 
 use super::{AllArgs, LABS};
-use crate::commands::Args;
-use crate::labs::NO_LABS;
+use crate::commands::{LabArgs, NO_LABS};
+
+fn command() -> clap::Command {
+    LabArgs::augment_args(clap::Command::new("lab"))
+}
 
 #[test]
 fn all_runs_every_listed_lab() {
-    let command = Args::command();
-    let lab = command.find_subcommand("lab").expect("there is one");
+    let lab = command();
     let listed: Vec<&str> =
         lab.get_subcommands().map(clap::Command::get_name).filter(|name| !NO_LABS.contains(name)).collect();
     let run: Vec<&str> = LABS.iter().map(|entry| entry.name).collect();
@@ -21,7 +23,7 @@ fn every_command_is_valid() {
     for entry in LABS {
         for quick in [false, true] {
             let words = entry.arguments(&AllArgs { quick, seed: 7, json: true });
-            let parsed = Args::try_parse_from(["testnet".to_owned()].into_iter().chain(words));
+            let parsed = command().try_get_matches_from(words);
             assert!(parsed.is_ok(), "{}: {:?}", entry.name, parsed.err().map(|error| error.to_string()));
         }
     }

@@ -1,6 +1,5 @@
-use tally_sim::labs::{Axis, LabReport, Plot, Row};
-
 use super::{aligned, number, to_json, transposed};
+use crate::lab::{Axis, LabReport, Plot, Row};
 
 fn report(passes: &[bool]) -> LabReport {
     let row = |pass: &bool| Row {

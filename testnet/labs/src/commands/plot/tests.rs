@@ -1,6 +1,5 @@
-use tally_sim::labs::{Axis, Plot, Point, Series};
-
 use super::{Scale, draw};
+use crate::lab::{Axis, Plot, Point, Series};
 
 const LINEAR: Axis = Axis { label: "time", logarithmic: false };
 const LOGARITHMIC: Axis = Axis { label: "nodes", logarithmic: true };

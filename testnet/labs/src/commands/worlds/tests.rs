@@ -4,7 +4,7 @@ use tally_sim::play::settings::{DRAWN_NODES, links};
 #[test]
 fn played_networks_are_linked_as_real_ones() {
     for nodes in 1..=DRAWN_NODES {
-        let real = tally_stage::topology::links(nodes).into_iter().map(|link| (link.from, link.to));
+        let real = tally_testnet_core::topology::links(nodes).into_iter().map(|link| (link.from, link.to));
         assert_eq!(links(nodes, 1), real.collect::<Vec<_>>(), "{nodes} nodes");
     }
 }

@@ -4,7 +4,7 @@ use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
 use tally_primitives::units::Amount;
-use tally_stage::words::short_amount;
+use tally_testnet_core::words::short_amount;
 
 use super::{Added, added, all, parse_name};
 use crate::files::Layout;

@@ -20,7 +20,7 @@ impl Fixture {
     /// Runs this script in place of the wallet program.
     fn program(&self, script: &str) -> Program {
         std::fs::write(self.layout.dir().join("script"), script).expect("written");
-        PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/scripted")).into()
+        PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripted")).into()
     }
 }
 

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
-use tally_stage::topology::links;
+use tally_testnet_core::topology::links;
 
 use super::{Health, missing};
 

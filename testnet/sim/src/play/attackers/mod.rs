@@ -12,8 +12,8 @@ use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
-use tally_stage::attack::{Eclipse, PRICE_TALLY, PrivateBlock};
-use tally_stage::languages::Said;
+use tally_testnet_core::attack::{Eclipse, PRICE_TALLY, PrivateBlock};
+use tally_testnet_core::languages::Said;
 
 use crate::network::Link;
 use crate::play::actions::nobody_mines;
@@ -236,7 +236,7 @@ const SHARE_PERCENT: u32 = 30;
 /// The eclipse under way, or the last one: all peers of a node belong to the attacker, so the node sees the chain that the
 /// attacker shows.
 ///
-/// How an attacker becomes all peers of a node is the question of the lab [`eclipse`](crate::labs::eclipse). Here it has
+/// How an attacker becomes all peers of a node is the question of the lab `eclipse`. Here it has
 /// happened. The attacker pays the merchant who asks this node, and pays the same coin back to herself where everybody
 /// else can see it. Her miner finds the blocks that confirm the payment, for the victim alone.
 #[derive(Clone, Debug)]

@@ -2,11 +2,11 @@
 
 use serde_json::json;
 use tally_primitives::hash::BlockHash;
-use tally_stage::attack::{AttackersNode, Chains, Phase, Standing, Step};
-use tally_stage::languages::Said;
+use tally_testnet_core::attack::formula::{probability, terms};
+use tally_testnet_core::attack::{AttackersNode, Chains, Phase, Standing, Step};
+use tally_testnet_core::languages::Said;
 
 use crate::events::VirtualTime;
-use crate::labs::double_spend::{probability, terms};
 use crate::play::attackers::{Kind, MERCHANT};
 use crate::play::settings::within;
 use crate::play::{Done, Play, Refusal};

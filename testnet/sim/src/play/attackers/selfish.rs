@@ -11,10 +11,10 @@ use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::units::Height;
-use tally_stage::attack::SelfishPool;
+use tally_testnet_core::attack::SelfishPool;
+use tally_testnet_core::attack::formula::revenue;
 use tally_wire::Message;
 
-use crate::labs::selfish::revenue;
 use crate::play::actions::nobody_mines;
 use crate::play::attackers::{Kind, counted};
 use crate::play::{Done, Play, Refusal};

@@ -1,10 +1,10 @@
 use std::collections::BTreeSet;
 
 use serde_json::json;
+use tally_testnet_core::languages::Language;
 
 use super::super::tests::{START_MS, described, room, spread};
 use super::{MISSIONS, Room, find};
-use crate::languages::Language;
 use crate::model::Event;
 
 #[test]

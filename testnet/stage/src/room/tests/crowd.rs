@@ -2,12 +2,12 @@
 
 use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, Height};
+use tally_testnet_core::attack::{Eclipse, PrivateBlock, SelfishPool};
+use tally_testnet_core::topology::{Link, node_name};
 
 use super::{START_MS, described, hash, pulses, room, wallet};
-use crate::attack::{Eclipse, PrivateBlock, SelfishPool};
 use crate::model::{Event, NetworkView, PulseKind};
 use crate::room::{Room, Setup};
-use crate::topology::{Link, node_name};
 
 const NODES: usize = 500;
 

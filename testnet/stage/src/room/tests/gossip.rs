@@ -1,7 +1,8 @@
 //! How blocks move between nodes.
 
+use tally_testnet_core::topology::Link;
+
 use super::{START_MS, described, hash, pulses, room, spread};
-use crate::topology::Link;
 
 #[test]
 fn pulses_start_at_the_miner() {

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use tally_testnet_core::topology::Link;
+
 use super::{START_MS, hash, listen, report, room};
 use crate::model::{Event, LinkState};
-use crate::room::BROKEN_MS;
-use crate::room::{Report, Room};
-use crate::topology::Link;
+use crate::room::{BROKEN_MS, Report, Room};
 
 #[test]
 fn the_supervisor_corrects_which_links_are_cut() {

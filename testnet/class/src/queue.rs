@@ -9,11 +9,10 @@ use std::time::Duration;
 
 use axum::extract::ws::{Message, WebSocket};
 use futures_util::{SinkExt, StreamExt};
-use tally_class::frames::{self, OVERHEAD_BYTES, Relayed};
+use tally_class_core::frames::{self, OVERHEAD_BYTES, Relayed};
+use tally_net::nodes::lock;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::{sleep, timeout};
-
-use crate::nodes::lock;
 
 /// While more than this waits in a share, a sender that can pause does so.
 const BUSY_BYTES: usize = 256 << 10;
@@ -35,7 +34,7 @@ const SEND_LIMIT: Duration = Duration::from_secs(30);
 
 /// The sender's end, for one phone.
 #[derive(Clone, Debug)]
-pub struct Line {
+pub struct QueueWriter {
     shares: Arc<Mutex<Shares>>,
     /// Wakes the [`Queue`]. Each end also learns from it that the other is gone.
     bell: Sender<()>,
@@ -113,15 +112,15 @@ impl Shares {
     }
 }
 
-impl Line {
-    pub fn new() -> (Line, Queue) {
+impl QueueWriter {
+    pub fn new() -> (QueueWriter, Queue) {
         let ((ring, bell), shares) = (channel(1), Arc::<Mutex<Shares>>::default());
-        (Line { shares: Arc::clone(&shares), bell: ring, phone: None }, Queue { shares, bell })
+        (QueueWriter { shares: Arc::clone(&shares), bell: ring, phone: None }, Queue { shares, bell })
     }
 
     /// The same connection for one of many phones.
-    pub fn to(&self, phone: u32) -> Line {
-        Line { phone: Some(phone), ..self.clone() }
+    pub fn to(&self, phone: u32) -> QueueWriter {
+        QueueWriter { phone: Some(phone), ..self.clone() }
     }
 
     /// Queues a packet. False if the connection has ended, or the share is full: [`Relayed::Gone`] then replaces all that waits in it.
@@ -195,7 +194,12 @@ pub async fn is_written<E>(writing: impl Future<Output = Result<(), E>>) -> bool
 }
 
 /// Reads and writes until one side ends a phone's connection. Reading pauses while the line `onward` is busy, to which `hear` passes on what came.
-pub async fn attend(socket: WebSocket, mut queue: Queue, onward: Option<&Line>, mut hear: impl FnMut(Relayed) + Send) {
+pub async fn attend(
+    socket: WebSocket,
+    mut queue: Queue,
+    onward: Option<&QueueWriter>,
+    mut hear: impl FnMut(Relayed) + Send,
+) {
     let (mut to_phone, mut from_phone) = socket.split();
     let writing = async {
         loop {
@@ -216,7 +220,7 @@ pub async fn attend(socket: WebSocket, mut queue: Queue, onward: Option<&Line>, 
                 Message::Binary(frame) => hear(Relayed::Frame(frame.into())),
                 _ => {}
             }
-            while onward.is_some_and(Line::is_busy) {
+            while onward.is_some_and(QueueWriter::is_busy) {
                 sleep(PAUSE).await;
             }
         }

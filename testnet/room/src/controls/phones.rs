@@ -4,21 +4,21 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use tally_class::{Class, End};
+use tally_class::ClassBridge;
+use tally_class_core::{Class, End};
+use tally_net::files::{Error, PEOPLE};
+use tally_net::network::{Wallet, rules};
+use tally_net::nodes::{delay, save_date, set_date_of_all};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::MAX_ENCODED_SIZE;
 use tally_primitives::units::Amount;
-use tally_stage::controls::Action;
 use tally_stage::model::change_payment;
-use tally_stage::refusal::Refusal;
+use tally_testnet_core::controls::Action;
+use tally_testnet_core::refusal::Refusal;
 
-use super::controls::{Controls, MINE_LIMIT};
-use crate::control::class::ClassBridge;
-use crate::files::{Error, PEOPLE};
-use crate::network::{Wallet, rules};
-use crate::nodes::{delay, save_date, set_date_of_all};
+use super::{Controls, MINE_LIMIT};
 
 /// What a fraud is about, in TALLY.
 const PRICE: &str = "5";

@@ -1,5 +1,5 @@
 use futures_util::FutureExt;
-use tally_class::frames::MAX_PIECE_BYTES;
+use tally_class_core::frames::MAX_PIECE_BYTES;
 
 use super::*;
 
@@ -13,7 +13,7 @@ fn take_all(queue: &mut Queue) -> Vec<(u32, Relayed)> {
 
 #[test]
 fn a_full_share_ends_one_phone_alone() {
-    let (line, mut queue) = Line::new();
+    let (line, mut queue) = QueueWriter::new();
     assert!(line.to(2).send(Relayed::Text("hello".into())));
     assert_eq!((0..1_000).take_while(|_| line.to(1).send(frame())).count(), 128);
     assert!(line.to(3).send(Relayed::Came));
@@ -23,7 +23,7 @@ fn a_full_share_ends_one_phone_alone() {
 
 #[test]
 fn a_vote_passes_the_blocks_of_others() {
-    let (line, mut queue) = Line::new();
+    let (line, mut queue) = QueueWriter::new();
     // More than one share may hold.
     assert!((0..150).all(|phone| line.to(phone).send(frame()) && line.to(phone).send(frame())));
     assert!(line.to(150).send(Relayed::Text("vote".into())));
@@ -34,18 +34,18 @@ fn a_vote_passes_the_blocks_of_others() {
 
 #[test]
 fn empty_packets_fill_a_share_too() {
-    let (line, _queue) = Line::new();
+    let (line, _queue) = QueueWriter::new();
     let taken = (0..1_000_000).take_while(|_| line.send(Relayed::Frame(Vec::new()))).count();
     assert_eq!(taken, MOST_BYTES / OVERHEAD_BYTES + 1);
 }
 
 #[test]
 fn each_end_learns_that_the_other_is_gone() {
-    let (line, mut queue) = Line::new();
+    let (line, mut queue) = QueueWriter::new();
     assert!(line.send(frame()));
     drop(line);
     assert_eq!([(); 2].map(|()| queue.next().now_or_never()), [Some(Some((0, frame()))), Some(None)]);
-    let (line, queue) = Line::new();
+    let (line, queue) = QueueWriter::new();
     assert!((0..5).all(|_| line.send(frame())) && line.is_busy());
     drop(queue);
     assert!(!line.send(frame()) && !line.is_busy());

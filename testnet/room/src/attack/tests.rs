@@ -3,9 +3,9 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use serde_json::json;
+use tally_net::files::Layout;
 
 use super::{clear_killed, is_running};
-use crate::files::Layout;
 
 #[test]
 fn only_a_killed_attack_is_cleared_away() {

@@ -1,0 +1,21 @@
+//! What a network of real processes and a simulated one share: its shape, its controls, the decisions of the 51 % attack, and the sentences about them.
+//!
+//! **Forbids** to know where the network is, or who shows it: sockets, processes, files, clocks and pages.
+//!
+//! A module imports only from those above it in this table:
+//!
+//! | module | content |
+//! |---|---|
+//! | [`topology`] | which nodes are linked |
+//! | [`words`] | counts, amounts and hashes for people |
+//! | [`languages`] | all sentences, in each language |
+//! | [`refusal`] | why a request is refused |
+//! | [`controls`] | what somebody can do to a network, and how to add to that |
+//! | [`attack`] | when the attacker pays, publishes and gives up, and how often she wins |
+
+pub mod attack;
+pub mod controls;
+pub mod languages;
+pub mod refusal;
+pub mod topology;
+pub mod words;

@@ -1,0 +1,186 @@
+//! Opens the control room of `testnet up`, keeps it up to date, and closes it.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex};
+
+use serde_json::Value;
+use tally_class::{ClassBridge, ClassPlan};
+use tally_net::attack::waits_for_somebody;
+use tally_net::files::{self, Error, Layout};
+use tally_net::network::{Conditions, Person, Programs, Settings, State, people, rules};
+use tally_net::nodes::{Supervisor, lock};
+use tally_rpc::client::Auth;
+use tally_stage::model::{NetworkView, WalletView};
+use tally_stage::room::Setup;
+use tally_testnet_core::languages::Said;
+use tally_testnet_core::topology::{self, Link};
+use tally_tls::certificate::CertificateFiles;
+use tally_tls::server::ServerCertificate;
+use tally_web::site::SiteUrl;
+
+use crate::access::{self, ControlFile};
+use crate::attack::{AttackProcess, RecordWatch, is_finished};
+use crate::controls::Controls;
+use crate::hub::Hub;
+use crate::observe::{ask_wallets, observe};
+use crate::server::Server;
+
+/// An open control room. Dropping it closes it.
+pub struct ControlRoom {
+    controls: Arc<Controls>,
+    file: ControlFile,
+    attack: Option<String>,
+    /// While the attack is unfinished.
+    watch: Option<RecordWatch>,
+    server: Option<Server>,
+}
+
+/// How a control room is open to others.
+#[derive(Clone, Debug, Default)]
+pub struct Opening {
+    /// Whether visitors need a token.
+    pub is_closed: bool,
+    /// With a certificate, it speaks TLS.
+    pub certificate: Option<CertificateFiles>,
+    /// Where others open it, if the user has named that.
+    pub public: Option<SiteUrl>,
+    /// The class whose phones may join.
+    pub class: Option<ClassPlan>,
+}
+
+impl ControlRoom {
+    /// Starts to observe the nodes, and serves the page.
+    pub fn open(
+        address: SocketAddr,
+        opening: Opening,
+        layout: &Layout,
+        programs: &Programs,
+        settings: &Settings,
+        supervisor: &Arc<Mutex<Supervisor>>,
+    ) -> Result<ControlRoom, Error> {
+        let Opening { is_closed, certificate, public, class } = opening;
+        let (state, links) = {
+            let supervisor = lock(supervisor);
+            (supervisor.state(), supervisor.links())
+        };
+        let dir = layout.clone();
+        let hub = Hub::new(setup(layout, settings, &state, links)?, move |node| Auth::CookieFile(dir.cookie(node)));
+        let bridge = class.map(|plan| ClassBridge::open(plan, hub.clock, layout)).transpose()?;
+        let controls = Arc::new(Controls {
+            layout: layout.clone(),
+            programs: programs.clone(),
+            settings: settings.clone(),
+            supervisor: Arc::clone(supervisor),
+            hub: Arc::clone(&hub),
+            bridge: bridge.clone(),
+            attack: AttackProcess::default(),
+            miner_speed: Mutex::default(),
+        });
+        let token = access::lasting_token(layout)?;
+        let certificate = certificate.map(|files| access::open_certificate(files, layout)).transpose()?;
+        let fingerprint = certificate.as_ref().map(ServerCertificate::fingerprint);
+        let server = Server::start(address, &controls, &token, is_closed, certificate, public.clone())?;
+        let public = public.map(|url| url.to_string());
+        let file = ControlFile { web: server.url().to_owned(), token, certificate: fingerprint, public };
+        if let Some(bridge) = bridge {
+            bridge.set_address(&file.for_others());
+            bridge.set_network(&state.nodes, &bridge.plan.people);
+        }
+        file.save(layout)?;
+        let room = ControlRoom { controls, file, attack: None, watch: None, server: Some(server) };
+        hub.set_nodes(&state.nodes);
+        observe(&hub, state.nodes.len());
+        let (layout, wallet) = (layout.clone(), programs.wallet.clone());
+        std::thread::spawn(move || ask_wallets(&hub, &layout, &wallet));
+        Ok(room)
+    }
+
+    /// Call this once if the network was saved elsewhere.
+    pub fn resume(&self, conditions: &Conditions) -> Result<(), Error> {
+        self.controls.resume(conditions)
+    }
+
+    pub fn page(&self) -> String {
+        self.file.page()
+    }
+
+    /// Where phones join, and whether they can run a node.
+    pub fn class(&self) -> Option<(String, bool)> {
+        self.controls.bridge.as_ref().map(|bridge| (bridge.address(), bridge.program.is_some()))
+    }
+
+    /// Call this when nodes started, ended, or changed their addresses, or when people came.
+    pub fn network_changed(&self, state: &State, people: &[Person]) {
+        self.controls.hub.set_nodes(&state.nodes);
+        let wallets = wallet_views(people, state.nodes.len());
+        self.controls.hub.with(|room, _| room.set_wallets(wallets));
+        if let Some(bridge) = &self.controls.bridge {
+            bridge.set_network(&state.nodes, people);
+        }
+    }
+
+    pub fn say(&self, said: Said) {
+        self.controls.hub.with(|room, _| room.say(said));
+    }
+
+    /// Looks after the links and the attack. Returns a message for the user, if there is one. Call it often.
+    pub fn tick(&mut self) -> Option<String> {
+        let controls = &self.controls;
+        controls.mend();
+        controls.tell_date();
+        let text = files::read_if_there(&controls.layout.attack()).ok().flatten();
+        if text != self.attack {
+            let attack: Option<Value> = text.as_deref().and_then(|text| serde_json::from_str(text).ok());
+            controls.hold(attack.as_ref().is_some_and(waits_for_somebody));
+            self.watch = attack.as_ref().filter(|attack| !is_finished(attack)).map(|_| RecordWatch::default());
+            controls.hub.with(|room, now_ms| room.attack(attack, now_ms));
+            self.attack = text;
+        }
+        if let Some(watch) = &mut self.watch {
+            watch.look(&controls.layout);
+        }
+        let said = controls.attack.failure(&controls.layout)?;
+        let text = said.to_string();
+        self.say(said);
+        Some(text)
+    }
+}
+
+impl Drop for ControlRoom {
+    fn drop(&mut self) {
+        let Controls { hub, attack, layout, .. } = &*self.controls;
+        hub.close();
+        self.server.take();
+        attack.close(layout);
+        // If this fails, the next `up` overwrites the files.
+        let _ = files::remove_if_there(&layout.control());
+        let _ = files::remove_if_there(&layout.pace());
+    }
+}
+
+fn setup(layout: &Layout, settings: &Settings, state: &State, links: Vec<Link>) -> Result<Setup, Error> {
+    let params = rules::load(layout)?;
+    Ok(Setup {
+        network: NetworkView {
+            name: params.name.clone(),
+            spacing_seconds: params.spacing_seconds,
+            genesis: params.genesis_hash(),
+            watched: false,
+            can_upgrade: !params.deployments.is_empty(),
+        },
+        names: state.nodes.iter().map(|node| node.name.clone()).collect(),
+        links,
+        wallets: wallet_views(&people::all(layout, settings)?, state.nodes.len()),
+    })
+}
+
+/// The people, each with their home node. The balances are asked for later.
+fn wallet_views(people: &[Person], nodes: usize) -> Vec<WalletView> {
+    let view = |(index, person): (usize, &Person)| WalletView {
+        name: person.name.clone(),
+        address: person.address.clone(),
+        node: topology::home(index, nodes),
+        balance: None,
+    };
+    people.iter().enumerate().map(view).collect()
+}

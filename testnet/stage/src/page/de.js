@@ -1,0 +1,1 @@
+../../../core/src/languages/de.js
