@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use tally_consensus::error::RuleId;
 use tally_node_core::chain::ids::BlockIds;
 use tally_node_core::chain::{Chain, ChainError};
@@ -16,14 +16,15 @@ use tally_sim::play::settings::MAX_SHARE;
 use tally_sim::play::{Done, Play};
 use tally_sim::world::host::Host;
 use tally_stage::model;
+use tally_testnet_core::answer::{Answer, Obstacles, Pair, Payment, Verdict};
 use tally_testnet_core::controls::{Action, read_amount};
 use tally_testnet_core::refusal::Refusal;
 
 /// One request may mine this many blocks.
 const MOST_BLOCKS: u32 = 100;
 
-/// Carries out a control, and returns the fields of its answer. Those that a link cannot contain are made of others, or only ask.
-pub(crate) fn carry_out(play: &mut Play, control: &Action) -> Result<Value, Refusal> {
+/// Carries out a control. Those that a link cannot contain are made of others, or only ask.
+pub(crate) fn carry_out(play: &mut Play, control: &Action) -> Result<Answer, Refusal> {
     match control {
         Action::Mine { node, blocks } => mine(play, node, blocks.unwrap_or(1)),
         Action::Restart { node } => {
@@ -47,57 +48,56 @@ pub(crate) fn carry_out(play: &mut Play, control: &Action) -> Result<Value, Refu
     }
 }
 
-fn act(play: &mut Play, control: &Action) -> Result<Value, Refusal> {
+fn act(play: &mut Play, control: &Action) -> Result<Answer, Refusal> {
     let action = play.with_numbers(control)?;
     let done = play.act(action)?;
-    let pairs = |links: &[(usize, usize)]| -> Vec<Value> {
-        links.iter().map(|(a, b)| json!({ "a": play.name_of(*a), "b": play.name_of(*b) })).collect()
-    };
+    let pair = |(a, b)| Pair { a: play.name_of(a), b: play.name_of(b) };
     Ok(match done {
-        Done::Mined { hash, height } => json!({ "hash": hash, "height": height, "blocks": 1 }),
+        Done::Mined { hash, height } => Answer::Mined { node: String::new(), hash, height, blocks: 1 },
         Done::Paid { txid, fee } => {
-            // Without a word, a payment that no miner confirms would look lost.
             let nobody_mines = (0..play.settings().nodes).all(|node| play.hash_rate(node) <= 0.0);
-            json!({ "txid": txid, "fee": fee, "nobody_mines": nobody_mines })
+            let obstacles = Obstacles { nobody_mines, attack_waits: false };
+            Answer::Paid(Payment { txid: txid.to_string(), fee, obstacles, ..Payment::default() })
         }
-        Done::Cut { links } => json!({ "cut": pairs(&links) }),
-        Done::Healed { links } => json!({ "healed": pairs(&links) }),
-        Done::Changed => json!({}),
+        Done::Cut { links } => Answer::Cut { cut: links.into_iter().map(pair).collect() },
+        Done::Healed { links } => Answer::Healed { healed: links.into_iter().map(pair).collect() },
+        Done::Changed => Answer::Done {},
     })
 }
 
-fn mine(play: &mut Play, name: &str, blocks: u32) -> Result<Value, Refusal> {
+fn mine(play: &mut Play, name: &str, blocks: u32) -> Result<Answer, Refusal> {
     if !(1..=MOST_BLOCKS).contains(&blocks) {
         return Err(outside("range.number-of-blocks", 1, MOST_BLOCKS));
     }
-    let mut last = json!({});
+    let mut last = Answer::Done {};
     for _ in 0..blocks {
         last = act(play, &Action::Mine { node: name.to_owned(), blocks: None })?;
     }
-    last["node"] = json!(name);
-    last["blocks"] = json!(blocks);
+    if let Answer::Mined { node, blocks: mined, .. } = &mut last {
+        (*node, *mined) = (name.to_owned(), blocks);
+    }
     Ok(last)
 }
 
 /// Has a person sign a payment from somebody, usually their own.
-fn sign(play: &Play, from: &str, to: &str, amount: &str, by: &str) -> Result<Value, Refusal> {
+fn sign(play: &Play, from: &str, to: &str, amount: &str, by: &str) -> Result<Answer, Refusal> {
     let (payer, receiver) = (play.person_called(from)?, play.person_called(to)?);
     // The coins are locked to the payer's key.
     if play.people()[play.person_called(by)?].lock != play.people()[payer].lock {
-        return Ok(json!({ "refused": "no key of this wallet can sign it" }));
+        return Ok(Answer::NotSigned { refused: "no key of this wallet can sign it".to_owned() });
     }
     let payment = play.signed_payment(payer, receiver, read_amount(amount)?)?;
     Ok(model::describe_signed(&payment, play.people()[receiver].lock))
 }
 
 /// Asks the first node that runs whether it would accept a payment.
-fn check(play: &Play, payment: Transaction) -> Result<Value, Refusal> {
+fn check(play: &Play, payment: Transaction) -> Result<Answer, Refusal> {
     let world = play.world();
     let running = (0..play.settings().nodes).find_map(|index| Some((index, world.node(index)?)));
     let (index, node) = running.ok_or_else(|| node_down(0))?;
     let now = play.began_at().saturating_add_millis(play.now_ms());
     let verdict = node.mempool().check(Arc::new(payment), node.chain(), now);
-    Ok(json!({ "node": play.name_of(index), "reason": verdict.err().map(|error| error.to_string()) }))
+    Ok(Answer::Checked(Verdict { node: play.name_of(index), reason: verdict.err().map(|error| error.to_string()) }))
 }
 
 /// The share without a unit that stands for a hash rate.
@@ -121,7 +121,7 @@ pub struct Drafts(Vec<Arc<Block>>);
 
 impl Drafts {
     /// Asks all running nodes about a changed block.
-    pub(crate) fn offer(&mut self, play: &Play, block: Block) -> Value {
+    pub(crate) fn offer(&mut self, play: &Play, block: Block) -> Answer {
         let block = Arc::new(block);
         let now = play.began_at().saturating_add_millis(play.now_ms());
         // Nodes with the same tip say the same.
@@ -134,14 +134,14 @@ impl Drafts {
             };
             let judge = || judge(host, node.chain(), &self.0, &block, now).err().map(|error| in_words(&error));
             let reason = known.entry(node.chain().tip().hash).or_insert_with(judge);
-            verdicts.push(json!({ "node": play.name_of(index), "reason": reason }));
+            verdicts.push(Verdict { node: play.name_of(index), reason: reason.clone() });
         }
         let is_refused = known.values().any(Option::is_some);
         if !is_refused && !self.0.contains(&block) {
             self.0.truncate(DRAFTS_KEPT - 1);
             self.0.push(block.clone());
         }
-        json!({ "ok": true, "hash": block.hash(), "verdicts": verdicts })
+        Answer::Offered { hash: block.hash(), verdicts }
     }
 }
 

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use serde::Deserialize;
-use serde_json::Value;
 use tally_node_core::event::Event as NodeEvent;
 use tally_node_core::node::peers::peer::Direction;
 use tally_primitives::address::Address;
@@ -14,6 +12,7 @@ use tally_sim::world::host::address_of;
 use tally_sim::world::news::{Item, News, What};
 use tally_stage::model::{Event, NetworkView, PulseKind, WalletView};
 use tally_stage::room::{Ask, Parties, Report, Room, Setup};
+use tally_testnet_core::answer::Answer;
 use tally_testnet_core::topology::Link;
 
 use crate::inside;
@@ -65,11 +64,10 @@ impl Stage {
     }
 
     /// Call this when the user has done something, with the answer.
-    pub fn user_acted(&mut self, play: &Play, answer: &Value) {
+    pub fn user_acted(&mut self, play: &Play, answer: &Answer) {
         self.room.user_acts(play.date_ms(play.now_ms()));
-        let mined = BlockHash::deserialize(&answer["hash"]).ok().zip(answer["blocks"].as_u64());
-        if let Some((last, count)) = mined {
-            self.room.ordered(last, u32::try_from(count).unwrap_or(u32::MAX));
+        if let Answer::Mined { hash, blocks, .. } = answer {
+            self.room.ordered(*hash, *blocks);
         }
     }
 

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use tally_primitives::block::Block;
 use tally_sim::play::{self, Play, Settings, Story};
 use tally_stage::model;
+use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::refusal::Refusal;
@@ -87,18 +88,17 @@ impl Game {
         if let Action::Offer { block, header, coinbase, payments } = &control {
             let original = Block::clone(&*inside::find_block(self.play.world(), block)?);
             let changed = model::change_block(original, header, coinbase, payments).map_err(Refusal::unfit)?;
-            return Ok(control.with_sentence(self.drafts.offer(&self.play, changed)));
+            return Ok(control.reply(&self.drafts.offer(&self.play, changed)));
         }
         if let Action::Reopen { missions } = &control {
             self.stage.room.reopen_missions(missions, self.play.date_ms(self.play.now_ms()))?;
-            return Ok(control.with_sentence(json!({ "ok": true })));
+            return Ok(control.reply(&Answer::Done {}));
         }
-        let mut answer = controls::carry_out(&mut self.play, &control)?;
+        let answer = controls::carry_out(&mut self.play, &control)?;
         self.stage.user_acted(&self.play, &answer);
         self.stage.follow(&mut self.play);
         self.stage.settings_changed(&self.play);
-        answer["ok"] = json!(true);
-        Ok(control.with_sentence(answer))
+        Ok(control.reply(&answer))
     }
 
     fn run(&mut self, until_ms: u64, silent: bool) -> Value {
@@ -133,7 +133,8 @@ impl Game {
 
     fn in_words(&self, actions: &[(u64, play::Action)]) -> Vec<Value> {
         let told = |(at_ms, action): &(u64, play::Action)| {
-            Some(self.play.with_names(action).ok()?.with_sentence(json!({ "at_ms": at_ms })))
+            let said = self.play.with_names(action).ok()?.said(&Answer::Done {});
+            Some(json!({ "at_ms": at_ms, "text": said.to_string(), "text_said": said }))
         };
         actions.iter().filter_map(told).collect()
     }

@@ -3,13 +3,13 @@
 //!
 //! # To add a control
 //!
-//! 1. Here: add a variant to [`Action`], and its sentence to [`Action::said`].
-//! 2. `page/en.js`: add the sentence's text, and one for each new [`Refusal`].
-//! 3. `page/de.js`: translate them.
+//! 1. Here: add a variant to [`Action`], and its sentence to [`Action::said`]. If it returns new fields, add an [`Answer`].
+//! 2. `languages/en.js`: add the sentence's text, and one for each new [`Refusal`].
+//! 3. `languages/de.js`: translate them.
 //! 4. `testnet/room/src/controls.rs`: carry it out on real nodes. The compiler shows the place.
 //! 5. `testnet/sim/src/play/actions.rs`: add a row at the end of `FORMS`, and carry it out on simulated nodes. Links can contain it then. Without a row,
 //!    the playground refuses it.
-//! 6. Give people a way to it: a button, as for each node in `page/nodes.js`, or a subcommand in `testnet/cli/src/commands/mod.rs`. Python has it
+//! 6. Give people a way to it: a button, as for each node in `testnet/stage/src/page/nodes.js`, or a subcommand in `testnet/cli/src/commands/mod.rs`. Python has it
 //!    already, as `net.control(…)`.
 //!
 //! Names and fields are promises. `testnet/browser/tests/released.rs` has those of released versions, and `docs/src/metrics.md` lists them for users.
@@ -19,6 +19,7 @@ use serde_json::{Value, json};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Amount;
 
+use crate::answer::{Answer, Obstacles};
 use crate::languages::Said;
 use crate::refusal::Refusal;
 use crate::words::{short, short_amount};
@@ -186,21 +187,21 @@ pub enum Action<Who = String> {
 const NODES_NAMED: usize = 8;
 
 impl Action {
-    /// The fields of an answer, with the sentence as `text` and `text_said`.
-    pub fn with_sentence(&self, mut answer: Value) -> Value {
-        let said = self.said(&answer);
-        if let Value::Object(fields) = &mut answer {
-            fields.extend([("text".to_owned(), json!(said.to_string())), ("text_said".to_owned(), json!(said))]);
-        }
-        answer
+    /// The JSON of an answer, with the sentence as `text` and `text_said`.
+    pub fn reply(&self, answer: &Answer) -> Value {
+        let (mut reply, said) = (json!(answer), self.said(answer));
+        (reply["ok"], reply["text"], reply["text_said"]) = (json!(true), json!(said.to_string()), json!(said));
+        reply
     }
 
-    /// What was done. The fields of the network's `answer` make it more exact. An action of a link has none.
-    pub fn said(&self, answer: &Value) -> Said {
+    /// What was done. The network's `answer` makes it more exact.
+    pub fn said(&self, answer: &Answer) -> Said {
         let (key, values) = match self {
             Action::Mine { node, .. } => ("done.mine", json!({ "node": node, "blocks": mined(answer) })),
             Action::MineWrong { node } => ("done.mine-wrong", json!({ "node": node, "blocks": mined(answer) })),
-            Action::Pay { .. } if answer["answer"] == "unknown" => ("done.unknown", Value::Null),
+            Action::Pay { .. } if matches!(answer, Answer::Paid(payment) if payment.may_be_sent()) => {
+                ("done.unknown", Value::Null)
+            }
             Action::Pay { from, to, amount, .. } => {
                 ("done.pay", json!({ "from": from, "to": short(to.trim()), "amount": in_tally(amount) }))
             }
@@ -234,7 +235,10 @@ impl Action {
             Action::StopSelfish {} => ("done.stop-selfish", Value::Null),
             Action::Eclipse { node } => ("done.eclipse", json!({ "node": node })),
             Action::EndEclipse {} => ("done.end-eclipse", Value::Null),
-            Action::Coins { amount } => ("done.coins", json!({ "n": answer["people"], "amount": in_tally(amount) })),
+            Action::Coins { amount } => {
+                let people = if let Answer::Paid(payment) = answer { payment.people } else { None };
+                ("done.coins", json!({ "n": people, "amount": in_tally(amount) }))
+            }
             Action::Cheat { forged } => (if *forged { "done.forge" } else { "done.cheat" }, Value::Null),
             _ => ("done.other", Value::Null),
         };
@@ -242,21 +246,23 @@ impl Action {
     }
 }
 
-fn mined(answer: &Value) -> Said {
-    match (answer["height"].as_u64(), answer["blocks"].as_u64()) {
-        (None, _) => Said::plain("done.a-block"),
-        (Some(height), None | Some(1)) => Said::new("done.block", json!({ "height": height })),
-        (Some(height), Some(n)) => Said::new("done.blocks", json!({ "n": n, "height": height })),
+fn mined(answer: &Answer) -> Said {
+    match answer {
+        Answer::Mined { height, blocks: 1, .. } => Said::new("done.block", json!({ "height": height })),
+        Answer::Mined { height, blocks, .. } => Said::new("done.blocks", json!({ "n": blocks, "height": height })),
+        _ => Said::plain("done.a-block"),
     }
 }
 
-fn speed(factor: f64, answer: &Value) -> Said {
+fn speed(factor: f64, answer: &Answer) -> Said {
     let work = Said::new("done.speed", json!({ "percent": figure(100.0 * factor) }));
-    match (factor > 0.0, answer["attack_waits"] == true, answer["nobody_mines"] == true) {
-        (false, ..) => Said::plain("done.pause"),
-        (true, true, _) => Said::new("done.after-attack", json!({ "what": work })),
-        (true, false, true) => Said::plain("done.nobody-mines"),
-        (true, false, false) => work,
+    match answer {
+        _ if factor <= 0.0 => Said::plain("done.pause"),
+        Answer::Speed { obstacles: Obstacles { attack_waits: true, .. }, .. } => {
+            Said::new("done.after-attack", json!({ "what": work }))
+        }
+        Answer::Speed { obstacles, .. } if obstacles.nobody_mines => Said::plain("done.nobody-mines"),
+        _ => work,
     }
 }
 

@@ -10,9 +10,11 @@
 //! | [`words`] | counts, amounts and hashes for people |
 //! | [`languages`] | all sentences, in each language |
 //! | [`refusal`] | why a request is refused |
+//! | [`answer`] | what a network answers to a control |
 //! | [`controls`] | what somebody can do to a network, and how to add to that |
 //! | [`attack`] | when the attacker pays, publishes and gives up, and how often she wins |
 
+pub mod answer;
 pub mod attack;
 pub mod controls;
 pub mod languages;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use std::{env, thread};
 
 use maud::{DOCTYPE, html};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tally_net::files::{self, Error, Layout};
@@ -16,6 +17,7 @@ use tally_primitives::hash::Fingerprint;
 use tally_process::system::{CommandExt, OPENER};
 use tally_rpc::client;
 use tally_stage::model::Snapshot;
+use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::client::Trust;
@@ -122,32 +124,44 @@ pub fn same_token(given: &str, right: &str) -> bool {
 const LIMIT: Duration = Duration::from_secs(150);
 
 /// Sends a request to the `up` that uses the directory, and returns its answer or its refusal.
-pub fn ask(layout: &Layout, action: &Action) -> Result<Value, Error> {
-    post(layout, "/api/control", &files::json(action)?)
+pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
+    Client::of(layout)?.post("/api/control", action)
 }
 
 /// Makes the `up` that uses the directory save its network as [`Layout::saved`].
 pub fn save(layout: &Layout) -> Result<(), Error> {
-    post(layout, "/api/save", "").map(drop)
+    Client::of(layout)?.post::<Value>("/api/save", &()).map(drop)
 }
 
-fn post(layout: &Layout, path: &str, body: &str) -> Result<Value, Error> {
-    let file = of_running(layout)?;
-    let url = format!("{}{path}", file.web);
-    let request =
-        agent(layout, &file).post(&url).header("content-type", "application/json").header(TOKEN_HEADER, &file.token);
-    let mut response = request.send(body.as_bytes()).map_err(|_| layout.not_running())?;
-    let status = response.status();
-    let answer: Value = response.body_mut().read_json().map_err(|error| unreadable(&url, &error))?;
-    if status.is_success() {
-        return Ok(answer);
+/// Keeps its connection open between requests.
+pub struct Client {
+    layout: Layout,
+    file: ControlFile,
+    agent: ureq::Agent,
+}
+
+impl Client {
+    pub fn of(layout: &Layout) -> Result<Client, Error> {
+        let file = of_running(layout)?;
+        Ok(Client { layout: layout.clone(), agent: agent(layout, &file), file })
     }
-    let text = |name: &str| answer[name].as_str().map(str::to_owned);
-    Err(Error::Refused {
-        message: text("error").unwrap_or_else(|| format!("{url} answers with {status}")),
-        hint: text("hint"),
-        code: answer["code"].as_u64().and_then(|code| u8::try_from(code).ok()).unwrap_or(1),
-    })
+
+    fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T, Error> {
+        let url = format!("{}{path}", self.file.web);
+        let request = self.agent.post(&url).header(TOKEN_HEADER, &self.file.token);
+        let mut response = request.send_json(body).map_err(|_| self.layout.not_running())?;
+        let status = response.status();
+        if status.is_success() {
+            return response.body_mut().read_json().map_err(|error| unreadable(&url, &error));
+        }
+        let answer: Value = response.body_mut().read_json().map_err(|error| unreadable(&url, &error))?;
+        let text = |name: &str| answer[name].as_str().map(str::to_owned);
+        Err(Error::Refused {
+            message: text("error").unwrap_or_else(|| format!("{url} answers with {status}")),
+            hint: text("hint"),
+            code: answer["code"].as_u64().and_then(|code| u8::try_from(code).ok()).unwrap_or(1),
+        })
+    }
 }
 
 /// What the control room of the `up` that uses the directory knows now.

@@ -10,6 +10,7 @@ use tally_net::files::{self, Error, Layout};
 use tally_net::network::Programs;
 use tally_net::nodes::{end_attackers, end_child, lock};
 use tally_process::system::CommandExt;
+use tally_testnet_core::answer::Answer;
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::refusal::Refusal;
 
@@ -55,7 +56,7 @@ impl AttackProcess {
         share: f64,
         confirmations: u32,
         steps: bool,
-    ) -> Result<Value, Error> {
+    ) -> Result<Answer, Error> {
         if !(0.01..=0.99).contains(&share) {
             return Err(Refusal::new("refusal.bad-share", json!({ "share": share })).into());
         }
@@ -84,15 +85,15 @@ impl AttackProcess {
         let child = command.spawn().map_err(programs.testnet.start_error())?;
         let pid = child.id();
         (state.child, state.over) = (Some(child), false);
-        Ok(json!({ "pid": pid }))
+        Ok(Answer::Attack { pid })
     }
 
-    pub fn stop(&self, layout: &Layout) -> Result<Value, Error> {
+    pub fn stop(&self, layout: &Layout) -> Result<Answer, Error> {
         let nothing = if lock(&self.state).over { "refusal.attack-over" } else { "refusal.no-attack" };
         let child = self.take().ok_or(Refusal::plain(nothing).with_code(1))?;
         let pid = child.id();
         self.end(child, layout);
-        Ok(json!({ "pid": pid }))
+        Ok(Answer::Attack { pid })
     }
 
     /// Notices the end of the attack. If it failed, returns the end of its log.

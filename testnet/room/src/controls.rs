@@ -2,6 +2,7 @@
 
 mod phones;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -9,6 +10,7 @@ use std::time::{Duration, Instant};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
 use tally_class::ClassBridge;
+use tally_class_core::{Class, End};
 use tally_net::files::{Error, Layout};
 use tally_net::network::people::{self, Person};
 use tally_net::network::{Conditions, MAX_RATE, NodeState, Pace, Programs, Settings, Wallet, rules, saved};
@@ -28,6 +30,7 @@ use tally_rpc::client::{Client, ClientError};
 use tally_rpc::mining::BlockTemplate;
 use tally_stage::model;
 use tally_stage::room::Parties;
+use tally_testnet_core::answer::{Answer, Obstacles, Pair, Payment, Verdict};
 use tally_testnet_core::controls::{Action, read_amount};
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::{self, Link};
@@ -35,7 +38,7 @@ use tally_testnet_core::topology::{self, Link};
 use crate::attack::{AttackProcess, attack_runs, is_running};
 use crate::hub::Hub;
 
-pub(super) const MINE_LIMIT: Duration = Duration::from_secs(120);
+const MINE_LIMIT: Duration = Duration::from_secs(120);
 
 /// After this time, a request for many blocks returns with those that are mined.
 const MANY_BLOCKS_LIMIT: Duration = Duration::from_secs(10);
@@ -69,18 +72,21 @@ pub struct MinerSpeed {
 }
 
 impl Controls {
-    /// Carries out a control, and returns the fields of its answer.
-    pub fn run(&self, action: &Action) -> Result<Value, Error> {
-        if let Some(done) = self.with_phones(action) {
-            return done;
-        }
+    /// Carries out a control. Those for nodes work on the phones of a class too, by their nicknames.
+    pub fn run(&self, action: &Action) -> Result<Answer, Error> {
         match action {
-            Action::Mine { node, blocks } => self.mine(node, blocks.unwrap_or(1)),
+            Action::Mine { node, blocks } => match self.seat(node) {
+                Some(seat) => self.mine_on_phone(node, seat),
+                None => self.mine(node, blocks.unwrap_or(1)),
+            },
             Action::Pay { from, to, amount, node } => self.pay(from, to, amount, node.as_deref()),
             Action::Limit { node, rate } => self.limit(node, *rate),
+            Action::Cut { a, b } if self.has_phone(a, b) => self.between(a, b, Class::cut),
             Action::Cut { a, b } => Ok(self.set_cut(&[self.link(a, b)?], true)),
+            Action::Slow { a, b, seconds } if self.has_phone(a, b) => self.slow_phone(a, b, delay(*seconds)?),
             Action::Slow { a, b, seconds } => self.slow(self.link(a, b)?, delay(*seconds)?),
-            Action::Heal { a: Some(a), b: Some(b) } => Ok(self.set_cut(&[self.link(a, b)?], false)),
+            Action::Heal { a: Some(a), b: Some(b) } if self.has_phone(a, b) => self.between(a, b, Class::heal),
+            Action::Heal { a: Some(a), b: Some(b) } => Ok(self.heal(self.link(a, b)?)),
             Action::Heal { a: None, b: None } => Ok(self.heal_all()),
             Action::Heal { .. } => Err(Refusal::plain("refusal.one-end").into()),
             Action::Partition { side } => self.partition(side),
@@ -100,7 +106,7 @@ impl Controls {
             Action::StopAttack {} => self.stop_attack(),
             Action::Speed { factor } => {
                 self.set_speed(*factor)?;
-                Ok(self.with_obstacle(json!({ "factor": factor })))
+                Ok(Answer::Speed { factor: *factor, obstacles: self.obstacles() })
             }
             Action::Offer { block, header, coinbase, payments } => {
                 let clients = self.hub.clients();
@@ -110,16 +116,19 @@ impl Controls {
             Action::Sign { from, to, amount, by } => self.sign(from, to, amount, by.as_deref().unwrap_or(from)),
             Action::Reopen { missions } => {
                 self.hub.with(|room, now_ms| room.reopen_missions(missions, now_ms))?;
-                Ok(json!({}))
+                Ok(Answer::Done {})
             }
-            Action::Ask { .. }
-            | Action::Answer { .. }
-            | Action::Coins { .. }
-            | Action::Lock { .. }
-            | Action::Tap { .. }
-            | Action::Arm { .. }
-            | Action::Mute { .. }
-            | Action::Cheat { .. } => Err(Refusal::plain("refusal.no-class").into()),
+            Action::Ask { question, answers, story } => {
+                self.change_class(|class| class.ask(question, answers, story.as_deref()))
+            }
+            Action::Answer { right, reason } => self.change_class(|class| class.answer(*right, reason.as_deref())),
+            Action::Lock { locked } => self.change_class(|class| class.lock(*locked)),
+            Action::Tap { taps } => self.change_class(|class| class.set_taps(*taps)),
+            Action::Arm { side } => self.arm(side),
+            Action::Mute { name } => self.mute(name),
+            Action::Coins { amount } => self.give_coins(amount),
+            Action::Cheat { forged: false } => self.cheat(),
+            Action::Cheat { forged: true } => self.forge(),
             Action::Share { .. }
             | Action::Selfish { .. }
             | Action::StopSelfish {}
@@ -133,7 +142,7 @@ impl Controls {
         }
     }
 
-    fn stop_attack(&self) -> Result<Value, Error> {
+    fn stop_attack(&self) -> Result<Answer, Error> {
         let stopped = self.attack.stop(&self.layout)?;
         // The attack may have paused all miners, and now nobody would wake them.
         self.hold(false);
@@ -141,7 +150,7 @@ impl Controls {
     }
 
     /// Saves the network as [`Layout::saved`]. All nodes stop until their files are copied. Returns when they answer again.
-    pub fn save(&self) -> Result<Value, Error> {
+    pub fn save(&self) -> Result<(), Error> {
         if is_running(&self.layout) {
             return Err(attack_runs());
         }
@@ -154,7 +163,7 @@ impl Controls {
         for node in ran {
             self.wait_until_ready(node, &topology::node_name(node), None)?;
         }
-        saved.map(|()| json!({}))
+        saved
     }
 
     /// Continues a saved network: the page learns the hash rates, and an attack the speed of the miners.
@@ -168,7 +177,7 @@ impl Controls {
         self.set_speed(conditions.speed)
     }
 
-    pub(super) fn supervisor(&self) -> MutexGuard<'_, Supervisor> {
+    fn supervisor(&self) -> MutexGuard<'_, Supervisor> {
         lock(&self.supervisor)
     }
 
@@ -179,11 +188,11 @@ impl Controls {
     }
 
     /// A person's wallet, which asks the first node that answers.
-    pub(super) fn wallet<'a>(&'a self, person: &'a str) -> Wallet<'a> {
+    fn wallet<'a>(&'a self, person: &'a str) -> Wallet<'a> {
         Wallet::of(&self.programs.wallet, &self.layout, person).by_way_of(&self.supervisor().state().nodes, 0)
     }
 
-    pub(super) fn node(&self, name: &str) -> Result<(usize, NodeState), Error> {
+    fn node(&self, name: &str) -> Result<(usize, NodeState), Error> {
         let state = self.supervisor().state();
         let node = state.node(name)?.clone();
         let index = state.nodes.iter().position(|node| node.name == name).unwrap_or_default();
@@ -197,7 +206,7 @@ impl Controls {
 
     /// Mines blocks until there are enough or [`MANY_BLOCKS_LIMIT`] is over. Before each block the nodes' date moves on by the spacing: blocks that
     /// come faster than the rules expect would raise the difficulty.
-    fn mine(&self, name: &str, blocks: u32) -> Result<Value, Error> {
+    fn mine(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
         let (_, node) = self.node(name)?;
         let client = self.client(&node)?;
         let failed = |error: ClientError| Error::node(name, error);
@@ -205,10 +214,7 @@ impl Controls {
         let started = Instant::now();
         let (mut mined, mut last) = (0, None);
         while mined < blocks && (mined == 0 || started.elapsed() < MANY_BLOCKS_LIMIT) && !self.hub.is_closing() {
-            let (ahead, nodes) = {
-                let mut supervisor = self.supervisor();
-                (supervisor.advance_clock(spacing), supervisor.state().nodes)
-            };
+            let (ahead, nodes) = self.advance_clock(spacing);
             client.set_clock_ahead(ahead).map_err(failed)?;
             set_date_of_all(&self.layout, &nodes, ahead);
             last = client.generate_one(MINE_LIMIT, &self.settings.miner).map_err(failed)?;
@@ -219,10 +225,16 @@ impl Controls {
         let hash = last.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
         self.hub.with(|room, _| room.ordered(hash, mined));
         let height = client.header(&hash).map_err(failed)?.height;
-        Ok(json!({ "node": name, "hash": hash, "height": height, "blocks": mined }))
+        Ok(Answer::Mined { node: name.to_owned(), hash, height, blocks: mined })
     }
 
-    fn limit(&self, name: &str, rate: f64) -> Result<Value, Error> {
+    /// Returns how far the date is ahead then, and the nodes that must learn it.
+    fn advance_clock(&self, seconds: u32) -> (u32, Vec<NodeState>) {
+        let mut supervisor = self.supervisor();
+        (supervisor.advance_clock(seconds), supervisor.state().nodes)
+    }
+
+    fn limit(&self, name: &str, rate: f64) -> Result<Answer, Error> {
         if !(0.0..=MAX_RATE).contains(&rate) {
             let values = json!({ "high": format!("{MAX_RATE:e}"), "rate": rate });
             return Err(Refusal::new("refusal.bad-rate", values).into());
@@ -237,7 +249,7 @@ impl Controls {
             let now = self.supervisor().limits()[index];
             self.client(&node)?.set_mining_limit(now).map_err(|error| Error::node(name, error))?;
         }
-        Ok(json!({ "node": name, "rate": rate }))
+        Ok(Answer::Limited { node: name.to_owned(), rate })
     }
 
     fn link(&self, a: &str, b: &str) -> Result<Link, Error> {
@@ -257,7 +269,7 @@ impl Controls {
     }
 
     /// Makes messages over a link take this long. Returns when its nodes are connected again.
-    fn slow(&self, link: Link, delay: Duration) -> Result<Value, Error> {
+    fn slow(&self, link: Link, delay: Duration) -> Result<Answer, Error> {
         let (wiring, nodes) = {
             let mut supervisor = self.supervisor();
             supervisor.set_delay(link, delay)?;
@@ -272,7 +284,7 @@ impl Controls {
                 self.wait_for_cable(cable);
             }
         }
-        Ok(json!({ "a": a.name, "b": b.name, "seconds": delay.as_secs_f64() }))
+        Ok(Answer::Slowed { a: a.name.clone(), b: b.name.clone(), seconds: delay.as_secs_f64() })
     }
 
     /// Waits until messages over a cable are slow. A node that hangs must not turn this into an error: the link is slow as soon as there is one.
@@ -281,7 +293,7 @@ impl Controls {
     }
 
     /// Cuts or heals links. If a node does not answer now, [`Controls::mend`] does the rest later.
-    pub(super) fn set_cut(&self, which: &[Link], cut: bool) -> Value {
+    fn set_cut(&self, which: &[Link], cut: bool) -> Answer {
         let (changed, wiring, nodes) = {
             let mut supervisor = self.supervisor();
             let changed = supervisor.set_cut(which, cut);
@@ -298,29 +310,35 @@ impl Controls {
                 scope.spawn(move || links::set_cut(layout, nodes, wiring, *link, cut));
             }
         });
-        let names = |link: &Link| json!({ "a": nodes[link.to].name, "b": nodes[link.from].name });
-        let list: Vec<Value> = changed.iter().map(names).collect();
-        json!({ if cut { "cut" } else { "healed" }: list })
+        let names = |link: &Link| Pair { a: nodes[link.to].name.clone(), b: nodes[link.from].name.clone() };
+        let links = changed.iter().map(names).collect();
+        if cut { Answer::Cut { cut: links } } else { Answer::Healed { healed: links } }
     }
 
-    fn heal_all(&self) -> Value {
+    /// One link between two nodes also ends a split of the class.
+    fn heal(&self, link: Link) -> Answer {
+        self.tell_class(|class| class.heal(End::Node(link.to), End::Node(link.from)));
+        self.set_cut(&[link], false)
+    }
+
+    fn heal_all(&self) -> Answer {
+        self.tell_class(Class::heal_all);
         let Wiring { cut, cables, .. } = self.supervisor().wiring().clone();
         let all: Vec<Link> = cut.into_iter().chain(cables.into_keys()).collect();
         self.set_cut(&all, false)
     }
 
-    fn partition(&self, side: &[String]) -> Result<Value, Error> {
-        let side = side.iter().map(|name| Ok(self.node(name)?.0)).collect::<Result<Vec<usize>, Error>>()?;
-        let between = self.links_around(|node| side.contains(&node));
-        if between.is_empty() {
+    /// Splits the class too, even if `side` names no phone: phones would carry blocks from one side to the other.
+    fn partition(&self, side: &[String]) -> Result<Answer, Error> {
+        let side = side.iter().map(|name| self.end(name)).collect::<Result<BTreeSet<End>, Error>>()?;
+        let mut between = self.supervisor().links();
+        between.retain(|link| side.contains(&End::Node(link.from)) != side.contains(&End::Node(link.to)));
+        if between.is_empty() && side.iter().all(|end| matches!(end, End::Node(_))) {
             return Err(Refusal::plain("refusal.one-side").into());
         }
-        Ok(self.set_cut(&between, true))
-    }
-
-    /// The links between the nodes of one side and all others.
-    pub(super) fn links_around(&self, is_inside: impl Fn(usize) -> bool) -> Vec<Link> {
-        self.supervisor().links().into_iter().filter(|link| is_inside(link.from) != is_inside(link.to)).collect()
+        let answer = self.set_cut(&between, true);
+        self.tell_class(|class| class.part(side));
+        Ok(answer)
     }
 
     /// Repairs links that are not as they should be. Call it regularly.
@@ -340,7 +358,7 @@ impl Controls {
         }
     }
 
-    fn kill(&self, name: &str) -> Result<Value, Error> {
+    fn kill(&self, name: &str) -> Result<Answer, Error> {
         let (index, node) = self.node(name)?;
         if !self.supervisor().kill(index) {
             return Err(Error::node_down(name));
@@ -349,10 +367,10 @@ impl Controls {
             dir: self.layout.dir().to_owned(),
             pid: node.pid.unwrap_or_default(),
         })?;
-        Ok(json!({ "node": name }))
+        Ok(Answer::Killed { node: name.to_owned() })
     }
 
-    fn start(&self, name: &str) -> Result<Value, Error> {
+    fn start(&self, name: &str) -> Result<Answer, Error> {
         let (index, node) = self.node(name)?;
         if node.pid.is_some() {
             return Err(Refusal::about("refusal.runs", name).with_hint("hint.restart").with_code(1).into());
@@ -361,14 +379,14 @@ impl Controls {
         self.wait_until_ready(index, name, None)
     }
 
-    fn restart(&self, name: &str) -> Result<Value, Error> {
+    fn restart(&self, name: &str) -> Result<Answer, Error> {
         let (index, _) = self.node(name)?;
         let ended = self.supervisor().restart(index, Instant::now());
         self.wait_until_ready(index, name, ended)
     }
 
     /// Restarts a node with the newest rules. It keeps its chain.
-    fn upgrade(&self, name: &str) -> Result<Value, Error> {
+    fn upgrade(&self, name: &str) -> Result<Answer, Error> {
         let (index, _) = self.node(name)?;
         if !self.supervisor().upgrade(index) {
             return Err(Refusal::about("refusal.new-rules", name).into());
@@ -378,7 +396,7 @@ impl Controls {
     }
 
     /// Mines a block whose coinbase commits to wrong filters, and gives it to a node that does not know this rule.
-    fn mine_wrong(&self, name: &str) -> Result<Value, Error> {
+    fn mine_wrong(&self, name: &str) -> Result<Answer, Error> {
         let (index, node) = self.node(name)?;
         if !self.supervisor().has_old_rules(index) {
             return Err(Refusal::about("refusal.new-rules", name).into());
@@ -398,7 +416,12 @@ impl Controls {
             tries += 1;
             match client.submit_block(&hex::encode(block.to_bytes())).map_err(failed)? {
                 None => {
-                    return Ok(json!({ "node": name, "hash": block.hash(), "height": template.height, "blocks": 1 }));
+                    return Ok(Answer::Mined {
+                        node: name.to_owned(),
+                        hash: block.hash(),
+                        height: template.height,
+                        blocks: 1,
+                    });
                 }
                 // Another miner was faster.
                 Some(reason) if NOT_FOLLOWED.contains(&reason.as_str()) && tries < MAX_WRONG_TRIES => {}
@@ -420,7 +443,7 @@ impl Controls {
     }
 
     /// Waits until a node answers, from another process than `before`.
-    fn wait_until_ready(&self, index: usize, name: &str, before: Option<u32>) -> Result<Value, Error> {
+    fn wait_until_ready(&self, index: usize, name: &str, before: Option<u32>) -> Result<Answer, Error> {
         let ready = || {
             let supervisor = self.supervisor();
             let pid = supervisor.state().nodes.get(index)?.pid;
@@ -437,11 +460,11 @@ impl Controls {
                 self.wait_for_cable(&wiring.cables[&link]);
             }
         }
-        Ok(json!({ "node": name, "pid": pid }))
+        Ok(Answer::Started { node: name.to_owned(), pid })
     }
 
     /// Waits until `look` returns something. `None` if the time is over or the room closes.
-    pub(super) fn wait<T>(&self, limit: Duration, mut look: impl FnMut() -> Option<T>) -> Option<T> {
+    fn wait<T>(&self, limit: Duration, mut look: impl FnMut() -> Option<T>) -> Option<T> {
         let end = Instant::now() + limit;
         while Instant::now() < end && !self.hub.is_closing() {
             if let Some(seen) = look() {
@@ -473,14 +496,14 @@ impl Controls {
         }
     }
 
-    fn go_on(&self) -> Result<Value, Error> {
+    fn go_on(&self) -> Result<Answer, Error> {
         let mut miners = lock(&self.miner_speed);
         if !miners.is_held {
             return Err(Refusal::plain("refusal.nobody-waits").into());
         }
         miners.pace.steps += 1;
         miners.pace.save(&self.layout)?;
-        Ok(json!({}))
+        Ok(Answer::Done {})
     }
 
     /// Tells all nodes at once. A node that does not answer learns it when it starts again.
@@ -504,7 +527,7 @@ impl Controls {
         });
     }
 
-    fn pay(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Value, Error> {
+    fn pay(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Answer, Error> {
         let people = people::all(&self.layout, &self.settings)?;
         let no_such_wallet = |name: &str| no_such_wallet(name, &people);
         let payer = people.iter().position(|person| person.name == from).ok_or_else(|| no_such_wallet(from))?;
@@ -525,13 +548,12 @@ impl Controls {
         let address = receiver.map_or_else(|| to.to_owned(), |person| person.address.to_string());
         let wallet = Wallet::of(&self.programs.wallet, &self.layout, from).by_way_of(&nodes, first);
         let sent = wallet.send(&address, amount)?;
-        if let Some(txid) = sent["txid"].as_str().and_then(|txid| txid.parse::<Txid>().ok()) {
+        if let Ok(txid) = sent.txid.parse::<Txid>() {
             let to = receiver.map(|person| person.name.clone());
             let parties = Parties { from: Some(from.to_owned()), to, amount: amount.parse().ok() };
             self.hub.with(|room, _| room.paid(txid, parties));
         }
-        // Without a word, a payment that no miner confirms would look lost.
-        Ok(self.with_obstacle(sent))
+        Ok(Answer::Paid(Payment { obstacles: self.obstacles(), ..sent }))
     }
 
     fn person(&self, name: &str) -> Result<Person, Error> {
@@ -540,7 +562,7 @@ impl Controls {
     }
 
     /// Has the wallet `by` sign a payment from another wallet, or from the same one.
-    fn sign(&self, from: &str, to: &str, amount: &str, by: &str) -> Result<Value, Error> {
+    fn sign(&self, from: &str, to: &str, amount: &str, by: &str) -> Result<Answer, Error> {
         let (payer, receiver, signer) = (self.person(from)?, self.person(to)?, self.person(by)?);
         let unsigned = self.wallet(&payer.name).prepare(&receiver.address, amount)?;
         match self.wallet(&signer.name).sign(&unsigned) {
@@ -550,20 +572,14 @@ impl Controls {
                 Ok(model::describe_signed(&signed, receiver.address.lock))
             }
             // Signing needs no node, so the only thing that can be missing is the key.
-            Err(Error::Refused { message, .. }) => Ok(json!({ "refused": message })),
+            Err(Error::Refused { message, .. }) => Ok(Answer::NotSigned { refused: message }),
             Err(error) => Err(error),
         }
     }
 
-    /// The answer with what keeps the network from making blocks, if something does.
-    fn with_obstacle(&self, mut answer: Value) -> Value {
-        if self.supervisor().is_idle() {
-            answer["nobody_mines"] = json!(true);
-        }
-        if lock(&self.miner_speed).is_held {
-            answer["attack_waits"] = json!(true);
-        }
-        answer
+    fn obstacles(&self) -> Obstacles {
+        let nobody_mines = self.supervisor().is_idle();
+        Obstacles { nobody_mines, attack_waits: lock(&self.miner_speed).is_held }
     }
 }
 
@@ -594,7 +610,7 @@ pub fn describe_block(clients: &[(String, Client)], hash: BlockHash) -> Result<V
 }
 
 /// Submits a block to all nodes, and returns each node's answer.
-fn offer_block(clients: &[(String, Client)], block: &Block) -> Value {
+fn offer_block(clients: &[(String, Client)], block: &Block) -> Answer {
     let text = hex::encode(block.to_bytes());
     let verdicts = clients.iter().filter_map(|(name, client)| {
         let reason = match client.submit_block(&text) {
@@ -603,18 +619,17 @@ fn offer_block(clients: &[(String, Client)], block: &Block) -> Value {
             // The node does not answer.
             Err(_) => return None,
         };
-        Some(json!({ "node": name, "reason": reason }))
+        Some(Verdict { node: name.clone(), reason })
     });
-    let verdicts: Vec<Value> = verdicts.collect();
-    json!({ "hash": block.hash(), "verdicts": verdicts })
+    Answer::Offered { hash: block.hash(), verdicts: verdicts.collect() }
 }
 
 /// Asks the first node that answers whether it would accept a payment.
-fn check_payment(clients: &[(String, Client)], payment: &Transaction) -> Result<Value, Error> {
+fn check_payment(clients: &[(String, Client)], payment: &Transaction) -> Result<Answer, Error> {
     let text = [hex::encode(encode::encode(payment))];
     let judge = |(name, client): &(String, Client)| Some((name.clone(), client.test_mempool_accept(&text).ok()?));
     let (node, verdicts) = clients.iter().find_map(judge).ok_or_else(|| Error::bad("no node answers"))?;
-    Ok(json!({ "node": node, "reason": verdicts.first().and_then(|verdict| verdict.reject_reason.as_ref()) }))
+    Ok(Answer::Checked(Verdict { node, reason: verdicts.into_iter().next().and_then(|verdict| verdict.reject_reason) }))
 }
 
 fn no_such_wallet(name: &str, people: &[Person]) -> Error {

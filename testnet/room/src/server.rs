@@ -369,7 +369,7 @@ async fn save(State(app): State<App>, request: Request) -> Response {
     let Some(controls) = controls_for(&app, request.headers()) else {
         return refuse_stranger(&app, request).await;
     };
-    carry_out(&app, move || controls.save()).await
+    carry_out(&app, move || controls.save().map(|()| json!({ "ok": true }))).await
 }
 
 async fn control(State(app): State<App>, request: Request) -> Response {
@@ -381,7 +381,7 @@ async fn control(State(app): State<App>, request: Request) -> Response {
         Ok(Err(rejection)) => return refusal(StatusCode::BAD_REQUEST, &rejection.body_text(), None, 2),
         Err(_) => return refusal(StatusCode::REQUEST_TIMEOUT, "the request did not arrive in time", None, 1),
     };
-    carry_out(&app, move || Ok(action.with_sentence(controls.run(&action)?))).await
+    carry_out(&app, move || Ok(action.reply(&controls.run(&action)?))).await
 }
 
 /// Does the work of a control, and answers with its result.
@@ -394,12 +394,7 @@ async fn carry_out(app: &App, work: impl FnOnce() -> Result<Value, Error> + Send
         work()
     });
     match done.await {
-        Ok(Ok(mut details)) => {
-            if let Value::Object(fields) = &mut details {
-                fields.insert("ok".to_owned(), json!(true));
-            }
-            Json(details).into_response()
-        }
+        Ok(Ok(reply)) => Json(reply).into_response(),
         Ok(Err(error)) => {
             let status = if error.exit_code() == 2 { StatusCode::BAD_REQUEST } else { StatusCode::CONFLICT };
             match error {

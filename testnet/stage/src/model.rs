@@ -12,6 +12,7 @@ use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::RemovalReason;
+use tally_testnet_core::answer::Answer;
 use tally_testnet_core::attack::{Eclipse, SelfishPool};
 use tally_testnet_core::languages::Said;
 
@@ -421,14 +422,14 @@ pub fn change_block(
 }
 
 /// A signed payment for the page, and which of its outputs is for the receiver.
-pub fn describe_signed(payment: &Transaction, receiver: LockHash) -> Value {
+pub fn describe_signed(payment: &Transaction, receiver: LockHash) -> Answer {
     let signatures = payment.inputs.iter().flat_map(|input| &input.witness.signatures);
-    json!({
-        "transaction": hex::encode(encode::encode(payment)),
-        "txid": payment.txid(),
-        "output": payment.outputs.iter().position(|output| output.lock == receiver),
-        "signatures": signatures.map(ToString::to_string).collect::<Vec<_>>(),
-    })
+    Answer::Signed {
+        transaction: hex::encode(encode::encode(payment)),
+        txid: payment.txid(),
+        output: payment.outputs.iter().position(|output| output.lock == receiver),
+        signatures: signatures.map(ToString::to_string).collect(),
+    }
 }
 
 /// Gives a payment another receiver and another amount, as a thief would: the change pays for it, and the signatures stay.

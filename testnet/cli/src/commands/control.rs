@@ -1,13 +1,11 @@
 //! The controls as subcommands: each does what the page of the control room can do. It sends a request to the running `up`, and prints its answer.
 
-use serde_json::Value;
 use tally_net::files::{Error, Layout};
-use tally_net::network::wallets::may_be_sent;
 use tally_net::network::{Programs, State, Wallet};
 use tally_net::terminal::{self, print_done};
-use tally_primitives::units::Amount;
 use tally_process::lines::say;
 use tally_room::access;
+use tally_testnet_core::answer::{Answer, Pair};
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::refusal::BAD_REQUEST;
 
@@ -30,17 +28,19 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
         notices_for(&layout, from).iter().for_each(|notice| say(notice));
     }
     let answer = answer?;
-    if !may_be_sent(&answer) {
-        return print_done(common.json, &answer, || in_words(action, &answer));
+    match &answer {
+        Answer::Paid(payment) if payment.may_be_sent() => {
+            if common.json {
+                print_done(true, &action.reply(&answer), String::new)?;
+            }
+            Err(Error::Refused {
+                message: format!("no node has answered: the payment {} may have been sent", payment.txid),
+                hint: Some("do not pay again: the wallet sends it again by itself until a node answers".to_owned()),
+                code: NO_ANSWER,
+            })
+        }
+        _ => print_done(common.json, &action.reply(&answer), || in_words(action, &answer)),
     }
-    if common.json {
-        print_done(true, &answer, String::new)?;
-    }
-    Err(Error::Refused {
-        message: format!("no node has answered: the payment {} may have been sent", text(&answer, "txid")),
-        hint: Some("do not pay again: the wallet sends it again by itself until a node answers".to_owned()),
-        code: NO_ANSWER,
-    })
 }
 
 /// What the wallet of somebody who paid has to say.
@@ -52,34 +52,28 @@ fn notices_for(layout: &Layout, payer: &str) -> Vec<String> {
 }
 
 /// The control's sentence, and what a terminal has space for.
-fn in_words(action: &Action, answer: &Value) -> String {
-    if answer["attack_waits"] == true {
-        say(ATTACK_WAITS);
-    } else if answer["nobody_mines"] == true && matches!(action, Action::Pay { .. }) {
-        say("note: no miner works, so the payment waits; `testnet mine node-1` makes a block");
+fn in_words(action: &Action, answer: &Answer) -> String {
+    match answer {
+        Answer::Paid(payment) if payment.obstacles.attack_waits => say(ATTACK_WAITS),
+        Answer::Speed { obstacles, .. } if obstacles.attack_waits => say(ATTACK_WAITS),
+        Answer::Paid(payment) if payment.obstacles.nobody_mines => {
+            say("note: no miner works, so the payment waits; `testnet mine node-1` makes a block");
+        }
+        _ => {}
     }
     let said = action.said(answer);
-    let links = answer["cut"].as_array().or(answer["healed"].as_array());
-    let link = |link: &Value| format!("{}–{}", text(link, "a"), text(link, "b"));
-    match (action, links) {
-        (Action::Pay { .. }, _) => {
-            let fee: Amount = serde_json::from_value(answer["fee"].clone()).unwrap_or_default();
-            format!("{said} (fee {fee}): {}", text(answer, "txid"))
+    let names_links = matches!(action, Action::Partition { .. } | Action::Heal { a: None, .. });
+    match answer {
+        Answer::Paid(payment) => format!("{said} (fee {}): {}", payment.fee, payment.txid),
+        Answer::Cut { cut: links } | Answer::Healed { healed: links } if links.is_empty() => {
+            format!("{said} (no link had to change)")
         }
-        (_, Some(links)) if links.is_empty() => format!("{said} (no link had to change)"),
-        (Action::Partition { .. } | Action::Heal { a: None, .. }, Some(links)) => {
-            format!("{said}: {}", links.iter().map(link).collect::<Vec<_>>().join(", "))
+        Answer::Cut { cut: links } | Answer::Healed { healed: links } if names_links => {
+            format!("{said}: {}", Vec::from_iter(links.iter().map(|Pair { a, b }| format!("{a}–{b}"))).join(", "))
         }
-        _ if answer["hash"].is_string() => format!("{said} {}", text(answer, "hash")),
-        _ if answer["node"].is_string() && answer["pid"].is_number() => format!("{said} (pid {})", answer["pid"]),
+        Answer::Mined { hash, .. } => format!("{said} {hash}"),
+        Answer::Started { pid, .. } => format!("{said} (pid {pid})"),
         _ => said.to_string(),
-    }
-}
-
-fn text(answer: &Value, name: &str) -> String {
-    match &answer[name] {
-        Value::String(text) => text.clone(),
-        other => other.to_string(),
     }
 }
 
@@ -91,15 +85,14 @@ pub fn mine(node: &str, blocks: u32, common: &CommonArgs) -> Result<(), Error> {
     loop {
         let action = Action::Mine { node: node.to_owned(), blocks: Some(left).filter(|left| *left > 1) };
         let mut answer = access::ask(&layout, &action)?;
-        let mined = answer["blocks"].as_u64().and_then(|mined| u32::try_from(mined).ok()).unwrap_or(1);
+        let mined =
+            if let Answer::Mined { blocks: mined, .. } = &mut answer { std::mem::replace(mined, blocks) } else { 1 };
         left = left.saturating_sub(mined.max(1));
         bar.set_position((blocks - left).into());
         if left > 0 {
             continue;
         }
         bar.finish_and_clear();
-        answer["blocks"] = blocks.into();
-        let answer = action.with_sentence(answer);
-        return print_done(common.json, &answer, || in_words(&action, &answer));
+        return print_done(common.json, &action.reply(&answer), || in_words(&action, &answer));
     }
 }

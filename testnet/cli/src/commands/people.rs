@@ -105,12 +105,12 @@ fn give(programs: &Programs, layout: &Layout, to: &Address, amount: Amount) -> R
     for from in [MINER, PEOPLE[0], PEOPLE[1]] {
         match Wallet::of(&programs.wallet, layout, from).send(&to, &amount) {
             Ok(sent) => {
-                if wallets::may_be_sent(&sent) {
+                if sent.may_be_sent() {
                     say(
                         "note: no node has answered, so the money may have been sent; the wallet sends it again by itself",
                     );
                 }
-                return Ok((from, sent["txid"].as_str().unwrap_or_default().to_owned()));
+                return Ok((from, sent.txid));
             }
             Err(Error::Refused { code: NOT_ENOUGH_FUNDS, .. }) => last_asked = from,
             Err(error) => return Err(error),

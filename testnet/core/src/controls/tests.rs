@@ -3,22 +3,29 @@ use serde_json::{Value, json};
 use super::{Action, in_tally};
 
 fn text(control: &str, answer: Value) -> Value {
-    serde_json::from_str::<Action>(control).expect("a control").with_sentence(answer)["text"].take()
+    let answer = serde_json::from_value(answer).expect("an answer");
+    serde_json::from_str::<Action>(control).expect("a control").reply(&answer)["text"].take()
 }
 
 #[test]
 fn the_answer_makes_a_sentence_more_exact() {
     let mine = |answer| text(r#"{"action": "mine", "node": "node-1"}"#, answer);
     assert_eq!(mine(json!({})), "node-1 mined a block");
-    assert_eq!(mine(json!({ "height": 9, "blocks": 1 })), "node-1 mined block 9");
-    assert_eq!(mine(json!({ "height": 9, "blocks": 3 })), "node-1 mined 3 blocks, the last is block 9");
+    assert_eq!(
+        mine(json!({ "node": "node-1", "hash": "0".repeat(64), "height": 9, "blocks": 1 })),
+        "node-1 mined block 9"
+    );
+    assert_eq!(
+        mine(json!({ "node": "node-1", "hash": "0".repeat(64), "height": 9, "blocks": 3 })),
+        "node-1 mined 3 blocks, the last is block 9"
+    );
     let speed = |answer| text(r#"{"action": "speed", "factor": 0.57}"#, answer);
     assert_eq!(speed(json!({})), "all miners work at 57 % of their hash rates");
-    let held = json!({ "attack_waits": true, "nobody_mines": true });
+    let held = json!({ "factor": 0.57, "attack_waits": true, "nobody_mines": true });
     assert_eq!(speed(held), "after the attack, all miners work at 57 % of their hash rates");
     let pay = |answer| text(r#"{"action": "pay", "from": "alice", "to": "bob", "amount": "2.50"}"#, answer);
     assert_eq!(pay(json!({})), "alice paid 2.5 TALLY to bob");
-    assert!(pay(json!({ "answer": "unknown" })).to_string().contains("may have been sent"));
+    assert!(pay(json!({ "txid": "77", "fee": 5, "answer": "unknown" })).to_string().contains("may have been sent"));
 }
 
 #[test]

@@ -13,6 +13,7 @@ use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 use tally_process::files::{beside, sync_name};
 use tally_process::system::replace_file;
+use tally_testnet_core::answer::Payment;
 use tally_testnet_core::topology::home;
 
 use super::people::Added;
@@ -100,8 +101,8 @@ impl<'a> Wallet<'a> {
         String::from_utf8_lossy(&said).lines().filter(is_notice).map(str::to_owned).collect()
     }
 
-    /// Pays, also if an equal payment is in doubt: each click is a payment of its own. Returns what `wallet send --json` prints; see [`may_be_sent`].
-    pub fn send(&self, to: &str, amount: &str) -> Result<Value, Error> {
+    /// Pays, also if an equal payment is in doubt: each click is a payment of its own.
+    pub fn send(&self, to: &str, amount: &str) -> Result<Payment, Error> {
         self.ask(&["send", "--again", "--yes", "--json", "--", to, amount])
     }
 
@@ -150,7 +151,7 @@ impl<'a> Wallet<'a> {
         }
         let output = child.wait_with_output().map_err(self.program.start_error())?;
         // A payment without an answer is no failure: somebody would pay again.
-        let is_under_way = || serde_json::from_slice(&output.stdout).is_ok_and(|answer| may_be_sent(&answer));
+        let is_under_way = || serde_json::from_slice(&output.stdout).is_ok_and(|sent: Payment| sent.may_be_sent());
         match output.status.success() || is_under_way() {
             true => Ok(output.stdout),
             false => Err(Error::said(&output.stderr, output.status.code())),
@@ -208,11 +209,6 @@ impl<'a> Wallet<'a> {
         }
         Ok(())
     }
-}
-
-/// Whether no node has answered to a payment. It may have been sent, and the wallet sends it again by itself.
-pub fn may_be_sent(sent: &Value) -> bool {
-    sent["answer"] == "unknown"
 }
 
 /// The part that we need of a wallet file without a passphrase. The wallet program lists these things only while a node answers.

@@ -1,6 +1,6 @@
 use std::path::{Path, PathBuf};
 
-use super::{RpcEndpoint, Wallet, configure, may_be_sent};
+use super::{RpcEndpoint, Wallet, configure};
 use crate::files::{Error, Layout};
 use crate::network::Program;
 use crate::network::rules::fresh;
@@ -83,7 +83,7 @@ fn a_payment_without_an_answer_is_no_failure() {
     let fixture = fixture();
     let send = |script: &str| Wallet::of(&fixture.program(script), &fixture.layout, "alice").send("bob", "1");
     let sent = send(r#"echo '{"txid":"ab","answer":"unknown"}'; echo 'error: it may have been sent' >&2; exit 5"#);
-    assert!(may_be_sent(&sent.expect("the wallet sends it again")));
+    assert!(sent.expect("the wallet sends it again").may_be_sent());
     let refused = send("echo 'error: no node answers' >&2; exit 5").expect_err("nothing was sent");
     assert_eq!((refused.to_string().as_str(), refused.exit_code()), ("no node answers", 5));
 }
