@@ -11,6 +11,7 @@ use maud::{DOCTYPE, html};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tally_net::attack::Pace;
 use tally_net::files::{self, Error, Layout};
 use tally_net::web::{TOKEN_BYTES, new_token};
 use tally_primitives::hash::Fingerprint;
@@ -18,6 +19,7 @@ use tally_process::system::{CommandExt, OPENER};
 use tally_rpc::client;
 use tally_stage::model::Snapshot;
 use tally_testnet_core::answer::Answer;
+use tally_testnet_core::attack::Standing;
 use tally_testnet_core::controls::Action;
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::client::Trust;
@@ -144,6 +146,10 @@ impl Client {
     pub fn of(layout: &Layout) -> Result<Client, Error> {
         let file = of_running(layout)?;
         Ok(Client { layout: layout.clone(), agent: agent(layout, &file), file })
+    }
+
+    pub fn report_attack(&self, state: Option<&Standing>) -> Result<Pace, Error> {
+        self.post("/api/attack", &state)
     }
 
     fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T, Error> {

@@ -33,6 +33,8 @@ const MAX_CONFIRMATIONS: u32 = 100;
 #[derive(Debug, Default)]
 pub struct AttackProcess {
     state: Mutex<AttackState>,
+    /// While the last reported state is unfinished: when the attack was last seen running.
+    seen: Mutex<Option<Instant>>,
 }
 
 #[derive(Debug, Default)]
@@ -129,35 +131,38 @@ impl AttackProcess {
         clear_killed(layout);
         lock(&self.state).stopping = false;
     }
-}
 
-/// Watches an attack whose record is unfinished, no matter who started it. A killed attack cannot finish its record, and the page would show it as
-/// running forever.
-#[derive(Debug, Default)]
-pub struct RecordWatch {
-    last_look: Option<Instant>,
-    /// Whether the attack did not run at the last look.
-    was_gone: bool,
-}
+    pub fn watch(&self, state: &Value) {
+        *lock(&self.seen) = (!is_finished(state)).then(Instant::now);
+    }
 
-impl RecordWatch {
-    /// Clears away the attack if it was killed. Call it often: it looks once a second.
-    pub fn look(&mut self, layout: &Layout) {
-        if self.last_look.is_some_and(|last| last.elapsed() < LOOK_EVERY) {
-            return;
+    /// Returns whether an unfinished attack was watched.
+    pub fn stop_watching(&self) -> bool {
+        lock(&self.seen).take().is_some()
+    }
+
+    /// Whether the watched attack was killed. Then this also clears away its node and its miner.
+    pub fn is_killed(&self, layout: &Layout) -> bool {
+        let mut seen = lock(&self.seen);
+        let Some(silence) = seen.map(|seen| seen.elapsed()).filter(|silence| *silence >= LOOK_EVERY) else {
+            return false;
+        };
+        if is_running(layout) {
+            *seen = Some(Instant::now());
+            return false;
         }
-        self.last_look = Some(Instant::now());
-        let is_gone = !is_running(layout);
-        // An attack that fails frees its lock just before it finishes its record. So one look is not enough.
-        if std::mem::replace(&mut self.was_gone, is_gone) && is_gone {
-            let layout = layout.clone();
-            // The caller looks after the whole network, and cannot wait until the attacker's node has ended.
-            std::thread::spawn(move || clear_killed(&layout));
+        // An attack that fails frees its lock just before it reports its end.
+        if silence < 2 * LOOK_EVERY {
+            return false;
         }
+        let layout = layout.clone();
+        // The caller looks after the whole network, and cannot wait until the attacker's node has ended.
+        std::thread::spawn(move || clear_killed(&layout));
+        true
     }
 }
 
-pub fn is_finished(record: &Value) -> bool {
+fn is_finished(record: &Value) -> bool {
     record["phase"] == "done"
 }
 

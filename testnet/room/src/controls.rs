@@ -11,9 +11,10 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
 use tally_class::ClassBridge;
 use tally_class_core::{Class, End};
+use tally_net::attack::{Pace, waits_for_somebody};
 use tally_net::files::{Error, Layout};
 use tally_net::network::people::{self, Person};
-use tally_net::network::{Conditions, MAX_RATE, NodeState, Pace, Programs, Settings, Wallet, rules, saved};
+use tally_net::network::{Conditions, MAX_RATE, NodeState, Programs, Settings, Wallet, rules, saved};
 use tally_net::nodes::{
     Cable, Supervisor, Wiring, change_settings, client, delay, links, lock, patient_client, raw_block, save_date,
     set_date_of_all,
@@ -144,9 +145,26 @@ impl Controls {
 
     fn stop_attack(&self) -> Result<Answer, Error> {
         let stopped = self.attack.stop(&self.layout)?;
-        // The attack may have paused all miners, and now nobody would wake them.
-        self.hold(false);
+        self.forget_unfinished_attack();
         Ok(stopped)
+    }
+
+    /// Shows the new state of an attack, no matter who started it, and returns the pace for its miner.
+    pub fn follow_attack(&self, state: Option<Value>) -> Pace {
+        if let Some(state) = state {
+            self.attack.watch(&state);
+            self.hold(waits_for_somebody(&state));
+            self.hub.with(|room, now_ms| room.attack(Some(state), now_ms));
+        }
+        lock(&self.miner_speed).pace
+    }
+
+    /// A killed attack cannot report its end. The page would show it forever, and nobody would wake the miners that it has paused.
+    pub fn forget_unfinished_attack(&self) {
+        if self.attack.stop_watching() {
+            self.hub.with(|room, now_ms| room.attack(None, now_ms));
+        }
+        self.hold(false);
     }
 
     /// Saves the network as [`Layout::saved`]. All nodes stop until their files are copied. Returns when they answer again.
@@ -483,13 +501,12 @@ impl Controls {
         }
         let mut miners = lock(&self.miner_speed);
         miners.pace.speed = speed;
-        miners.pace.save(&self.layout)?;
         self.tell_miners(*miners);
         Ok(())
     }
 
     /// Pauses all miners while an attack waits for the lecturer, or lets them continue at the speed that was set.
-    pub fn hold(&self, is_held: bool) {
+    fn hold(&self, is_held: bool) {
         let mut miners = lock(&self.miner_speed);
         if std::mem::replace(&mut miners.is_held, is_held) != is_held {
             self.tell_miners(*miners);
@@ -502,7 +519,6 @@ impl Controls {
             return Err(Refusal::plain("refusal.nobody-waits").into());
         }
         miners.pace.steps += 1;
-        miners.pace.save(&self.layout)?;
         Ok(Answer::Done {})
     }
 

@@ -3,9 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
-use serde_json::Value;
 use tally_class::{ClassBridge, ClassPlan};
-use tally_net::attack::waits_for_somebody;
 use tally_net::files::{self, Error, Layout};
 use tally_net::network::{Conditions, Person, Programs, Settings, State, people, rules};
 use tally_net::nodes::{Supervisor, lock};
@@ -19,7 +17,7 @@ use tally_tls::server::ServerCertificate;
 use tally_web::site::SiteUrl;
 
 use crate::access::{self, ControlFile};
-use crate::attack::{AttackProcess, RecordWatch, is_finished};
+use crate::attack::AttackProcess;
 use crate::controls::Controls;
 use crate::hub::Hub;
 use crate::observe::{ask_wallets, observe};
@@ -29,9 +27,6 @@ use crate::server::Server;
 pub struct ControlRoom {
     controls: Arc<Controls>,
     file: ControlFile,
-    attack: Option<String>,
-    /// While the attack is unfinished.
-    watch: Option<RecordWatch>,
     server: Option<Server>,
 }
 
@@ -87,7 +82,7 @@ impl ControlRoom {
             bridge.set_network(&state.nodes, &bridge.plan.people);
         }
         file.save(layout)?;
-        let room = ControlRoom { controls, file, attack: None, watch: None, server: Some(server) };
+        let room = ControlRoom { controls, file, server: Some(server) };
         hub.set_nodes(&state.nodes);
         observe(&hub, state.nodes.len());
         let (layout, wallet) = (layout.clone(), programs.wallet.clone());
@@ -124,20 +119,12 @@ impl ControlRoom {
     }
 
     /// Looks after the links and the attack. Returns a message for the user, if there is one. Call it often.
-    pub fn tick(&mut self) -> Option<String> {
+    pub fn tick(&self) -> Option<String> {
         let controls = &self.controls;
         controls.mend();
         controls.tell_date();
-        let text = files::read_if_there(&controls.layout.attack()).ok().flatten();
-        if text != self.attack {
-            let attack: Option<Value> = text.as_deref().and_then(|text| serde_json::from_str(text).ok());
-            controls.hold(attack.as_ref().is_some_and(waits_for_somebody));
-            self.watch = attack.as_ref().filter(|attack| !is_finished(attack)).map(|_| RecordWatch::default());
-            controls.hub.with(|room, now_ms| room.attack(attack, now_ms));
-            self.attack = text;
-        }
-        if let Some(watch) = &mut self.watch {
-            watch.look(&controls.layout);
+        if controls.attack.is_killed(&controls.layout) {
+            controls.forget_unfinished_attack();
         }
         let said = controls.attack.failure(&controls.layout)?;
         let text = said.to_string();
@@ -152,9 +139,8 @@ impl Drop for ControlRoom {
         hub.close();
         self.server.take();
         attack.close(layout);
-        // If this fails, the next `up` overwrites the files.
+        // If this fails, the next `up` overwrites the file.
         let _ = files::remove_if_there(&layout.control());
-        let _ = files::remove_if_there(&layout.pace());
     }
 }
 

@@ -18,7 +18,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use futures_util::stream;
 use maud::{DOCTYPE, PreEscaped, html};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use tally_class::bridge::MAX_PHONES;
 use tally_net::files::Error;
 use tally_primitives::hash::BlockHash;
@@ -74,6 +74,9 @@ const BODY_LIMIT: Duration = Duration::from_secs(10);
 const STRANGERS_BODY_LIMIT: Duration = Duration::from_secs(1);
 
 const MAX_BODY_BYTES: usize = 16 << 10;
+
+/// The state of an attack lists its blocks, which may be thousands.
+const MAX_ATTACK_BYTES: usize = 4 << 20;
 
 /// Dropping it stops the server.
 #[derive(Debug)]
@@ -187,6 +190,7 @@ async fn serve(listener: TcpListener, app: App, encryption: Option<Encryption>) 
         .route("/api/events", get(events))
         .route("/api/block/{hash}", get(block))
         .route("/api/control", post(control))
+        .route("/api/attack", post(attack))
         .route("/api/save", post(save))
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .with_state(app);
@@ -370,6 +374,22 @@ async fn save(State(app): State<App>, request: Request) -> Response {
         return refuse_stranger(&app, request).await;
     };
     carry_out(&app, move || controls.save().map(|()| json!({ "ok": true }))).await
+}
+
+/// An attack reports its state, or `null` if that has not changed, and gets the pace. Controls that take long must not delay it.
+async fn attack(State(app): State<App>, request: Request) -> Response {
+    let Some(controls) = controls_for(&app, request.headers()) else {
+        return refuse_stranger(&app, request).await;
+    };
+    let body = timeout(BODY_LIMIT, to_bytes(request.into_body(), MAX_ATTACK_BYTES)).await;
+    let state = body.ok().and_then(|body| serde_json::from_slice::<Option<Map<String, Value>>>(&body.ok()?).ok());
+    let Some(state) = state else {
+        return refusal(StatusCode::BAD_REQUEST, "expected the state of an attack, as JSON of at most 4 MiB", None, 2);
+    };
+    match tokio::task::spawn_blocking(move || controls.follow_attack(state.map(Value::Object))).await {
+        Ok(pace) => Json(pace).into_response(),
+        Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, 1),
+    }
 }
 
 async fn control(State(app): State<App>, request: Request) -> Response {

@@ -4,12 +4,13 @@ use std::path::PathBuf;
 
 use clap::Args as ClapArgs;
 use tally_net::attack::race::{self, Setting};
-use tally_net::attack::{AttackScreen, Make, Outcome, OwnNetwork, Series};
+use tally_net::attack::{AttackScreen, CallRoom, Make, Outcome, OwnNetwork, Pace, Series};
 use tally_net::files::{Error, Layout};
 use tally_net::network::Programs;
 use tally_net::terminal::{Interrupts, number_in, pass_or_fail, print_json, print_line, tell_line};
 use tally_process::lines::say;
 use tally_process::shell;
+use tally_room::access::Client;
 use tally_testnet_core::attack::{Terms, formula};
 
 use super::parse_hash_rate;
@@ -86,8 +87,10 @@ pub fn run(args: &AttackArgs) -> Result<(), Error> {
             layout.require_running()?;
             let (programs, interrupts, screen) = (&programs, &interrupts, &mut screen);
             let look_after = &mut || Ok(());
-            let steps = args.steps;
-            race::run(Setting { layout: &layout, programs, interrupts, screen, look_after, terms, steps })?
+            let (steps, client) = (args.steps, Client::of(&layout).ok());
+            let room: CallRoom<'_> =
+                &|state| client.as_ref().map_or(Ok(Pace::default()), |room| room.report_attack(state));
+            race::run(Setting { layout: &layout, programs, interrupts, screen, look_after, room, terms, steps })?
         }
         None => on_own_network(args, terms, &mut screen, &programs, &interrupts)?,
     };
@@ -108,7 +111,16 @@ fn on_own_network(
         say(&format!("the network stays in {}", shell::word(layout.dir())));
     }
     let look_after = &mut || network.check();
-    race::run(Setting { layout: &layout, programs, interrupts, screen, look_after, terms, steps: false })
+    race::run(Setting {
+        layout: &layout,
+        programs,
+        interrupts,
+        screen,
+        look_after,
+        room: &|_| Ok(Pace::default()),
+        terms,
+        steps: false,
+    })
 }
 
 /// Attacks this many networks, one after the other, and compares the successes with the theory.

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
@@ -24,7 +24,7 @@ use tally_testnet_core::attack::{Standing, Terms, Verdict};
 use tally_testnet_core::words::whole;
 
 use crate::files::{self, Error, FIRST_OWNERS, Layout, TemporaryDir};
-use crate::network::{self, NetworkSize, Programs, rules, wallets};
+use crate::network::{self, Clock, NetworkSize, Programs, rules, wallets};
 use crate::nodes::{Plan, Supervisor, Watch, Wiring, links, missing};
 use crate::terminal::Interrupts;
 
@@ -57,27 +57,53 @@ pub fn attack_waits(layout: &Layout) -> bool {
     files::json_in(&layout.attack()).is_some_and(|attack| waits_for_somebody(&attack))
 }
 
-/// The state of an attack, and its file.
-#[derive(Debug)]
-pub struct Record {
-    pub now: Standing,
-    path: PathBuf,
-    written: Option<Standing>,
+/// What the control room answers to an attack. Without a room, miners work at their full hash rates.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Pace {
+    /// The share of their hash rates at which miners work, from 0 to 1.
+    pub speed: f64,
+    /// How often an attack was told to go on.
+    pub steps: u64,
 }
 
-impl Record {
-    pub fn new(layout: &Layout, terms: Terms) -> Record {
-        let started_ms = u64::try_from(network::since_epoch().as_millis()).unwrap_or(u64::MAX);
-        let now = Standing::new(terms, probability(&terms), started_ms);
-        Record { now, path: layout.attack(), written: None }
+impl Default for Pace {
+    fn default() -> Pace {
+        Pace { speed: 1.0, steps: 0 }
+    }
+}
+
+/// Asks the control room for the pace, and tells it the attack's state if that has changed. The room never calls the attack.
+pub type CallRoom<'a> = &'a dyn Fn(Option<&Standing>) -> Result<Pace, Error>;
+
+/// The state of an attack, for its file and for the control room.
+pub struct Record<'a> {
+    pub now: Standing,
+    pub pace: Pace,
+    path: PathBuf,
+    room: CallRoom<'a>,
+    written: Option<Standing>,
+    is_reported: bool,
+}
+
+impl<'a> Record<'a> {
+    pub fn new(layout: &Layout, terms: Terms, room: CallRoom<'a>) -> Record<'a> {
+        let now = Standing::new(terms, probability(&terms), Clock::default().now_ms());
+        Record { now, pace: Pace::default(), path: layout.attack(), room, written: None, is_reported: false }
     }
 
-    pub fn save(&mut self) -> Result<(), Error> {
-        if self.written.as_ref() == Some(&self.now) {
-            return Ok(());
+    fn has_changed(&self) -> bool {
+        self.written.as_ref() != Some(&self.now)
+    }
+
+    /// Saves and reports what has changed, and learns the pace. If the room does not answer, the next call tries again.
+    pub fn sync(&mut self) -> Result<(), Error> {
+        if self.has_changed() {
+            files::replace(&self.path, &(files::json(&self.now)? + "\n"))?;
+            (self.written, self.is_reported) = (Some(self.now.clone()), false);
         }
-        files::replace(&self.path, &(files::json(&self.now)? + "\n"))?;
-        self.written = Some(self.now.clone());
+        if let Ok(pace) = (self.room)(Some(&self.now).filter(|_| !self.is_reported)) {
+            (self.pace, self.is_reported) = (pace, true);
+        }
         Ok(())
     }
 }

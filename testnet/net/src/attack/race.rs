@@ -20,9 +20,9 @@ use tally_testnet_core::languages::Said;
 
 use super::nodes::{Attacker, AttackersDir, Honest, Tip, longest_disconnected};
 use super::screen::AttackScreen;
-use super::{Outcome, Record};
+use super::{CallRoom, Outcome, Record};
 use crate::files::{Error, Layout, PEOPLE};
-use crate::network::{Pace, Programs, Settings, State, Wallet, rules};
+use crate::network::{Programs, Settings, State, Wallet, rules};
 use crate::terminal::Interrupts;
 
 /// After this time on the same tip all miners include new payments at once.
@@ -46,6 +46,7 @@ pub struct Setting<'a> {
     pub screen: &'a mut AttackScreen,
     /// Looks after the honest network, if the attack has started it.
     pub look_after: &'a mut dyn FnMut() -> Result<(), Error>,
+    pub room: CallRoom<'a>,
     pub terms: Terms,
     /// Whether the control room says when each phase begins.
     pub steps: bool,
@@ -54,7 +55,7 @@ pub struct Setting<'a> {
 /// Attacks. An attack that fails is a result, not an error.
 pub fn run(setting: Setting<'_>) -> Result<Outcome, Error> {
     let dir = AttackersDir::take(setting.layout)?;
-    let mut record = Record::new(setting.layout, setting.terms);
+    let mut record = Record::new(setting.layout, setting.terms, setting.room);
     let result = Race::prepare(setting, dir, &mut record).and_then(Race::run);
     if let Err(error) = &result {
         record.now.end_early(match error {
@@ -62,22 +63,22 @@ pub fn run(setting: Setting<'_>) -> Result<Outcome, Error> {
             other => json!(other.to_string()),
         });
         // The first error matters more than one about the record.
-        let _ = record.save();
+        let _ = record.sync();
     }
     result
 }
 
 struct Race<'a, 'r> {
     setting: Setting<'a>,
-    record: &'r mut Record,
+    record: &'r mut Record<'a>,
     settings: Settings,
     honest: Honest,
     attacker: Attacker,
     payments: Payments,
     /// The attacker's hash rate at full pace, in H/s.
     rate: f64,
-    /// The pace at which the attacker's miner works.
-    pace: Pace,
+    /// The share of that rate at which her miner works.
+    speed: f64,
     mines: bool,
     /// The tips of the merchant's node and of the attacker's at the last look.
     honest_tip: Option<Tip>,
@@ -88,17 +89,17 @@ struct Race<'a, 'r> {
 }
 
 impl<'a, 'r> Race<'a, 'r> {
-    fn prepare(setting: Setting<'a>, dir: AttackersDir, record: &'r mut Record) -> Result<Race<'a, 'r>, Error> {
-        record.save()?;
+    fn prepare(setting: Setting<'a>, dir: AttackersDir, record: &'r mut Record<'a>) -> Result<Race<'a, 'r>, Error> {
+        record.sync()?;
         let settings = Settings::of_existing(setting.layout)?;
         let honest = Honest::find(setting.layout, &State::of_running(setting.layout)?)?;
         let others_rate = honest.hash_rate()?;
-        let pace = Pace::load(setting.layout);
-        if others_rate <= 0.0 || pace.speed <= 0.0 {
+        let speed = record.pace.speed;
+        if others_rate <= 0.0 || speed <= 0.0 {
             return Err(Error::NobodyMines { dir: setting.layout.dir().to_owned() });
         }
         // The nodes report their limits at the present pace.
-        let others_rate = others_rate / pace.speed;
+        let others_rate = others_rate / speed;
         let rate = others_rate * setting.terms.share / (1.0 - setting.terms.share);
         wait_for_agreement(&honest, setting.layout, setting.interrupts)?;
         let mut attacker = Attacker::start(setting.layout, dir, setting.programs, setting.interrupts)?;
@@ -118,7 +119,7 @@ impl<'a, 'r> Race<'a, 'r> {
             attacker,
             payments,
             rate,
-            pace,
+            speed,
             mines: false,
             honest_tip: None,
             own_tip: None,
@@ -275,7 +276,9 @@ impl<'a, 'r> Race<'a, 'r> {
             self.setting.screen.tell(&line.to_string())?;
         }
         self.told = now.story.len();
-        self.record.save()?;
+        if self.record.has_changed() {
+            self.record.sync()?;
+        }
         self.setting.screen.show(&self.record.now)
     }
 
@@ -300,32 +303,31 @@ impl<'a, 'r> Race<'a, 'r> {
         Ok(())
     }
 
-    /// The room pauses the honest miners as soon as it reads `waits_for`.
+    /// The room pauses the honest miners as soon as it gets `waits_for`.
     fn wait_for_the_room(&mut self, next: Phase) -> Result<(), Error> {
-        let before = Pace::load(self.setting.layout).steps;
+        let before = self.record.pace.steps;
         self.record.now.waits_for = Some(next);
         self.mine()?;
-        self.record.save()?;
-        while Pace::load(self.setting.layout).steps == before {
+        self.record.sync()?;
+        while self.record.pace.steps == before {
             self.look()?;
             self.setting.interrupts.pause(LOOK_EVERY)?;
         }
         self.record.now.allow(next);
-        self.record.save()?;
+        self.record.sync()?;
         self.mine()
     }
 
     fn keep_pace(&mut self) -> Result<(), Error> {
-        let pace = Pace::load(self.setting.layout);
-        let is_new = pace.speed.total_cmp(&self.pace.speed).is_ne();
-        self.pace = pace;
-        if is_new { self.mine() } else { Ok(()) }
+        self.record.sync()?;
+        let before = std::mem::replace(&mut self.speed, self.record.pace.speed);
+        if before.total_cmp(&self.speed).is_ne() { self.mine() } else { Ok(()) }
     }
 
     /// Starts the attacker's miner again at the present pace. Mining has no memory, so this loses nothing.
     fn mine(&mut self) -> Result<(), Error> {
         self.attacker.stop_mining();
-        let rate = self.rate * self.pace.speed;
+        let rate = self.rate * self.speed;
         if !self.mines || self.record.now.waits_for.is_some() || rate <= 0.0 {
             return Ok(());
         }

@@ -231,7 +231,7 @@ impl Layout {
         self.dir.join("attack.json")
     }
 
-    /// The speed of the miners, for the attacker's miner. Missing when nothing runs.
+    /// Older versions have left this file behind.
     pub fn pace(&self) -> PathBuf {
         self.dir.join("pace.json")
     }

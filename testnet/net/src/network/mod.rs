@@ -22,7 +22,7 @@ use tally_process::files::is_lock_file;
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::refusal::Refusal;
 
-use crate::files::{self, Error, FIRST_OWNERS, Layout, json_in, load_json, save_json};
+use crate::files::{self, Error, FIRST_OWNERS, Layout, load_json, save_json};
 use crate::routers::Router;
 
 pub use people::Person;
@@ -280,32 +280,6 @@ impl Clock {
     /// In milliseconds since the Unix epoch.
     pub fn now_ms(&self) -> u64 {
         u64::try_from((self.1 + self.0.elapsed()).as_millis()).unwrap_or(u64::MAX)
-    }
-}
-
-/// `pace.json`: the speed of the miners, for the attacker's own miner.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Pace {
-    /// The share of their hash rates at which miners work, from 0 to 1.
-    pub speed: f64,
-    /// How often an attack was told to go on.
-    pub steps: u64,
-}
-
-impl Default for Pace {
-    fn default() -> Pace {
-        Pace { speed: 1.0, steps: 0 }
-    }
-}
-
-impl Pace {
-    /// Without a control room, miners work at their full hash rates.
-    pub fn load(layout: &Layout) -> Pace {
-        json_in(&layout.pace()).unwrap_or_default()
-    }
-
-    pub fn save(self, layout: &Layout) -> Result<(), Error> {
-        files::replace(&layout.pace(), &(files::json(&self)? + "\n"))
     }
 }
 

@@ -7,8 +7,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use tally_net::attack::Pace;
 use tally_net::files::Layout;
-use tally_net::network::{Pace, Program, Programs, Settings};
+use tally_net::network::{Program, Programs, Settings};
 use tally_net::nodes::Supervisor;
 use tally_net::web::new_token;
 use tally_primitives::address::Address;
@@ -294,22 +295,32 @@ fn a_refusal_names_what_is_wrong() {
     assert_eq!(fixture.control(&large).0, 400);
 }
 
-/// The attacker's miner reads this file.
 #[test]
-fn the_miners_speed_is_saved() {
+fn an_attack_learns_the_miners_speed() {
     let fixture = fixture("");
-    assert_eq!(Pace::load(&fixture.layout), Pace { speed: 1.0, steps: 0 });
+    let report = |state| fixture.controls.follow_attack(state);
+    assert_eq!(report(None), Pace { speed: 1.0, steps: 0 });
     assert_eq!(fixture.control(&json!({ "action": "speed", "factor": 0.25 })).0, 200);
-    assert_eq!(Pace::load(&fixture.layout), Pace { speed: 0.25, steps: 0 });
+    assert_eq!(report(None), Pace { speed: 0.25, steps: 0 });
     // While an attack waits, all miners are paused. Afterwards they continue at the speed that was set.
-    fixture.controls.hold(true);
+    report(Some(json!({ "phase": "mining", "waits_for": "shipped" })));
     let speed = || serde_json::from_str::<Value>(&fixture.get("/api/state").1).expect("JSON")["speed"].clone();
     assert_eq!(speed(), json!(0.0));
     assert_eq!(fixture.control(&json!({ "action": "speed", "factor": 0.25 })).1["attack_waits"], true);
     assert_eq!(fixture.control(&json!({ "action": "go_on" })).0, 200);
-    assert_eq!(Pace::load(&fixture.layout), Pace { speed: 0.25, steps: 1 });
-    fixture.controls.hold(false);
+    assert_eq!(report(None), Pace { speed: 0.25, steps: 1 });
+    report(Some(json!({ "phase": "shipped" })));
     assert_eq!(speed(), json!(0.25));
+}
+
+#[test]
+fn only_the_owner_reports_an_attack() {
+    let fixture = fixture("");
+    let head = format!("POST /api/attack HTTP/1.1\r\nhost: {}\r\n", fixture.server.address());
+    assert_eq!(fixture.answer(&head, "null").0, 401);
+    let report = |body| fixture.answer(&format!("{head}x-tally-token: {TOKEN}\r\n"), body);
+    assert_eq!((report("[1]").0, report("").0), (400, 400));
+    assert_eq!(report("null"), (200, r#"{"speed":1.0,"steps":0}"#.to_owned()));
 }
 
 #[test]

@@ -16,11 +16,12 @@ fn story(phase: &str, seen: u64, honest: u64, attacker: u64) -> Value {
     })
 }
 
-/// Replaces the file in one step, as the attack does.
+/// Reports it to the room, as the attack does.
 fn write(room: &RoomPage, attack: &Value) {
-    let next = room.dir().join("attack.json.new");
-    std::fs::write(&next, attack.to_string()).expect("written");
-    std::fs::rename(&next, room.dir().join("attack.json")).expect("renamed");
+    ureq::post(format!("{}/api/attack", room.web))
+        .header("x-tally-token", &room.token)
+        .send_json(attack)
+        .expect("an answer");
 }
 
 #[test]

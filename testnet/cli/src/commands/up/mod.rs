@@ -386,7 +386,7 @@ impl Run {
             }
             self.warnings.try_iter().for_each(|warning| self.output.notice(&warning));
             let something_happened = self.handle_notices()?;
-            if let Some(notice) = self.room.as_mut().and_then(ControlRoom::tick) {
+            if let Some(notice) = self.room.as_ref().and_then(ControlRoom::tick) {
                 self.output.notice(&notice);
             }
             if something_happened || asked.elapsed() >= ASK_EVERY {
