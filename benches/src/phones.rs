@@ -61,7 +61,7 @@ impl Tab {
             while !over.load(Ordering::Relaxed) {
                 let _ = take_part(&page, &name, &shared, &over);
                 if let Some(phone) = &mut lock(&shared).phone {
-                    phone.lost(now_ms());
+                    phone.handle_disconnected(now_ms());
                 }
                 std::thread::sleep(PAUSE);
             }
@@ -190,7 +190,9 @@ fn exchange(
         let mut state = lock(state);
         match message {
             Some(Message::Text(text)) => hear(&mut state, serde_json::from_str(&text)?, name)?,
-            Some(Message::Binary(frame)) => state.phone.iter_mut().for_each(|phone| phone.carry(&frame, now_ms())),
+            Some(Message::Binary(frame)) => {
+                state.phone.iter_mut().for_each(|phone| phone.handle_frame(now_ms(), &frame))
+            }
             _ => {}
         }
         if ticked.elapsed() >= TICK {
@@ -243,6 +245,6 @@ fn hear(state: &mut State, said: ToPhone, name: &str) -> Result<(), Failed> {
         ToPhone::Refused { reason } => return Err(format!("{reason:?}").into()),
         _ => {}
     }
-    state.phone.iter_mut().for_each(|phone| phone.hear(said.clone(), now_ms()));
+    state.phone.iter_mut().for_each(|phone| phone.handle_message(now_ms(), said.clone()));
     Ok(())
 }

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use qrcode::{Color, EcLevel, QrCode};
 use serde::{Deserialize, Serialize};
-use tally_class_core::class::{Caller, SavedSeat};
+use tally_class_core::class::{NewTip, SavedSeat};
 use tally_class_core::frames::{self, Relayed};
 use tally_class_core::words::Entry;
-use tally_class_core::{Class, Do, End, Limits};
+use tally_class_core::{Class, Command, Config, ConnectionId, End, Output};
 use tally_net::files::{self, Error, Layout};
 use tally_net::network::{Clock, NodeState, Person};
 use tally_net::nodes::lock;
@@ -98,19 +98,22 @@ pub struct ClassBridge {
 struct State {
     class: Class,
     nodes: Vec<NodeState>,
-    lines: BTreeMap<Caller, QueueWriter>,
+    lines: BTreeMap<ConnectionId, QueueWriter>,
     /// The ends of cables at the network's nodes.
     to_nodes: BTreeMap<u32, QueueWriter>,
     /// The same for cables of a stranger who offers this payment.
     strangers: BTreeMap<u32, Stranger>,
     offered: Option<Transaction>,
-    next_caller: Caller,
+    next_caller: ConnectionId,
     /// Phones whose node has run, in the order in which the stage shows them.
     on_stage: Vec<usize>,
     view: ClassView,
     /// Until when the lecturer sees each.
     warnings: BTreeMap<ClassWarning, u64>,
-    shown: (u64, u64),
+    /// The version of the class that the stage shows; `None` if something else has changed.
+    shown: Option<u64>,
+    shown_ms: u64,
+    tips: Vec<NewTip>,
     /// The seats in the file. `None` until this run has written it.
     saved: Option<Vec<SavedSeat>>,
     saved_ms: u64,
@@ -119,20 +122,22 @@ struct State {
 impl ClassBridge {
     pub fn open(plan: ClassPlan, clock: Clock, layout: &Layout) -> Result<Arc<ClassBridge>, Error> {
         raise_open_files(OPEN_FILES);
-        let limits = Limits { seats: MAX_PHONES, hashes_per_second: plan.hashes_per_second };
-        let mut class = Class::new(limits, plan.params.to_toml(), plan.nodes);
         let SavedClass { mut secret, seats } = files::load_json(layout, &layout.class())?.unwrap_or_default();
         if secret.is_empty() {
             secret = tally_net::web::new_token()?;
         }
         let on_stage = (0..seats.len()).filter(|seat| seats[*seat].lock.is_some()).collect();
-        class.restore(seats);
-        let now_ms = clock.now_ms();
-        class.count_questions_from(u32::try_from(now_ms % u64::from(u32::MAX)).unwrap_or_default());
-        class.set_others(entries(&plan.people));
+        let config = Config {
+            seats: MAX_PHONES,
+            hashes_per_second: plan.hashes_per_second,
+            network: plan.params.to_toml(),
+            nodes: plan.nodes,
+            first_question: u32::try_from(clock.now_ms() % u64::from(u32::MAX)).unwrap_or_default(),
+        };
+        let class = Class::new(config, seats);
         let program = find_program();
         let view = ClassView { name: plan.name.clone(), has_program: program.is_some(), ..ClassView::default() };
-        let state = State { class, on_stage, view, shown: (u64::MAX, 0), ..State::default() };
+        let state = State { class, on_stage, view, ..State::default() };
         let file = layout.class();
         Ok(Arc::new(ClassBridge {
             plan,
@@ -172,21 +177,21 @@ impl ClassBridge {
     /// Call this when nodes got other addresses, or when somebody without a phone came.
     pub fn set_network(self: &Arc<ClassBridge>, nodes: &[NodeState], people: &[Person]) {
         lock(&self.state).nodes = nodes.to_vec();
-        self.with(|class, _| class.set_others(entries(people)));
+        self.command(Command::Others(entries(people)));
     }
 
     /// A phone has come this far.
     pub fn reached(&self, how_far: Reached) {
         let mut state = lock(&self.state);
         state.view.reached = state.view.reached.max(how_far);
-        state.class.version += 1;
+        state.shown = None;
     }
 
     /// What keeps the relay from working, or that it works.
     pub fn relay_is(&self, problem: Option<String>) {
         let mut state = lock(&self.state);
         state.view.problem = problem;
-        state.class.version += 1;
+        state.shown = None;
     }
 
     pub fn warn(&self, warning: ClassWarning) {
@@ -199,35 +204,36 @@ impl ClassBridge {
         let now_ms = self.clock.now_ms();
         let mut state = lock(&self.state);
         let result = act(&mut state.class, now_ms);
-        loop {
-            let todo = state.class.take();
-            if todo.is_empty() {
-                return result;
-            }
-            todo.into_iter().for_each(|one| self.carry_out(&mut state, one, now_ms));
+        while let Some(output) = state.class.poll_output() {
+            self.carry_out(&mut state, output, now_ms);
         }
+        result
     }
 
-    fn carry_out(self: &Arc<ClassBridge>, state: &mut State, what: Do, now_ms: u64) {
+    pub fn command(self: &Arc<ClassBridge>, command: Command) {
+        self.with(|class, now_ms| class.handle_command(now_ms, command));
+    }
+
+    fn carry_out(self: &Arc<ClassBridge>, state: &mut State, what: Output, now_ms: u64) {
         match what {
-            Do::Say { to, text } => state.send(to, Relayed::Text(text)),
-            Do::Send { to, frame } if state.lines.get(&to).is_some_and(QueueWriter::is_overloaded) => {
-                frames::split(&frame).into_iter().for_each(|(cable, _)| state.class.remove_overloaded(cable));
+            Output::Say { to, text } => state.send(to, Relayed::Text(text)),
+            Output::Send { to, frame } if state.lines.get(&to).is_some_and(QueueWriter::is_overloaded) => {
+                frames::split(&frame).into_iter().for_each(|(cable, _)| state.class.handle_overload(cable));
             }
-            Do::Send { to, frame } => state.send(to, Relayed::Frame(frame)),
-            Do::Leave { to } => {
+            Output::Send { to, frame } => state.send(to, Relayed::Frame(frame)),
+            Output::Disconnect { to } => {
                 state.send(to, Relayed::Gone);
                 state.lines.remove(&to);
             }
-            Do::Dial { cable, node } if node == self.plan.nodes => {
+            Output::Dial { cable, node } if node == self.plan.nodes => {
                 let stranger = state.offered.clone().map(|payment| Stranger::call(&self.plan.params, payment, now_ms));
                 if let Some(Ok(mut stranger)) = stranger {
-                    let opening = stranger.hear(&[]).unwrap_or_default();
+                    let opening = stranger.handle_bytes(&[]).unwrap_or_default();
                     state.strangers.insert(cable, stranger);
-                    state.class.carry_from_node(cable, &opening, now_ms);
+                    state.class.handle_node_bytes(now_ms, cable, &opening);
                 }
             }
-            Do::Dial { cable, node } => {
+            Output::Dial { cable, node } => {
                 let address = state.nodes.get(node).and_then(|node| Some(node.reachable()?.listen));
                 let (to_node, queue) = QueueWriter::new();
                 state.to_nodes.insert(cable, to_node);
@@ -235,53 +241,52 @@ impl ClassBridge {
                     runtime.spawn(Arc::clone(self).connect_cable(cable, address, queue));
                 }
             }
-            Do::ToNode { cable, bytes } => {
+            Output::ToNode { cable, bytes } => {
                 if let Some(stranger) = state.strangers.get_mut(&cable) {
-                    let Some(answer) = stranger.hear(&bytes) else {
+                    let Some(answer) = stranger.handle_bytes(&bytes) else {
                         state.strangers.remove(&cable);
-                        return state.class.node_hung_up(cable);
+                        return state.class.handle_node_closed(cable);
                     };
-                    return state.class.carry_from_node(cable, &answer, now_ms);
+                    return state.class.handle_node_bytes(now_ms, cable, &answer);
                 }
                 match state.to_nodes.get(&cable) {
                     // The phone cannot be made to wait: behind a relay, all others would wait with it.
                     Some(to_node) if to_node.is_overloaded() => {
                         to_node.discard();
                         state.to_nodes.remove(&cable);
-                        state.class.remove_overloaded(cable);
+                        state.class.handle_overload(cable);
                     }
                     // If the node has hung up, the cable is removed soon.
                     Some(to_node) => _ = to_node.send(Relayed::Frame(bytes)),
                     None => {}
                 }
             }
-            Do::HangUp { cable } => drop((state.to_nodes.remove(&cable), state.strangers.remove(&cable))),
-            Do::ReportOverload => state.warn(ClassWarning::Overload, now_ms),
+            Output::CloseCable { cable } => drop((state.to_nodes.remove(&cable), state.strangers.remove(&cable))),
+            Output::ReportTip(tip) => state.tips.push(tip),
+            Output::ReportOverload => state.warn(ClassWarning::Overload, now_ms),
         }
     }
 
-    /// A phone's connection began.
-    pub fn came(&self, line: QueueWriter) -> Caller {
+    pub fn handle_connected(&self, line: QueueWriter) -> ConnectionId {
         let now_ms = self.clock.now_ms();
         let mut state = lock(&self.state);
         state.next_caller += 1;
         let caller = state.next_caller;
         state.lines.insert(caller, line);
-        state.class.came(caller, now_ms);
+        state.class.handle_connected(now_ms, caller);
         caller
     }
 
-    /// Something came from a phone.
-    pub fn hear(self: &Arc<ClassBridge>, caller: Caller, what: &Relayed) {
+    pub fn handle_packet(self: &Arc<ClassBridge>, caller: ConnectionId, what: &Relayed) {
         self.with(|class, now_ms| match what {
-            Relayed::Text(text) => class.hear(caller, text, now_ms),
-            Relayed::Frame(frame) => class.carry(caller, frame, now_ms),
+            Relayed::Text(text) => class.handle_text(now_ms, caller, text),
+            Relayed::Frame(frame) => class.handle_frame(now_ms, caller, frame),
             Relayed::Came | Relayed::Gone | Relayed::Notice(_) => {}
         });
     }
 
-    pub fn gone(self: &Arc<ClassBridge>, caller: Caller) {
-        self.with(|class, _| class.gone(caller));
+    pub fn handle_disconnected(self: &Arc<ClassBridge>, caller: ConnectionId) {
+        self.with(|class, _| class.handle_disconnected(caller));
         lock(&self.state).lines.remove(&caller);
     }
 
@@ -300,7 +305,7 @@ impl ClassBridge {
             let reading = async {
                 let mut buffer = vec![0; 16 << 10];
                 while let Ok(count @ 1..) = from_node.read(&mut buffer).await {
-                    self.with(|class, now_ms| class.carry_from_node(cable, &buffer[..count], now_ms));
+                    self.with(|class, now_ms| class.handle_node_bytes(now_ms, cable, &buffer[..count]));
                     while self.is_busy(cable) {
                         sleep(PAUSE).await;
                     }
@@ -311,13 +316,13 @@ impl ClassBridge {
                 () = reading => {}
             }
         }
-        self.with(|class, _| class.node_hung_up(cable));
+        self.with(|class, _| class.handle_node_closed(cable));
         lock(&self.state).to_nodes.remove(&cable);
     }
 
     fn is_busy(&self, cable: u32) -> bool {
         let state = lock(&self.state);
-        let line = state.class.caller_at(cable).and_then(|caller| state.lines.get(&caller));
+        let line = state.class.connection_at(cable).and_then(|caller| state.lines.get(&caller));
         line.is_some_and(QueueWriter::is_busy)
     }
 
@@ -340,10 +345,10 @@ impl ClassBridge {
         let (news, report) = {
             let mut state = lock(&self.state);
             state.end_warnings(now_ms);
-            let news = state.class.take_news();
-            let is_due = state.shown.0 != state.class.version && now_ms >= state.shown.1 + SHOW_MS;
+            let news = std::mem::take(&mut state.tips);
+            let is_due = state.shown != Some(state.class.version()) && now_ms >= state.shown_ms + SHOW_MS;
             let report = is_due.then(|| {
-                state.shown = (state.class.version, now_ms);
+                (state.shown, state.shown_ms) = (Some(state.class.version()), now_ms);
                 (state.phones(&self.plan.params.address_prefix), state.cables(self.plan.nodes), state.describe())
             });
             let place = |end: End| state.place(end, self.plan.nodes);
@@ -371,7 +376,7 @@ impl ClassBridge {
             return;
         }
         state.saved_ms = now_ms;
-        let seats = state.class.saved();
+        let seats = state.class.seats().saved();
         if state.saved.as_ref() == Some(&seats) {
             return;
         }
@@ -385,37 +390,39 @@ impl ClassBridge {
     /// Lets a stranger offer a payment to all phones.
     pub fn offer(self: &Arc<ClassBridge>, payment: Transaction) {
         lock(&self.state).offered = Some(payment);
-        self.with(|class, _| class.let_stranger_call());
+        self.command(Command::Stranger);
     }
 
     /// Slows the miners of all phones, from 1 for full speed to 0 for a pause.
     pub fn set_speed(self: &Arc<ClassBridge>, speed: f64) {
         let share = Duration::try_from_secs_f64(speed).unwrap_or_default();
-        self.with(|class, _| class.set_speed(u64::try_from(share.as_millis()).unwrap_or(u64::MAX)));
+        self.command(Command::Speed(u64::try_from(share.as_millis()).unwrap_or(u64::MAX)));
     }
 
     /// The seat of the phone with this name.
     pub fn seat_called(&self, name: &str) -> Option<usize> {
-        lock(&self.state).class.seat_called(name)
+        lock(&self.state).class.seats().called(name)
     }
 }
 
 impl State {
-    fn send(&mut self, to: Caller, packet: Relayed) {
+    fn send(&mut self, to: ConnectionId, packet: Relayed) {
         if self.lines.get(&to).is_some_and(|line| !line.send(packet)) {
             self.lines.remove(&to);
-            self.class.gone(to);
+            self.class.handle_disconnected(to);
         }
     }
 
     fn warn(&mut self, warning: ClassWarning, now_ms: u64) {
         if self.warnings.insert(warning, now_ms + WARNING_MS).is_none() {
-            self.class.version += 1;
+            self.shown = None;
         }
     }
 
     fn end_warnings(&mut self, now_ms: u64) {
-        self.class.version += self.warnings.extract_if(.., |_, until_ms| *until_ms <= now_ms).count() as u64;
+        if self.warnings.extract_if(.., |_, until_ms| *until_ms <= now_ms).count() > 0 {
+            self.shown = None;
+        }
     }
 
     /// The place of an end on the stage. The network's own nodes are the first.
@@ -427,12 +434,12 @@ impl State {
     }
 
     fn phones(&mut self, prefix: &AddressPrefix) -> Vec<PhoneReport> {
-        let seats = self.class.seats();
+        let seats = &self.class.seats().all;
         let known: BTreeSet<usize> = self.on_stage.iter().copied().collect();
         let new: Vec<usize> = (0..seats.len()).filter(|seat| seats[*seat].is_node() && !known.contains(seat)).collect();
         self.on_stage.extend(new);
         let report = |seat: &usize| {
-            let seat = &self.class.seats()[*seat];
+            let seat = &self.class.seats().all[*seat];
             PhoneReport {
                 name: seat.name.clone(),
                 address: seat.state.lock.map(|lock| Address::new(prefix.clone(), lock)),
@@ -447,16 +454,16 @@ impl State {
     }
 
     fn cables(&self, nodes: usize) -> Vec<(Link, bool)> {
-        let cable = |(a, b, is_cut)| {
+        let cable = |(a, b, number): (End, End, Option<u32>)| {
             let (a, b) = (self.place(a, nodes)?, self.place(b, nodes)?);
-            Some((Link { from: a.max(b), to: a.min(b) }, is_cut))
+            Some((Link { from: a.max(b), to: a.min(b) }, number.is_none()))
         };
-        let all: BTreeMap<Link, bool> = self.class.links().filter_map(cable).collect();
+        let all: BTreeMap<Link, bool> = self.class.links().all().filter_map(cable).collect();
         all.into_iter().collect()
     }
 
     fn describe(&mut self) -> ClassView {
-        let seats = self.class.seats();
+        let seats = &self.class.seats().all;
         let awake = seats.iter().filter(|seat| seat.is_awake()).count();
         if awake > 0 {
             self.view.reached = self.view.reached.max(Reached::Class);
@@ -466,11 +473,12 @@ impl State {
         }
         let view = &mut self.view;
         (view.awake, view.asleep) = (awake, seats.len() - awake);
-        (view.locked, view.by_tapping) = (self.class.is_locked(), self.class.has_taps());
-        (view.attackers, view.votes) = (self.class.attackers().len(), self.class.votes());
-        view.answered = self.class.voters().map(|seat| seat.name.clone()).collect();
+        (view.locked, view.by_tapping) = (self.class.settings().is_locked, self.class.settings().taps);
+        (view.attackers, view.votes) = (self.class.settings().attackers.len(), self.class.votes().counts());
+        view.answered = self.class.votes().voters().map(|seat| seats[seat].name.clone()).collect();
         view.refused = self.class.refusers();
-        view.orange = self.class.orange_side().into_iter().flatten().map(|end| self.class.name_of(*end)).collect();
+        view.orange =
+            self.class.orange_side().into_iter().flatten().map(|end| self.class.seats().name_of(*end)).collect();
         let full = (awake >= MAX_PHONES).then_some(ClassWarning::Full);
         view.warnings = full.into_iter().chain(self.warnings.keys().copied()).collect();
         view.people = seats.iter().map(|seat| seat.name.clone()).collect();

@@ -141,9 +141,9 @@ async fn open(State(bridge): State<Arc<ClassBridge>>) -> Response {
 async fn connect(State(bridge): State<Arc<ClassBridge>>, upgrade: WebSocketUpgrade) -> Response {
     limited(upgrade).on_upgrade(|socket| async move {
         let (line, queue) = QueueWriter::new();
-        let caller = bridge.came(line);
-        attend(socket, queue, None, |what| bridge.hear(caller, &what)).await;
-        bridge.gone(caller);
+        let caller = bridge.handle_connected(line);
+        attend(socket, queue, None, |what| bridge.handle_packet(caller, &what)).await;
+        bridge.handle_disconnected(caller);
     })
 }
 

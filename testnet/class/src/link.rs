@@ -133,9 +133,9 @@ async fn pass_on(bridge: &Arc<ClassBridge>, socket: Socket) {
             let Message::Binary(message) = message else { continue };
             let Some((phone, what)) = Relayed::unpack(&message) else { continue };
             match what {
-                Relayed::Came => drop(callers.insert(phone, bridge.came(line.to(phone)))),
+                Relayed::Came => drop(callers.insert(phone, bridge.handle_connected(line.to(phone)))),
                 Relayed::Gone => {
-                    callers.remove(&phone).iter().for_each(|caller| bridge.gone(*caller));
+                    callers.remove(&phone).iter().for_each(|caller| bridge.handle_disconnected(*caller));
                     line.to(phone).discard();
                 }
                 Relayed::Notice(Notice::TakesLongTexts) => takes_long_texts.store(true, Ordering::Relaxed),
@@ -143,7 +143,7 @@ async fn pass_on(bridge: &Arc<ClassBridge>, socket: Socket) {
                 Relayed::Notice(Notice::Throttled) => bridge.warn(ClassWarning::SlowRelay),
                 what => {
                     if let Some(caller) = callers.get(&phone) {
-                        bridge.hear(*caller, &what);
+                        bridge.handle_packet(*caller, &what);
                     }
                 }
             }
@@ -153,5 +153,5 @@ async fn pass_on(bridge: &Arc<ClassBridge>, socket: Socket) {
         () = sending => {}
         () = reading => {}
     }
-    callers.into_values().for_each(|caller| bridge.gone(caller));
+    callers.into_values().for_each(|caller| bridge.handle_disconnected(caller));
 }

@@ -17,7 +17,7 @@ use axum::{Extension, Router};
 use clap::Args as ClapArgs;
 use futures_util::{SinkExt, StreamExt};
 use tally_class_core::frames::{MAX_RELAYED_BYTES, Notice, Relayed};
-use tally_class_core::words::{Refusal, ToPhone};
+use tally_class_core::words::{JoinError, ToPhone};
 use tally_net::files::Error;
 use tally_net::nodes::lock;
 use tally_net::terminal::{Interrupts, show_warnings, tell_line};
@@ -192,7 +192,7 @@ impl Meeting {
 async fn refuse(mut socket: WebSocket) {
     const HELLO_LIMIT: Duration = Duration::from_secs(5);
     let _ = timeout(HELLO_LIMIT, socket.recv()).await;
-    if let Ok(refusal) = serde_json::to_string(&ToPhone::Refused { reason: Refusal::Full }) {
+    if let Ok(refusal) = serde_json::to_string(&ToPhone::Refused { reason: JoinError::Full }) {
         is_written(socket.send(Message::text(refusal))).await;
     }
 }

@@ -18,7 +18,7 @@ pub struct Stranger {
 }
 
 impl Stranger {
-    /// Calls a phone. Its first bytes come out of [`Stranger::hear`].
+    /// Calls a phone. Its first bytes come out of [`Stranger::handle_bytes`].
     pub fn call(params: &Params, payment: Transaction, now_ms: u64) -> Result<Stranger, NoiseError> {
         let connection = PeerConnection::call(&NodeKey::generate()?, params.magic, None)?;
         let version = Version {
@@ -36,7 +36,7 @@ impl Stranger {
     }
 
     /// Answers as a node does, but for the payment. `None` if the phone makes no sense.
-    pub fn hear(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
+    pub fn handle_bytes(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
         let mut answer = Vec::new();
         self.connection.push(bytes);
         while let Some(event) = self.connection.poll().ok()? {

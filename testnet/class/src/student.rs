@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use clap::Args as ClapArgs;
 use futures_util::{SinkExt, StreamExt};
 use tally_class_core::frames;
-use tally_class_core::words::{Phone, Refusal, SeatState, ToPhone, VERSION};
+use tally_class_core::words::{JoinError, Phone, SeatState, ToPhone, VERSION};
 use tally_net::files::Error;
 use tally_net::terminal::{Interrupts, print_line};
 use tally_primitives::hash::LockHash;
@@ -121,8 +121,8 @@ impl Student {
         say(&mut socket, &Phone::Hello { version: VERSION, key, name }).await?;
         let (name, network, date_ms) = match welcome(&mut socket).await? {
             ToPhone::Welcome { name, network, date_ms } => (one_line(&name), network, date_ms),
-            ToPhone::Refused { reason: Refusal::Full } => return Err(Ended::Lost("it is full".to_owned())),
-            ToPhone::Refused { reason: Refusal::NoName } => {
+            ToPhone::Refused { reason: JoinError::Full } => return Err(Ended::Lost("it is full".to_owned())),
+            ToPhone::Refused { reason: JoinError::NoName } => {
                 return Err(self.refused("give a nickname with --name").into());
             }
             _ => return Err(self.refused("it runs another version of Tallystick").into()),
@@ -161,7 +161,7 @@ async fn meeting_point(relay: &SiteUrl, port: Option<u16>) -> Option<SocketAddr>
 async fn welcome(socket: &mut Socket) -> Result<ToPhone, Ended> {
     match timeout(SILENCE, socket.next()).await {
         Ok(Some(Ok(Message::Text(text)))) => {
-            Ok(serde_json::from_str(&text).unwrap_or(ToPhone::Refused { reason: Refusal::Misunderstood }))
+            Ok(serde_json::from_str(&text).unwrap_or(ToPhone::Refused { reason: JoinError::Misunderstood }))
         }
         _ => Err(Ended::Lost("it does not answer".to_owned())),
     }

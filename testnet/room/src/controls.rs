@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
 use tally_class::ClassBridge;
-use tally_class_core::{Class, End};
+use tally_class_core::{Command, End};
 use tally_net::attack::{Pace, waits_for_somebody};
 use tally_net::files::{Error, Layout};
 use tally_net::network::people::{self, Person};
@@ -26,7 +26,6 @@ use tally_primitives::hash::{BlockHash, FilterHash, MerkleRoot, Txid};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::Amount;
-use tally_process::system::CommandExt;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::mining::BlockTemplate;
 use tally_stage::model;
@@ -82,11 +81,11 @@ impl Controls {
             },
             Action::Pay { from, to, amount, node } => self.pay(from, to, amount, node.as_deref()),
             Action::Limit { node, rate } => self.limit(node, *rate),
-            Action::Cut { a, b } if self.has_phone(a, b) => self.between(a, b, Class::cut),
+            Action::Cut { a, b } if self.has_phone(a, b) => self.between(a, b, Command::Cut),
             Action::Cut { a, b } => Ok(self.set_cut(&[self.link(a, b)?], true)),
             Action::Slow { a, b, seconds } if self.has_phone(a, b) => self.slow_phone(a, b, delay(*seconds)?),
             Action::Slow { a, b, seconds } => self.slow(self.link(a, b)?, delay(*seconds)?),
-            Action::Heal { a: Some(a), b: Some(b) } if self.has_phone(a, b) => self.between(a, b, Class::heal),
+            Action::Heal { a: Some(a), b: Some(b) } if self.has_phone(a, b) => self.between(a, b, Command::Heal),
             Action::Heal { a: Some(a), b: Some(b) } => Ok(self.heal(self.link(a, b)?)),
             Action::Heal { a: None, b: None } => Ok(self.heal_all()),
             Action::Heal { .. } => Err(Refusal::plain("refusal.one-end").into()),
@@ -119,12 +118,16 @@ impl Controls {
                 self.hub.with(|room, now_ms| room.reopen_missions(missions, now_ms))?;
                 Ok(Answer::Done {})
             }
-            Action::Ask { question, answers, story } => {
-                self.change_class(|class| class.ask(question, answers, story.as_deref()))
+            Action::Ask { question, answers, story } => self.change_class(Command::Ask {
+                text: question.clone(),
+                answers: answers.clone(),
+                story: story.clone(),
+            }),
+            Action::Answer { right, reason } => {
+                self.change_class(Command::Answer { right: *right, reason: reason.clone() })
             }
-            Action::Answer { right, reason } => self.change_class(|class| class.answer(*right, reason.as_deref())),
-            Action::Lock { locked } => self.change_class(|class| class.lock(*locked)),
-            Action::Tap { taps } => self.change_class(|class| class.set_taps(*taps)),
+            Action::Lock { locked } => self.change_class(Command::Lock(*locked)),
+            Action::Tap { taps } => self.change_class(Command::Taps(*taps)),
             Action::Arm { side } => self.arm(side),
             Action::Mute { name } => self.mute(name),
             Action::Coins { amount } => self.give_coins(amount),
@@ -335,12 +338,12 @@ impl Controls {
 
     /// One link between two nodes also ends a split of the class.
     fn heal(&self, link: Link) -> Answer {
-        self.tell_class(|class| class.heal(End::Node(link.to), End::Node(link.from)));
+        self.tell_class(Command::Heal(End::Node(link.to), End::Node(link.from)));
         self.set_cut(&[link], false)
     }
 
     fn heal_all(&self) -> Answer {
-        self.tell_class(Class::heal_all);
+        self.tell_class(Command::HealAll);
         let Wiring { cut, cables, .. } = self.supervisor().wiring().clone();
         let all: Vec<Link> = cut.into_iter().chain(cables.into_keys()).collect();
         self.set_cut(&all, false)
@@ -355,7 +358,7 @@ impl Controls {
             return Err(Refusal::plain("refusal.one-side").into());
         }
         let answer = self.set_cut(&between, true);
-        self.tell_class(|class| class.part(side));
+        self.tell_class(Command::Partition(side));
         Ok(answer)
     }
 

@@ -16,4 +16,4 @@ pub mod class;
 pub mod frames;
 pub mod words;
 
-pub use class::{Class, Do, End, Limits};
+pub use class::{Class, Command, Config, ConnectionId, End, Output};

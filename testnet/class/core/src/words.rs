@@ -79,7 +79,7 @@ pub enum ToPhone {
     Here {},
     /// The phone cannot take part.
     Refused {
-        reason: Refusal,
+        reason: JoinError,
     },
     /// A cable to a peer. The node calls it, or is called.
     Open {
@@ -113,7 +113,7 @@ pub enum ToPhone {
     },
     Question(Question),
     /// Whenever it has changed.
-    Place(Place),
+    Place(Neighbourhood),
     /// The lecturer explains something, and nobody should look at the phone.
     Lock {
         locked: bool,
@@ -122,7 +122,7 @@ pub enum ToPhone {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Refusal {
+pub enum JoinError {
     /// The page is older or newer than the class, or something else has spoken.
     Misunderstood,
     NoName,
@@ -160,7 +160,7 @@ pub struct Question {
 
 /// Where a phone is in the hall.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Place {
+pub struct Neighbourhood {
     pub neighbours: Vec<Neighbour>,
     /// The last split of the hall in two.
     pub split: Option<Split>,

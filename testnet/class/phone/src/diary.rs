@@ -22,7 +22,7 @@ const LOST_SHOWN: u32 = 20;
 
 /// A payment from or to this phone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Line {
+pub struct DiaryEntry {
     pub txid: Txid,
     /// The other one; `None` for the reward of a block.
     pub other: Option<LockHash>,
@@ -36,9 +36,9 @@ pub struct Line {
 #[derive(Default)]
 pub struct Diary {
     /// Of the chain, the oldest first.
-    pub lines: Vec<Line>,
+    pub lines: Vec<DiaryEntry>,
     /// Incomes that are in no block, with the tip at which each began to wait.
-    expected: Vec<(Line, Height)>,
+    expected: Vec<(DiaryEntry, Height)>,
     pub found: u32,
     pub reorg: Option<Reorg>,
     /// The reorg whose blocks are being disconnected.
@@ -50,13 +50,13 @@ pub struct Diary {
 }
 
 /// What a transaction means for this wallet.
-pub fn lines_of(wallet: &Wallet, transaction: &Transaction, height: Option<Height>) -> Vec<Line> {
+pub fn lines_of(wallet: &Wallet, transaction: &Transaction, height: Option<Height>) -> Vec<DiaryEntry> {
     let payer = payer_of(transaction);
     let is_income = payer.is_none_or(|payer| !wallet.is_own(&payer));
     let outputs = transaction.outputs.iter().filter(|output| wallet.is_own(&output.lock) == is_income);
     let line = |(lock, amount)| {
         let other = if is_income { payer } else { Some(lock) };
-        Line { txid: transaction.txid(), other, is_income, amount, height, trouble: None }
+        DiaryEntry { txid: transaction.txid(), other, is_income, amount, height, trouble: None }
     };
     outputs.map(|output| line((output.lock, output.value))).collect()
 }
@@ -119,16 +119,17 @@ impl Diary {
 
     /// A payment waits for a block.
     pub fn expect(&mut self, wallet: &Wallet, payment: &Transaction, tip: Height) {
-        let incomes: Vec<Line> = lines_of(wallet, payment, None).into_iter().filter(|line| line.is_income).collect();
+        let incomes: Vec<DiaryEntry> =
+            lines_of(wallet, payment, None).into_iter().filter(|line| line.is_income).collect();
         self.expected.retain(|(expected, _)| incomes.iter().all(|line| line.txid != expected.txid));
         self.expected.extend(incomes.into_iter().map(|line| (line, tip)));
         keep_last(&mut self.expected, LINES_KEPT);
     }
 
     /// Incomes that neither are in a block nor wait for one, the newest first.
-    pub fn lost(&self, waits: impl Fn(&Txid) -> bool) -> impl Iterator<Item = Line> {
+    pub fn lost(&self, waits: impl Fn(&Txid) -> bool) -> impl Iterator<Item = DiaryEntry> {
         let gone = self.expected.iter().rev().filter(move |(line, _)| !waits(&line.txid));
-        gone.map(|(line, _)| Line { trouble: Some(Trouble::Lost), ..line.clone() })
+        gone.map(|(line, _)| DiaryEntry { trouble: Some(Trouble::Lost), ..line.clone() })
     }
 
     /// Several peers may offer the same thing.

@@ -1,6 +1,6 @@
 //! A phone's seat: drives the node as the daemon does, with cables in place of sockets and the chain in memory.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ use tally_wire::Message;
 use tally_wire::connection::{self, ConnectionError, Encoder, PeerConnection};
 use tally_wire::identity::NodeKey;
 
-use crate::diary::{BRANCH_SHOWN, Diary, LINES_KEPT, Line, describe, lines_of};
+use crate::diary::{BRANCH_SHOWN, Diary, DiaryEntry, LINES_KEPT, describe, lines_of};
 use crate::miner::Miner;
 use crate::people::{People, payer_of};
 use crate::view::{BlockView, Catch, Fraud, LineView, Reorg, Trouble, View};
@@ -106,7 +106,7 @@ pub struct Phone {
     last_found: Option<BlockView>,
     told: Option<SeatState>,
     told_at: Timestamp,
-    out: Vec<Out>,
+    out: VecDeque<Out>,
 }
 
 /// Why a payment was not made. The page says it in the reader's language.
@@ -169,16 +169,15 @@ impl Phone {
             last_found: None,
             told: None,
             told_at: now,
-            out: Vec::new(),
+            out: VecDeque::new(),
         };
         phone.set_date(now, start.date_ms);
         phone.settle(now);
         Ok(phone)
     }
 
-    /// What is to be done since the last call.
-    pub fn take(&mut self) -> Vec<Out> {
-        std::mem::take(&mut self.out)
+    pub fn poll_output(&mut self) -> Option<Out> {
+        self.out.pop_front()
     }
 
     fn set_date(&mut self, now: Timestamp, date_ms: u64) {
@@ -199,15 +198,15 @@ impl Phone {
     }
 
     /// The class said something.
-    pub fn hear(&mut self, said: ToPhone, now_ms: u64) {
+    pub fn handle_message(&mut self, now_ms: u64, said: ToPhone) {
         let now = Timestamp::from_millis(now_ms);
         match said {
             ToPhone::Welcome { name, date_ms, .. } => {
-                self.lost(now_ms);
+                self.handle_disconnected(now_ms);
                 self.name = name;
                 self.set_date(now, date_ms);
                 self.told = None;
-                self.out.push(Out::Say(words::Phone::Ready {}));
+                self.out.push_back(Out::Say(words::Phone::Ready {}));
             }
             ToPhone::Open { cable, peer, calls } => {
                 let (direction, connection) = match calls {
@@ -248,7 +247,7 @@ impl Phone {
     }
 
     /// The connection to the class has ended, and all cables with it.
-    pub fn lost(&mut self, now_ms: u64) {
+    pub fn handle_disconnected(&mut self, now_ms: u64) {
         let now = Timestamp::from_millis(now_ms);
         for cable in std::mem::take(&mut self.cables).into_keys() {
             self.node.handle_peer_gone(now, id_of(cable), "the phone has lost its connection");
@@ -259,7 +258,7 @@ impl Phone {
     }
 
     /// A frame came through the WebSocket.
-    pub fn carry(&mut self, frame: &[u8], now_ms: u64) {
+    pub fn handle_frame(&mut self, now_ms: u64, frame: &[u8]) {
         let now = Timestamp::from_millis(now_ms);
         let Some((number, bytes)) = split(frame) else { return };
         let Some(cable) = self.cables.get_mut(&number) else { return };
@@ -335,7 +334,7 @@ impl Phone {
     }
 
     fn remember(&mut self) {
-        self.out.push(Out::Remember(self.wallet.to_keep()));
+        self.out.push_back(Out::Remember(self.wallet.to_keep()));
     }
 
     pub fn tap(&mut self, now_ms: u64) {
@@ -370,7 +369,7 @@ impl Phone {
 
     fn hang_up(&mut self, cable: u32) {
         if self.cables.remove(&cable).is_some() {
-            self.out.push(Out::Say(words::Phone::HangUp { cable }));
+            self.out.push_back(Out::Say(words::Phone::HangUp { cable }));
         }
     }
 
@@ -413,7 +412,7 @@ impl Phone {
             }
             Output::Commit(changes) => {
                 for (hash, block) in &changes.blocks {
-                    self.out.push(Out::Keep(*hash, encode::encode(&**block)));
+                    self.out.push_back(Out::Keep(*hash, encode::encode(&**block)));
                 }
                 // In memory nothing can fail, and the core's changes fit.
                 let _ = self.store.apply(*changes);
@@ -519,7 +518,7 @@ impl Phone {
         self.told_at = now;
         if self.told.as_ref() != Some(&state) {
             self.told = Some(state.clone());
-            self.out.push(Out::Say(words::Phone::State(state)));
+            self.out.push_back(Out::Say(words::Phone::State(state)));
         }
     }
 
@@ -547,7 +546,7 @@ impl Phone {
     fn lines(&self) -> Vec<LineView> {
         let mut lines = Vec::new();
         let mut add = |payment: &Transaction, trouble| {
-            lines.extend(lines_of(&self.wallet, payment, None).into_iter().map(|line| Line { trouble, ..line }));
+            lines.extend(lines_of(&self.wallet, payment, None).into_iter().map(|line| DiaryEntry { trouble, ..line }));
         };
         for (payment, is_lost) in self.wallet.missing(&self.node) {
             add(payment, Some(if is_lost { Trouble::Lost } else { Trouble::Unsent }));
@@ -556,7 +555,7 @@ impl Phone {
             add(payment, self.wallet.is_unsent(txid).then_some(Trouble::Unsent));
         }
         lines.extend(self.diary.lost(|txid| self.node.mempool().contains(txid)));
-        let view = |line: &Line| LineView {
+        let view = |line: &DiaryEntry| LineView {
             txid: line.txid,
             other: line.other.map(|lock| self.name_of(lock)),
             is_income: line.is_income,

@@ -65,7 +65,7 @@ pub fn answer(phone: &mut Option<Phone>, question: &[u8], now_ms: u64) -> Vec<u8
     let answer = match (question.split_first(), &mut *phone) {
         (Some((&ASK, json)), phone) => ask(phone, json, now_ms).unwrap_or_else(|error| json!({ "error": error })),
         (Some((&FRAME, frame)), Some(phone)) => {
-            phone.carry(frame, now_ms);
+            phone.handle_frame(now_ms, frame);
             Value::Null
         }
         (Some((&KEPT, block)), Some(phone)) => {
@@ -76,7 +76,7 @@ pub fn answer(phone: &mut Option<Phone>, question: &[u8], now_ms: u64) -> Vec<u8
     };
     let mut parts = Vec::new();
     part(&mut parts, ANSWER, answer.to_string().as_bytes());
-    for out in phone.as_mut().map(Phone::take).unwrap_or_default() {
+    while let Some(out) = phone.as_mut().and_then(Phone::poll_output) {
         match out {
             // Our own types can always be written as JSON.
             Out::Say(said) => part(&mut parts, SAY, serde_json::to_string(&said).unwrap_or_default().as_bytes()),
@@ -105,8 +105,8 @@ fn ask(phone: &mut Option<Phone>, json: &[u8], now_ms: u64) -> Result<Value, Str
     }
     let phone = phone.as_mut().ok_or("the node does not run")?;
     match question {
-        Question::Hear { said } => phone.hear(said, now_ms),
-        Question::Lost {} => phone.lost(now_ms),
+        Question::Hear { said } => phone.handle_message(now_ms, said),
+        Question::Lost {} => phone.handle_disconnected(now_ms),
         Question::Tick { buffered } => {
             phone.tick(now_ms, buffered);
             return serde_json::to_value(phone.view()).map_err(|error| error.to_string());

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tally_class_core::words::{self, Entry, VERSION};
-use tally_class_core::{Class, Do, End, Limits};
+use tally_class_core::{Class, Command, Config, End, Output};
 use tally_phone::phone::NotPaid;
 use tally_phone::view::{Fraud, LineView, Trouble, View};
 use tally_phone::{Out, Phone, Start};
@@ -43,8 +43,8 @@ fn network() -> String {
 
 impl Lesson {
     fn new(phones: u64) -> Lesson {
-        let limits = Limits { seats: 50, hashes_per_second: 500 };
-        let class = Class::new(limits, network(), 0);
+        let config = Config { seats: 50, hashes_per_second: 500, network: network(), ..Config::default() };
+        let class = Class::new(config, Vec::new());
         let date = u64::from(Params::devnet().genesis_time) * 1_000 + 1_000_000;
         let mut lesson = Lesson { class, network: network(), tabs: BTreeMap::new(), now_ms: date };
         for number in 0..phones {
@@ -73,14 +73,14 @@ impl Lesson {
 
     /// Closes the page. What was to be done after the last exchange is lost.
     fn close(&mut self, number: u64) -> Browser {
-        self.class.gone(number);
+        self.class.handle_disconnected(number);
         self.tabs.remove(&number).expect("it is open").browser
     }
 
     fn connect(&mut self, number: u64) {
         let (key, name) = (format!("a long secret of {number}"), format!("phone {number}"));
         let hello = words::Phone::Hello { version: VERSION, key, name };
-        self.class.hear(number, &serde_json::to_string(&hello).expect("JSON"), self.now_ms);
+        self.class.handle_text(self.now_ms, number, &serde_json::to_string(&hello).expect("JSON"));
     }
 
     /// Lets some time pass.
@@ -90,7 +90,7 @@ impl Lesson {
         let here = serde_json::to_string(&words::Phone::Here {}).expect("JSON");
         let awake: Vec<u64> = self.tabs.keys().copied().collect();
         for number in awake {
-            self.class.hear(number, &here, self.now_ms);
+            self.class.handle_text(self.now_ms, number, &here);
             let now_ms = self.now_ms;
             self.tab(number).phone.tick(now_ms, 0);
         }
@@ -106,25 +106,27 @@ impl Lesson {
         loop {
             let mut is_quiet = true;
             for (number, tab) in &mut self.tabs {
-                for out in tab.phone.take() {
+                while let Some(out) = tab.phone.poll_output() {
                     is_quiet = false;
                     match out {
                         Out::Say(said) => {
-                            self.class.hear(*number, &serde_json::to_string(&said).expect("JSON"), self.now_ms);
+                            self.class.handle_text(self.now_ms, *number, &serde_json::to_string(&said).expect("JSON"));
                         }
-                        Out::Frame(frame) => self.class.carry(*number, &frame, self.now_ms),
+                        Out::Frame(frame) => self.class.handle_frame(self.now_ms, *number, &frame),
                         Out::Keep(hash, block) => tab.browser.blocks.push((hash, block)),
                         Out::Remember(text) => tab.browser.remembered = text,
                     }
                 }
             }
-            for one in self.class.take() {
+            while let Some(one) = self.class.poll_output() {
                 let now_ms = self.now_ms;
                 match one {
-                    Do::Say { to, text } if self.tabs.contains_key(&to) => {
-                        self.tab(to).phone.hear(serde_json::from_str(&text).expect("JSON"), now_ms);
+                    Output::Say { to, text } if self.tabs.contains_key(&to) => {
+                        self.tab(to).phone.handle_message(now_ms, serde_json::from_str(&text).expect("JSON"));
                     }
-                    Do::Send { to, frame } if self.tabs.contains_key(&to) => self.tab(to).phone.carry(&frame, now_ms),
+                    Output::Send { to, frame } if self.tabs.contains_key(&to) => {
+                        self.tab(to).phone.handle_frame(now_ms, &frame)
+                    }
                     _ => {}
                 }
                 is_quiet = false;
@@ -195,14 +197,14 @@ fn phones_mine_and_pay_each_other() {
 #[test]
 fn halves_write_two_histories_and_agree_when_they_meet() {
     let mut lesson = Lesson::new(6);
-    lesson.class.part((0..3).map(End::Seat).collect());
+    lesson.class.handle_command(0, Command::Partition((0..3).map(End::Seat).collect()));
     let height = lesson.height(0);
     lesson.until("each half has blocks of its own", |lesson| {
         let has_grown = |number| lesson.height(number) > height + 2;
         has_grown(0) && has_grown(5) && lesson.tips(0..3).len() == 1 && lesson.tips(3..6).len() == 1
     });
     assert_eq!(lesson.tips(0..6).len(), 2);
-    lesson.class.heal_all();
+    lesson.class.handle_command(0, Command::HealAll);
     lesson.until("there is one history", |lesson| lesson.tips(0..6).len() == 1);
 }
 
@@ -220,14 +222,14 @@ fn a_page_that_is_loaded_again_continues_from_what_it_kept() {
     lesson.open(2, browser);
     assert!(lesson.height(2) >= height);
     lesson.until("it catches up", |lesson| lesson.tips(0..3).len() == 1 && lesson.height(2) >= height + 3);
-    assert_eq!(lesson.class.seats().len(), 3, "it has its old seat");
+    assert_eq!(lesson.class.seats().all.len(), 3, "it has its old seat");
 }
 
 #[test]
 fn an_ordered_block_comes_at_once() {
     let mut lesson = Lesson::new(2);
     let height = lesson.height(0);
-    assert!(lesson.class.mine_now(1));
+    lesson.class.handle_command(0, Command::MineNow(1));
     lesson.until("it is there", |lesson| lesson.height(0) > height && lesson.height(1) > height);
     assert!(lesson.tabs[&1].phone.view().found > 0);
 }
@@ -245,11 +247,11 @@ fn a_payment_without_a_connection_arrives_after_a_reload() {
     lesson.until("there is money", |lesson| lesson.balance(1) >= tally(150) && lesson.tips(0..3).len() == 1);
     // Its class is out of reach, and the page does not know it yet.
     let now_ms = lesson.now_ms;
-    lesson.class.gone(1);
-    lesson.tab(1).phone.lost(now_ms);
+    lesson.class.handle_disconnected(1);
+    lesson.tab(1).phone.handle_disconnected(now_ms);
     let before = lesson.balance(1);
     lesson.tab(1).phone.pay("phone 0", tally(7), now_ms).expect("it has money");
-    let out = lesson.tab(1).phone.take();
+    let out = Vec::from_iter(std::iter::from_fn(|| lesson.tab(1).phone.poll_output()));
     let Some(Out::Remember(written)) = out.first() else { panic!("nothing is written down: {out:?}") };
     let trouble = |lesson: &Lesson| lesson.tabs[&1].phone.view().lines[0].trouble;
     assert_eq!(trouble(&lesson), Some(Trouble::Unsent));
@@ -292,7 +294,7 @@ fn a_phone_learns_its_new_name() {
     let mut lesson = Lesson::new(2);
     lesson.until("they know each other", |lesson| lesson.tabs.values().all(|tab| tab.phone.view().people.len() == 1));
     let person = Entry { name: "phone 0".to_owned(), lock: LockHash::from_bytes([9; 32]) };
-    lesson.class.set_others(vec![person]);
+    lesson.class.handle_command(0, Command::Others(vec![person]));
     lesson.until("the name belongs to somebody else", |lesson| lesson.tabs[&0].phone.view().name == "phone 0 2");
     assert_eq!(lesson.tabs[&1].phone.view().people, ["phone 0", "phone 0 2"]);
 }
@@ -301,7 +303,7 @@ impl Lesson {
     /// A class whose miners have paused, and in which phone 0 can spend money.
     fn paused(phones: u64) -> Lesson {
         let mut lesson = Lesson::new(phones);
-        lesson.class.set_speed(0);
+        lesson.class.handle_command(0, Command::Speed(0));
         lesson.exchange();
         (0..4).for_each(|_| lesson.mine(0));
         lesson.until("they agree, and know each other", |lesson| {
@@ -313,7 +315,7 @@ impl Lesson {
 
     fn mine(&mut self, number: u8) {
         let height = self.height(number.into());
-        assert!(self.class.mine_now(number.into()));
+        self.class.handle_command(0, Command::MineNow(number.into()));
         self.until("the block is there", |lesson| lesson.height(number.into()) > height);
     }
 
@@ -342,13 +344,13 @@ fn a_payment_says_why_it_fails() {
 fn a_reorg_says_what_it_has_cost() {
     let mut lesson = Lesson::paused(2);
     let before = lesson.view(0);
-    lesson.class.part(BTreeSet::from([End::Seat(0)]));
+    lesson.class.handle_command(0, Command::Partition(BTreeSet::from([End::Seat(0)])));
     lesson.exchange();
     let txid = lesson.pay(0, "phone 1", tally(7)).expect("it has money");
     [0, 1, 1].into_iter().for_each(|number| lesson.mine(number));
     let own = lesson.view(0).last_found.expect("its block");
     assert_eq!((own.payments, lesson.view(0).found), (1, before.found + 1));
-    lesson.class.heal_all();
+    lesson.class.handle_command(0, Command::HealAll);
     lesson.until("the payment reaches the other side", |lesson| lesson.view(1).waiting == 1);
 
     let view = lesson.view(0);
@@ -388,8 +390,8 @@ fn a_double_spend_names_both_receivers() {
 #[test]
 fn each_tap_shows_its_best_try() {
     let mut lesson = Lesson::paused(2);
-    lesson.class.set_taps(true);
-    lesson.class.set_speed(1_000);
+    lesson.class.handle_command(0, Command::Taps(true));
+    lesson.class.handle_command(0, Command::Speed(1_000));
     lesson.exchange();
     for _ in 0..20 {
         let (before, now_ms) = (lesson.view(0), lesson.now_ms);

@@ -1,3 +1,5 @@
+use std::cell::RefCell;
+
 use serde_json::json;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Height;
@@ -6,8 +8,8 @@ use tally_testnet_core::attack::formula::{probability, terms};
 use tally_testnet_core::attack::{Phase, Standing, Terms, Verdict};
 
 use super::nodes::longest_disconnected;
-use super::{Outcome, Record, Series, screen};
-use crate::files::Layout;
+use super::{Outcome, Pace, Record, Series, screen};
+use crate::files::{Error, Layout};
 use crate::terminal::Colours;
 
 fn outcome(terms: Terms, double_spent: bool) -> Outcome {
@@ -91,8 +93,14 @@ fn an_outcome_is_one_flat_object() {
 fn the_record_is_only_written_after_changes() {
     let dir = tempfile::tempdir().expect("a directory");
     let layout = Layout::create(Some(dir.path())).expect("a layout");
-    let mut record = Record::new(&layout, terms(0.6, 3, None));
-    record.save().expect("written");
+    let reported = RefCell::new(Vec::new());
+    // The room misses the first report.
+    let room = |state: Option<&Standing>| {
+        reported.borrow_mut().push(state.map(|state| state.phase));
+        if reported.borrow().len() == 1 { Err(Error::Interrupted) } else { Ok(Pace { speed: 0.5, steps: 1 }) }
+    };
+    let mut record = Record::new(&layout, terms(0.6, 3, None), &room);
+    record.sync().expect("written");
     let read = || std::fs::read_to_string(layout.attack()).expect("there");
     let value: serde_json::Value = serde_json::from_str(&read()).expect("JSON");
     assert_eq!(
@@ -100,11 +108,14 @@ fn the_record_is_only_written_after_changes() {
         (&json!("preparing"), &json!(null), &json!(null))
     );
     std::fs::remove_file(layout.attack()).expect("removed");
-    record.save().expect("nothing to do");
+    record.sync().expect("nothing to do");
     assert!(!layout.attack().exists(), "nothing had changed");
     record.now.phase = Phase::Mining;
-    record.save().expect("written");
+    record.sync().expect("written");
     assert!(read().contains("\"mining\""));
+    record.sync().expect("nothing to do");
+    assert_eq!(*reported.borrow(), [Some(Phase::Preparing), Some(Phase::Preparing), Some(Phase::Mining), None]);
+    assert_eq!(record.pace, Pace { speed: 0.5, steps: 1 });
 }
 
 fn drawn(now: &Standing, columns: usize) -> Vec<String> {

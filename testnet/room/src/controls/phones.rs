@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tally_class::ClassBridge;
-use tally_class_core::{Class, End};
+use tally_class_core::{Command, End};
 use tally_net::files::{Error, PEOPLE};
 use tally_net::network::{Wallet, rules};
 use tally_net::nodes::{save_date, set_date_of_all};
@@ -28,24 +28,22 @@ impl Controls {
     }
 
     /// Does nothing without a class.
-    pub(super) fn tell_class(&self, change: impl FnOnce(&mut Class)) {
+    pub(super) fn tell_class(&self, command: Command) {
         if let Some(bridge) = &self.bridge {
-            bridge.with(|class, _| change(class));
+            bridge.command(command);
         }
     }
 
     /// Fails without a class.
-    pub(super) fn change_class(&self, change: impl FnOnce(&mut Class)) -> Result<Answer, Error> {
-        self.class()?.with(|class, _| change(class));
+    pub(super) fn change_class(&self, command: Command) -> Result<Answer, Error> {
+        self.class()?.command(command);
         Ok(Answer::Done {})
     }
 
     /// Tells the phones the network's date. Blocks on demand move it forward.
     pub fn tell_date(&self) {
-        if let Some(bridge) = &self.bridge {
-            let ahead = self.supervisor().clock_ahead_seconds();
-            bridge.with(|class, now_ms| class.set_date(u64::from(ahead) * 1_000, now_ms));
-        }
+        let ahead = self.supervisor().clock_ahead_seconds();
+        self.tell_class(Command::DateAhead(u64::from(ahead) * 1_000));
     }
 
     pub(super) fn seat(&self, name: &str) -> Option<usize> {
@@ -61,40 +59,40 @@ impl Controls {
         self.seat(name).map_or_else(|| Ok(End::Node(self.node(name)?.0)), |seat| Ok(End::Seat(seat)))
     }
 
-    pub(super) fn between(&self, a: &str, b: &str, change: impl FnOnce(&mut Class, End, End)) -> Result<Answer, Error> {
-        let (one, other) = (self.end(a)?, self.end(b)?);
-        self.tell_class(|class| change(class, one, other));
+    pub(super) fn between(&self, a: &str, b: &str, command: impl FnOnce(End, End) -> Command) -> Result<Answer, Error> {
+        self.tell_class(command(self.end(a)?, self.end(b)?));
         let link = vec![Pair { a: a.to_owned(), b: b.to_owned() }];
         Ok(Answer::PhoneLink { a: a.to_owned(), b: b.to_owned(), cut: link.clone(), healed: link })
     }
 
     pub(super) fn slow_phone(&self, a: &str, b: &str, delay: Duration) -> Result<Answer, Error> {
-        self.between(a, b, |class, a, b| class.slow(a, b, u64::try_from(delay.as_millis()).unwrap_or(u64::MAX)))
+        self.between(a, b, |a, b| Command::Slow(a, b, u64::try_from(delay.as_millis()).unwrap_or(u64::MAX)))
     }
 
     pub(super) fn arm(&self, side: &[String]) -> Result<Answer, Error> {
         let seats = side.iter().filter_map(|name| self.seat(name)).collect();
-        self.change_class(|class| class.set_attackers(seats))
+        self.change_class(Command::Attackers(seats))
     }
 
     pub(super) fn mute(&self, name: &str) -> Result<Answer, Error> {
         self.class()?;
         let End::Seat(seat) = self.end(name)? else { return Ok(Answer::Done {}) };
-        self.change_class(|class| class.mute(seat))
+        self.change_class(Command::Mute(seat))
     }
 
     /// Has a phone find a block now. The date moves on by the spacing, as for other blocks on demand.
     pub(super) fn mine_on_phone(&self, name: &str, seat: usize) -> Result<Answer, Error> {
         let bridge = self.class()?;
-        let found = || bridge.with(|class, _| class.seats()[seat].found);
+        let found = || bridge.with(|class, _| class.seats().all[seat].found);
         let (ahead, nodes) = self.advance_clock(rules::load(&self.layout)?.spacing_seconds);
         set_date_of_all(&self.layout, &nodes, ahead);
         save_date(&self.layout, ahead)?;
         self.tell_date();
         let before = found();
-        if !bridge.with(|class, _| class.mine_now(seat)) {
+        if !bridge.with(|class, _| class.seats().all[seat].is_node()) {
             return Err(Error::node_down(name));
         }
+        bridge.command(Command::MineNow(seat));
         // A block of somebody else may reach the phone first.
         let mined = self.wait(MINE_LIMIT, || found().filter(|now| Some(*now) != before));
         let (height, hash) = mined.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
@@ -105,7 +103,7 @@ impl Controls {
     fn addresses(&self) -> Result<Vec<Address>, Error> {
         let prefix = rules::load(&self.layout)?.address_prefix;
         let known: Vec<LockHash> =
-            self.class()?.with(|class, _| class.seats().iter().filter_map(|seat| seat.state.lock).collect());
+            self.class()?.with(|class, _| class.seats().all.iter().filter_map(|seat| seat.state.lock).collect());
         if known.is_empty() {
             return Err(Refusal::plain("refusal.no-phones").into());
         }

@@ -43,7 +43,7 @@ impl Alone {
         let height = self.phone.view().height.get() + blocks;
         while self.phone.view().height.get() < height {
             self.now_ms += 1_000;
-            self.phone.hear(ToPhone::MineNow {}, self.now_ms);
+            self.phone.handle_message(self.now_ms, ToPhone::MineNow {});
             self.phone.tick(self.now_ms, 0);
         }
     }

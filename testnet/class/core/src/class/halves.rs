@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
-use super::{Class, End};
-use crate::words::{Neighbour, Place, Side, Split, ToPhone};
+use super::Class;
+use super::output::End;
+use crate::words::{Neighbour, Neighbourhood, Side, Split, ToPhone};
 
 /// The last split of the hall in two.
 pub(super) struct Halves {
@@ -29,17 +30,9 @@ impl Class {
         self.halves.as_ref().filter(|halves| !halves.is_healed).map(|halves| &halves.orange)
     }
 
-    /// The name by which the stage knows an end.
-    pub fn name_of(&self, end: End) -> String {
-        match end {
-            End::Node(node) => format!("node-{}", node + 1),
-            End::Seat(seat) => self.seats[seat].name.clone(),
-        }
-    }
-
-    /// Call this when the walls have changed. Phones hear of it before any block of the other side.
-    pub(super) fn follow_walls(&mut self) {
-        match &self.walls[..] {
+    /// Call this when the partitions have changed. Phones hear of it before any block of the other side.
+    pub(super) fn follow_partitions(&mut self) {
+        match &self.links.partitions[..] {
             [] => self.halves.iter_mut().for_each(|halves| halves.is_healed = true),
             [side] if self.orange_side() == Some(side) => {}
             [side] => {
@@ -49,13 +42,14 @@ impl Class {
             // More than two parts have no colours.
             _ => self.halves = None,
         }
-        self.tell_places();
+        self.tell_neighbourhoods();
     }
 
     /// The tip that most of these phones have. A single one may be late.
     fn usual_tip(&self, is_asked: impl Fn(usize) -> bool) -> Option<(Height, BlockHash)> {
         let mut counts: BTreeMap<(Height, BlockHash), usize> = BTreeMap::new();
-        for (_, seat) in self.seats.iter().enumerate().filter(|(number, seat)| seat.is_node() && is_asked(*number)) {
+        for (_, seat) in self.seats.all.iter().enumerate().filter(|(number, seat)| seat.is_node() && is_asked(*number))
+        {
             *counts.entry((seat.state.height, seat.state.tip)).or_default() += 1;
         }
         counts.into_iter().max_by_key(|(_, count)| *count).map(|(tip, _)| tip)
@@ -69,35 +63,35 @@ impl Class {
         self.halves.iter_mut().for_each(|halves| halves.agreed = agreed);
     }
 
-    pub(super) fn tell_places(&mut self) {
-        let mut neighbours = vec![Vec::new(); self.seats.len()];
-        let laid = self.cables.iter().map(|(cable, [a, b])| (*a, *b, Some(*cable)));
-        for (a, b, cable) in laid.chain(self.severed.iter().map(|(a, b)| (*a, *b, None))) {
+    pub(super) fn tell_neighbourhoods(&mut self) {
+        let mut neighbours = vec![Vec::new(); self.seats.all.len()];
+        for (a, b, cable) in self.links.all() {
             for (end, other) in [(a, b), (b, a)] {
                 // A stranger only comes to offer a payment.
                 if let End::Seat(seat) = end
-                    && other != End::Node(self.nodes)
+                    && other != End::Node(self.links.nodes)
                 {
-                    neighbours[seat].push(Neighbour { name: self.name_of(other), cable });
+                    neighbours[seat].push(Neighbour { name: self.seats.name_of(other), cable });
                 }
             }
         }
         for (seat, neighbours) in neighbours.into_iter().enumerate() {
-            self.tell_place(seat, neighbours);
+            self.tell_neighbourhood(seat, neighbours);
         }
     }
 
-    pub(super) fn tell_place(&mut self, seat: usize, neighbours: Vec<Neighbour>) {
+    pub(super) fn tell_neighbourhood(&mut self, seat: usize, neighbours: Vec<Neighbour>) {
         let split = |halves: &Halves| Split {
             side: halves.side_of(seat),
             since: halves.since,
             is_healed: halves.is_healed,
             agreed: halves.agreed,
         };
-        let place = Place { neighbours, split: self.halves.as_ref().map(split) };
-        if let Some(caller) = self.seats[seat].caller.filter(|_| self.seats[seat].place != place) {
-            self.seats[seat].place = place.clone();
-            self.say(caller, &ToPhone::Place(place));
+        let (now, it) =
+            (Neighbourhood { neighbours, split: self.halves.as_ref().map(split) }, &mut self.seats.all[seat]);
+        if it.is_awake() && it.neighbourhood != now {
+            it.neighbourhood = now.clone();
+            self.out.say(it.connection, &ToPhone::Place(now));
         }
     }
 }
