@@ -5,10 +5,10 @@
 use tally_node_core::input::Random;
 
 use crate::events::{LogHash, VirtualTime};
+use crate::network::address::MAX_HOSTS;
 use crate::network::{Link, Network, out_degree};
 use crate::play::Refusal;
 use crate::play::settings::within;
-use crate::world::host::MAX_HOSTS;
 use crate::world::{Miner, World, WorldConfig};
 
 /// Bytes that a block and a compact block count for on a line: the means of Bitcoin's network, as in SimBlock.

@@ -8,8 +8,8 @@ use tally_node_core::input::Random;
 use tally_primitives::units::Timestamp;
 use tally_sim::events::{EventLog, EventQueue, HostClock, VirtualTime};
 use tally_sim::globe::Globe;
+use tally_sim::network::address::{MAX_HOSTS, address_of, host_at};
 use tally_sim::network::{Latency, Partition, PartitionKind, Topology};
-use tally_sim::world::host::{MAX_HOSTS, address_of, host_at};
 
 fn at(millis: u64) -> VirtualTime {
     VirtualTime::from_millis(millis)

@@ -8,9 +8,7 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 
-use super::Program;
-use super::wallets::Wallet;
-use super::{Settings, State};
+use super::{Program, Settings, State};
 use crate::files::{self, ATTACKER, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
 
 /// The ending of an added person's file.
@@ -100,18 +98,6 @@ pub fn all(layout: &Layout, settings: &Settings) -> Result<Vec<Person>, Error> {
     let made = made.map(|(name, address)| Person { name: name.to_owned(), address: address.clone() });
     let others = added(layout)?.into_iter().map(|(name, added)| Person { name, address: added.address });
     Ok(made.into_iter().chain(others).collect())
-}
-
-/// The balances of these people's wallets; `None` for a wallet that does not answer.
-pub fn balances(wallet: &Program, layout: &Layout, names: &[String]) -> Vec<Option<Amount>> {
-    let nodes = State::load(layout).ok().flatten().unwrap_or_default().nodes;
-    thread::scope(|scope| {
-        let nodes = &nodes;
-        let ask =
-            move |name: &String| Some(Wallet::of(wallet, layout, name).by_way_of(nodes, 0).balance().ok()?.confirmed);
-        let asked: Vec<_> = names.iter().map(|name| scope.spawn(move || ask(name))).collect();
-        asked.into_iter().map(|thread| thread.join().unwrap_or(None)).collect()
-    })
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::thread;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -36,6 +37,18 @@ pub struct Balance {
     pub confirmed: Amount,
     /// In payments that wait for a block.
     pub pending: Amount,
+}
+
+/// The balances of these people's wallets; `None` for a wallet that does not answer.
+pub fn balances(wallet: &Program, layout: &Layout, names: &[String]) -> Vec<Option<Amount>> {
+    let nodes = State::load(layout).ok().flatten().unwrap_or_default().nodes;
+    thread::scope(|scope| {
+        let nodes = &nodes;
+        let ask =
+            move |name: &String| Some(Wallet::of(wallet, layout, name).by_way_of(nodes, 0).balance().ok()?.confirmed);
+        let asked: Vec<_> = names.iter().map(|name| scope.spawn(move || ask(name))).collect();
+        asked.into_iter().map(|thread| thread.join().unwrap_or(None)).collect()
+    })
 }
 
 /// The part that we need of `create --json`, `address --json`, and each coin of `coins --json`.

@@ -1,5 +1,6 @@
 //! The network between hosts: which host calls which, how long messages travel, and what delays or stops them.
 
+pub mod address;
 pub mod connection;
 pub mod regions;
 

@@ -14,7 +14,7 @@ use tally_testnet_core::words::short_amount;
 use crate::network::Link;
 use crate::play::mining::memo_of;
 use crate::play::settings::{MAX_SHARE, within};
-use crate::play::{Play, Refusal, story};
+use crate::play::{Play, Refusal};
 use crate::world::news::What;
 use Field::{Flag, MaybeNode, Money, Node, Nodes, Number, Percent, Person};
 
@@ -156,25 +156,8 @@ pub enum Done {
     Changed,
 }
 
-/// Actions of a story. They take memory, and nobody does so much.
-const MAX_ACTIONS: usize = 10_000;
-
-const MAX_SPEED_PERCENT: u32 = 1_000;
-
 impl Play {
-    /// Carries out an action and notes it in the story. If it is refused, the world is as it was.
-    pub(super) fn carry_out(&mut self, action: Action) -> Result<Done, Refusal> {
-        if self.story.actions.len() >= MAX_ACTIONS {
-            return Err(Refusal::new("refusal.actions", json!({ "max": MAX_ACTIONS })).with_hint("hint.new-network"));
-        }
-        let done = self.try_action(&action)?;
-        let words = story::write_action(&action, self.settings().people);
-        self.world.log.note(self.world.now, 0, "act", words.as_bytes());
-        self.story.actions.push((self.now_ms(), action));
-        Ok(done)
-    }
-
-    fn try_action(&mut self, action: &Action) -> Result<Done, Refusal> {
+    pub(super) fn try_action(&mut self, action: &Action) -> Result<Done, Refusal> {
         match *action {
             Action::Mine { node, blocks: None } => self.mine(node),
             Action::Pay { from, to, ref amount, node } => self.pay(from, to, read_amount(amount)?, node),

@@ -19,7 +19,7 @@ use crate::events::LogHash;
 use crate::play::actions::{FORMS, Field, Form, fill_form, find_form, percent};
 use crate::play::people::MINER;
 use crate::play::settings::NAMES;
-use crate::play::{Action, Delay, Play, Refusal, Settings};
+use crate::play::{Action, Delay, Done, Play, Refusal, Settings};
 
 /// Longer links get lost: some programs cut them off.
 pub const MAX_LINK_LENGTH: usize = 2_000;
@@ -218,6 +218,25 @@ fn write_actions(settings: &Settings, actions: &[(u64, Action)]) -> String {
     if all.is_empty() { all } else { format!("&do={all}") }
 }
 
+/// Actions of a story. They take memory, and nobody does so much.
+const MAX_ACTIONS: usize = 10_000;
+
+const MAX_SPEED_PERCENT: u32 = 1_000;
+
+impl Play {
+    /// Carries out an action and notes it in the story. If it is refused, the world is as it was.
+    pub(super) fn carry_out(&mut self, action: Action) -> Result<Done, Refusal> {
+        if self.story.actions.len() >= MAX_ACTIONS {
+            return Err(Refusal::new("refusal.actions", json!({ "max": MAX_ACTIONS })).with_hint("hint.new-network"));
+        }
+        let done = self.try_action(&action)?;
+        let words = write_action(&action, self.settings().people);
+        self.world.log.note(self.world.now, 0, "act", words.as_bytes());
+        self.story.actions.push((self.now_ms(), action));
+        Ok(done)
+    }
+}
+
 /// Stands for an action that no world can do. A link with it cannot be read.
 const UNKNOWN: (usize, Form) = (31, ("unknown", "", &[]));
 
@@ -240,7 +259,7 @@ fn percent_in(value: &Value) -> u32 {
     percent(value.as_f64().unwrap_or_default())
 }
 
-pub(super) fn write_action(action: &Action, people: usize) -> String {
+fn write_action(action: &Action, people: usize) -> String {
     let ((_, (word, _, fields)), values) = take_apart(action);
     let person = |person: usize| if person == people { MINER } else { NAMES.get(person).copied().unwrap_or("nobody") };
     let mut parts = vec![word.to_owned()];

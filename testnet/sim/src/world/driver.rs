@@ -10,8 +10,8 @@ use tally_wire::Message;
 
 use crate::events::short;
 use crate::network::Journey;
+use crate::network::address::{address_of, host_at};
 use crate::network::connection::{Connection, Packet, connection_of, peer_id, pieces};
-use crate::world::host::{address_of, host_at};
 use crate::world::{Event, Next, World, checkers};
 
 /// Bytes that a frame adds to a message: magic, length, checksum.

@@ -15,8 +15,8 @@ use tally_primitives::units::Amount;
 use tally_wire::{AddressRecord, InventoryItem, Message, Services};
 
 use crate::events::{random_hash, short};
+use crate::network::address::address_of;
 use crate::network::connection::peer_id;
-use crate::world::host::address_of;
 use crate::world::{Next, World};
 
 /// Mean time between two acts of a host.

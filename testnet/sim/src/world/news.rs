@@ -21,7 +21,7 @@ use tally_wire::Message;
 
 use crate::events::VirtualTime;
 use crate::network::Link;
-use crate::world::host::address_of;
+use crate::network::address::address_of;
 use crate::world::{Next, World};
 
 /// News that wait to be taken. Beyond that the oldest are lost, as for a subscriber who reads too slowly.

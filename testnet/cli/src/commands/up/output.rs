@@ -9,7 +9,7 @@ use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use serde_json::json;
 use tally_net::files::{Error, Layout, usual_dir};
-use tally_net::network::people::balances;
+use tally_net::network::wallets::balances;
 use tally_net::network::{NodeState, Person, Programs, Settings};
 use tally_net::nodes::Notice;
 use tally_net::terminal::{Colours, Screen, Size, clock, to_json};
