@@ -116,8 +116,8 @@ impl<L: Lab> Measurement<'_, L> {
         let rows: Vec<Row> = self.points.iter().enumerate().map(row).collect();
         let About { lab, parameter, quantity, rule, title, x, y } = L::ABOUT;
         let figures = self.lab.figures(&rows, samples);
-        let plot = Plot { title, x, y, series: self.lab.series(&rows, samples) };
-        LabReport { lab, seed, parameter, names: &[], quantity, rule, rows, figures, plot }
+        let drawing = Drawing::Plot(Plot { title, x, y, series: self.lab.series(&rows, samples) });
+        LabReport { lab, seed, parameter, names: &[], quantity, rule, rows, figures, drawing }
     }
 }
 
@@ -166,7 +166,14 @@ pub struct LabReport {
     pub rows: Vec<Row>,
     /// About the whole lab.
     pub figures: Figures,
-    pub plot: Plot,
+    pub drawing: Drawing,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Drawing {
+    Plot(Plot),
+    /// A picture of the lab's own.
+    Svg(String),
 }
 
 impl LabReport {

@@ -134,7 +134,7 @@ impl Net {
 
     /// Waits until all nodes have the same tip, and returns the status.
     #[track_caller]
-    pub fn in_step(&self) -> Value {
+    pub fn in_sync(&self) -> Value {
         until("one tip on all nodes", || {
             let status = self.status();
             let tips: Vec<&Value> = nodes(&status).iter().map(|node| &node["tip"]).collect();

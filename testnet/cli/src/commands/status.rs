@@ -8,7 +8,7 @@ use serde::Serialize;
 use tally_net::attack::attack_waits;
 use tally_net::files::{Error, Layout, PEOPLE};
 use tally_net::network::{NodeState, State, people};
-use tally_net::nodes::homes::{Call, calls};
+use tally_net::nodes::homes::{Traversal, calls};
 use tally_net::nodes::{Health, Watch, our_processes};
 use tally_net::terminal::{Colours, Size, aligned, print_json, print_line};
 use tally_primitives::hash::BlockHash;
@@ -61,7 +61,7 @@ pub struct Report {
     pub web: Option<String>,
     /// Who has reached whom; missing for a network without routers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub calls: Vec<Call>,
+    pub calls: Vec<Traversal>,
 }
 
 /// What we cannot know, because the node does not run or does not answer, is null.

@@ -24,7 +24,7 @@ use ureq::Agent;
 use super::measure::OutputArgs;
 use super::plot::{self, Bar, COLOURS};
 use super::real::{LIMIT, RealNode, catch_ctrl_c, go_on, wait};
-use crate::lab::{Axis, LabReport, Plot, Row, Share};
+use crate::lab::{Drawing, LabReport, Row, Share};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -79,9 +79,9 @@ pub(super) fn run(args: &BalancerArgs) -> Result<(), Error> {
         rule: "theory not refuted with 99.9 % (binomial), and exactly none where it says none",
         rows,
         figures: Vec::new(),
-        plot: Plot { title: TITLE, x: Axis::linear("share"), y: Axis::linear("experiment"), series: Vec::new() },
+        drawing: Drawing::Svg(plot::draw_bars(TITLE, &bars, &[(0.0, "0"), (0.5, "25 %"), (1.0, "50 %")])),
     };
-    args.output.finish_with(&report, &plot::draw_bars(TITLE, &bars, &[(0.0, "0"), (0.5, "25 %"), (1.0, "50 %")]), &[])
+    args.output.finish(&report)
 }
 
 fn experiment(program: &Program, dir: &Path, requests: usize) -> Result<Vec<Row>, Error> {

@@ -12,7 +12,7 @@ use tally_primitives::transaction::Transaction;
 use super::measure::{OutputArgs, on_all_cores};
 use super::plot::{self, COLOURS, GREY, HEIGHT, WIDTH};
 use super::timings::seconds_each;
-use crate::lab::{Axis, LabReport, Plot, Row};
+use crate::lab::{Drawing, LabReport, Row};
 use crate::simulated::encodings::{Encoding, NewField, compressed_size, random_parts, usual_payment};
 
 #[derive(Clone, Debug, ClapArgs)]
@@ -55,10 +55,10 @@ pub(super) fn run(args: &EncodingsArgs) -> Result<(), Error> {
         rule: "Tallystick's encoding has one spelling, and each of the others has more",
         rows: all.iter().enumerate().map(|(place, written)| row(place, written, &payment)).collect(),
         figures: vec![("random_bytes", random as f64)],
-        plot: Plot { title: TITLE, x: Axis::linear("bytes"), y: Axis::linear("encoding"), series: Vec::new() },
+        drawing: Drawing::Svg(draw(&all, &payment)),
     };
     let examples: Vec<String> = all.iter().filter_map(Written::example).collect();
-    args.output.finish_with(&report, &draw(&all, &payment), &examples)
+    args.output.finish_with(&report, &examples)
 }
 
 fn row(place: usize, written: &Written, payment: &Transaction) -> Row {

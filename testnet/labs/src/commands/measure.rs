@@ -11,7 +11,7 @@ use tally_net::files::{self, Error};
 use tally_net::terminal::{aligned, pass_or_fail, print_json, print_line, progress_bar};
 
 use super::plot;
-use crate::lab::{Effort, Lab, LabReport, Measurement, Row, whole};
+use crate::lab::{Drawing, Effort, Lab, LabReport, Measurement, Row, whole};
 
 /// Does something for each number on all cores. The results are in order, so the number of threads changes nothing.
 pub(super) fn on_all_cores<T: Send, C: FromParallelIterator<T>>(
@@ -76,11 +76,15 @@ impl OutputArgs {
 
     /// Draws and prints a report. Fails if the lab failed.
     pub(super) fn finish(&self, report: &LabReport) -> Result<(), Error> {
-        self.finish_with(report, &plot::draw(&report.plot), &[])
+        self.finish_with(report, &[])
     }
 
-    /// The same with a drawing of the lab's own, and with lines for people below the tables.
-    pub(super) fn finish_with(&self, report: &LabReport, drawing: &str, notes: &[String]) -> Result<(), Error> {
+    /// The same with lines for people below the tables.
+    pub(super) fn finish_with(&self, report: &LabReport, notes: &[String]) -> Result<(), Error> {
+        let drawing = match &report.drawing {
+            Drawing::Plot(plot) => &plot::draw(plot),
+            Drawing::Svg(svg) => svg,
+        };
         let print = || if self.json { print_json(&to_json(report)) } else { print_report(report, notes) };
         self.show(&format!("lab-{}.svg", report.lab), drawing, print)?;
         let failure = format!("lab {}: the measurements do not fit the theory", report.lab);

@@ -29,7 +29,7 @@ use crate::simulated::fees::{Fees, LOADS};
 use crate::simulated::gossip::{self, Gossip};
 use crate::simulated::intervals::{Intervals, MAX_CONFIRMATIONS};
 use crate::simulated::latency::{self, Latency};
-use crate::simulated::line::{Line, MAX_MBIT};
+use crate::simulated::line::{LineLab, MAX_MBIT};
 use crate::simulated::lookup::LookupLab;
 use crate::simulated::partition::{self, Partition};
 use crate::simulated::pow::{MAX_ZERO_BITS, Pow};
@@ -394,7 +394,7 @@ pub fn run(lab: LabCommand) -> Result<(), Error> {
         LabCommand::Partition(measure) => measure.run(&Partition, 100, &partition::LENGTHS),
         LabCommand::Eclipse(measure) => measure.run(&Eclipse, 1_000, &eclipse::PERCENTS),
         LabCommand::Churn(measure) => measure.run(&Churn { cycles: 25 }, 20, &churn::SESSIONS_S),
-        LabCommand::Line { kilobytes, mbit, loss, measure } => measure.run(&Line { mbit, loss }, 400, &kilobytes),
+        LabCommand::Line { kilobytes, mbit, loss, measure } => measure.run(&LineLab { mbit, loss }, 400, &kilobytes),
         LabCommand::Routers { symmetric, port_restricted, measure } => {
             measure.run(&Routers { port_percent: port_restricted }, 1_000, &symmetric)
         }

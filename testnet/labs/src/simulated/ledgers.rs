@@ -96,7 +96,7 @@ pub struct SignedPayment {
 
 /// A wrong nonce: the payment has been made before, or comes too early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum LedgerError {
     NoAccount { account: usize },
     WrongSignature,
     WrongNonce { expected: u64, found: u64 },
@@ -134,20 +134,20 @@ impl Accounts {
     }
 
     /// Moves the money. If it refuses, nothing has changed.
-    pub fn apply(&mut self, signed: &SignedPayment) -> Result<(), Refusal> {
+    pub fn apply(&mut self, signed: &SignedPayment) -> Result<(), LedgerError> {
         let SignedPayment { payment: Payment { from, to, value }, nonce, signature } = *signed;
-        let key = self.keys.get(from).ok_or(Refusal::NoAccount { account: from })?;
+        let key = self.keys.get(from).ok_or(LedgerError::NoAccount { account: from })?;
         if to >= self.keys.len() {
-            return Err(Refusal::NoAccount { account: to });
+            return Err(LedgerError::NoAccount { account: to });
         }
         if !key.verify(&self.message(&signed.payment, nonce), &signature) {
-            return Err(Refusal::WrongSignature);
+            return Err(LedgerError::WrongSignature);
         }
         let (expected, balance) = (self.nonces[from], self.balances[from]);
         if self.counts_nonces && nonce != expected {
-            return Err(Refusal::WrongNonce { expected, found: nonce });
+            return Err(LedgerError::WrongNonce { expected, found: nonce });
         }
-        let left = balance.checked_sub(value).ok_or(Refusal::TooLittle { balance, value })?;
+        let left = balance.checked_sub(value).ok_or(LedgerError::TooLittle { balance, value })?;
         self.balances[from] = left;
         self.balances[to] += value;
         self.nonces[from] += 1;

@@ -72,7 +72,7 @@ const STREAMS: Sender = Sender { buffer: 0, frame: 1, has_two_streams: true };
 const SENDERS: [Sender; 4] = [PLAIN, SHORT_BUFFER, PIECES, STREAMS];
 
 #[derive(Clone, Copy, Debug)]
-pub struct Line {
+pub struct LineLab {
     pub mbit: u32,
     /// The share of lost packets, in the experiments with loss.
     pub loss: f64,
@@ -94,7 +94,7 @@ struct Delivery {
     is_held_up: bool,
 }
 
-impl Lab for Line {
+impl Lab for LineLab {
     /// Kilobytes of the new block.
     type Point = u32;
     type Sample = Sample;
@@ -171,7 +171,7 @@ fn packets(kilobytes: f64) -> u64 {
     (whole(kilobytes * 1e3) as u64).div_ceil(PAYLOAD_BYTES)
 }
 
-impl Line {
+impl LineLab {
     fn packet_micros(self) -> u64 {
         PACKET_BITS / u64::from(self.mbit)
     }

@@ -68,7 +68,7 @@ pub struct Routers {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Call {
+pub struct HolePunch {
     kinds: [Kind; 2],
     /// Whether the caller's packet would have come in without a knock from the other side.
     was_open: bool,
@@ -76,7 +76,7 @@ pub struct Call {
     pub millis: u64,
 }
 
-impl Call {
+impl HolePunch {
     fn is_as_predicted(&self) -> bool {
         match self.kinds {
             [Kind::Symmetric, Kind::Symmetric | Kind::Port] | [Kind::Port, Kind::Symmetric] => {
@@ -96,7 +96,7 @@ impl Routers {
 impl Lab for Routers {
     /// Symmetric routers, in percent.
     type Point = u32;
-    type Sample = Call;
+    type Sample = HolePunch;
 
     const ABOUT: About = About {
         lab: "routers",
@@ -108,7 +108,7 @@ impl Lab for Routers {
         y: Axis::linear("share of calls that get through"),
     };
 
-    fn experiment(&self, percent: &u32, run: Run) -> Call {
+    fn experiment(&self, percent: &u32, run: Run) -> HolePunch {
         let mut random = run.random();
         let kinds = [(); 2].map(|()| match random.below(100) {
             drawn if drawn < u64::from(*percent) => Kind::Symmetric,
@@ -118,19 +118,18 @@ impl Lab for Routers {
         call(kinds, &mut random)
     }
 
-    fn row(&self, percent: &u32, calls: &[Call]) -> Row {
+    fn row(&self, percent: &u32, calls: &[HolePunch]) -> Row {
         let share = f64::from(*percent) / 100.0;
         let (through, theory) = (Share::over(calls, |call| call.result.is_ok()), self.theory(share));
         let times: Vec<f64> = calls.iter().filter(|call| call.result.is_ok()).map(|call| call.millis as f64).collect();
-        Row::new(share, &through, theory, through.is_credible(theory) && calls.iter().all(Call::is_as_predicted)).with(
-            [
+        Row::new(share, &through, theory, through.is_credible(theory) && calls.iter().all(HolePunch::is_as_predicted))
+            .with([
                 ("one_sided", Share::over(calls, |call| call.was_open).value()),
                 ("call_ms", if times.is_empty() { 0.0 } else { Estimate::of(&times).mean }),
-            ],
-        )
+            ])
     }
 
-    fn series(&self, rows: &[Row], _: &[Call]) -> Vec<Series> {
+    fn series(&self, rows: &[Row], _: &[HolePunch]) -> Vec<Series> {
         vec![
             Series::measured(rows),
             Series::curve("theory", Self::ABOUT.x, 0.0, f64::from(MAX_PERCENT) / 100.0, |share| self.theory(share)),
@@ -139,7 +138,7 @@ impl Lab for Routers {
     }
 
     /// Tries every pair in both directions, since a mix need not have them all.
-    fn figures(&self, _: &[Row], _: &[Call]) -> Figures {
+    fn figures(&self, _: &[Row], _: &[HolePunch]) -> Figures {
         let mut random = Random::new(0);
         let calls = Kind::ALL.map(|caller| Kind::ALL.map(|called| call([caller, called], &mut random).result.is_ok()));
         let pairs = || (0..calls.len()).flat_map(|one| (0..=one).map(move |other| (one, other)));
@@ -149,7 +148,7 @@ impl Lab for Routers {
 }
 
 /// Lets a home behind the first kind of router call one behind the second.
-pub fn call(kinds: [Kind; 2], random: &mut Random) -> Call {
+pub fn call(kinds: [Kind; 2], random: &mut Random) -> HolePunch {
     let hosts = [(MEETING_POINT, Kind::None), (CALLER, kinds[0]), (CALLED, kinds[1])];
     let hosts = hosts.map(|(number, kind)| Host::new(number, kind, random));
     let mut net = Internet { hosts, now: VirtualTime::ZERO, packets: EventQueue::default(), talks: 0, found: None };
@@ -165,7 +164,7 @@ pub fn call(kinds: [Kind; 2], random: &mut Random) -> Call {
     // A search ends by itself, long before that.
     while net.found.is_none() && net.step(CALL_AT.plus_millis(60_000)) {}
     let (result, at) = net.found.unwrap_or((Err(NoWay::NobodyToAsk), net.now));
-    Call { kinds, was_open, result, millis: at.as_millis() - CALL_AT.as_millis() }
+    HolePunch { kinds, was_open, result, millis: at.as_millis() - CALL_AT.as_millis() }
 }
 
 struct Router {

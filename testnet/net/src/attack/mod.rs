@@ -174,7 +174,7 @@ impl OwnNetwork {
         let settings = network::create(&layout, &programs.wallet, params(make)?, size)?;
         let supervisor = Supervisor::start(&layout, Plan::all(&settings, &programs.node))?;
         let mut network = OwnNetwork { layout, supervisor, _lock: lock, _dir: dir };
-        network.wait_until_in_step(interrupts)?;
+        network.wait_until_in_sync(interrupts)?;
         Ok(network)
     }
 
@@ -182,7 +182,7 @@ impl OwnNetwork {
         self.supervisor.check(None)
     }
 
-    fn wait_until_in_step(&mut self, interrupts: &Interrupts) -> Result<(), Error> {
+    fn wait_until_in_sync(&mut self, interrupts: &Interrupts) -> Result<(), Error> {
         let end = Instant::now() + START_LIMIT;
         let count = self.supervisor.state().nodes.len();
         while self.supervisor.ready() < count {
@@ -208,7 +208,7 @@ impl OwnNetwork {
         if Instant::now() < end {
             return Ok(());
         }
-        Err(self.layout.not_in_step(START_LIMIT, missing.to_owned()))
+        Err(self.layout.not_in_sync(START_LIMIT, missing.to_owned()))
     }
 }
 

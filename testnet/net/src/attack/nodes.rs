@@ -275,7 +275,7 @@ impl Attacker {
             if Instant::now() >= end {
                 let missing =
                     format!("the attacker's node is at height {}, the others at {}", own.height, others.height);
-                return Err(self.dir.layout.not_in_step(START_LIMIT, missing));
+                return Err(self.dir.layout.not_in_sync(START_LIMIT, missing));
             }
             interrupts.pause(PAUSE)?;
         }

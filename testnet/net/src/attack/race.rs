@@ -376,7 +376,7 @@ fn wait_for_agreement(honest: &Honest, layout: &Layout, interrupts: &Interrupts)
 }
 
 fn no_agreement(layout: &Layout, waited: Duration) -> Error {
-    layout.not_in_step(waited, "the nodes do not agree on a tip: are links cut?".to_owned())
+    layout.not_in_sync(waited, "the nodes do not agree on a tip: are links cut?".to_owned())
 }
 
 /// A signed transaction that no node knows yet.

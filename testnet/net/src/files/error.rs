@@ -58,7 +58,7 @@ pub enum Error {
     NodeFailed { name: String, how: String, log: String },
     /// The nodes are not connected, or not at the same block.
     #[error("the nodes are not in step after {seconds} s: {missing}")]
-    NotInStep { seconds: u64, missing: String, dir: PathBuf },
+    NotInSync { seconds: u64, missing: String, dir: PathBuf },
     /// A control, a playground link or a setting is refused.
     #[error(transparent)]
     Refusal(#[from] Refusal),
@@ -149,7 +149,7 @@ impl Error {
             Error::Refusal(refusal) => refusal.code,
             Error::Certificate(_) => 2,
             Error::Node { source: ClientError::Rpc(_), .. } => 4,
-            Error::NotRunning { .. } | Error::NotInStep { .. } | Error::Node { .. } => 5,
+            Error::NotRunning { .. } | Error::NotInSync { .. } | Error::Node { .. } => 5,
             Error::Refused { code, .. } => *code,
             _ => 1,
         }
@@ -188,7 +188,7 @@ impl Error {
                 "routers need Linux, root, and the programs unshare, ip and nft (util-linux, iproute2, nftables)"
                     .to_owned()
             }
-            Error::NotInStep { dir, .. } => format!("see {}/node-*/node.log", dir.display()),
+            Error::NotInSync { dir, .. } => format!("see {}/node-*/node.log", dir.display()),
             Error::NobodyMines { dir } => {
                 format!("start it with miners: `testnet up --dir {} --hashrate 400k`", shell::word(dir))
             }

@@ -128,8 +128,8 @@ impl Layout {
         Error::NotRunning { dir: self.dir.clone() }
     }
 
-    pub fn not_in_step(&self, waited: Duration, missing: String) -> Error {
-        Error::NotInStep { seconds: waited.as_secs(), missing, dir: self.dir.clone() }
+    pub fn not_in_sync(&self, waited: Duration, missing: String) -> Error {
+        Error::NotInSync { seconds: waited.as_secs(), missing, dir: self.dir.clone() }
     }
 
     pub fn damaged(&self, path: &Path, reason: impl ToString) -> Error {

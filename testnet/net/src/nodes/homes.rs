@@ -75,7 +75,7 @@ impl Homes {
 
 /// How a link has come about, as the node that dials it says.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Call {
+pub struct Traversal {
     #[serde(skip)]
     pub link: Link,
     pub from: String,
@@ -87,7 +87,7 @@ pub struct Call {
     pub problem: Option<String>,
 }
 
-impl Call {
+impl Traversal {
     /// Whether waiting longer changes nothing.
     pub fn is_settled(&self) -> bool {
         self.reached_by.is_some() || self.is_blocked()
@@ -98,7 +98,7 @@ impl Call {
     }
 }
 
-impl fmt::Display for Call {
+impl fmt::Display for Traversal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let how = match self.reached_by.as_deref() {
             Some("address") => "by its address",
@@ -114,7 +114,7 @@ impl fmt::Display for Call {
 }
 
 /// Asks the nodes how they have reached each other. Empty for a network without routers.
-pub fn calls(layout: &Layout, state: &State) -> Vec<Call> {
+pub fn calls(layout: &Layout, state: &State) -> Vec<Traversal> {
     let ask = |node: &NodeState| {
         let client = client(layout, node)?;
         let peers: Vec<Value> = client.call("getpeerinfo", Vec::new()).ok()?;
@@ -131,7 +131,7 @@ pub fn calls(layout: &Layout, state: &State) -> Vec<Call> {
                 None => problem = problem_with(layout, from, id),
             }
         }
-        Call {
+        Traversal {
             link,
             from: from.name.clone(),
             to: to.name.clone(),

@@ -80,7 +80,7 @@ impl Network {
 #[derive(Debug)]
 pub(crate) struct Transit {
     network: Network,
-    lines: Vec<Line>,
+    lines: Vec<AccessLink>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -93,7 +93,7 @@ pub(crate) struct Journey {
 
 impl Transit {
     pub fn new(network: Network) -> Transit {
-        let lines = network.lines.iter().flatten().map(|bandwidth| Line::new(*bandwidth)).collect();
+        let lines = network.lines.iter().flatten().map(|bandwidth| AccessLink::new(*bandwidth)).collect();
         Transit { network, lines }
     }
 
@@ -134,7 +134,7 @@ impl Transit {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topology {
     /// Each host calls the one before it.
-    Line,
+    AccessLink,
     /// A line whose ends are joined.
     Ring,
     /// All call the first.
@@ -152,7 +152,7 @@ impl Topology {
         let mut links: BTreeSet<Link> = BTreeSet::new();
         for host in 1..hosts {
             let other = match self {
-                Topology::Line | Topology::Ring => host - 1,
+                Topology::AccessLink | Topology::Ring => host - 1,
                 Topology::Star => 0,
                 Topology::Random { .. } => random.index(host),
             };
@@ -219,15 +219,15 @@ pub struct Bandwidth {
 /// own time, since lines interleave the packets of different connections. Up and down overlap: the receiver's line is
 /// already busy while the sender's still is.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Line {
+pub(crate) struct AccessLink {
     bandwidth: Bandwidth,
     up_free: VirtualTime,
     down_free: VirtualTime,
 }
 
-impl Line {
-    pub fn new(bandwidth: Bandwidth) -> Line {
-        Line { bandwidth, up_free: VirtualTime::ZERO, down_free: VirtualTime::ZERO }
+impl AccessLink {
+    pub fn new(bandwidth: Bandwidth) -> AccessLink {
+        AccessLink { bandwidth, up_free: VirtualTime::ZERO, down_free: VirtualTime::ZERO }
     }
 
     /// When the last bit of a message leaves that is sent now.

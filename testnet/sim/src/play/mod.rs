@@ -27,7 +27,7 @@ use crate::network::regions::Region;
 use crate::network::{Latency, Link, Network};
 use crate::play::attackers::{Attacker, SPARE_HOSTS};
 use crate::play::mining::{Mining, make_history};
-use crate::world::news::{Alarm, Call, Ears, Letter, News};
+use crate::world::news::{Alarm, Callback, Ears, Letter, News};
 use crate::world::{World, WorldConfig};
 
 pub use crate::play::actions::{Action, Done};
@@ -156,16 +156,16 @@ impl Play {
         }
     }
 
-    fn answer(&mut self, call: Call) {
+    fn answer(&mut self, call: Callback) {
         match call {
-            Call::Rings(Alarm::Mine(changes)) => {
+            Callback::Rings(Alarm::Mine(changes)) => {
                 if let Some(host) = self.mining.try_now(changes, &mut self.world) {
                     self.find_block(host);
                 }
             }
-            Call::Rings(Alarm::Pay) => self.pay_at_random(),
-            Call::Rings(Alarm::Attack(turn)) => self.attacker_wakes(turn),
-            Call::HasNewTip(host) => self.attacker_sees_tip(host),
+            Callback::Rings(Alarm::Pay) => self.pay_at_random(),
+            Callback::Rings(Alarm::Attack(turn)) => self.attacker_wakes(turn),
+            Callback::HasNewTip(host) => self.attacker_sees_tip(host),
         }
     }
 

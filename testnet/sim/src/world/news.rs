@@ -133,7 +133,7 @@ pub(crate) enum Alarm {
 
 /// The player must act before the world goes on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Call {
+pub(crate) enum Callback {
     Rings(Alarm),
     /// A host that the player follows has a new tip.
     HasNewTip(usize),
@@ -146,7 +146,7 @@ pub(crate) struct Ears {
     pub letters: Vec<VecDeque<Letter>>,
     /// Hosts whose new tips call the player.
     pub followed: Vec<usize>,
-    calls: Vec<Call>,
+    calls: Vec<Callback>,
     reading: Option<Reading>,
 }
 
@@ -165,7 +165,7 @@ impl Ears {
 
     pub fn hear(&mut self, now: VirtualTime, node: usize, event: &NodeEvent) {
         match event {
-            NodeEvent::TipChanged { .. } if self.followed.contains(&node) => self.calls.push(Call::HasNewTip(node)),
+            NodeEvent::TipChanged { .. } if self.followed.contains(&node) => self.calls.push(Callback::HasNewTip(node)),
             NodeEvent::TransactionAccepted { txid, .. } => {
                 if let Some(reading) = &mut self.reading {
                     reading.accepted = true;
@@ -247,7 +247,7 @@ fn block_in(message: &Message, node: Option<&Node>) -> Option<BlockHash> {
 
 impl World {
     /// Lets time pass until `end`, or until the player must act. Returns the calls; there are none at the end.
-    pub(crate) fn run_to_call(&mut self, end: VirtualTime) -> Vec<Call> {
+    pub(crate) fn run_to_call(&mut self, end: VirtualTime) -> Vec<Callback> {
         loop {
             if let Some(ears) = self.ears.as_mut().filter(|ears| !ears.calls.is_empty()) {
                 return std::mem::take(&mut ears.calls);
@@ -264,7 +264,7 @@ impl World {
 
     pub(crate) fn ring(&mut self, alarm: Alarm) {
         if let Some(ears) = &mut self.ears {
-            ears.calls.push(Call::Rings(alarm));
+            ears.calls.push(Callback::Rings(alarm));
         }
     }
 

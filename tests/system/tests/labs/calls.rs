@@ -1,7 +1,7 @@
 //! The labs about the way to a peer: one line, two routers, and the look-up of an identity.
 
 use tally_labs::lab::Row;
-use tally_labs::simulated::line::Line;
+use tally_labs::simulated::line::LineLab;
 use tally_labs::simulated::lookup::{LookupLab, expected_hops};
 use tally_labs::simulated::routers::{Kind, Routers, call};
 use tally_meet::output::NoWay;
@@ -16,7 +16,7 @@ fn figure(row: &Row, name: &str) -> f64 {
 #[test]
 fn slow_start_makes_stairs() {
     for mbit in [1, 7, 20, 30] {
-        let report = run_lab(&Line { mbit, loss: 0.0 }, 1, 2, &[1, 14, 15, 43, 44, 101, 102, 1_000]);
+        let report = run_lab(&LineLab { mbit, loss: 0.0 }, 1, 2, &[1, 14, 15, 43, 44, 101, 102, 1_000]);
         assert!(report.rows.iter().all(|row| row.measured == row.theory), "{report:#?}");
         if mbit == 30 {
             // ⌈log₂(bytes / 14,480 + 1)⌉ rounds. A round takes 100 ms, and the last one only half of that.
@@ -28,7 +28,7 @@ fn slow_start_makes_stairs() {
 
 #[test]
 fn a_new_block_overtakes_old_ones() {
-    let report = run_lab(&Line { mbit: 20, loss: 0.005 }, 1, 40, &[1, 200]);
+    let report = run_lab(&LineLab { mbit: 20, loss: 0.005 }, 1, 40, &[1, 200]);
     assert!(report.pass(), "{report:#?}");
     let header = |name| figure(&report.rows[0], name);
     assert!(header("plain_ms") > 1_000.0 && header("short_buffer_ms") > 250.0 && header("pieces_ms") < 135.0);

@@ -2,7 +2,7 @@
 //! against the formulas.
 
 use tally_labs::simulated::accounts::{self, AccountsLab};
-use tally_labs::simulated::ledgers::{Accounts, Coins, Dependencies, Payment, Refusal, keys, payments};
+use tally_labs::simulated::ledgers::{Accounts, Coins, Dependencies, LedgerError, Payment, keys, payments};
 use tally_labs::simulated::utxo::{self, Utxo};
 use tally_node_core::input::Random;
 
@@ -82,18 +82,18 @@ fn a_nonce_prevents_replays() {
     let mut without = Accounts::new(&keys, 1_000, false);
     let signed = without.sign(payment, &keys[0]);
     assert_eq!([without.apply(&signed), without.apply(&signed)], [Ok(()); 2]);
-    assert_eq!(without.apply(&signed), Err(Refusal::TooLittle { balance: 200, value: 400 }));
+    assert_eq!(without.apply(&signed), Err(LedgerError::TooLittle { balance: 200, value: 400 }));
     assert_eq!(without.balances(), [200, 1_800, 1_000]);
     let mut with = Accounts::new(&keys, 1_000, true);
     let signed = with.sign(payment, &keys[0]);
     assert_eq!(with.apply(&signed), Ok(()));
-    assert_eq!(with.apply(&signed), Err(Refusal::WrongNonce { expected: 1, found: 0 }));
+    assert_eq!(with.apply(&signed), Err(LedgerError::WrongNonce { expected: 1, found: 0 }));
     // Another nonce is another message.
     let mut changed = signed;
     changed.nonce = 1;
-    assert_eq!(with.apply(&changed), Err(Refusal::WrongSignature));
+    assert_eq!(with.apply(&changed), Err(LedgerError::WrongSignature));
     let stolen = with.sign(Payment { from: 2, ..payment }, &keys[0]);
-    assert_eq!(with.apply(&stolen), Err(Refusal::WrongSignature));
+    assert_eq!(with.apply(&stolen), Err(LedgerError::WrongSignature));
     assert_eq!(with.balances(), [600, 1_400, 1_000]);
 }
 

@@ -40,7 +40,7 @@ fn a_network_behind_routers_works_as_usual() {
     control(&["pay", "2.5"]);
     until("the payment arrives", || (net.client(3).mempool_info().ok()?.size == 1).then_some(()));
     control(&["mine", "node-4"]);
-    net.in_step();
+    net.in_sync();
     assert_eq!(net.wallet("bob", &["balance"])["confirmed"], 100_250_000_000_u64);
 
     control(&["cut", "node-2", "node-3"]);

@@ -90,7 +90,7 @@ fn connections(net: &Net, node: usize) -> u32 {
 fn mining_and_paying(net: &Net, way: Way) {
     let block = way.mine(net, "node-2");
     assert_eq!(net.client(1).best_block_hash().expect("a tip"), block);
-    net.in_step();
+    net.in_sync();
     let info = net.client(3).block(&block).expect("it has it");
     assert_eq!(info.miner.expect("signed").as_str(), "node-2");
 
@@ -109,7 +109,7 @@ fn mining_and_paying(net: &Net, way: Way) {
         (payment["nodes"] == json!([0, 1, 2, 3]) && payment["height"].is_null()).then_some(())
     });
     way.mine(net, "node-1");
-    net.in_step();
+    net.in_sync();
     assert_eq!(balance(), before + 250_000_000);
     let height = net.client(0).block_count().expect("a height");
     until("the room shows it in its block", || (state(net)["payments"][0]["height"] == json!(height)).then_some(()));
@@ -139,7 +139,7 @@ fn limiting(net: &Net, way: Way) {
         client.block_template(None).expect("a template");
         (miner().hashes == hashes).then_some(())
     });
-    let status = net.in_step();
+    let status = net.in_sync();
     let tip = nodes(&status)[2]["tip"].as_str().expect("a tip").parse().expect("a hash");
     assert_eq!(client.block(&tip).expect("its own").miner.expect("signed").as_str(), "node-3");
 }
@@ -188,7 +188,7 @@ fn killing_and_starting(net: &Net, way: Way) {
         (state["nodes"][3]["running"] == false && links.clone().all(|link| link["state"] == "down")).then_some(())
     });
     let started = way.done(net, &["start", "node-4"], json!({ "action": "start", "node": "node-4" }));
-    let status = net.in_step();
+    let status = net.in_sync();
     assert_eq!(nodes(&status)[3]["pid"], started["pid"]);
     assert_eq!(nodes(&status)[3]["tip"], json!(block));
     let start = control(&["start", "node-4"], json!({ "action": "start", "node": "node-4" }));

@@ -80,7 +80,7 @@ fn a_stopped_node_stays_down() {
     net.wallet("bob", &["balance"]);
     let (code, _, stderr) = outcome(testnet(["restart", "node-2", "--dir"]).arg(dir.path()));
     assert_eq!(code, 0, "{stderr}");
-    net.in_step();
+    net.in_sync();
     let log = std::fs::read_to_string(Path::new(&net.layout.node_log("node-2"))).expect("a log");
     assert!(!log.contains("panicked"), "{log}");
 }

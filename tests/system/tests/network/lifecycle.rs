@@ -36,7 +36,7 @@ fn the_next_up_continues_the_chain() {
     let genesis = net.client(0).blockchain_info().expect("an answer").genesishash;
     // A reorganisation may still replace the last block, but not the one before it.
     let buried = mined.checked_sub_blocks(1).expect("above");
-    net.in_step();
+    net.in_sync();
     let hash = net.client(1).block_hash(buried).expect("a block");
     assert_eq!(
         outcome(&mut down(dir.path(), &[])),

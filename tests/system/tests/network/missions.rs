@@ -26,11 +26,11 @@ fn missions_are_done_with_real_nodes() {
     assert_eq!(wins("pay"), json!({ "from": "Alice", "to": "Bob", "amount": 2.5, "nodes": 4 }));
     until("the payment is at the first node", || waits(0).then_some(()));
     ask(&["mine", "node-1"]);
-    net.in_step();
+    net.in_sync();
     assert!(is_open("empty_block") && is_open("three_blocks"));
     ask(&["mine", "node-1", "2"]);
     assert_eq!((wins("empty_block"), wins("three_blocks")), (json!({ "height": 3 }), json!({ "blocks": 3 })));
-    net.in_step();
+    net.in_sync();
 
     ask(&["partition", "node-1", "node-2"]);
     ask(&["pay", "1"]);
@@ -48,7 +48,7 @@ fn missions_are_done_with_real_nodes() {
     ask(&["mine", "node-1"]);
     assert_eq!(wins("lost_and_found"), json!({ "height": 8 }));
     assert!(is_open("bob_loses"));
-    net.in_step();
+    net.in_sync();
 
     ask(&["kill", "node-4"]);
     ask(&["mine", "node-1", "3"]);

@@ -90,7 +90,7 @@ fn after_a_partition_the_heavier_side_wins() {
     assert!(near.call::<Value>("getblockheader", vec![json!(far_tip)]).is_err(), "a block crossed the cut");
 
     cut.heal();
-    net.in_step();
+    net.in_sync();
     for node in 0..NODES {
         assert!(confirmations(&net.client(node), near_block) > 0, "node {node} left the heavier chain");
     }

@@ -76,7 +76,7 @@ fn all_nodes_agree_on_every_coin() {
 fn the_status_has_the_shape_of_the_specification() {
     let dir = tempfile::tempdir().expect("a directory");
     let net = Net::up(dir.path(), &["--nodes", "2", "--hashrate", "0"]);
-    let status = net.in_step();
+    let status = net.in_sync();
     assert_eq!(status, net.report, "`up --json` prints the same");
     for (index, node) in nodes(&status).iter().enumerate() {
         assert_eq!(node["name"], format!("node-{}", index + 1));

@@ -43,7 +43,7 @@ fn a_new_person_outlives_restarts_and_resets() {
     let first = net.client(0).header(&net.client(0).best_block_hash().expect("a tip")).expect("a header");
     let mined = answer(&layout, &["mine", "1", &BLOCKS.to_string()]);
     assert_eq!((&mined["blocks"], &mined["height"]), (&json!(BLOCKS), &json!(BLOCKS)));
-    net.in_step();
+    net.in_sync();
     let tip = net.client(1).header(&net.client(1).best_block_hash().expect("a tip")).expect("a header");
     assert!(tip.time - first.time >= BLOCKS * SPACING, "{} s for {BLOCKS} blocks", tip.time - first.time);
     assert!(tip.difficulty < 1.5, "blocks became harder: {}", tip.difficulty);
@@ -56,7 +56,7 @@ fn a_new_person_outlives_restarts_and_resets() {
         outcome(testnet(["pay", "1.5", "--from", "carol", "--to", "alice", "--dir"]).arg(dir.path()));
     assert!(code == 0 && stdout.starts_with("carol paid 1.5 TALLY to alice"), "{stdout}{stderr}");
     answer(&layout, &["mine", "node-2"]);
-    net.in_step();
+    net.in_sync();
     let later = net.client(0).header(&net.client(0).best_block_hash().expect("a tip")).expect("a header");
     assert!(later.time >= tip.time + SPACING, "{} after {}", later.time, tip.time);
 

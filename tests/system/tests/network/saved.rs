@@ -17,7 +17,7 @@ fn lesson(dir: &Path) -> Net {
     let net = Net::up(dir, &["--nodes", "4", "--hashrate", "0"]);
     done(&net, &["slow", "node-1", "node-2", "0.1"]);
     done(&net, &["mine", "node-1", "5"]);
-    net.in_step();
+    net.in_sync();
     done(&net, &["partition", "node-4"]);
     done(&net, &["mine", "node-4", "2"]);
     done(&net, &["pay", "2.5"]);
@@ -113,7 +113,7 @@ fn a_running_network_continues_elsewhere() {
     assert_ne!(token_of(&net), token_of(&continued));
     let healed = done(&continued, &["heal"])["healed"].as_array().expect("links").len();
     assert_eq!(healed, 3, "two links were cut, and one was slow");
-    let status = continued.in_step();
+    let status = continued.in_sync();
     assert_eq!(nodes(&status)[0]["tip"], before.0[3], "the side with more work wins");
 }
 
@@ -127,7 +127,7 @@ fn a_stopped_network_continues_elsewhere() {
     let net = Net::up(&old, &["--hashrate", "0"]);
     let before = net.client(0).block_count().expect("an answer").get();
     done(&net, &["mine", "node-2", "3"]);
-    let tip = net.in_step()["nodes"][0]["tip"].clone();
+    let tip = net.in_sync()["nodes"][0]["tip"].clone();
     assert_eq!(net.end().0, 0);
     for _ in 0..2 {
         // The second time it replaces the first file.

@@ -16,7 +16,7 @@ fn nodes_upgrade_one_by_one_under_load() {
     let mut mine = |node: usize, blocks: &str| {
         let answer = net.control(&["mine", &(node + 1).to_string(), blocks]);
         mined.push(answer["hash"].as_str().expect("a hash").parse::<BlockHash>().expect("a hash"));
-        net.in_step();
+        net.in_sync();
     };
     // Signals count from block 20 on.
     mine(0, "19");

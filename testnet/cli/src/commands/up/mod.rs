@@ -16,7 +16,7 @@ use tally_net::files::{Error, Layout};
 use tally_net::network::{
     self, Conditions, MAX_NODES, NetworkSize, Person, Programs, Settings, State, people, rules, saved, wallets,
 };
-use tally_net::nodes::homes::{Call, calls};
+use tally_net::nodes::homes::{Traversal, calls};
 use tally_net::nodes::{
     Health, Homes, Notice, Plan, Ports, Supervisor, Watch, delay, links, lock, missing, save_date, set_date_of_all,
 };
@@ -261,8 +261,8 @@ impl Run {
         }
         let wiring = self.supervisor().wiring().clone();
         links::make_all(&self.layout, &state.nodes, &wiring)
-            .map_err(|error| self.layout.not_in_step(START_LIMIT, error.to_string()))?;
-        let (health, calls) = self.wait_until_in_step(end)?;
+            .map_err(|error| self.layout.not_in_sync(START_LIMIT, error.to_string()))?;
+        let (health, calls) = self.wait_until_in_sync(end)?;
         let report = Report { calls, ..Report::new(&self.layout, &state, &health) };
         let page = self.room.as_ref().map(ControlRoom::page);
         let words = match args.json {
@@ -272,7 +272,7 @@ impl Run {
                 output::first_words(&self.layout, &self.programs, &self.settings, &self.people, &report, has_room)
             }
         };
-        self.output.in_step(&report, page.as_deref(), &words)?;
+        self.output.in_sync(&report, page.as_deref(), &words)?;
         if let Some((address, has_program)) = self.room.as_ref().and_then(ControlRoom::class) {
             self.output.class(&address, has_program);
         }
@@ -345,7 +345,7 @@ impl Run {
             self.supervisor().check(None)?;
             let text = format!("starting {count} nodes: {} answer", self.supervisor().ready());
             if Instant::now() >= end {
-                return Err(self.layout.not_in_step(START_LIMIT, text));
+                return Err(self.layout.not_in_sync(START_LIMIT, text));
             }
             self.output.progress(&text);
             self.interrupts.pause(START_PAUSE)?;
@@ -353,7 +353,7 @@ impl Run {
         Ok(())
     }
 
-    fn wait_until_in_step(&mut self, end: Instant) -> Result<(Vec<Option<Health>>, Vec<Call>), Error> {
+    fn wait_until_in_sync(&mut self, end: Instant) -> Result<(Vec<Option<Health>>, Vec<Traversal>), Error> {
         loop {
             self.handle_notices()?;
             let state = self.supervisor().state();
@@ -362,11 +362,11 @@ impl Run {
             let open = calls.iter().find(|call| !call.is_settled() && !absent.contains(&call.link));
             absent.extend(calls.iter().filter(|call| call.reached_by.is_none()).map(|call| call.link));
             absent.retain(|link| topology::links(state.nodes.len()).contains(link));
-            let Some(text) = open.map(Call::to_string).or_else(|| missing(&health, &absent)) else {
+            let Some(text) = open.map(Traversal::to_string).or_else(|| missing(&health, &absent)) else {
                 return Ok((health, calls));
             };
             if Instant::now() >= end {
-                return Err(self.layout.not_in_step(START_LIMIT, text));
+                return Err(self.layout.not_in_sync(START_LIMIT, text));
             }
             self.output.progress(&text);
             // A meeting may take seconds.

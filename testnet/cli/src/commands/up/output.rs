@@ -83,7 +83,7 @@ impl Output {
     }
 
     /// Tells that all nodes are in step for the first time, and what the user can do now.
-    pub(super) fn in_step(&mut self, report: &Report, page: Option<&str>, words: &[String]) -> Result<(), Error> {
+    pub(super) fn in_sync(&mut self, report: &Report, page: Option<&str>, words: &[String]) -> Result<(), Error> {
         let took = self.started.elapsed().as_secs_f64();
         let mut lines =
             vec![self.colours.strong(&format!("{} nodes are in step after {took:.1} s.", report.nodes.len()))];
