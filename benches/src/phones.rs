@@ -12,6 +12,7 @@ use tally_class_core::words::{self, Question, ToPhone, VERSION};
 use tally_phone::view::View;
 use tally_phone::{Out, Phone, Start};
 use tally_primitives::hash::BlockHash;
+use tally_primitives::sync::lock;
 use tally_primitives::units::Amount;
 use tungstenite::{Message, WebSocket};
 
@@ -122,10 +123,6 @@ impl Drop for Tab {
     }
 }
 
-fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl State {
     fn note(&mut self, out: &[Out]) {
         for state in
@@ -199,7 +196,10 @@ fn exchange(
             ticked = Instant::now();
             state.phone.iter_mut().for_each(|phone| phone.tick(now_ms(), 0));
         }
-        let (out, mut says) = (state.phone.as_mut().map(Phone::take), std::mem::take(&mut state.says));
+        let (out, mut says) = (
+            state.phone.as_mut().map(|phone| Vec::from_iter(std::iter::from_fn(|| phone.poll_output()))),
+            std::mem::take(&mut state.says),
+        );
         state.note(out.as_deref().unwrap_or_default());
         drop(state);
         // The other thread may not get the socket, because this one takes it again at once.

@@ -71,6 +71,7 @@ const EDGES: [(&str, &[&str], &[&str]); 36] = [
             "tally-primitives",
             "tally-process",
             "tally-rpc",
+            "tally-launch",
             "tally-tls",
             "tally-web",
             "tally-testnet-core",

@@ -6,13 +6,14 @@
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, Receiver, Sender};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex};
 use std::time::{Duration, Instant};
 
 use tally_kernels::{BIP_320_MASK, CoinbaseWork, Found, Job, Report};
 use tally_primitives::address::Address;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::{LockHash, MerkleRoot, Wtxid};
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::Amount;
 use tally_primitives::{encode, merkle};
@@ -118,10 +119,6 @@ impl Drop for RpcSource {
         *lock(&self.shared.stopped) = true;
         self.shared.stopping.notify_all();
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Shared {

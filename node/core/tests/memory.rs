@@ -1,9 +1,10 @@
 //! Memory as the allocator counts it. A program of its own, because it counts what the whole process allocates.
 
 use std::alloc::System;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
+use tally_primitives::sync::lock;
 
 #[expect(dead_code, reason = "the peer protocol's tests use the rest")]
 mod bench;
@@ -22,5 +23,5 @@ fn in_use() -> usize {
 /// Held by a test while it runs, so that the other one allocates nothing.
 fn alone() -> MutexGuard<'static, ()> {
     static ALONE: Mutex<()> = Mutex::new(());
-    ALONE.lock().unwrap_or_else(PoisonError::into_inner)
+    lock(&ALONE)
 }

@@ -1,13 +1,15 @@
 //! What every Tallystick program agrees on: units, hashes, the encoding, transactions, blocks, proof of
 //! work, keys, spending policies, addresses and networks.
 //!
-//! **Forbids** I/O, clocks and randomness (see `clippy.toml`): the result of every function depends on its arguments
+//! **Forbids** I/O, clocks and unseeded randomness (see `clippy.toml`): the result of every function depends on its arguments
 //! alone.
 //!
 //! The modules, lowest first. Each imports only from those listed before it.
 //!
 //! | module | what |
 //! |---|---|
+//! | [`random`] | pseudorandom numbers from a seed |
+//! | [`sync`] | locks a mutex after a panic too |
 //! | [`printable`] | makes text from the network safe to print |
 //! | [`text`] | reads text files in the encodings that editors save |
 //! | [`date`] | seconds since 1970 as a date |
@@ -50,7 +52,9 @@ pub mod miner_name;
 pub mod params;
 pub mod pow;
 pub mod printable;
+pub mod random;
 pub mod spending;
+pub mod sync;
 pub mod text;
 pub mod transaction;
 pub mod twins;

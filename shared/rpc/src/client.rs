@@ -3,13 +3,14 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 use tally_primitives::{printable, text};
 use tally_tls::client::Trust;
@@ -20,7 +21,6 @@ use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::{Connector, TcpConnector};
 
 use crate::address::{AddressHistory, AddressQuery, AddressTransaction, AddressUtxo, AddressUtxos};
-use crate::auth;
 use crate::chain::{BlockInfo, BlockchainInfo, ChainTip, DeploymentsInfo, HeaderInfo, TxOutSetInfo};
 use crate::error::{INVALID_ADDRESS_OR_KEY, RpcError};
 use crate::jsonrpc::{Request, Response};
@@ -28,8 +28,8 @@ use crate::mempool::{FeeEstimate, MempoolEntry, MempoolInfo};
 use crate::mining::{BlockTemplate, MiningInfo, OwnMiner, TemplateRequest};
 use crate::network::{NetworkInfo, PeerInfo};
 use crate::node_file::{self, NodeFile};
-use crate::token;
 use crate::transaction::{AcceptVerdict, TransactionInfo};
+use crate::{auth, token};
 
 mod connector;
 mod proxy;
@@ -262,7 +262,7 @@ impl Client {
 
     /// Sends a body, and returns the answer's. Each start of the node has a new cookie, which is then read again.
     fn post(&self, limit: Duration, method: &str, body: &[u8]) -> Result<Vec<u8>, ClientError> {
-        let known = || self.authorization.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = || lock(&self.authorization);
         let authorization = known().clone();
         if let Some(authorization) = authorization {
             let (status, answer) = self.post_once(limit, method, body, Some(&authorization))?;

@@ -2,7 +2,7 @@
 //! restart.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -10,6 +10,7 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::{DistinguishedName, Error, ServerConfig};
 use tally_primitives::hash::Fingerprint;
+use tally_primitives::sync::lock;
 
 use crate::certificate::{
     CertificateError, CertificateFiles, Content, PROVIDER, check_signatures, fingerprint, is_for,
@@ -61,7 +62,7 @@ impl ServerCertificate {
 
     /// The fingerprint of the certificate that clients see.
     pub fn fingerprint(&self) -> Fingerprint {
-        self.current.lock().unwrap_or_else(PoisonError::into_inner).fingerprint
+        lock(&self.current).fingerprint
     }
 
     /// The settings for the next connection. If the files are broken, the last good certificate stays.
@@ -69,7 +70,7 @@ impl ServerCertificate {
     /// With `asks_clients`, users may show a certificate of their own. Browsers then ask people which one to take, so only
     /// servers with such users should do it.
     pub fn config(&self, asks_clients: bool) -> Arc<ServerConfig> {
-        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut current = lock(&self.current);
         let read = self.files.read();
         let content = read.as_ref().ok();
         if content == current.seen.as_ref() {

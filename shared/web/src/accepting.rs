@@ -1,9 +1,10 @@
 //! Accepts connections while file descriptors are short, without filling the log.
 
 use std::net::SocketAddr;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
+use tally_primitives::sync::lock;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, sleep};
 
@@ -56,7 +57,7 @@ impl Accepting {
     }
 
     fn is_report_due(&self, now: Instant) -> bool {
-        let mut reported_at = self.reported_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reported_at = lock(&self.reported_at);
         let is_due = reported_at.is_none_or(|at| now.duration_since(at) >= REPORT_PAUSE);
         if is_due {
             *reported_at = Some(now);

@@ -5,8 +5,9 @@
 //! does not read its answer. Only the order in which connections began to wait matters, so a counter is enough.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
+use tally_primitives::sync::lock;
 use tokio::sync::Notify;
 
 #[cfg(test)]
@@ -135,7 +136,7 @@ impl Places {
 
     fn table(&self) -> MutexGuard<'_, Table> {
         // Each change is a single assignment, so a panic cannot leave the table in a wrong state.
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.table)
     }
 }
 

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
@@ -14,6 +14,7 @@ use axum::extract::Request;
 use axum::http::{Extensions, HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
+use tally_primitives::sync::lock;
 
 pub use crate::site::Encrypted;
 use crate::site::SiteUrl;
@@ -155,7 +156,7 @@ pub fn report(cause: &str, headers: &HeaderMap) {
     let value = |name| headers.get(name).map_or_else(String::new, |value| format!("{value:?}"));
     let [host, origin] =
         [header::HOST, header::ORIGIN].map(|name| value(name).chars().take(LETTERS).collect::<String>());
-    let mut reported = REPORTED.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut reported = lock(&REPORTED);
     if reported.len() < MOST && reported.insert(format!("{cause}{host}{origin}")) {
         tracing::warn!("refused a request (Host: {host}, Origin: {origin}): {cause}");
     }

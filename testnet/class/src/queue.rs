@@ -10,7 +10,7 @@ use std::time::Duration;
 use axum::extract::ws::{Message, WebSocket};
 use futures_util::{SinkExt, StreamExt};
 use tally_class_core::frames::{self, OVERHEAD_BYTES, Relayed};
-use tally_net::nodes::lock;
+use tally_primitives::sync::lock;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::{sleep, timeout};
 

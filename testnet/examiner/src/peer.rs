@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -13,6 +13,7 @@ use tally_primitives::block::Header;
 use tally_primitives::encode::encode;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::printable::one_line;
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Timestamp;
 use tally_wire::frame::checksum;
@@ -113,7 +114,7 @@ impl Peer {
 
     /// What this peer offers. The reading thread looks at it, so do not hold it.
     pub fn shelf(&self) -> MutexGuard<'_, Shelf> {
-        self.shelf.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.shelf)
     }
 
     pub fn send(&mut self, message: &Message) {
@@ -248,7 +249,7 @@ fn read(mut stream: TcpStream, magic: u32, shelf: &Mutex<Shelf>, tell: &SyncSend
             if let Message::Goodbye { rule, reason } = &message {
                 farewell = Some(format!("it hung up: {}", one_line(if reason.is_empty() { rule } else { reason })));
             }
-            let reply = reply_to(&message, &mut shelf.lock().unwrap_or_else(PoisonError::into_inner));
+            let reply = reply_to(&message, &mut lock(&shelf));
             for reply in reply {
                 let _ = stream.write_all(&frame_of(magic, &encode(&reply)));
             }

@@ -81,13 +81,8 @@ impl Run {
     }
 }
 
-/// A fraction in [0, 1) with 53 random bits, all that a float can hold.
-pub(crate) fn fraction(random: &mut Random) -> f64 {
-    (random.next_u64() >> 11) as f64 / (1_u64 << 53) as f64
-}
-
 pub(crate) fn happens(probability: f64, random: &mut Random) -> bool {
-    fraction(random) < probability
+    random.fraction() < probability
 }
 
 /// A lab at work. Its runs do not depend on each other.

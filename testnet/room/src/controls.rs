@@ -16,7 +16,7 @@ use tally_net::files::{Error, Layout};
 use tally_net::network::people::{self, Person};
 use tally_net::network::{Conditions, MAX_RATE, NodeState, Programs, Settings, Wallet, rules, saved};
 use tally_net::nodes::{
-    Cable, Supervisor, Wiring, change_settings, client, delay, links, lock, patient_client, raw_block, save_date,
+    Cable, Supervisor, Wiring, change_settings, client, delay, links, patient_client, raw_block, save_date,
     set_date_of_all,
 };
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
@@ -24,6 +24,7 @@ use tally_primitives::encode;
 use tally_primitives::filter_commitment::FilterCommitment;
 use tally_primitives::hash::{BlockHash, FilterHash, MerkleRoot, Txid};
 use tally_primitives::miner_name::MinerName;
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::Amount;
 use tally_rpc::client::{Client, ClientError};
@@ -486,14 +487,7 @@ impl Controls {
 
     /// Waits until `look` returns something. `None` if the time is over or the room closes.
     fn wait<T>(&self, limit: Duration, mut look: impl FnMut() -> Option<T>) -> Option<T> {
-        let end = Instant::now() + limit;
-        while Instant::now() < end && !self.hub.is_closing() {
-            if let Some(seen) = look() {
-                return Some(seen);
-            }
-            thread::sleep(LOOK);
-        }
-        None
+        tally_launch::until(limit, LOOK, || if self.hub.is_closing() { Some(None) } else { look().map(Some) })?
     }
 
     /// Makes all miners work at this share of their hash rates, from 0 to 1. The nodes run on real time, so a lecturer who wants a slower network slows the

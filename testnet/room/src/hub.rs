@@ -4,7 +4,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use tally_net::network::{Clock, NodeState};
-use tally_net::nodes::{client_with, lock};
+use tally_net::nodes::client_with;
+use tally_primitives::sync::lock;
 use tally_rpc::client::{Auth, Client};
 use tally_stage::model::Event;
 use tally_stage::room::{Room, Setup};

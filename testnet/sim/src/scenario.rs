@@ -66,7 +66,7 @@ impl Scenario {
         let mut random = Random::new(seed ^ 0x0073_6365_6e61_7269);
         let honest = usize::try_from(random.between(3, 7)).unwrap_or(3);
         let topology = match random.below(4) {
-            0 => Topology::AccessLink,
+            0 => Topology::Line,
             1 => Topology::Ring,
             2 => Topology::Star,
             _ => Topology::Random { extra_links: random.index(honest) },

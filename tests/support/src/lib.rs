@@ -18,3 +18,11 @@ pub mod saved;
 pub fn rounds(full: u32) -> u32 {
     if std::env::var_os("CI").is_some() { full } else { full.div_ceil(4) }
 }
+
+/// Calls `ask` until it returns something.
+#[track_caller]
+pub fn until<T>(what: &str, ask: impl FnMut() -> Option<T>) -> T {
+    // With pauses, so that there is processor time for the programs that should answer.
+    let answer = tally_launch::until(node::DEADLINE, std::time::Duration::from_millis(20), ask);
+    answer.unwrap_or_else(|| panic!("{what}: not after {:?}", node::DEADLINE))
+}

@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::env;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use tally_launch::build::programs_beside;
+use tally_primitives::sync::lock;
 
 /// The folder with these programs. The first test that needs a program lets cargo bring it up to date, and the others wait for that.
 pub fn folder_with(names: &[&'static str]) -> PathBuf {
     static BUILT: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut built = BUILT.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut built = lock(&BUILT);
     // A test is `target/debug/deps/NAME`, and the programs are beside `deps`.
     let test = env::current_exe().unwrap();
     let deps = test.parent().unwrap();

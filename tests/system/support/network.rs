@@ -13,6 +13,8 @@ use tally_net::files::Layout;
 use tally_net::nodes::processes::{End, signal};
 use tally_rpc::client::{Auth, Client};
 
+pub use tally_testing::until;
+
 /// Nothing takes longer than this, even while the machine is busy with other tests.
 pub const PATIENCE: Duration = Duration::from_secs(120);
 
@@ -46,14 +48,6 @@ pub fn outcome(command: &mut Command) -> (i32, String, String) {
     };
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
     (status.code().expect("it was not killed"), text(stdout), text(stderr))
-}
-
-/// Calls `ask` until it returns something.
-#[track_caller]
-pub fn until<T>(what: &str, ask: impl FnMut() -> Option<T>) -> T {
-    // With pauses, so that there is processor time for the programs that should answer.
-    let answer = tally_launch::until(PATIENCE, Duration::from_millis(20), ask);
-    answer.unwrap_or_else(|| panic!("{what}: not after {PATIENCE:?}"))
 }
 
 /// A running network. Dropping it stops the network.

@@ -26,9 +26,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 /// Repeats a question until the answer is yes.
 #[track_caller]
 pub fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    // With a pause: questions without one take the processor from those who should answer.
-    let answer = tally_launch::until(PATIENCE, Duration::from_millis(20), || is_so().then_some(()));
-    assert!(answer.is_some(), "{what}: not after {PATIENCE:?}");
+    tally_testing::until(what, || is_so().then_some(()));
 }
 
 /// Starts the node of the network in `directory`. Returns its URL as well.

@@ -7,6 +7,7 @@ use bdk_coin_select::{
     BnbMetric, Candidate as TheirCandidate, ChangePolicy, CoinSelector, DrainWeights, FeeRate as TheirRate,
     Target as TheirTarget, TargetFee, TargetOutputs,
 };
+use tally_primitives::random::Random;
 use tally_primitives::units::{Amount, FeeRate};
 use tally_testing::rounds;
 use tally_wallet::payments::selection::{Candidate, DUST, Target, select};
@@ -16,20 +17,13 @@ use super::{INPUT, OUTPUT};
 /// The library's search limit. With a much higher one its figures change by half a percent.
 const ROUNDS: usize = 500;
 
-/// SplitMix64, so that the cases are the same everywhere.
-struct Chance(u64);
+/// Makes cases that are the same everywhere.
+struct Chance(Random);
 
 impl Chance {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
-    }
-
     /// A number in a range, with each order of magnitude equally likely.
     fn between(&mut self, least: f64, most: f64) -> u64 {
-        let part = (self.next() >> 11) as f64 / (1_u64 << 53) as f64;
+        let part = self.0.fraction();
         // Far below 2^53.
         #[allow(clippy::cast_possible_truncation)]
         let number = (least * (most / least).powf(part)) as u64;
@@ -50,7 +44,7 @@ impl Chance {
             change_input_size: INPUT,
             rate: FeeRate::from_notches_per_kilobyte(self.between(1e3, 1e5)),
             long_term_rate: FeeRate::from_notches_per_byte(long_term_rate),
-            seed: self.next(),
+            seed: self.0.next_u64(),
         }
     }
 }
@@ -120,7 +114,7 @@ fn fee(coins: &[Candidate], target: &Target, (chosen, change): &Choice) -> u64 {
 
 /// The fees of 1,000 payments from wallets of 1 to 100 coins, `[now, with spending the change later]`, ours and theirs.
 fn a_thousand_payments(long_term_rate: u64) -> [[u64; 2]; 2] {
-    let mut chance = Chance(2026);
+    let mut chance = Chance(Random::new(2026));
     let mut totals = [[0; 2]; 2];
     for _ in 0..1_000 {
         let coins: Vec<Candidate> = (0..chance.between(1.0, 100.0)).map(|_| chance.coin()).collect();
@@ -152,7 +146,7 @@ fn a_thousand_payments_cost_no_more_than_bdk() {
 /// All fees during the life of a wallet: coins arrive, payments leave, fee rates rise and fall. In the end the rest is spent at the long-term rate,
 /// as far as it is worth it.
 fn life(seed: u64, choose: fn(&[Candidate], &Target) -> Option<Choice>) -> u64 {
-    let mut chance = Chance(seed);
+    let mut chance = Chance(Random::new(seed));
     let mut coins: Vec<Candidate> = Vec::new();
     let mut paid = 0;
     for _ in 0..200 {

@@ -3,8 +3,10 @@
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread;
+
+use tally_primitives::sync::lock;
 
 use crate::numbers::Numbers;
 
@@ -106,13 +108,13 @@ impl Border {
 
     /// Sets what happens to the next command. `node` is where its calls go.
     pub fn expect(&self, node: SocketAddr, fault: Option<Fault>) {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.state);
         *state = State { fault, late: std::mem::take(&mut state.late), ..State::new(node) };
     }
 
     /// A command has ended. Returns how many late calls the node has got now.
     pub fn deliver_late(&self, node: SocketAddr) -> usize {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.state);
         let due: Vec<_> = state.late.extract_if(.., |(_, commands)| *commands == 0).collect();
         state.late.iter_mut().for_each(|(_, commands)| *commands -= 1);
         due.iter().for_each(|(request, _)| drop(ask(node, request).expect("the node answers")));
@@ -134,7 +136,7 @@ fn pass_on(client: &TcpStream, state: &Mutex<State>) -> io::Result<()> {
     loop {
         let request = read_message(&mut requests)?;
         let (node, fault) = {
-            let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut state = lock(&state);
             (state.node, state.judge(&request))
         };
         match fault {
@@ -146,7 +148,7 @@ fn pass_on(client: &TcpStream, state: &Mutex<State>) -> io::Result<()> {
             Some(Break::Before) => return Ok(()),
             Some(Break::After) => return ask(node, &request).map(drop),
             Some(Break::Late(commands)) => {
-                state.lock().unwrap_or_else(PoisonError::into_inner).late.push((request, commands));
+                lock(&state).late.push((request, commands));
                 return Ok(());
             }
         }

@@ -1,18 +1,17 @@
-//! Random numbers that are the same in every run (splitmix64).
+//! Random numbers that are the same in every run.
+
+use tally_primitives::random::Random;
 
 #[derive(Clone, Debug)]
-pub struct Numbers(u64);
+pub struct Numbers(Random);
 
 impl Numbers {
     pub fn of(seed: u64) -> Numbers {
-        Numbers(seed)
+        Numbers(Random::new(seed))
     }
 
     pub fn draw(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
+        self.0.next_u64()
     }
 
     /// A number below `end`, which is not 0.

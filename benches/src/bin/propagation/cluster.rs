@@ -133,12 +133,8 @@ fn network(coins: usize) -> Params {
 
 /// Waits until the condition is true.
 pub fn wait_for(what: &str, mut condition: impl FnMut() -> Result<bool, Failure>) -> Result<(), Failure> {
-    let started = Instant::now();
-    while !condition()? {
-        if started.elapsed() > DEADLINE {
-            return Err(format!("waited too long for {what}").into());
-        }
-        std::thread::sleep(Duration::from_millis(5));
-    }
-    Ok(())
+    let answer = tally_launch::until(DEADLINE, Duration::from_millis(5), || {
+        condition().map(|is_so| is_so.then_some(())).transpose()
+    });
+    answer.unwrap_or_else(|| Err(format!("waited too long for {what}").into()))
 }

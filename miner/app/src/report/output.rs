@@ -6,6 +6,8 @@ use std::mem;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use tally_primitives::sync::lock;
+
 /// The most bytes that may wait. That is thousands of lines, so that a slow reader misses none.
 const WAITING_MAX_BYTES: usize = 4 << 20;
 
@@ -102,7 +104,7 @@ impl Drop for Printer {
 
 impl Channel {
     fn lock(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.queue)
     }
 
     /// The queue, unless the thread has ended early.

@@ -14,15 +14,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::time::{Duration, Instant};
 
-use client::{Client, Ending, Fate, Login, Output};
 use rustix::net::sockopt;
 use tally_kernels::Found;
+use tally_primitives::random::Random;
 use tally_process::server::ServerAddress;
 use tally_rpc::stratum::USUAL_PORT;
 use tally_stratum::LineBuffer;
 
 use crate::error::MinerError;
 use crate::source::{Event, Gate, SourceEvents, WorkSource, random, spawn};
+use client::{Client, Ending, Fate, Login, Output};
 
 /// Lines and shares that may wait for the worker. Lines have at most [`LINE_MAX_BYTES`].
 const INBOX_MAX: usize = 64;
@@ -383,13 +384,13 @@ pub struct Rotation {
     pause: Duration,
     /// The miner has followed a `client.reconnect` of the present server.
     followed: bool,
-    random: u64,
+    random: Random,
 }
 
 impl Rotation {
     /// `servers` is how many there are, at least 1. The seed decides the pauses.
     pub fn new(servers: usize, seed: u64) -> Rotation {
-        Rotation { servers: servers.max(1), current: 0, pause: PAUSE_FIRST, followed: false, random: seed }
+        Rotation { servers: servers.max(1), current: 0, pause: PAUSE_FIRST, followed: false, random: Random::new(seed) }
     }
 
     pub fn current(&self) -> usize {
@@ -409,7 +410,7 @@ impl Rotation {
         let longest = self.pause;
         self.pause = (self.pause * 2).min(PAUSE_MAX);
         // A random time from half the longest pause to all of it.
-        longest.mul_f64(0.5 + 0.5 * self.fraction())
+        longest.mul_f64(0.5 + 0.5 * self.random.fraction())
     }
 
     /// Whether to follow a server that asks the miner to connect again after it gave work for this time. If not, it
@@ -426,17 +427,6 @@ impl Rotation {
     /// Moves on to the next server without a pause.
     pub fn skip(&mut self) {
         self.current = (self.current + 1) % self.servers;
-    }
-
-    /// A number from 0 to 1 (exclusive): SplitMix64 (Steele, Lea, Flood 2014).
-    fn fraction(&mut self) -> f64 {
-        self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.random;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^= mixed >> 31;
-        // The highest 53 bits are a float exactly.
-        (mixed >> 11) as f64 / (1_u64 << 53) as f64
     }
 }
 

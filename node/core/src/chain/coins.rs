@@ -14,11 +14,12 @@
 
 use std::collections::hash_map::Entry;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::SetDigest;
 use tally_primitives::lattice_hash::LatticeHash;
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};
 
 use crate::chain::ids::IdMap;
@@ -112,7 +113,7 @@ impl CoinsCache {
     }
 
     fn recent(&self) -> MutexGuard<'_, RecentCoins> {
-        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.recent)
     }
 
     pub fn apply(&mut self, changes: &CoinChanges) {
@@ -146,7 +147,7 @@ impl CoinsCache {
 
     /// Notes that the store has everything that was sealed.
     pub fn applied(&mut self) {
-        let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut recent = lock(&self.recent);
         for changes in std::mem::take(&mut self.in_flight) {
             // New coins are not in `recent`.
             for (outpoint, change) in changes.iter().filter(|(_, change)| change.before.is_some()) {
@@ -275,7 +276,7 @@ impl CoinFigures {
     /// The figures, computed at the first call.
     pub fn get(&self) -> CoinStats {
         *self.0.known.get_or_init(|| {
-            let follow = self.0.follow.lock().unwrap_or_else(PoisonError::into_inner).take();
+            let follow = lock(&self.0.follow).take();
             follow.map_or_else(CoinStats::default, |(before, changes)| before.get().after(&changes))
         })
     }

@@ -4,7 +4,7 @@
 //! depend on its ancestors alone, so each branch has its own, and a reorganisation needs no care.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
 use tally_consensus::block::check_filter_commitments;
 use tally_consensus::deployment::{DeploymentStatus, signals};
@@ -15,6 +15,7 @@ use tally_primitives::deployment::{Deployment, DeploymentState, MAX_SIGNAL_BIT, 
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::filter_commitment::FilterCommitment;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 use tally_rpc::chain::{Bip9Info, Bip9Statistics, DeploymentInfo, FullDeploymentInfo, SignalStatistics};
 
@@ -232,7 +233,7 @@ impl Chain {
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.known)
     }
 }
 

@@ -24,6 +24,7 @@ use tally_consensus::error::RuleError;
 use tally_consensus::inputs::{InputContext, check_witnesses};
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, Wtxid};
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, Transaction};
 use tally_primitives::units::Height;
 
@@ -128,7 +129,7 @@ impl Chain {
     }
 
     fn verified(&self) -> MutexGuard<'_, VerifiedCache> {
-        self.verified.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.verified)
     }
 }
 
@@ -214,19 +215,19 @@ impl Verdicts {
 
     /// Whether an earlier error is known, after which this transaction and later ones do not matter.
     fn has_error_before(&self, number: usize, place: usize) -> bool {
-        let first = self.first.lock().unwrap_or_else(PoisonError::into_inner);
+        let first = lock(&self.first);
         first.as_ref().is_some_and(|(block, at, _)| (*block, *at) < (number, place))
     }
 
     fn note(&self, number: usize, place: usize, error: RuleError) {
-        let mut first = self.first.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut first = lock(&self.first);
         if first.as_ref().is_none_or(|(block, at, _)| (number, place) < (*block, *at)) {
             *first = Some((number, place, error));
         }
     }
 
     pub fn is_bad(&self) -> bool {
-        self.first.lock().unwrap_or_else(PoisonError::into_inner).is_some()
+        lock(&self.first).is_some()
     }
 
     pub fn into_first(self) -> Option<(usize, RuleError)> {

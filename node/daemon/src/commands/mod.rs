@@ -22,6 +22,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use tally_node_core::chain::ids;
 use tally_node_core::node::limits::PROTOCOL_VERSION;
 use tally_primitives::printable;
+use tally_primitives::sync::lock;
 use tally_process::arguments;
 use tally_process::lines::{self, Lossy, is_capable};
 use tracing::field::Field;
@@ -30,7 +31,7 @@ use tracing_subscriber::field::MakeExt;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::{FormatFields, Writer, debug_fn};
 
-use crate::machine::{CommandError, Result, lock, random_bytes};
+use crate::machine::{CommandError, Result, random_bytes};
 use crate::store::records::INDEX_VERSION;
 use crate::store::snapshot::SNAPSHOT_VERSION;
 use access::{TokenArgs, UserArgs};

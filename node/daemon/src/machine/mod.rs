@@ -14,7 +14,7 @@ use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::OnceLock;
 
 use tally_node_core::mempool::estimate::{self, SavedEstimates};
 use tally_node_core::node::discovery::address_book::{self, SavedBook};
@@ -82,11 +82,6 @@ pub(crate) fn system_error(text: &str) -> io::Error {
 pub(crate) fn refusal_to_read(path: &Path) -> Option<io::Error> {
     let read = File::open(path).and_then(|mut file| file.read(&mut [0]));
     read.err().filter(is_refusal)
-}
-
-/// Locks a mutex, also after a panic of another thread that held it. The panic itself is reported where that thread ends.
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 pub fn random_bytes<const COUNT: usize>() -> Result<[u8; COUNT]> {

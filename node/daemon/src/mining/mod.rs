@@ -25,6 +25,7 @@ use tally_primitives::hash::{LockHash, MerkleRoot, Wtxid};
 use tally_primitives::merkle;
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::params::Params;
+use tally_primitives::sync::lock;
 use tally_primitives::units::Timestamp;
 use tally_rpc::mining::OwnMiner;
 use tally_rpc::stratum::{StratumInfo, StratumWorker};
@@ -39,7 +40,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::driver::{Core, NodeHandle, Stopped};
 use crate::machine::task::{boxed, until_set};
-use crate::machine::{clock, lock, share_descriptors};
+use crate::machine::{clock, share_descriptors};
 use crate::network::caller;
 
 #[derive(Clone, Debug)]

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use tally_node_core::node::limits::PROXY_HANDSHAKE_TIMEOUT_MS;
 use tally_node_core::node::peers::peer::{Direction, PeerId};
+use tally_primitives::sync::lock;
 use tally_process::system::limit_unsent;
 use tally_quic::PeerStreams;
 use tally_wire::connection::{ConnectionError, Encoder, Event, PeerConnection};
@@ -29,7 +30,7 @@ use tokio::time::{sleep, timeout};
 use super::link::{Carrier, Link, QueueState, Queued, Queues, ReachedBy, Route, Traffic, is_urgent};
 use super::{AcceptPlaintext, INBOX_BYTES_PER_PEER, PeerEvent, ROOM_UNIT, Transport};
 use crate::machine::task::boxed;
-use crate::machine::{self, CommandError, KEY_FILE, clock, lock};
+use crate::machine::{self, CommandError, KEY_FILE, clock};
 
 /// What carries a connection.
 pub(super) enum Line {

@@ -25,6 +25,7 @@ use rustix::net::sockopt::set_ipv6_v6only;
 use serde::Deserialize;
 use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_primitives::hash::BlockHash;
+use tally_primitives::sync::lock;
 use tally_web::accepting::Accepting;
 use tally_wire::peer_address::{PeerAddress, Place, with_default_port};
 use tally_wire::{FrameError, Message};
@@ -34,7 +35,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 
 use crate::machine::task::boxed;
-use crate::machine::{CommandError, SPARE_INBOUND, clock, lock, share_descriptors};
+use crate::machine::{CommandError, SPARE_INBOUND, clock, share_descriptors};
 use connection::{Line, Unfinished};
 use proxy::Proxy;
 use quic::QuicPeers;

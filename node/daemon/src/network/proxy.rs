@@ -9,11 +9,10 @@ use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use tally_primitives::sync::lock;
 use tally_process::proxy::{PATIENCE, ProxyAddress, ProxyError};
 use tally_wire::stand_in::{is_stand_in, stand_in};
 use tokio::net::TcpStream;
-
-use crate::machine::lock;
 
 /// How long the proxy may take for a peer whose address is known. The node's core waits 15 seconds.
 const ADDRESS_PATIENCE: Duration = Duration::from_secs(14);

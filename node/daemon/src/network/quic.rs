@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use tally_node_core::node::peers::peer::Direction;
+use tally_primitives::sync::lock;
 use tally_quic::{NoWay, PeerStreams, Quic, QuicConfig, QuicError};
 use tally_wire::identity::NodeId;
 use tally_wire::stand_in::{is_stand_in, stand_in};
@@ -19,7 +20,6 @@ use tokio::time::timeout;
 
 use super::Transport;
 use super::connection::{self, Line};
-use crate::machine::lock;
 use crate::machine::task::{boxed, until_set};
 
 /// What a node uses QUIC for.

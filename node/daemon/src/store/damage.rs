@@ -11,6 +11,7 @@ use std::sync::{Arc, Weak};
 use tally_node_core::chain::store::{BlockStatus, BlockUndo, ChangeSet, CoinStats, IndexRecord};
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 
@@ -18,7 +19,6 @@ use super::flat::{FlatError, Kind, Place};
 use super::index::{IndexBatch, Table};
 use super::records::{self, HistoryRow, Meta, TransactionPlace};
 use super::{Inner, Result, Store, damaged};
-use crate::machine::lock;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CheckReport {

@@ -14,10 +14,9 @@ use tally_node_core::chain::filters::FilterRecord;
 use tally_primitives::encode;
 use tally_primitives::filter::{BlockFilter, MAX_FILTER_BYTES};
 use tally_primitives::hash::{BlockHash, FilterHash, FilterHeader};
+use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 use tally_process::system::FileExt;
-
-use crate::machine::lock;
 
 pub const DIRECTORY: &str = "filters";
 

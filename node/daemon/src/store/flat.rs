@@ -13,10 +13,11 @@ use std::sync::{Arc, Mutex};
 use serde::{Deserialize, Serialize};
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::sync::lock;
 use tally_process::files::remove_if_there;
 use tally_process::system::{FileExt, UNREADABLE, sync_directory};
 
-use crate::machine::{self, failpoint, lock};
+use crate::machine::{self, failpoint};
 
 type Result<T, E = FlatError> = std::result::Result<T, E>;
 

@@ -33,6 +33,7 @@ use tally_primitives::block::Block;
 use tally_primitives::encode;
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::{BlockHash, FilterHash};
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
@@ -43,8 +44,6 @@ use flat::{FlatError, FlatFiles, Kind, MAX_PAYLOAD_SIZE, Place};
 use index::{IndexStore, Range, Table, end_of};
 use records::Meta;
 use writer::{Buffers, Progress};
-
-use crate::machine::lock;
 
 pub use damage::StoreWatch;
 pub use directory::REBUILD_FILE;

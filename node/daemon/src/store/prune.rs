@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 
+use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 
 use super::flat::{Kind, Place};
 use super::index::{IndexBatch, Table};
 use super::records::{self, Rebuilding};
 use super::{Inner, Result, Store};
-use crate::machine::lock;
 
 /// Number of blocks below the tip that are always kept. An honest network has no deeper reorganisations.
 pub const KEPT_BLOCKS: u32 = 288;

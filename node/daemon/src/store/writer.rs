@@ -32,6 +32,7 @@ use tally_node_core::chain::store::{BlockUndo, ChangeSet, CoinChange, IndexRecor
 use tally_primitives::block::Block;
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_process::system::be_less_urgent;
 use tokio::sync::oneshot;
@@ -41,7 +42,6 @@ use super::index::{IndexBatch, Table};
 use super::open::hit;
 use super::records::{META_KEY, Meta};
 use super::{Inner, Result, Store, records};
-use crate::machine::lock;
 
 /// Memory of a coin's change in bytes, including its share of the map's empty places, and its rows during a flush.
 const COIN_BYTES: usize = 350;

@@ -28,7 +28,7 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 
-use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, fraction, whole};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, whole};
 
 /// Bytes for transactions in a block.
 const ROOM: usize = MAX_BLOCK_SIZE - RESERVED_SIZE;
@@ -167,7 +167,7 @@ fn trade(load: f64, random: &mut Random) -> Option<Traded> {
     let mut bids = Vec::new();
     for _ in 0..count_for(load) {
         let coin = market.coins.pop()?;
-        bids.push(market.bid(coin, OUTPUTS, fee_for(fraction(random), size_of(OUTPUTS)))?);
+        bids.push(market.bid(coin, OUTPUTS, fee_for(random.fraction(), size_of(OUTPUTS)))?);
     }
     let template = market.template();
     let included = template.transactions.len();
@@ -242,7 +242,7 @@ fn large_bid(market: &mut Market, coin: Coin, random: &mut Random) -> Option<Bid
     let (low, high) = PACKED_OUTPUTS;
     let outputs = random.between(low, high);
     let size = size_of(outputs);
-    market.bid(coin, outputs, fee_for(fraction(random), size))
+    market.bid(coin, outputs, fee_for(random.fraction(), size))
 }
 
 /// Bids that fill this many blocks.

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 
 use tally_node_core::input::Random;
 
-use crate::lab::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, Uncertain, all_allow, fraction};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, Uncertain, all_allow};
 
 /// The most confirmations that can be waited for.
 pub const MAX_CONFIRMATIONS: u32 = 100;
@@ -96,7 +96,7 @@ impl Lab for Intervals {
         let end = blocks as f64;
         let most = self.confirmations.iter().copied().max().unwrap_or(1) as usize;
         let chain = Chain::grow(self.miners, end, most, &mut random);
-        let moments: Vec<f64> = (0..blocks).map(|_| fraction(&mut random) * end).collect();
+        let moments: Vec<f64> = (0..blocks).map(|_| random.fraction() * end).collect();
         let intervals = chain.times[chain.first..].windows(2).take(moments.len()).map(|pair| pair[1] - pair[0]);
         let around = moments.iter().map(|moment| {
             let next = chain.after(*moment);

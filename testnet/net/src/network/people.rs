@@ -2,13 +2,12 @@
 //! wallet, so two processes never change the same list.
 
 use std::path::PathBuf;
-use std::thread;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 
-use super::{Program, Settings, State};
+use super::Settings;
 use crate::files::{self, ATTACKER, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
 
 /// The ending of an added person's file.

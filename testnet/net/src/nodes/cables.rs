@@ -12,10 +12,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
+use tally_primitives::sync::lock;
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::{self, Link};
 
-use super::{Homes, homes, lock};
+use super::{Homes, homes};
 use crate::files::Error;
 use crate::network::{MAX_DELAY, NodeState};
 

@@ -10,11 +10,12 @@ use std::sync::{Arc, Mutex};
 
 use serde::Serialize;
 use serde_json::Value;
+use tally_primitives::sync::lock;
 use tally_rpc::client::ClientError;
 use tally_testnet_core::topology::{self, Link};
 
 use super::links::{client, patient_client};
-use super::{Plan, Ports, lock};
+use super::{Plan, Ports};
 use crate::files::{self, Error, Layout};
 use crate::network::{NodeState, State};
 use crate::routers::{Door, Home, Internet, Router};

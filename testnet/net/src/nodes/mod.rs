@@ -7,10 +7,11 @@ mod plan;
 pub mod processes;
 
 use std::process::ExitStatus;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tally_launch::NodeProcess;
+use tally_primitives::sync::lock;
 use tally_process::system::{End, ending_signal};
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::topology::Link;
@@ -546,11 +547,6 @@ pub fn change_settings(layout: &Layout, change: impl FnOnce(&mut Settings)) -> R
         settings.save(layout)?;
     }
     Ok(())
-}
-
-/// Locks what threads share. Every change to it is a single assignment, so a panic in another thread does not leave it half changed.
-pub fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

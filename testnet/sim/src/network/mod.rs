@@ -134,7 +134,7 @@ impl Transit {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topology {
     /// Each host calls the one before it.
-    AccessLink,
+    Line,
     /// A line whose ends are joined.
     Ring,
     /// All call the first.
@@ -152,7 +152,7 @@ impl Topology {
         let mut links: BTreeSet<Link> = BTreeSet::new();
         for host in 1..hosts {
             let other = match self {
-                Topology::AccessLink | Topology::Ring => host - 1,
+                Topology::Line | Topology::Ring => host - 1,
                 Topology::Star => 0,
                 Topology::Random { .. } => random.index(host),
             };

@@ -103,6 +103,8 @@ pub(super) fn percent(part: f64) -> u32 {
     (part * 100.0).round() as u32
 }
 
+const MAX_SPEED_PERCENT: u32 = 1_000;
+
 impl Play {
     /// The action for a control, exactly as a link would contain it.
     pub fn with_numbers(&self, control: &controls::Action) -> Result<Action, Refusal> {

@@ -221,8 +221,6 @@ fn write_actions(settings: &Settings, actions: &[(u64, Action)]) -> String {
 /// Actions of a story. They take memory, and nobody does so much.
 const MAX_ACTIONS: usize = 10_000;
 
-const MAX_SPEED_PERCENT: u32 = 1_000;
-
 impl Play {
     /// Carries out an action and notes it in the story. If it is refused, the world is as it was.
     pub(super) fn carry_out(&mut self, action: Action) -> Result<Done, Refusal> {

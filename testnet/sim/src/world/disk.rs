@@ -16,6 +16,7 @@ use tally_node_core::chain::store::{
 use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::params::Params;
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 
@@ -73,10 +74,6 @@ struct State {
 pub struct History {
     pub params: Arc<Params>,
     pub disk: Disk,
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Archive {

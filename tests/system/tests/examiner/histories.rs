@@ -25,19 +25,12 @@ use tally_primitives::units::{Amount, Height, Timestamp};
 const NOW: u32 = 1_800_000_000;
 const BLOCKS: usize = 25;
 
-/// A small generator of random numbers (SplitMix64), so that a seed gives the same history everywhere.
-struct Random(u64);
+/// A seed gives the same history everywhere.
+struct Random(tally_primitives::random::Random);
 
 impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^ (mixed >> 31)
-    }
-
     fn below(&mut self, end: usize) -> usize {
-        usize::try_from(self.next() % end as u64).expect("it is below a usize")
+        usize::try_from(self.0.next_u64() % end as u64).expect("it is below a usize")
     }
 
     fn pick<T: Clone>(&mut self, items: &[T]) -> T {
@@ -231,7 +224,7 @@ fn more(amount: Amount) -> Amount {
 
 /// Plays one history to both, and compares them after each block.
 fn compare(seed: u64, params: &Arc<Params>, judge: &mut Judge) {
-    let mut random = Random(seed);
+    let mut random = Random(tally_primitives::random::Random::new(seed));
     let mut core = chain::Chain::open(Arc::clone(params), Box::new(MemoryStore::new())).expect("an empty store opens");
     writeln!(judge.questions, "new").expect("it reads");
     let chain = Chain::new(Arc::clone(params), seed);

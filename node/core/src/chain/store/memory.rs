@@ -1,10 +1,11 @@
 //! A store in memory: for tests, for the simulator, and for a node in a browser.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, LockHash};
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};
 
 use crate::chain::store::{BlockUndo, ChainStore, ChangeSet, CoinStats, IndexRecord, StoreError};
@@ -83,7 +84,7 @@ impl MemoryStore {
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.inner)
     }
 }
 

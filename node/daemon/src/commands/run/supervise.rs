@@ -15,6 +15,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use tally_primitives::sync::lock;
 use tally_process::signals;
 use tally_process::system::{close_new_files, survive_file_limit};
 use tally_process::system_manager::{self, READY, STOPPING};
@@ -36,7 +37,7 @@ use crate::commands::config::Config;
 use crate::commands::store::open_store_to_run;
 use crate::driver::Kept;
 use crate::machine::task::{ThreadEnded, blocking, boxed};
-use crate::machine::{self, CommandError, PrivateFile, Result, lock};
+use crate::machine::{self, CommandError, PrivateFile, Result};
 use crate::network::connection::open_key;
 use crate::network::quic::UseQuic;
 use crate::network::{Pins, bind};

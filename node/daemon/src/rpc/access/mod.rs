@@ -13,15 +13,14 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Instant;
 
-use accounts::Account;
 use axum::extract::ConnectInfo;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use guesses::{Guesses, Turn};
 use tally_primitives::hash::{Fingerprint, sha256};
+use tally_primitives::sync::lock;
 use tally_rpc::auth::COOKIE_USER;
 use tally_rpc::jsonrpc::{Incoming, Request};
 use tally_rpc::rights::Rights;
@@ -30,7 +29,9 @@ use tally_rpc::{auth, jsonrpc};
 use tally_web::security::{AllowedHosts, Encrypted, report};
 use tokio::time::sleep_until;
 
-use crate::machine::{COOKIE_BYTES, clock, lock};
+use crate::machine::{COOKIE_BYTES, clock};
+use accounts::Account;
+use guesses::{Guesses, Turn};
 
 /// Who sends a request, and what they may do.
 #[derive(Clone, Debug)]

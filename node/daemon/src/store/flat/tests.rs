@@ -1,6 +1,7 @@
 //! Flat files: what is written can be read, and a torn or damaged record affects only itself.
 
 use tally_primitives::hash::BlockHash;
+use tally_primitives::sync::lock;
 use tempfile::TempDir;
 
 use super::{FlatError, FlatFiles, Found, Kind, MAX_PAYLOAD_SIZE, Place, Position, RECORD_HEADER_SIZE, ScanReport};
@@ -149,5 +150,5 @@ fn few_files_stay_open_however_many_there_are() {
         }
     }
     assert_eq!(places.last().unwrap().file, 99);
-    assert_eq!(crate::machine::lock(&files.state).files.0.len(), crate::machine::max_flat_files());
+    assert_eq!(lock(&files.state).files.0.len(), crate::machine::max_flat_files());
 }

@@ -29,6 +29,7 @@ use fjall::config::{
     PinningPolicy,
 };
 use fjall::{AbstractTree, CompressionType, Database, Keyspace, KeyspaceCreateOptions, PersistMode};
+use tally_primitives::sync::lock;
 use tally_process::system::be_less_urgent;
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -36,7 +37,7 @@ use super::{
     Cause, IndexBatch, IndexError, IndexStore, NICENESS, Range, Result, Table, Visitor, drop_guarded, guarded,
     guarded_by, io_error, prefixed, read_error, sync_with_parent, without_table,
 };
-use crate::machine::{self, failpoint, lock};
+use crate::machine::{self, failpoint};
 
 const KEYSPACE: &str = "index";
 const JOURNAL: &str = "recent.log";

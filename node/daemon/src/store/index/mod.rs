@@ -23,12 +23,13 @@ use std::sync::{Arc, Mutex};
 use std::{fmt, io};
 
 use serde::Deserialize;
+use tally_primitives::sync::lock;
 use tally_process::system::sync_directory;
 
 use self::fjall::{FjallIndex, Limits};
 use self::redb::{FILE, RedbIndex};
 use self::sled::SledIndex;
-use crate::machine::{is_refusal, is_refusal_text, lock, system_error};
+use crate::machine::{is_refusal, is_refusal_text, system_error};
 
 pub type Result<T, E = IndexError> = std::result::Result<T, E>;
 

@@ -3,11 +3,11 @@ use std::path::Path;
 
 use tally_node_core::testing::{self, branch_on};
 use tally_primitives::hash::BlockHash;
+use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 use tempfile::TempDir;
 
 use super::KEPT_BLOCKS;
-use crate::machine::lock;
 use crate::store::Store;
 use crate::store::directory::is_pruned;
 use crate::store::flat::Kind;

@@ -2,11 +2,11 @@
 
 use tally_node_core::chain::store::{ChainStore, StoreError};
 use tally_node_core::testing::{self, branch_on, lock_of, rich_key};
+use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 use tempfile::TempDir;
 
 use super::{DiskChain, busy_chain, config, open, rebuilt};
-use crate::machine::lock;
 use crate::store::flat::Kind;
 use crate::store::index::{Engine, IndexBatch, Table};
 use crate::store::open::{OpenError, StoreConfig};

@@ -7,11 +7,11 @@ use tally_node_core::chain::Chain;
 use tally_node_core::chain::store::ChainStore;
 use tally_node_core::testing::{self, BlockBuilder, now};
 use tally_primitives::hash::BlockHash;
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::OutPoint;
 use tempfile::TempDir;
 
 use super::{Progress, StoreWriter};
-use crate::machine::lock;
 use crate::store::Store;
 use crate::store::open::StoreConfig;
 

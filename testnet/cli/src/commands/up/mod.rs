@@ -18,12 +18,13 @@ use tally_net::network::{
 };
 use tally_net::nodes::homes::{Traversal, calls};
 use tally_net::nodes::{
-    Health, Homes, Notice, Plan, Ports, Supervisor, Watch, delay, links, lock, missing, save_date, set_date_of_all,
+    Health, Homes, Notice, Plan, Ports, Supervisor, Watch, delay, links, missing, save_date, set_date_of_all,
 };
 use tally_net::routers::{Internet, Router};
 use tally_net::terminal::{Interrupts, warnings};
 use tally_net::web::{CertificateArgs, THIS_MACHINE, parse_url};
 use tally_primitives::params::Params;
+use tally_primitives::sync::lock;
 use tally_process::listen::ListenAddress;
 use tally_room::access::{self, ControlFile};
 use tally_room::{ControlRoom, Opening, visitors};

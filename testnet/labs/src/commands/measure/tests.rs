@@ -1,5 +1,5 @@
 use super::{aligned, number, to_json, transposed};
-use crate::lab::{Axis, LabReport, Plot, Row};
+use crate::lab::{Drawing, LabReport, Row};
 
 fn report(passes: &[bool]) -> LabReport {
     let row = |pass: &bool| Row {
@@ -10,7 +10,6 @@ fn report(passes: &[bool]) -> LabReport {
         pass: *pass,
         more: vec![("extra", 7.0)],
     };
-    let axis = Axis { label: "", logarithmic: false };
     LabReport {
         lab: "made up",
         seed: 9,
@@ -20,7 +19,7 @@ fn report(passes: &[bool]) -> LabReport {
         rule: "none",
         rows: passes.iter().map(row).collect(),
         figures: vec![("depth", 2.0)],
-        plot: Plot { title: "", x: axis, y: axis, series: Vec::new() },
+        drawing: Drawing::Svg(String::new()),
     }
 }
 
