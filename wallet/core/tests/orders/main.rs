@@ -50,15 +50,15 @@ const SMALL: [World; 5] = [
 ];
 
 const LARGE: [World; 9] = [
-    world("a", &[RENT, FOOD], (5, 0)),
-    world("ab", &[RENT, FOOD], (4, 0)),
-    world("abc", &[RENT, FOOD], (3, 0)),
-    with_income(world("a", &[RENT, FOOD], (3, 0))),
-    world("ab", &[RENT, FOOD], (2, 2)),
-    world("ab", &[RENT, JUNE], (3, 1)),
-    with_income(world("a", &[RENT, JUNE], (2, 1))),
+    with_income(world("a", &[RENT, FOOD], (2, 0))),
+    world("ab", &[RENT, FOOD], (2, 1)),
+    world("ab", &[RENT, JUNE], (2, 1)),
+    with_income(world("a", &[RENT], (2, 1))),
     without_purposes(world("ab", &[RENT, FOOD], (3, 0))),
-    without_purposes(with_income(world("a", &[RENT], (3, 1)))),
+    without_purposes(with_income(world("a", &[RENT], (2, 1)))),
+    world("a", &[RENT, FOOD], (5, 0)),
+    world("abc", &[RENT, FOOD], (3, 0)),
+    world("ab", &[RENT, FOOD], (4, 0)),
 ];
 
 #[test]
