@@ -34,7 +34,15 @@ export const finder = (block) => (block.reward === null ? called(block.miner) : 
 export const zeros = (hash) => /^0*/.exec(hash)[0].length;
 
 /** About how wide a bold text is, in units of its size. */
-const widthOf = (signs) => signs.reduce((sum, sign) => sum + (sign > "\u2e7f" ? 1.25 : /[MWmw@]/.test(sign) ? 1.08 : /[fijlrtI .,]/.test(sign) ? 0.44 : /[A-Z]/.test(sign) ? 0.82 : 0.7), 0);
+function widthOf(signs) {
+    const width = (sign) => {
+        if (sign > "\u2e7f") return 1.25;
+        if (/[MWmw@]/.test(sign)) return 1.08;
+        if (/[fijlrtI .,]/.test(sign)) return 0.44;
+        return /[A-Z]/.test(sign) ? 0.82 : 0.7;
+    };
+    return signs.reduce((sum, sign) => sum + width(sign), 0);
+}
 
 /** A text that gets smaller until it fits, and then shorter. */
 function text(words, x, y, size, { width = WIDTH, kind = null } = {}) {

@@ -2,7 +2,8 @@
 
 import { html, svg } from "./dom.js";
 import { initial } from "./face.js";
-import { alone, arriving, called, checking, coins, columns, cutOff, feast, finder, meeting, network, portrait, refusing, reorg, transfer, voter, zeros } from "./pictures.js";
+import { alone, arriving, called, checking, coins, columns, cutOff, feast } from "./pictures.js";
+import { finder, meeting, network, portrait, refusing, reorg, transfer, voter, zeros } from "./pictures.js";
 import { LANGUAGES, figure, language, say } from "./words.js";
 
 /** The four largest that the owner can pay are offered. */
