@@ -1,8 +1,10 @@
-// Brings the playground into the book. In Markdown, the title of a link names a scene, a lab or a world, as in the playground's address:
+// Brings the playground into the book. In Markdown, the title of a link names a scene, a lab or a world, as in the
+// playground's address:
 //
 //     [Two miners find a block at the same moment](playground.md#scenes "#scene=fork")
 //
-// Wherever Markdown is shown without this script, the link leads to the manual. `docs/build` adds the script, and the playground as play.html.
+// Wherever Markdown is shown without this script, the link leads to the manual. `docs/build` adds the script, and the
+// playground as play.html.
 {
     const make = (name, properties, ...children) => {
         const element = Object.assign(document.createElement(name), properties);
@@ -15,7 +17,12 @@
 
     /** A button that loads the playground. It has 2 MB, so it must not load by itself in every chapter. */
     const player = (text, address) => {
-        const start = make("button", { type: "button", className: "start" }, make("strong", {}, text), make("small", {}, "Runs here, in your browser"));
+        const start = make(
+            "button",
+            { type: "button", className: "start" },
+            make("strong", {}, text),
+            make("small", {}, "Runs here, in your browser"),
+        );
         const close = make("button", { type: "button", hidden: true }, "Close");
         const large = make("a", { href: address, target: "_blank", rel: "noopener" }, "Open in a tab");
         const figure = make("figure", { className: "player" }, start, make("figcaption", {}, close, large));

@@ -1,5 +1,5 @@
-// The control room's page in an output of a notebook. The browser may not reach the network, so everything goes to Python and back through the notebook's own
-// connection. `widget.py` is the other side.
+// The control room's page in an output of a notebook. The browser may not reach the network, so everything goes to
+// Python and back through the notebook's own connection. `widget.py` is the other side.
 
 /** The page needs this space, in pixels, to show everything. It is made smaller to fit below a cell. */
 const WIDTH = 1000;
@@ -9,11 +9,14 @@ const HEIGHT = 570;
 const STEP = 20;
 
 /** The page comes compressed, because servers of notebooks limit the data in a second. */
-const unpack = (/** @type {BlobPart} */ bytes) => new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).text();
+const unpack = (/** @type {BlobPart} */ bytes) =>
+    new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).text();
 
 /** Whether the text around the element is light. */
 function isDark(/** @type {Element} */ element) {
-    const [red, green, blue] = getComputedStyle(element).color.match(/[\d.]+/g).map(Number);
+    const [red, green, blue] = getComputedStyle(element)
+        .color.match(/[\d.]+/g)
+        .map(Number);
     return red + green + blue > 3 * 128;
 }
 
@@ -29,14 +32,19 @@ function open(model, element) {
     const box = document.createElement("div");
     box.style.cssText = `overflow:hidden;aspect-ratio:${WIDTH}/${HEIGHT};border-radius:6px`;
     box.append(frame);
-    const fit = new ResizeObserver(() => { frame.style.transform = `scale(${box.clientWidth / WIDTH})`; });
+    const fit = new ResizeObserver(() => {
+        frame.style.transform = `scale(${box.clientWidth / WIDTH})`;
+    });
     fit.observe(box);
 
     const toPython = (message) => model.send({ ...message, view });
     const fromPython = async (message, buffers) => {
         if (message.view !== view) return;
         if (message.page) {
-            frame.srcdoc = (await unpack(buffers[0])).replace("<html", `<html data-theme="${isDark(element) ? "dark" : "light"}"`);
+            frame.srcdoc = (await unpack(buffers[0])).replace(
+                "<html",
+                `<html data-theme="${isDark(element) ? "dark" : "light"}"`,
+            );
             element.replaceChildren(box);
             return;
         }
@@ -58,8 +66,8 @@ function open(model, element) {
 }
 
 /**
- * JupyterLab does not save widgets, and shows an error in their place when it opens the notebook again. So there, Python replaces the widget with a picture in
- * HTML, and the page covers this picture while the network runs.
+ * JupyterLab does not save widgets, and shows an error in their place when it opens the notebook again. So there,
+ * Python replaces the widget with a picture in HTML, and the page covers this picture while the network runs.
  */
 const isJupyterLab = (model) => Boolean(model.widget_manager?.context?.sessionContext);
 
@@ -68,7 +76,8 @@ function initialize({ model }) {
     /** @type {Map<Element, () => void>} */
     const pages = new Map();
     const look = () => {
-        for (const element of document.querySelectorAll(`[data-stage="${model.get("name")}"]`)) if (!pages.has(element)) pages.set(element, open(model, element));
+        for (const element of document.querySelectorAll(`[data-stage="${model.get("name")}"]`))
+            if (!pages.has(element)) pages.set(element, open(model, element));
         for (const [element, close] of pages) {
             if (element.isConnected) continue;
             close();

@@ -1,10 +1,12 @@
-//! The HTML of what the playground adds to the stage. As there, an element names its text. `playground.js` moves some of it to its places there.
+//! The HTML of what the playground adds to the stage. As there, an element names its text. `playground.js` moves some
+//! of it to its places there.
 
 use maud::{Markup, html};
 use serde_json::Value;
 use tally_testnet_core::languages::Language;
 
-/// The speeds of the network's time, as multiples of real time. The last one means as fast as it goes, and `time.js` writes how fast that is.
+/// The speeds of the network's time, as multiples of real time. The last one means as fast as it goes, and `time.js`
+/// writes how fast that is.
 const PACES: [(&str, &str); 5] = [("0.25", "¼×"), ("1", "1×"), ("10", "10×"), ("60", "60×"), ("Infinity", "")];
 
 /// What one sees of a node, with the texts of the tabs.

@@ -1,5 +1,6 @@
-//! Packs the playground into one HTML file: the stage's scripts and those of the playground, the styles, and the compiled module. `testnet/playground` runs
-//! this program. [`scripts`] makes an import map. [`page`] is the whole file, and [`content`] is what one sees of it.
+//! Packs the playground into one HTML file: the stage's scripts and those of the playground, the styles, and the
+//! compiled module. `testnet/playground` runs this program. [`scripts`] makes an import map. [`page`] is the whole
+//! file, and [`content`] is what one sees of it.
 
 mod content;
 mod page;

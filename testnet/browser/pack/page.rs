@@ -1,4 +1,5 @@
-//! The HTML of the packed page. Everything is in it, and a content security policy forbids the page to load anything else.
+//! The HTML of the packed page. Everything is in it, and a content security policy forbids the page to load anything
+//! else.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -18,7 +19,8 @@ const WORKER: &str = "worker.js";
 /// The page's name until the scripts run.
 const NAME: &str = "Tallystick playground";
 
-/// Makes one HTML file of the stage, the playground's own scripts and styles, and the compiled module, which is in gzip.
+/// Makes one HTML file of the stage, the playground's own scripts and styles, and the compiled module, which is in
+/// gzip.
 pub fn assemble(own: &[Script], styles: &[Script], module: &[u8]) -> Result<String, String> {
     let mut all: Vec<Script> = stage::SCRIPTS
         .iter()
@@ -47,7 +49,8 @@ pub fn assemble(own: &[Script], styles: &[Script], module: &[u8]) -> Result<Stri
     Ok(page(&policy, &styles, &import_map, &start, &worker, &module).into_string())
 }
 
-/// Scripts are allowed by their hashes, and as the `data:` URLs of the import map. The worker comes from a blob. There is no connection to anywhere.
+/// Scripts are allowed by their hashes, and as the `data:` URLs of the import map. The worker comes from a blob. There
+/// is no connection to anywhere.
 fn policy(styles: &str, inline: &[&str]) -> String {
     let hash = |text: &str| format!("'sha256-{}'", STANDARD.encode(Sha256::digest(text)));
     let inline: Vec<String> = inline.iter().map(|text| hash(text)).collect();

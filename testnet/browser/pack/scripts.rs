@@ -1,5 +1,6 @@
-//! The page's modules import each other by relative addresses, as from a server. A page that was opened from disk may not load files, so the addresses become
-//! names, and an import map says that each name is a `data:` URL. Workers have no import map, so a worker's modules become one script.
+//! The page's modules import each other by relative addresses, as from a server. A page that was opened from disk may
+//! not load files, so the addresses become names, and an import map says that each name is a `data:` URL. Workers have
+//! no import map, so a worker's modules become one script.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

@@ -114,8 +114,8 @@ fn share_of(play: &Play, rate: f64) -> Result<u32, Refusal> {
 /// Changed blocks that are kept, because later ones build on them.
 const DRAFTS_KEPT: usize = 100;
 
-/// The blocks that the user changed and no node has refused, in the order in which they were offered. The nodes judge them on copies of their chains, so
-/// the network itself stays as it is: what is tried here is not a part of the link.
+/// The blocks that the user changed and no node has refused, in the order in which they were offered. The nodes judge
+/// them on copies of their chains, so the network itself stays as it is: what is tried here is not a part of the link.
 #[derive(Clone, Debug, Default)]
 pub struct Drafts(Vec<Arc<Block>>);
 

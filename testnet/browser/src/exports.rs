@@ -1,7 +1,8 @@
-//! The functions that JavaScript calls. It asks for room, writes the question there, and reads the answer where [`answer`] says.
+//! The functions that JavaScript calls. It asks for room, writes the question there, and reads the answer where
+//! [`answer`] says.
 //!
-//! The attribute on each function counts as unsafe, because two functions of one name would clash. Nothing else here is unsafe: JavaScript writes only into
-//! memory that `allocate` has filled with zeros before.
+//! The attribute on each function counts as unsafe, because two functions of one name would clash. Nothing else here is
+//! unsafe: JavaScript writes only into memory that `allocate` has filled with zeros before.
 
 #![allow(unsafe_code, reason = "an export needs an attribute that counts as unsafe")]
 

@@ -1,4 +1,5 @@
-//! Tells the stage what happens in the network. The control room does the same for real nodes: it hears their events, and asks for what these leave out.
+//! Tells the stage what happens in the network. The control room does the same for real nodes: it hears their events,
+//! and asks for what these leave out.
 
 use std::collections::BTreeSet;
 

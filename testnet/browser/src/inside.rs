@@ -1,4 +1,5 @@
-//! A look inside a node: the end of its chain, its mempool, its peers, the last messages that it got and sent, and what it knows about a block.
+//! A look inside a node: the end of its chain, its mempool, its peers, the last messages that it got and sent, and what
+//! it knows about a block.
 
 use std::net::SocketAddr;
 

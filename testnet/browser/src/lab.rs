@@ -1,4 +1,5 @@
-//! The labs of the page: each question measures a little more, and gets everything that was measured so far beside the theory.
+//! The labs of the page: each question measures a little more, and gets everything that was measured so far beside the
+//! theory.
 
 use serde_json::{Value, json};
 use tally_labs::lab::Plot;

@@ -1,8 +1,8 @@
-//! The playground: a whole network in a web page. The page is the stage of the control room, and its network is simulated by this crate, compiled to a
-//! WebAssembly module.
+//! The playground: a whole network in a web page. The page is the stage of the control room, and its network is
+//! simulated by this crate, compiled to a WebAssembly module.
 //!
-//! **Forbids** everything but its arguments: the module imports nothing, so it has no files, no sockets, no clock and no randomness of its own. The only way
-//! in and out is [`Playground::call`], which answers JSON with JSON.
+//! **Forbids** everything but its arguments: the module imports nothing, so it has no files, no sockets, no clock and
+//! no randomness of its own. The only way in and out is [`Playground::call`], which answers JSON with JSON.
 //!
 //! A module imports only from those above it in this table:
 //!

@@ -1,5 +1,6 @@
-//! What the page can ask, as JSON: an object with one field, such as `{"run": {"until_ms": 1000}}`. Times are in milliseconds of the network's own clock, which
-//! starts at 0. Nodes are counted from 0, except in controls, which name them as the control room does.
+//! What the page can ask, as JSON: an object with one field, such as `{"run": {"until_ms": 1000}}`. Times are in
+//! milliseconds of the network's own clock, which starts at 0. Nodes are counted from 0, except in controls, which name
+//! them as the control room does.
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -9,7 +10,8 @@ use tally_sim::play::Settings;
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Question {
-    /// A new network, with the usual values of the settings that are missing. The answer has its first events, its time and all its settings.
+    /// A new network, with the usual values of the settings that are missing. The answer has its first events, its time
+    /// and all its settings.
     New(Settings),
     /// The network of a link, at its start. While it runs, it does what the link says.
     Open(String),

@@ -1,4 +1,5 @@
-//! Links and controls as released versions write them. People have them in slides and scripts, so these texts never change. Add to them.
+//! Links and controls as released versions write them. People have them in slides and scripts, so these texts never
+//! change. Add to them.
 
 use serde_json::{Value, json};
 use tally_sim::play::Story;

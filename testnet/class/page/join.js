@@ -1,4 +1,5 @@
-// The page that a phone opens to join a class. It connects the class, the node, the screens and the owner's taps. Phones that cannot run a node still vote.
+// The page that a phone opens to join a class. It connects the class, the node, the screens and the owner's taps.
+// Phones that cannot run a node still vote.
 
 import { byId, onceAFrame, setText } from "./dom.js";
 import { Phone } from "./phone.js";
@@ -12,7 +13,10 @@ const VERSION = 1;
 const WAITING_MS = 1000;
 /** Moments end by themselves, so the page looks this often. */
 const LOOK_MS = 500;
-/** A screen that came by itself ignores taps for this long: they were meant for the one before. Somebody who mines by tapping needs longer to stop. */
+/**
+ * A screen that came by itself ignores taps for this long: they were meant for the one before. Somebody who mines by
+ * tapping needs longer to stop.
+ */
 const GUARD_MS = { usual: 500, tapping: 1500 };
 /** What the node need not hear. */
 const FOR_PAGE = new Set(["here", "refused", "question", "lock", "place"]);
@@ -52,11 +56,12 @@ function show(isWanted = false) {
 
 const showSoon = onceAFrame(() => show());
 
-const ask = (what) => new Promise((resolve) => {
-    questions += 1;
-    asked.set(questions, resolve);
-    node?.postMessage({ question: what, id: questions });
-});
+const ask = (what) =>
+    new Promise((resolve) => {
+        questions += 1;
+        asked.set(questions, resolve);
+        node?.postMessage({ question: what, id: questions });
+    });
 
 function loadNode() {
     const worker = new Worker(at("/node-of-phone.js"));
@@ -88,7 +93,15 @@ function startNode(welcome) {
         phone.forgetNode();
     }
     network = welcome.network;
-    node.postMessage({ start: { program: at(program), network, date_ms: welcome.date_ms, entropy: seat.entropy, remembered: seat.purse ?? "" } });
+    node.postMessage({
+        start: {
+            program: at(program),
+            network,
+            date_ms: welcome.date_ms,
+            entropy: seat.entropy,
+            remembered: seat.purse ?? "",
+        },
+    });
 }
 
 function stopNode(why) {
@@ -108,7 +121,10 @@ function keep(change) {
     }
 }
 
-/** Keeps what the wallet has written down. If the browser cannot, the payment must not leave: it would be forgotten when the page is loaded again. */
+/**
+ * Keeps what the wallet has written down. If the browser cannot, the payment must not leave: it would be forgotten when
+ * the page is loaded again.
+ */
 function remember(purse) {
     if (!keep({ purse })) stopNode(say("join.no-room"));
 }

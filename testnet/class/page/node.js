@@ -51,19 +51,20 @@ function fail(trouble) {
 }
 
 /** The database with the blocks; null if this browser has none for us. */
-const openShelf = () => new Promise((resolve) => {
-    try {
-        const request = indexedDB.open("tallystick", 1);
-        request.onupgradeneeded = () => {
-            request.result.createObjectStore("blocks", { autoIncrement: true });
-            request.result.createObjectStore("network");
-        };
-        request.onsuccess = () => resolve(request.result);
-        request.onerror = () => resolve(null);
-    } catch {
-        resolve(null);
-    }
-});
+const openShelf = () =>
+    new Promise((resolve) => {
+        try {
+            const request = indexedDB.open("tallystick", 1);
+            request.onupgradeneeded = () => {
+                request.result.createObjectStore("blocks", { autoIncrement: true });
+                request.result.createObjectStore("network");
+            };
+            request.onsuccess = () => resolve(request.result);
+            request.onerror = () => resolve(null);
+        } catch {
+            resolve(null);
+        }
+    });
 
 /** The blocks of this network from an earlier visit. Those of another one are deleted. */
 async function keptBlocks(network) {
@@ -103,15 +104,21 @@ async function load(program) {
 
 async function start({ program, network, date_ms: date, entropy, remembered }) {
     try {
-        const random = (address, length) => crypto.getRandomValues(new Uint8Array(machine.memory.buffer, address, length));
-        const { instance } = await WebAssembly.instantiate((await loading) ?? (await load(program)), { page: { fill_random: random } });
+        const random = (address, length) =>
+            crypto.getRandomValues(new Uint8Array(machine.memory.buffer, address, length));
+        const { instance } = await WebAssembly.instantiate((await loading) ?? (await load(program)), {
+            page: { fill_random: random },
+        });
         machine = instance.exports;
         loading = null;
         shelf = openShelf();
         const blocks = await keptBlocks(network);
         const [seed] = crypto.getRandomValues(new Uint32Array(1));
         const trusted = blocks.at(-1)?.hash ?? null;
-        const { error } = ask(ASK, bytesOf({ ask: "start", network, date_ms: date, entropy, remembered, seed, trusted }));
+        const { error } = ask(
+            ASK,
+            bytesOf({ ask: "start", network, date_ms: date, entropy, remembered, seed, trusted }),
+        );
         if (error) throw new Error(error);
         for (const block of blocks) ask(KEPT, block.bytes);
         setInterval(tick, TICK_MS);

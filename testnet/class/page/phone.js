@@ -1,8 +1,9 @@
-// What the phone knows, and which one thing it shows. This file only computes; screens.js draws. Times are milliseconds of any steady clock.
+// What the phone knows, and which one thing it shows. This file only computes; screens.js draws. Times are milliseconds
+// of any steady clock.
 
 /**
- * What fills the screen for a while, the most important first: how long it stays, and how long it waits while something else covers it.
- * Those that stay long have a button.
+ * What fills the screen for a while, the most important first: how long it stays, and how long it waits while something
+ * else covers it. Those that stay long have a button.
  */
 const MOMENTS = {
     result: { stays: 45_000, waits: 60_000 },
@@ -102,7 +103,9 @@ export class Phone {
     vote(answer) {
         const { number, text } = this.question;
         const old = this.voteOn(this.question);
-        this.votes = [...this.votes.filter((vote) => vote !== old), { question: number, text, answer }].slice(-VOTES_KEPT);
+        this.votes = [...this.votes.filter((vote) => vote !== old), { question: number, text, answer }].slice(
+            -VOTES_KEPT,
+        );
     }
 
     hearQuestion(question, now) {
@@ -127,7 +130,9 @@ export class Phone {
         const { split, view } = this;
         if (told && !told.is_healed) {
             const isSame = split && !split.isHealed && split.side === told.side && split.since === told.since;
-            this.split = isSame ? { ...split, isDoubted: false } : { side: told.side, since: told.since, at: now, isShown: false, isHealed: false };
+            this.split = isSame
+                ? { ...split, isDoubted: false }
+                : { side: told.side, since: told.since, at: now, isShown: false, isHealed: false };
         } else if (!told || !split?.isShown || (split.isDoubted && !split.isHealed)) {
             // A phone that has slept through the healing does not know what its side had found.
             this.split = null;
@@ -153,13 +158,17 @@ export class Phone {
         this.name = view.name || this.name;
         if (!before) return;
         if (view.tip !== before.tip) this.tipAt = now;
-        if (view.round && view.round.number !== before.round?.number) this.rounds = [...this.rounds, view.round].slice(-ROUNDS_KEPT);
-        if (view.last_found && view.last_found.hash !== before.last_found?.hash) this.begin("found", { block: view.last_found }, now);
+        if (view.round && view.round.number !== before.round?.number)
+            this.rounds = [...this.rounds, view.round].slice(-ROUNDS_KEPT);
+        if (view.last_found && view.last_found.hash !== before.last_found?.hash)
+            this.begin("found", { block: view.last_found }, now);
         if (view.caught > before.caught) this.begin("refused", { caught: view.catches.at(-1) }, now);
         if (view.reorg && view.reorg.number !== before.reorg?.number) this.seeReorg(view.reorg, now);
         const isNews = (line) => {
             const old = before.lines.find(({ txid }) => txid === line.txid);
-            return old ? line.trouble === "lost" && old.trouble !== "lost" : line.height === null || line.height >= view.headers - 1;
+            return old
+                ? line.trouble === "lost" && old.trouble !== "lost"
+                : line.height === null || line.height >= view.headers - 1;
         };
         const line = view.lines.find((one) => one.other && isNews(one));
         if (line) this.begin("coin", { txid: line.txid }, now);
@@ -170,7 +179,8 @@ export class Phone {
         // A block may have been on its way when the hall was split.
         const endsSplit = split?.isHealed && reorg.fork <= split.since + 1;
         if (endsSplit) this.split = null;
-        if (endsSplit || reorg.own.length > 0) this.begin("healed", { outcome: "lost", side: endsSplit ? split.side : null, reorg }, now);
+        if (endsSplit || reorg.own.length > 0)
+            this.begin("healed", { outcome: "lost", side: endsSplit ? split.side : null, reorg }, now);
         if (reorg.own.length > 0) this.moments.delete("found");
     }
 

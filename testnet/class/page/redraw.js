@@ -1,7 +1,9 @@
-// Each screen is made again for every change. Only the differences reach the page, so a button under a finger stays, and so do typed text and movements.
+// Each screen is made again for every change. Only the differences reach the page, so a button under a finger stays,
+// and so do typed text and movements.
 
 /**
- * Gives an element these children. An element with another `data-key` than before is replaced, which starts its animation again.
+ * Gives an element these children. An element with another `data-key` than before is replaced, which starts its
+ * animation again.
  * @param {Element} parent
  * @param {Node[]} wanted
  */

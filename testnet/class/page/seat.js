@@ -12,11 +12,13 @@ const SPREAD_MS = 2000;
 const FULL_MS = 10_000;
 
 /**
- * What a phone keeps. `key` opens its seat, `entropy` is the secret of its wallet, and `purse`, a name that phones have stored, what the wallet has written down.
+ * What a phone keeps. `key` opens its seat, `entropy` is the secret of its wallet, and `purse`, a name that phones have
+ * stored, what the wallet has written down.
  * @typedef {{ name: string, key: string, entropy: string, purse?: string, votes?: import("./phone.js").Vote[] }} Seat
  */
 
-const secret = () => [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+const secret = () =>
+    [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 
 /** The seat of the last visit, or a new one without a name. @returns {Seat} */
 export function findSeat() {
@@ -69,7 +71,8 @@ export class Connection {
             this.heard = Date.now();
             if (typeof data === "string") this.hear.said(JSON.parse(data));
             else this.hear.frame(data);
-            // The timers of a hidden page may run only once a minute, but messages arrive. The class sends one before it gives up.
+            // The timers of a hidden page may run only once a minute, but messages arrive. The class sends one before
+            // it gives up.
             if (this.heard - this.spoke > HERE_MS) this.say({ say: "here" });
         });
         socket.addEventListener("close", () => {

@@ -150,7 +150,8 @@ impl ClassBridge {
         }))
     }
 
-    /// The letters by which phones find the class at a relay. They follow from the secret, so that nobody else can have them.
+    /// The letters by which phones find the class at a relay. They follow from the secret, so that nobody else can have
+    /// them.
     pub fn code(&self) -> String {
         code_of(&self.secret)
     }

@@ -1,4 +1,5 @@
-//! The lecturer's end of a relay: one connection, through which all phones speak. A student's computer opens its own in the same way.
+//! The lecturer's end of a relay: one connection, through which all phones speak. A student's computer opens its own in
+//! the same way.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,7 +1,8 @@
 //! What waits for a connection, and the loop that reads and writes for a phone.
 //!
-//! All phones behind a relay share one connection to the lecturer's machine. Each has its own share of the queue, with its own limit, and the shares take
-//! turns byte for byte (*fair queueing*). So a vote never waits for somebody else's block, and a phone that gets too much harms nobody else.
+//! All phones behind a relay share one connection to the lecturer's machine. Each has its own share of the queue, with
+//! its own limit, and the shares take turns byte for byte (*fair queueing*). So a vote never waits for somebody else's
+//! block, and a phone that gets too much harms nobody else.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex};
@@ -23,7 +24,8 @@ pub const OVERLOADED_BYTES: usize = 4 << 20;
 /// Beyond this, the phone loses its connection, and calls again.
 const MOST_BYTES: usize = 8 << 20;
 
-/// The most bytes of a cable in one turn. With 500 busy phones, each still hears something before it takes the connection for dead.
+/// The most bytes of a cable in one turn. With 500 busy phones, each still hears something before it takes the
+/// connection for dead.
 const TURN_BYTES: usize = 16 << 10;
 
 /// How long a sender pauses before it looks at a busy share again.
@@ -123,7 +125,8 @@ impl QueueWriter {
         QueueWriter { phone: Some(phone), ..self.clone() }
     }
 
-    /// Queues a packet. False if the connection has ended, or the share is full: [`Relayed::Gone`] then replaces all that waits in it.
+    /// Queues a packet. False if the connection has ended, or the share is full: [`Relayed::Gone`] then replaces all
+    /// that waits in it.
     pub fn send(&self, packet: Relayed) -> bool {
         if self.bell.is_closed() {
             return false;
@@ -193,7 +196,8 @@ pub async fn is_written<E>(writing: impl Future<Output = Result<(), E>>) -> bool
     matches!(timeout(SEND_LIMIT, writing).await, Ok(Ok(())))
 }
 
-/// Reads and writes until one side ends a phone's connection. Reading pauses while the line `onward` is busy, to which `hear` passes on what came.
+/// Reads and writes until one side ends a phone's connection. Reading pauses while the line `onward` is busy, to which
+/// `hear` passes on what came.
 pub async fn attend(
     socket: WebSocket,
     mut queue: Queue,

@@ -1,7 +1,9 @@
-//! `testnet relay`: a meeting point for a class whose Wi-Fi keeps devices apart. The lecturer's machine and the phones both call it, and it passes on what they
-//! say. Cables between nodes are encrypted, so it cannot read them; it can read names and votes. It keeps nothing.
+//! `testnet relay`: a meeting point for a class whose Wi-Fi keeps devices apart. The lecturer's machine and the phones
+//! both call it, and it passes on what they say. Cables between nodes are encrypted, so it cannot read them; it can
+//! read names and votes. It keeps nothing.
 //!
-//! At the UDP port with the same number, it introduces the nodes of students' computers to each other, so that they need it less.
+//! At the UDP port with the same number, it introduces the nodes of students' computers to each other, so that they
+//! need it less.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -115,7 +117,8 @@ impl Meeting {
         self.class.to(u32::MAX).send(Relayed::Notice(notice));
     }
 
-    /// Counts bytes on the lecturer's connection, and waits if the class has used up its rate. Each direction keeps half of it, so neither stops the other.
+    /// Counts bytes on the lecturer's connection, and waits if the class has used up its rate. Each direction keeps
+    /// half of it, so neither stops the other.
     async fn pace(&self, bytes: usize) {
         /// A block may come faster.
         const AHEAD: Duration = Duration::from_secs(1);
@@ -188,7 +191,8 @@ impl Meeting {
     }
 }
 
-/// Tells a phone that there is no room. A page cannot read why a WebSocket did not open, so this answers its hello, as the class would.
+/// Tells a phone that there is no room. A page cannot read why a WebSocket did not open, so this answers its hello, as
+/// the class would.
 async fn refuse(mut socket: WebSocket) {
     const HELLO_LIMIT: Duration = Duration::from_secs(5);
     let _ = timeout(HELLO_LIMIT, socket.recv()).await;

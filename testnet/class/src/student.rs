@@ -1,7 +1,8 @@
 //! `testnet join`: a student's computer takes a seat in a class, as a phone does, but with a real node and a wallet.
 //!
-//! One WebSocket leads to the class, so this works behind every router, and so does the lecturer's end. It carries the orders of the class, and the
-//! [`cables`] to peers. If the relay is a meeting point, the nodes of two computers call each other directly instead.
+//! One WebSocket leads to the class, so this works behind every router, and so does the lecturer's end. It carries the
+//! orders of the class, and the [`cables`] to peers. If the relay is a meeting point, the nodes of two computers call
+//! each other directly instead.
 
 mod cables;
 mod computer;

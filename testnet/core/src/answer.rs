@@ -1,11 +1,13 @@
-//! What a network answers to a control. In JSON, the fields of a variant stand beside `ok` and the sentence, without the variant's name.
+//! What a network answers to a control. In JSON, the fields of a variant stand beside `ok` and the sentence, without
+//! the variant's name.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::{Amount, Height};
 
-/// A reader takes the first variant whose fields are all there, so a variant stands before those that have a part of its fields.
+/// A reader takes the first variant whose fields are all there, so a variant stands before those that have a part of
+/// its fields.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Answer {

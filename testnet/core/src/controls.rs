@@ -1,18 +1,20 @@
-//! What somebody can do to a network, and the sentence that says what was done. The page, the playground, the subcommands and Python all send these controls,
-//! as the JSON of `POST /api/control`.
+//! What somebody can do to a network, and the sentence that says what was done. The page, the playground, the
+//! subcommands and Python all send these controls, as the JSON of `POST /api/control`.
 //!
 //! # To add a control
 //!
-//! 1. Here: add a variant to [`Action`], and its sentence to [`Action::said`]. If it returns new fields, add an [`Answer`].
+//! 1. Here: add a variant to [`Action`], and its sentence to [`Action::said`]. If it returns new fields, add an
+//!    [`Answer`].
 //! 2. `languages/en.js`: add the sentence's text, and one for each new [`Refusal`].
 //! 3. `languages/de.js`: translate them.
 //! 4. `testnet/room/src/controls.rs`: carry it out on real nodes. The compiler shows the place.
-//! 5. `testnet/sim/src/play/actions.rs`: add a row at the end of `FORMS`, and carry it out on simulated nodes. Links can contain it then. Without a row,
-//!    the playground refuses it.
-//! 6. Give people a way to it: a button, as for each node in `testnet/stage/src/page/nodes.js`, or a subcommand in `testnet/cli/src/commands/mod.rs`. Python has it
-//!    already, as `net.control(…)`.
+//! 5. `testnet/sim/src/play/actions.rs`: add a row at the end of `FORMS`, and carry it out on simulated nodes. Links
+//!    can contain it then. Without a row, the playground refuses it.
+//! 6. Give people a way to it: a button, as for each node in `testnet/stage/src/page/nodes.js`, or a subcommand in
+//!    `testnet/cli/src/commands/mod.rs`. Python has it already, as `net.control(…)`.
 //!
-//! Names and fields are promises. `testnet/browser/tests/released.rs` has those of released versions, and `docs/src/metrics.md` lists them for users.
+//! Names and fields are promises. `testnet/browser/tests/released.rs` has those of released versions, and
+//! `docs/src/metrics.md` lists them for users.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -24,7 +26,8 @@ use crate::languages::Said;
 use crate::refusal::Refusal;
 use crate::words::{short, short_amount};
 
-/// A control. `Who` stands for a node, a phone or a person: a name such as `node-1` or `alice`, or in a simulated network a number, counted from 0.
+/// A control. `Who` stands for a node, a phone or a person: a name such as `node-1` or `alice`, or in a simulated
+/// network a number, counted from 0.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Action<Who = String> {

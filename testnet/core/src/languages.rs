@@ -1,5 +1,5 @@
-//! The words of the pages, the missions and the worksheets. Each language has one file, which the scripts of the page read too: `languages/en.js`. What a text may
-//! contain is explained in `testnet/stage/src/page/words.js`.
+//! The words of the pages, the missions and the worksheets. Each language has one file, which the scripts of the page
+//! read too: `languages/en.js`. What a text may contain is explained in `testnet/stage/src/page/words.js`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use unic_langid::LanguageIdentifier;
 
-/// The files by the codes of their languages. The first one is complete and the others follow it, so it helps out where a text is missing.
+/// The files by the codes of their languages. The first one is complete and the others follow it, so it helps out where
+/// a text is missing.
 pub const FILES: [(&str, &str); 2] = [("en", include_str!("languages/en.js")), ("de", include_str!("languages/de.js"))];
 
 /// The order in which a text lists its plural forms. A language uses some of them.
@@ -97,8 +98,8 @@ impl Language {
     }
 }
 
-/// A sentence that a program says to people. Terminals and other programs get it in English. A page also gets the key and the values, with which it says the
-/// same in the reader's language.
+/// A sentence that a program says to people. Terminals and other programs get it in English. A page also gets the key
+/// and the values, with which it says the same in the reader's language.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Said {
     key: Cow<'static, str>,

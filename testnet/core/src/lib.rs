@@ -1,4 +1,5 @@
-//! What a network of real processes and a simulated one share: its shape, its controls, the decisions of the 51 % attack, and the sentences about them.
+//! What a network of real processes and a simulated one share: its shape, its controls, the decisions of the 51 %
+//! attack, and the sentences about them.
 //!
 //! **Forbids** to know where the network is, or who shows it: sockets, processes, files, clocks and pages.
 //!

@@ -1,4 +1,5 @@
-//! Why somebody does not get what they asked for. Real and simulated networks refuse in the same way, and the texts are in the files of the languages.
+//! Why somebody does not get what they asked for. Real and simulated networks refuse in the same way, and the texts are
+//! in the files of the languages.
 
 use std::fmt::{self, Display, Formatter};
 

@@ -1,5 +1,5 @@
-//! Which nodes are linked: a ring with chords. Every node can be reached, even without one of the links, but only through others, so blocks and payments have
-//! to be relayed.
+//! Which nodes are linked: a ring with chords. Every node can be reached, even without one of the links, but only
+//! through others, so blocks and payments have to be relayed.
 
 /// A link: `from` dials `to`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,7 +44,8 @@ pub fn degrees(count: usize) -> Vec<usize> {
     degrees
 }
 
-/// The node that a person's wallet asks first. People alternate between the two halves of the network, so that a split separates Alice from Bob.
+/// The node that a person's wallet asks first. People alternate between the two halves of the network, so that a split
+/// separates Alice from Bob.
 pub fn home(person: usize, nodes: usize) -> usize {
     let half = nodes / 2;
     (person / 2 + if person % 2 == 1 { half } else { 0 }) % nodes.max(1)

@@ -244,8 +244,8 @@ impl Exam {
         Ok(self.chain.clone())
     }
 
-    /// Sends a wrong block, and then a right one with the same parent. If the student's node took the first, it would not
-    /// follow the second.
+    /// Sends a wrong block, and then a right one with the same parent. If the student's node took the first, it would
+    /// not follow the second.
     pub fn refuses(&mut self, bad: &Block, what: &str) -> Result<(), Problem> {
         let (chain, sent) = (self.chain.clone(), format!("a block {what}"));
         let mut hostile = self.call()?;

@@ -1,8 +1,8 @@
-//! Examines a node that somebody else wrote, in any language: the examiner talks to it as its peers do, tries every rule,
-//! and says which one is broken.
+//! Examines a node that somebody else wrote, in any language: the examiner talks to it as its peers do, tries every
+//! rule, and says which one is broken.
 //!
-//! It plays the hostile peers itself. The honest ones are real `node` processes. This crate **forbids** itself everything
-//! that only our own node offers: what it knows of the student's node comes over the peer protocol.
+//! It plays the hostile peers itself. The honest ones are real `node` processes. This crate **forbids** itself
+//! everything that only our own node offers: what it knows of the student's node comes over the peer protocol.
 //!
 //! A module imports only from those above it in this table:
 //!
@@ -37,7 +37,8 @@ pub enum ExamError {
     Network(#[from] tally_primitives::params::ParamsError),
 }
 
-/// Asks all questions that are wanted (the stage's number, from 1, and the question), and reports each answer as it comes.
+/// Asks all questions that are wanted (the stage's number, from 1, and the question), and reports each answer as it
+/// comes.
 pub fn examine(
     setup: Setup,
     is_wanted: impl Fn(usize, &Question) -> bool,

@@ -1,5 +1,5 @@
-//! A connection to the student's node. A thread reads from it and answers as a node does, so a question only says what it
-//! wants to send, and waits for what must come.
+//! A connection to the student's node. A thread reads from it and answers as a node does, so a question only says what
+//! it wants to send, and waits for what must come.
 
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};

@@ -16,8 +16,8 @@ const PAUSE: Duration = Duration::from_millis(10);
 /// How long a program may still print after its last answer.
 const FAREWELL: Duration = Duration::from_millis(200);
 
-/// An address that is still free when the program has started. The system could give a port of its own range to somebody
-/// else in the meantime, so these are below it. Each examiner begins at another one.
+/// An address that is still free when the program has started. The system could give a port of its own range to
+/// somebody else in the meantime, so these are below it. Each examiner begins at another one.
 fn free_address() -> io::Result<SocketAddr> {
     const PORTS: Range<u32> = 10_000..19_000;
     static TRIED: AtomicU32 = AtomicU32::new(0);
@@ -69,9 +69,9 @@ struct Process {
 }
 
 impl Student {
-    /// Starts the program on a free port, as a child of `guard`. The guard prints a line first, which is empty if the program
-    /// has started, and otherwise the reason. Then it copies what the program prints. When its standard input is closed, it
-    /// kills the program, with everything that this has started.
+    /// Starts the program on a free port, as a child of `guard`. The guard prints a line first, which is empty if the
+    /// program has started, and otherwise the reason. Then it copies what the program prints. When its standard input
+    /// is closed, it kills the program, with everything that this has started.
     pub fn start(given: &Given, orders: &Orders<'_>, mut guard: Command) -> io::Result<Student> {
         let words = match given {
             Given::Address(address) => return Ok(Student { address: *address, process: None }),

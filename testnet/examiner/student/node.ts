@@ -1,7 +1,7 @@
 /**
- * The beginning of a Tallystick node in TypeScript, for stage 1 of "Write your own node" (docs/src/write-your-own-node.md): it
- * makes the genesis block, shakes hands with everybody, and answers pings. The rest is the exercise. `node.py` beside this
- * file is a whole node.
+ * The beginning of a Tallystick node in TypeScript, for stage 1 of "Write your own node"
+ * (docs/src/write-your-own-node.md): it makes the genesis block, shakes hands with everybody, and answers pings. The
+ * rest is the exercise. `node.py` beside this file is a whole node.
  *
  *     npm install typescript @types/node
  *     npx tsc --strict --target es2023 --module nodenext --types node node.ts
@@ -47,7 +47,9 @@ class Reader {
     }
     /** Text from a stranger, without what could confuse a terminal. */
     text(): string {
-        return this.take(Number(this.take(8).readBigUInt64LE())).toString("latin1").replace(/[^ -~]/g, "?");
+        return this.take(Number(this.take(8).readBigUInt64LE()))
+            .toString("latin1")
+            .replace(/[^ -~]/g, "?");
     }
 }
 
@@ -61,7 +63,9 @@ function readNetwork(path: string): { magic: number; genesis: Buffer } {
         if (value === undefined) throw new Error(`${path} has no ${name}`);
         return value.startsWith('"') ? value.slice(1, -1) : value.replaceAll("_", "");
     };
-    const outputs = allocations.map((part) => Buffer.concat([u64(BigInt(field(part, "value"))), lockOf(field(part, "address"))]));
+    const outputs = allocations.map((part) =>
+        Buffer.concat([u64(BigInt(field(part, "value"))), lockOf(field(part, "address"))]),
+    );
     // A coinbase: version, no inputs, the outputs, and a memo that begins with the height.
     const memo = Buffer.concat([u64(0), Buffer.from(field(head, "genesis_message"))]);
     const coinbase = Buffer.concat([u32(1), list([]), list(outputs), bytes(memo)]);
@@ -73,7 +77,9 @@ function readNetwork(path: string): { magic: number; genesis: Buffer } {
 /** The lock in an address (spending.md): 5 bits a character, after the separator and the version. */
 function lockOf(address: string): Buffer {
     const letters = [...address.slice(address.lastIndexOf("1") + 2, -6)];
-    const bits = letters.map((letter) => "qpzry9x8gf2tvdw0s3jn54khce6mua7l".indexOf(letter).toString(2).padStart(5, "0")).join("");
+    const bits = letters
+        .map((letter) => "qpzry9x8gf2tvdw0s3jn54khce6mua7l".indexOf(letter).toString(2).padStart(5, "0"))
+        .join("");
     return Buffer.from((bits.slice(0, 256).match(/.{8}/g) ?? []).map((byte) => Number.parseInt(byte, 2)));
 }
 
@@ -96,7 +102,10 @@ function frame(kind: number, ...fields: Buffer[]): Buffer {
     return Buffer.concat([u32(magic), u32(payload.length), sha256d(payload).subarray(0, 4), payload]);
 }
 
-/** Protocol 1, no services, our clock, a nonce, our name, the port at which we listen, and a chain without height and work. */
+/**
+ * Protocol 1, no services, our clock, a nonce, our name, the port at which we listen, and a chain without height and
+ * work.
+ */
 function version(): Buffer {
     const ours = [u32(1), u64(0), genesis, u64(Date.now()), randomBytes(8), bytes(Buffer.from("student-ts:1"))];
     return frame(Kind.Version, ...ours, u16(Number(ownPort)), u32(0), Buffer.alloc(32));

@@ -6,9 +6,11 @@
 //!
 //! An experiment is a function of its seed. It does not matter on how many cores the runs are spread.
 //!
-//! A new lab is a file in `simulated` that implements [`lab::Lab`], a subcommand in `commands/mod.rs`, and a line in `commands/all.rs`.
+//! A new lab is a file in `simulated` that implements [`lab::Lab`], a subcommand in `commands/mod.rs`, and a line in
+//! `commands/all.rs`.
 //!
-//! **Forbids** clocks, threads and files outside of `commands` and `worksheet`, so the playground can run the other modules.
+//! **Forbids** clocks, threads and files outside of `commands` and `worksheet`, so the playground can run the other
+//! modules.
 //!
 //! A module imports only from those above it in this table:
 //!

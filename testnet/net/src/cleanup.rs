@@ -64,7 +64,8 @@ pub fn take_over(layout: &Layout) -> Result<FileLock, Error> {
     })
 }
 
-/// Stops nodes that no `up` looks after, and removes the files that say that something runs. Works without the state file, which may be damaged.
+/// Stops nodes that no `up` looks after, and removes the files that say that something runs. Works without the state
+/// file, which may be damaged.
 pub fn clean_up(layout: &Layout) -> Result<usize, Error> {
     let ended = end_ours(layout, NODE_LIMIT);
     end_attack(layout)?;

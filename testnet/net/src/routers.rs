@@ -1,5 +1,5 @@
-//! A small internet on this machine, with homes behind routers. Each computer and each router is a network namespace of Linux, and the kernel's own NAT
-//! translates the packets. This needs root and the programs `unshare`, `ip` and `nft`.
+//! A small internet on this machine, with homes behind routers. Each computer and each router is a network namespace of
+//! Linux, and the kernel's own NAT translates the packets. This needs root and the programs `unshare`, `ip` and `nft`.
 //!
 //! ```text
 //! computer 192.168.1.2 ── router 203.0.113.2 ──┐
@@ -7,8 +7,8 @@
 //!                       computer 203.0.113.1 ──┘
 //! ```
 //!
-//! No cable leads to the machine's own network, so its addresses, routes and rules stay as they are. The namespaces have no names: the kernel removes each
-//! when the last process that uses it ends, also after a crash.
+//! No cable leads to the machine's own network, so its addresses, routes and rules stay as they are. The namespaces
+//! have no names: the kernel removes each when the last process that uses it ends, also after a crash.
 
 use std::fmt;
 use std::fs::{self, File};
@@ -26,7 +26,8 @@ use tally_process::system::{enter_network, path_for_others};
 
 use crate::files::Error;
 
-/// The kinds of RFC 4787. They differ in who may send to a port that the computer has used, and in whether that port looks the same to everybody.
+/// The kinds of RFC 4787. They differ in who may send to a port that the computer has used, and in whether that port
+/// looks the same to everybody.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Router {

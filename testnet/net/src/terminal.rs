@@ -31,8 +31,8 @@ pub fn confirm(question: &str) -> Result<bool, Error> {
     Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
 }
 
-/// Prints the result of something that is done, as JSON or in words. If the output takes nothing, it goes to standard error and is no failure:
-/// a script that tries again would pay twice.
+/// Prints the result of something that is done, as JSON or in words. If the output takes nothing, it goes to standard
+/// error and is no failure: a script that tries again would pay twice.
 pub fn print_done(as_json: bool, result: &impl Serialize, words: impl FnOnce() -> String) -> Result<(), Error> {
     let line = if as_json { to_json(result)? } else { words() };
     print_line(&line).or_else(|_| {
@@ -49,7 +49,8 @@ pub fn to_json(value: &impl Serialize) -> Result<String, Error> {
     files::json(value).map(printable::json)
 }
 
-/// Prints a line of a result. A closed output is no error: `| head -1` has read enough, and the exit code still tells the outcome.
+/// Prints a line of a result. A closed output is no error: `| head -1` has read enough, and the exit code still tells
+/// the outcome.
 pub fn print_line(line: &str) -> Result<(), Error> {
     match tell_line(line) {
         Err(Error::NobodyReads) => Ok(()),
@@ -201,8 +202,9 @@ impl<W: Write> Screen<W> {
         self.out.flush()
     }
 
-    /// Replaces the drawn lines. They are cut to the size of the terminal, because we could not find a line again that wraps or scrolls. After a change
-    /// of size everything is printed again: terminals differ in what they do with old lines.
+    /// Replaces the drawn lines. They are cut to the size of the terminal, because we could not find a line again that
+    /// wraps or scrolls. After a change of size everything is printed again: terminals differ in what they do with old
+    /// lines.
     pub fn draw(&mut self, lines: &[String], size: Size) -> io::Result<()> {
         let mut text = if self.drawn > 0 && self.size != Some(size) {
             format!("\x1b[2J\x1b[H{}\n", self.header.join("\n"))
@@ -294,7 +296,8 @@ impl Interrupts {
         Ok(interrupts)
     }
 
-    /// Also receives a message when standard input ends. The system closes that pipe when the program at its other end is gone, no matter how it ended.
+    /// Also receives a message when standard input ends. The system closes that pipe when the program at its other end
+    /// is gone, no matter how it ended.
     pub fn catch_and_read_input() -> Result<Interrupts, Error> {
         let (sender, interrupts) = Interrupts::channel();
         send_signals(sender.clone())?;

@@ -1,6 +1,6 @@
-//! How the user reaches the control room: by its address and a token, which `control.json` holds for subcommands. Only its owner can read it. `room.json`
-//! has the same content and stays when the room closes: the next room opens at the same address with the same token, so a page that is still open finds it
-//! again.
+//! How the user reaches the control room: by its address and a token, which `control.json` holds for subcommands. Only
+//! its owner can read it. `room.json` has the same content and stays when the room closes: the next room opens at the
+//! same address with the same token, so a page that is still open finds it again.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::process::{Command, Stdio};
@@ -58,7 +58,8 @@ impl ControlFile {
         files::load_json(layout, &layout.control())
     }
 
-    /// The file of the last control room; `None` if there was none, or if the file is damaged: then the next room gets a new address and a new token.
+    /// The file of the last control room; `None` if there was none, or if the file is damaged: then the next room gets
+    /// a new address and a new token.
     fn last(layout: &Layout) -> Option<ControlFile> {
         files::load_json(layout, &layout.room()).ok().flatten()
     }
@@ -69,7 +70,8 @@ impl ControlFile {
         files::replace_private(&layout.control(), &text)
     }
 
-    /// The last address of the control room, if only this machine can reach it. An address that others can reach must be chosen at every start.
+    /// The last address of the control room, if only this machine can reach it. An address that others can reach must
+    /// be chosen at every start.
     pub fn last_address(layout: &Layout) -> Option<SocketAddr> {
         let address: SocketAddr = ControlFile::last(layout)?.web.split_once("://")?.1.parse().ok()?;
         address.ip().is_loopback().then_some(address)
@@ -91,7 +93,8 @@ pub fn for_others(server: &str) -> String {
     at(server, own_address().unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)))
 }
 
-/// The address of a server. If it accepts calls at all addresses of this machine, nobody can call that one, and `ip` takes its place.
+/// The address of a server. If it accepts calls at all addresses of this machine, nobody can call that one, and `ip`
+/// takes its place.
 fn at(server: &str, ip: IpAddr) -> String {
     let (scheme, place) = server.split_once("://").unwrap_or(("http", server));
     match place.parse::<SocketAddr>() {
@@ -202,8 +205,9 @@ fn unreadable(url: &str, error: &ureq::Error) -> Error {
     Error::other(format!("cannot read the answer of {url}: {error}"))
 }
 
-/// Opens a page in the browser that `BROWSER` names, or in the usual one. The page's address contains a token, and other users can read command lines. So
-/// the browser gets a file, which only its owner can read and which leads to the page.
+/// Opens a page in the browser that `BROWSER` names, or in the usual one. The page's address contains a token, and
+/// other users can read command lines. So the browser gets a file, which only its owner can read and which leads to the
+/// page.
 pub fn open_in_browser(layout: &Layout, page: &str) -> Result<(), Error> {
     let entrance = layout.entrance();
     files::replace_private(&entrance, &leads_to(page))?;

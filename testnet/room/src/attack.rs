@@ -29,8 +29,8 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 const MAX_CONFIRMATIONS: u32 = 100;
 
-/// The attack that was started in the control room, at most one at a time. It runs as a process of its own, `testnet attack`, and ends with the network at
-/// the latest.
+/// The attack that was started in the control room, at most one at a time. It runs as a process of its own,
+/// `testnet attack`, and ends with the network at the latest.
 #[derive(Debug, Default)]
 pub struct AttackProcess {
     state: Mutex<AttackState>,
@@ -50,8 +50,8 @@ struct AttackState {
 }
 
 impl AttackProcess {
-    /// Attacks with this share of the whole hash rate, for a merchant who waits for these confirmations. With `steps`, the attack waits before each phase
-    /// until the user lets it continue.
+    /// Attacks with this share of the whole hash rate, for a merchant who waits for these confirmations. With `steps`,
+    /// the attack waits before each phase until the user lets it continue.
     pub fn start(
         &self,
         programs: &Programs,
@@ -126,7 +126,8 @@ impl AttackProcess {
         Some(child)
     }
 
-    /// Asks a process to end, and kills it if it does not. The lock is free during this time, so other requests do not have to wait.
+    /// Asks a process to end, and kills it if it does not. The lock is free during this time, so other requests do not
+    /// have to wait.
     fn end(&self, mut child: Child, layout: &Layout) {
         end_child(&mut child, STOP_LIMIT);
         clear_killed(layout);
@@ -173,7 +174,8 @@ pub fn is_running(layout: &Layout) -> bool {
     attackers.is_ok_and(|attackers| attackers.is_locked().unwrap_or(true))
 }
 
-/// Removes the unfinished record of a killed attack, and ends its node and its miner. Does nothing while an attack runs.
+/// Removes the unfinished record of a killed attack, and ends its node and its miner. Does nothing while an attack
+/// runs.
 fn clear_killed(layout: &Layout) {
     let Ok(attackers) = Layout::open(Some(&layout.attackers_dir())) else {
         return remove_unfinished(layout);

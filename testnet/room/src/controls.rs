@@ -163,7 +163,8 @@ impl Controls {
         lock(&self.miner_speed).pace
     }
 
-    /// A killed attack cannot report its end. The page would show it forever, and nobody would wake the miners that it has paused.
+    /// A killed attack cannot report its end. The page would show it forever, and nobody would wake the miners that it
+    /// has paused.
     pub fn forget_unfinished_attack(&self) {
         if self.attack.stop_watching() {
             self.hub.with(|room, now_ms| room.attack(None, now_ms));
@@ -171,7 +172,8 @@ impl Controls {
         self.hold(false);
     }
 
-    /// Saves the network as [`Layout::saved`]. All nodes stop until their files are copied. Returns when they answer again.
+    /// Saves the network as [`Layout::saved`]. All nodes stop until their files are copied. Returns when they answer
+    /// again.
     pub fn save(&self) -> Result<(), Error> {
         if is_running(&self.layout) {
             return Err(attack_runs());
@@ -226,8 +228,8 @@ impl Controls {
         patient_client(&self.layout, node).ok_or_else(|| Error::node_down(&node.name))
     }
 
-    /// Mines blocks until there are enough or [`MANY_BLOCKS_LIMIT`] is over. Before each block the nodes' date moves on by the spacing: blocks that
-    /// come faster than the rules expect would raise the difficulty.
+    /// Mines blocks until there are enough or [`MANY_BLOCKS_LIMIT`] is over. Before each block the nodes' date moves on
+    /// by the spacing: blocks that come faster than the rules expect would raise the difficulty.
     fn mine(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
         let (_, node) = self.node(name)?;
         let client = self.client(&node)?;
@@ -309,7 +311,8 @@ impl Controls {
         Ok(Answer::Slowed { a: a.name.clone(), b: b.name.clone(), seconds: delay.as_secs_f64() })
     }
 
-    /// Waits until messages over a cable are slow. A node that hangs must not turn this into an error: the link is slow as soon as there is one.
+    /// Waits until messages over a cable are slow. A node that hangs must not turn this into an error: the link is slow
+    /// as soon as there is one.
     fn wait_for_cable(&self, cable: &Cable) {
         self.wait(CABLE_LIMIT, || cable.is_in_use().then_some(()));
     }
@@ -490,8 +493,8 @@ impl Controls {
         tally_launch::until(limit, LOOK, || if self.hub.is_closing() { Some(None) } else { look().map(Some) })?
     }
 
-    /// Makes all miners work at this share of their hash rates, from 0 to 1. The nodes run on real time, so a lecturer who wants a slower network slows the
-    /// miners.
+    /// Makes all miners work at this share of their hash rates, from 0 to 1. The nodes run on real time, so a lecturer
+    /// who wants a slower network slows the miners.
     fn set_speed(&self, speed: f64) -> Result<(), Error> {
         if !(0.0..=1.0).contains(&speed) {
             return Err(Refusal::new("refusal.bad-speed", json!({ "speed": speed })).into());

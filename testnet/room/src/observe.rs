@@ -1,5 +1,6 @@
-//! Feeds the room. A thread for each node listens to the node's events, and asks by RPC for what they leave out. When the node ends, the thread waits
-//! until the supervisor has started it again. Another thread asks the wallets for their balances.
+//! Feeds the room. A thread for each node listens to the node's events, and asks by RPC for what they leave out. When
+//! the node ends, the thread waits until the supervisor has started it again. Another thread asks the wallets for their
+//! balances.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -70,8 +71,9 @@ struct Observer {
     identities: Arc<Identities>,
 }
 
-/// The address at which we reach each node, by the node id that it proves to its peers: those may reach it at another address, such as that of a cable.
-/// Without encrypted connections, nodes have no id, and the page cannot show their links.
+/// The address at which we reach each node, by the node id that it proves to its peers: those may reach it at another
+/// address, such as that of a cable. Without encrypted connections, nodes have no id, and the page cannot show their
+/// links.
 type Identities = Mutex<BTreeMap<String, SocketAddr>>;
 
 /// Observes all nodes until the room closes.
@@ -230,7 +232,8 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Reads the missing blocks of all branches. Blocks below a known tip may be missing too, if the thread that should have read them failed.
+    /// Reads the missing blocks of all branches. Blocks below a known tip may be missing too, if the thread that should
+    /// have read them failed.
     fn ask_for_branches(&self) -> Result<(), Over> {
         for tip in self.client.chain_tips()? {
             let Some((hash, height)) = self.last_to_describe(&tip)? else {
@@ -244,7 +247,8 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    /// The highest complete and valid block of a branch, if it is recent. Above it there may be headers without blocks, or blocks that break a rule.
+    /// The highest complete and valid block of a branch, if it is recent. Above it there may be headers without blocks,
+    /// or blocks that break a rule.
     fn last_to_describe(&self, tip: &ChainTip) -> Result<Option<(BlockHash, Height)>, Over> {
         if !matches!(tip.status, ChainTipStatus::Invalid | ChainTipStatus::HeadersOnly) {
             return Ok(Some((tip.hash, tip.height)));
@@ -383,8 +387,8 @@ fn event(text: &str) -> Option<Event> {
     serde_json::from_value(message["params"].take()).ok()
 }
 
-/// Asks the wallets for their balances until the room closes. Each asks its owner's own node, as it does for the owner, but only after money moved and
-/// while a page is open.
+/// Asks the wallets for their balances until the room closes. Each asks its owner's own node, as it does for the owner,
+/// but only after money moved and while a page is open.
 pub fn ask_wallets(hub: &Hub, layout: &Layout, program: &Program) {
     const LOOK: Duration = Duration::from_millis(100);
     while !hub.is_closing() {

@@ -1,5 +1,6 @@
-//! `testnet watch`: the room without controls, for nodes that run elsewhere, in containers, in a cluster or on other machines. Such a node may have another
-//! address after each start, and the nodes may reach each other in a network that we cannot see.
+//! `testnet watch`: the room without controls, for nodes that run elsewhere, in containers, in a cluster or on other
+//! machines. Such a node may have another address after each start, and the nodes may reach each other in a network
+//! that we cannot see.
 
 use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
 use std::sync::Arc;
@@ -30,7 +31,8 @@ const LOOK: Duration = Duration::from_secs(1);
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(2);
 
-/// Stands for the process id, which we cannot know. The page only needs to see that there is one. In a container it is even right.
+/// Stands for the process id, which we cannot know. The page only needs to see that there is one. In a container it is
+/// even right.
 const PID: u32 = 1;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

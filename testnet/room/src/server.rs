@@ -1,5 +1,5 @@
-//! The HTTP server of the control room: the page, the state and the events for everybody, the controls for those who have the token. Of the page's scripts,
-//! only `room.js` and `connection.js` know that there is a server.
+//! The HTTP server of the control room: the page, the state and the events for everybody, the controls for those who
+//! have the token. Of the page's scripts, only `room.js` and `connection.js` know that there is a server.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -54,7 +54,8 @@ const MAX_RECEIVED_BYTES: usize = 1 << 10;
 
 const MAX_PAGES: usize = 64;
 
-/// One connection for every page, and as many for other requests. When all are in use, the one that was idle for longest is closed.
+/// One connection for every page, and as many for other requests. When all are in use, the one that was idle for
+/// longest is closed.
 const CONNECTIONS: usize = 2 * MAX_PAGES;
 
 /// Connections that are kept for requests with the token.
@@ -266,8 +267,8 @@ struct Watcher {
     _place: OwnedSemaphorePermit,
 }
 
-/// Sends events as long as the client wants them, as a stream or through a WebSocket. A browser allows six streams for all its tabs, and they would keep
-/// every other request waiting; it allows many more WebSockets.
+/// Sends events as long as the client wants them, as a stream or through a WebSocket. A browser allows six streams for
+/// all its tabs, and they would keep every other request waiting; it allows many more WebSockets.
 async fn events(
     State(app): State<App>,
     pass: Option<Extension<Pass>>,
@@ -358,7 +359,8 @@ fn controls_for(app: &App, headers: &HeaderMap) -> Option<Arc<Controls>> {
 }
 
 async fn refuse_stranger(app: &App, request: Request) -> Response {
-    // Read the body, because unread bytes would reset the connection before the client has read the answer. Not for long, because anybody can do this.
+    // Read the body, because unread bytes would reset the connection before the client has read the answer. Not for
+    // long, because anybody can do this.
     let _ = timeout(STRANGERS_BODY_LIMIT, to_bytes(request.into_body(), MAX_BODY_BYTES)).await;
     if app.controls.is_none() {
         let hint = "control its nodes where they run, for example with docker or kubectl";
@@ -376,7 +378,8 @@ async fn save(State(app): State<App>, request: Request) -> Response {
     carry_out(&app, move || controls.save().map(|()| json!({ "ok": true }))).await
 }
 
-/// An attack reports its state, or `null` if that has not changed, and gets the pace. Controls that take long must not delay it.
+/// An attack reports its state, or `null` if that has not changed, and gets the pace. Controls that take long must not
+/// delay it.
 async fn attack(State(app): State<App>, request: Request) -> Response {
     let Some(controls) = controls_for(&app, request.headers()) else {
         return refuse_stranger(&app, request).await;
@@ -465,7 +468,8 @@ fn frame() -> Frame<'static> {
     Frame { site: SITE, title: "Control room", links: &LINKS, here: "/", script: Some("/room.js"), style: Some(STYLE) }
 }
 
-/// The whole page in one file, for a frame in somebody else's page. Its script is [`EMBEDDED`], which gets the events by messages.
+/// The whole page in one file, for a frame in somebody else's page. Its script is [`EMBEDDED`], which gets the events
+/// by messages.
 fn embedded() -> Result<String, String> {
     let scripts: Vec<Script> = iter::once(EMBEDDED)
         .chain(stage::SCRIPTS)

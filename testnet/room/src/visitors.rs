@@ -1,5 +1,5 @@
-//! The visitors of a closed network. They need a token, with which they look at everything and change nothing. The control room and the explorers have the
-//! same key, so one token opens them all, and a browser needs it only once.
+//! The visitors of a closed network. They need a token, with which they look at everything and change nothing. The
+//! control room and the explorers have the same key, so one token opens them all, and a browser needs it only once.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -19,7 +19,8 @@ use super::access::{self, TOKEN_HEADER, same_token};
 /// How long a browser stays logged in that has the token of the controls.
 const OWNERS_SECONDS: u32 = 30 * 24 * 60 * 60;
 
-/// Gives all servers of the network the same key. Keeps the last one, so that tokens still open a network that was stopped.
+/// Gives all servers of the network the same key. Keeps the last one, so that tokens still open a network that was
+/// stopped.
 pub fn share_key(layout: &Layout, nodes: usize) -> Result<(), Error> {
     distribute(layout, nodes, &key(layout, |text| TokenKey::from_file(text).is_some())?)
 }
@@ -44,7 +45,8 @@ fn distribute(layout: &Layout, nodes: usize, key: &str) -> Result<(), Error> {
     Ok(())
 }
 
-/// An address that only looks, for this many seconds. The token is in its fragment: browsers never send that part, so no server logs it.
+/// An address that only looks, for this many seconds. The token is in its fragment: browsers never send that part, so
+/// no server logs it.
 pub fn invite(layout: &Layout, user: &str, seconds: u32) -> Result<(String, Claims), Error> {
     let room = access::of_running(layout)?;
     let key = TokenKey::read(&layout.token_key()).ok_or_else(|| Error::NotClosed { dir: layout.dir().to_owned() })?;

@@ -1,5 +1,5 @@
-//! The order of the node's hash maps differs between processors, and no world may depend on it. A key gives them another
-//! order on the same processor. A process can set it once, so this test runs itself a second time.
+//! The order of the node's hash maps differs between processors, and no world may depend on it. A key gives them
+//! another order on the same processor. A process can set it once, so this test runs itself a second time.
 
 use std::process::Command;
 

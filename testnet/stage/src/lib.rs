@@ -1,7 +1,8 @@
-//! The stage: the page that shows a whole network, and the state behind it. A network of real processes drives it, and so does a simulated one.
+//! The stage: the page that shows a whole network, and the state behind it. A network of real processes drives it, and
+//! so does a simulated one.
 //!
-//! **Forbids** to know where the network is: sockets, processes, files and clocks. Whoever owns the network feeds the [`room::Room`] with what the nodes
-//! tell, gives its events to the page, and carries out the page's controls.
+//! **Forbids** to know where the network is: sockets, processes, files and clocks. Whoever owns the network feeds the
+//! [`room::Room`] with what the nodes tell, gives its events to the page, and carries out the page's controls.
 //!
 //! A module imports only from those above it in this table:
 //!

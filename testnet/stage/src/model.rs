@@ -1,4 +1,5 @@
-//! The JSON that the page gets: the snapshot of `/api/state` and the events of `/api/events`. Times in `…_ms` are milliseconds since the Unix epoch.
+//! The JSON that the page gets: the snapshot of `/api/state` and the events of `/api/events`. Times in `…_ms` are
+//! milliseconds since the Unix epoch.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -365,8 +366,8 @@ pub enum Event {
 /// A block with more payments shows only these. People change one of them.
 const PAYMENTS_SHOWN: usize = 8;
 
-/// What a block's hash is made of: its header, its first transaction, and the hashes that lead from that to the Merkle root. The same for its payments, each
-/// with the place of its outputs, because these are what people change.
+/// What a block's hash is made of: its header, its first transaction, and the hashes that lead from that to the Merkle
+/// root. The same for its payments, each with the place of its outputs, because these are what people change.
 pub fn describe_block(block: &Block) -> Value {
     let ids = block.wtxids();
     let branch = |position: usize| {
@@ -432,7 +433,8 @@ pub fn describe_signed(payment: &Transaction, receiver: LockHash) -> Answer {
     }
 }
 
-/// Gives a payment another receiver and another amount, as a thief would: the change pays for it, and the signatures stay.
+/// Gives a payment another receiver and another amount, as a thief would: the change pays for it, and the signatures
+/// stay.
 pub fn change_payment(payment: &str, output: usize, receiver: LockHash, amount: Amount) -> Result<Transaction, String> {
     let mut payment: Transaction = encode::decode_hex(payment, MAX_ENCODED_SIZE)
         .map_err(|error| format!("cannot read the transaction: {error}"))?;

@@ -1,7 +1,9 @@
 //! The page: HTML, scripts and styles.
 //!
-//! The HTML contains neither data nor words. An element names its text, such as `data-say="bar.pay"`, and `words.js` writes it in the reader's language. The
-//! scripts fill in the data from events, and insert text only with `textContent`, so no text can become HTML. They are modules. `page.js` accepts events from any source: who owns the network adds a script that connects the two.
+//! The HTML contains neither data nor words. An element names its text, such as `data-say="bar.pay"`, and `words.js`
+//! writes it in the reader's language. The scripts fill in the data from events, and insert text only with
+//! `textContent`, so no text can become HTML. They are modules. `page.js` accepts events from any source: who owns the
+//! network adds a script that connects the two.
 
 mod class;
 mod first;
@@ -37,7 +39,8 @@ pub const SCRIPTS: [(&str, &str); 63] = scripts![
     "card.js" "play.js" "scenes.js" "lessons.js" "spread.js" "signals.js" "bar.js" "opened.js"
     // A question for the hall, its votes and its pictures; the button that goes on.
     "question.js" "votes.js" "sketch.js" "foot.js"
-    // The first steps: a hash, a signature, a chain that breaks; their questions, a node's reasons, the bytes of a block, SHA-256.
+    // The first steps: a hash, a signature, a chain that breaks; their questions, a node's reasons, the bytes of a
+    // block, SHA-256.
     "hashing.js" "signing.js" "breaking.js" "guess.js" "refusals.js" "rawblock.js" "sha256.js"
     // How nodes at home call each other, and how a block overtakes others.
     "tales.js"

@@ -1,5 +1,5 @@
-//! What the page shows, as state without clocks and connections. It learns from the observers of the nodes, and produces snapshots and events. Times are
-//! arguments, in milliseconds since the Unix epoch.
+//! What the page shows, as state without clocks and connections. It learns from the observers of the nodes, and
+//! produces snapshots and events. Times are arguments, in milliseconds since the Unix epoch.
 
 mod gossip;
 pub mod missions;
@@ -32,7 +32,8 @@ use tree::{Private, Tree, TreeBlock};
 pub use payments::{Decoded, Parties};
 pub use tree::Described;
 
-/// After this time without an answer, the page shows that the node does not answer. Busy nodes are silent for shorter times.
+/// After this time without an answer, the page shows that the node does not answer. Busy nodes are silent for shorter
+/// times.
 const SILENT_MS: u64 = 1_500;
 
 /// Measured hash rates change all the time. They are sent no more often than this.
@@ -65,7 +66,8 @@ pub struct Report {
     pub peers: u32,
     /// The peers that it dialled, by the addresses that the room knows.
     pub dialled: Vec<SocketAddr>,
-    /// The maximum hash rate of its miner, if it has one: 0 while the miner is paused, the measured rate if there is no maximum.
+    /// The maximum hash rate of its miner, if it has one: 0 while the miner is paused, the measured rate if there is no
+    /// maximum.
     pub limit: Option<f64>,
     pub hashrate: f64,
     /// See [`NodeView::guests`].
@@ -113,7 +115,8 @@ pub struct Room {
     /// When the room saw its first block.
     opened_ms: u64,
     speed: f64,
-    /// Since when the miners have had this speed, and for how long they had rested before. Half a minute at half speed is a rest of 15 seconds.
+    /// Since when the miners have had this speed, and for how long they had rested before. Half a minute at half speed
+    /// is a rest of 15 seconds.
     speed_since_ms: u64,
     rested_ms: f64,
     selfish: Option<SelfishPool>,
@@ -267,8 +270,8 @@ impl Room {
         self.gossip.arrived(PulseKind::Block, &hash.to_string(), node, now_ms);
     }
 
-    /// Call this when a node gets a block or a payment and its sender is known; `from` is `None` for the node where it started. Call it before
-    /// [`Room::block`] and [`Room::accepted`], which otherwise guess the sender.
+    /// Call this when a node gets a block or a payment and its sender is known; `from` is `None` for the node where it
+    /// started. Call it before [`Room::block`] and [`Room::accepted`], which otherwise guess the sender.
     pub fn relayed(&mut self, kind: PulseKind, id: &str, from: Option<usize>, to: usize, now_ms: u64) {
         self.gossip.relayed(kind, id, from, to, now_ms);
     }
@@ -278,7 +281,8 @@ impl Room {
         self.tree.is_recent(height)
     }
 
-    /// Whether the caller must read this block from a node: it is missing, it is recent, and no other observer reads it.
+    /// Whether the caller must read this block from a node: it is missing, it is recent, and no other observer reads
+    /// it.
     pub fn wants(&mut self, hash: &BlockHash, height: Height, now_ms: u64) -> bool {
         if self.tree.get(hash).is_some_and(TreeBlock::is_complete) || !self.tree.is_recent(height) {
             return false;
@@ -366,8 +370,8 @@ impl Room {
         }
     }
 
-    /// Call this when a node did not answer a question. A process that hangs, or was stopped with `kill -STOP`, still runs for the operating system, but
-    /// no other node can reach it.
+    /// Call this when a node did not answer a question. A process that hangs, or was stopped with `kill -STOP`, still
+    /// runs for the operating system, but no other node can reach it.
     pub fn no_answer(&mut self, node: usize, now_ms: u64) {
         let Some(since) = self.silent_since_ms.get_mut(node) else {
             return;
@@ -538,7 +542,8 @@ impl Connection {
     }
 }
 
-/// All links. Each node knows its own, because with hundreds of nodes it would take too long to search for them at each event.
+/// All links. Each node knows its own, because with hundreds of nodes it would take too long to search for them at each
+/// event.
 #[derive(Clone, Debug, Default)]
 struct Connections {
     all: Vec<Connection>,
@@ -620,8 +625,8 @@ impl Room {
         self.connections.all.iter().map(|connection| self.link_view(connection)).collect()
     }
 
-    /// Links that have been wrong for [`BROKEN_MS`]: cut but connected, or neither cut nor connected. A link that stays wrong is returned again after the
-    /// same time.
+    /// Links that have been wrong for [`BROKEN_MS`]: cut but connected, or neither cut nor connected. A link that stays
+    /// wrong is returned again after the same time.
     pub fn wrong_links(&mut self, now_ms: u64) -> Vec<Link> {
         let running = |nodes: &[NodeView], link: Link| [link.from, link.to].iter().all(|node| nodes[*node].running);
         let mut wrong = Vec::new();

@@ -1,6 +1,8 @@
-//! Makes one script of many modules, for places that cannot load files: a worker of the playground, and a page in a frame.
+//! Makes one script of many modules, for places that cannot load files: a worker of the playground, and a page in a
+//! frame.
 //!
-//! Our modules only use `import { a, b } from "./x.js";` on a line of its own, and `export` before a declaration. Anything else is an error here.
+//! Our modules only use `import { a, b } from "./x.js";` on a line of its own, and `export` before a declaration.
+//! Anything else is an error here.
 
 use std::collections::BTreeSet;
 
@@ -36,7 +38,8 @@ pub fn unknown(script: &Script, line: &str) -> String {
     format!("{}: this form of import or export cannot be packed: {line}", script.name)
 }
 
-/// One script that does what the module `first` does, with all that it imports. Each module becomes a function, so that their names stay apart.
+/// One script that does what the module `first` does, with all that it imports. Each module becomes a function, so that
+/// their names stay apart.
 pub fn join(scripts: &[Script], first: &str) -> Result<String, String> {
     let mut text = "\"use strict\";\nconst modules = {};\n".to_owned();
     add(scripts, first, &mut Vec::new(), &mut BTreeSet::new(), &mut text)?;

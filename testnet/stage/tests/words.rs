@@ -1,4 +1,5 @@
-//! All words that people read are in the files of the languages. These tests read the sources of everything that uses them.
+//! All words that people read are in the files of the languages. These tests read the sources of everything that uses
+//! them.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -29,8 +30,8 @@ fn sources() -> Vec<(String, String)> {
     found
 }
 
-/// A key is a string of a group that exists, in a script, in HTML or in the source of a program. So each is found only if no part of it is computed.
-/// Only missions compute theirs.
+/// A key is a string of a group that exists, in a script, in HTML or in the source of a program. So each is found only
+/// if no part of it is computed. Only missions compute theirs.
 #[test]
 fn texts_and_their_uses_agree() {
     let lines = FILES[0].1.lines().chain(include_str!("../../class/page/en.js").lines());

@@ -1,7 +1,21 @@
 // What an address of this page means.
 
 /** Parts of addresses that are no links to a network. */
-const VIEWS = ["", "start", "more", "class", "details", "hash", "signature", "break", "doors", "overtake", "missions", "lecture", "notes"];
+const VIEWS = [
+    "",
+    "start",
+    "more",
+    "class",
+    "details",
+    "hash",
+    "signature",
+    "break",
+    "doors",
+    "overtake",
+    "missions",
+    "lecture",
+    "notes",
+];
 /** A lecture, and the network in which it began. */
 const LECTURE = /^(lecture=[\w-]+(?:&step=\d+)?)(?:&(v\d.*))?$/;
 
@@ -29,7 +43,11 @@ function decode(text) {
 }
 
 /** The link to the beginning of a link's network. */
-export const beginningOf = (link) => link.split("&").filter((part) => !/^(do|packed|at)=/.test(part)).join("&");
+export const beginningOf = (link) =>
+    link
+        .split("&")
+        .filter((part) => !/^(do|packed|at)=/.test(part))
+        .join("&");
 
 /** The address of this page with another part after the #. */
 export const addressOf = (link) => `${location.href.replace(/#.*$/, "")}#${link}`;
@@ -38,7 +56,8 @@ export const addressOf = (link) => `${location.href.replace(/#.*$/, "")}#${link}
 const REST_MS = 500;
 
 /**
- * For what changes the address all the time. The returned function calls `write` at once, or when some time has passed since the last call.
+ * For what changes the address all the time. The returned function calls `write` at once, or when some time has passed
+ * since the last call.
  * @param {() => void} write
  */
 export function withRests(write) {

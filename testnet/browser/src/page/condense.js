@@ -1,4 +1,5 @@
-// A fast network sends more events than a page can draw. Most of them are soon out of date: of all news about a node, only the last one counts.
+// A fast network sends more events than a page can draw. Most of them are soon out of date: of all news about a node,
+// only the last one counts.
 
 /** Fewer events are sent as they are. */
 const FEW = 400;

@@ -83,7 +83,9 @@ export class Dispatcher {
         const world = engine.machine.renew(question);
         if (world.error) return world;
         for (const { id } of this.waiting.splice(0)) this.reply(id, ANOTHER_WORLD);
-        engine.past.clear("open" in question ? { link: question.open, actions: world.actions } : engine.machine.ask({ link: {} }));
+        engine.past.clear(
+            "open" in question ? { link: question.open, actions: world.actions } : engine.machine.ask({ link: {} }),
+        );
         engine.enter(world.now_ms);
         engine.isOpen = true;
         engine.events = world.events;

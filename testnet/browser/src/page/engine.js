@@ -1,7 +1,8 @@
 // Runs a network in slices, so that it can be asked and stopped at any moment, and travels through its time.
 //
-// To go back, the engine restores the last snapshot before that moment, and runs the network again from there. Everything happens as it did before: the
-// network repeats the list of what was done in it, and its seed is its only source of chance.
+// To go back, the engine restores the last snapshot before that moment, and runs the network again from there.
+// Everything happens as it did before: the network repeats the list of what was done in it, and its seed is its only
+// source of chance.
 
 import { condense } from "./condense.js";
 import { Pace } from "./pace.js";
@@ -23,7 +24,10 @@ const SNAPSHOT_MS = 200;
 /** If copies are slow, they should not take more than a fifth of the time. But a jump must stay short. */
 const SNAPSHOT_COST = 5;
 const LONGEST_GAP_MS = 400;
-/** With more events in a batch, the page gets the whole state instead, and for the next batches the network makes no events. */
+/**
+ * With more events in a batch, the page gets the whole state instead, and for the next batches the network makes no
+ * events.
+ */
 const FLOOD = 4000;
 const QUIET_BATCHES = 10;
 
@@ -233,12 +237,22 @@ export class Engine {
     /** @returns {Batch} */
     batch(events) {
         const { past, pace, goal } = this;
-        return { events, now_ms: this.now, end_ms: past.end, speed: pace.speed, factor: pace.factor, paused: pace.isPaused, goal_ms: goal };
+        return {
+            events,
+            now_ms: this.now,
+            end_ms: past.end,
+            speed: pace.speed,
+            factor: pace.factor,
+            paused: pace.isPaused,
+            goal_ms: goal,
+        };
     }
 
     /** Tells the page which actions there were in the present world, and which other endings it has. */
     tell() {
         const { story, others } = this.past;
-        this.post({ story: { link: story.link, actions: story.actions ?? [], endings: others.map((ending) => ending.ms) } });
+        this.post({
+            story: { link: story.link, actions: story.actions ?? [], endings: others.map((ending) => ending.ms) },
+        });
     }
 }

@@ -47,7 +47,8 @@ export class Inside {
         this.key = null;
         if (!this.node) return;
         const names = [...this.room.nodes.values()].map((node) => node.name);
-        if (this.choice.options.length !== names.length) this.choice.replaceChildren(...names.map((value) => html("option", { value }, value)));
+        if (this.choice.options.length !== names.length)
+            this.choice.replaceChildren(...names.map((value) => html("option", { value }, value)));
         this.choice.value = this.node.name;
         // On a phone it is below the network.
         this.box.scrollIntoView({ block: "nearest" });
@@ -96,8 +97,14 @@ export class Inside {
         const list = byId("inside-list");
         // A reader who has scrolled down must not lose the place.
         if (list.scrollTop > 0 && this.tab === "messages" && !this.simulation.batch.paused) return;
-        list.replaceChildren(...(entries.length > 0 ? entries.map(make) : [html("p", { class: "faint" }, answer.error ? refusal(answer) : none)]));
-        for (const button of this.tabs) if (!answer.error && button.value !== "messages") setText(button, `${say(TAB_NAMES[button.value])} ${count(button.value, answer)}`.trim());
+        list.replaceChildren(
+            ...(entries.length > 0
+                ? entries.map(make)
+                : [html("p", { class: "faint" }, answer.error ? refusal(answer) : none)]),
+        );
+        for (const button of this.tabs)
+            if (!answer.error && button.value !== "messages")
+                setText(button, `${say(TAB_NAMES[button.value])} ${count(button.value, answer)}`.trim());
     }
 }
 
@@ -109,10 +116,17 @@ const count = (tab, answer) => (tab === "chain" ? (answer.chain[0]?.height ?? ""
 
 function message({ at_ms: at, direction, peer: index, name, kind, text, text_said: said, refused }) {
     const isIn = direction === "in";
-    const way = html("span", { class: `way-${direction}` }, `${isIn ? "←" : "→"} `, html("span", { class: "hidden" }, `${isIn ? say("inside.from") : say("inside.to")} `), name ?? `node-${index + 1}`);
+    const way = html(
+        "span",
+        { class: `way-${direction}` },
+        `${isIn ? "←" : "→"} `,
+        html("span", { class: "hidden" }, `${isIn ? say("inside.from") : say("inside.to")} `),
+        name ?? `node-${index + 1}`,
+    );
     const head = html("p", {}, html("span", { class: "faint" }, duration(at)), " ", way, " ", html("b", {}, kind));
     const entry = html("article", { class: refused ? "refused" : null }, head, html("p", {}, told(text, said)));
-    if (refused) entry.append(html("p", { class: "bad" }, say("inside.refused", { reason: refused.text }), " ", rule(refused)));
+    if (refused)
+        entry.append(html("p", { class: "bad" }, say("inside.refused", { reason: refused.text }), " ", rule(refused)));
     return entry;
 }
 
@@ -124,16 +138,48 @@ function rule({ rule: name, page }) {
 function block({ hash, height, miner, transactions, time_ms: at }) {
     const payments = say("block.payments", { n: Math.max(0, transactions - 1) });
     const what = height === 0 ? say("block.first") : `${miner ?? say("shares.unknown")}, ${payments}`;
-    return html("article", {}, html("p", {}, html("b", {}, say("block.number", { height })), " ", html("span", { class: "faint" }, height === 0 ? "" : duration(at))), html("p", {}, what, " ", html("code", {}, short(hash))));
+    return html(
+        "article",
+        {},
+        html(
+            "p",
+            {},
+            html("b", {}, say("block.number", { height })),
+            " ",
+            html("span", { class: "faint" }, height === 0 ? "" : duration(at)),
+        ),
+        html("p", {}, what, " ", html("code", {}, short(hash))),
+    );
 }
 
 function payment({ txid, from, to, amount: sum, fee, size }) {
     const who = `${person(from)} → ${person(to, say("pay.an-address"))} ${amount(sum)}`;
-    return html("article", {}, html("p", {}, html("b", {}, who)), html("p", { class: "faint" }, `${say("payments.fee", { size, rate: fixed(fee / size, 1) })} `, html("code", {}, short(txid))));
+    return html(
+        "article",
+        {},
+        html("p", {}, html("b", {}, who)),
+        html(
+            "p",
+            { class: "faint" },
+            `${say("payments.fee", { size, rate: fixed(fee / size, 1) })} `,
+            html("code", {}, short(txid)),
+        ),
+    );
 }
 
 function peer({ name, node, direction, height, ping_ms: ping }) {
     const way = direction === "in" ? say("inside.called") : say("inside.was-called");
-    const facts = [way, say("inside.has-block", { height }), ping === null || ping === undefined ? null : say("inside.answers", { time: `${ping} ms` })].filter(Boolean).join(", ");
-    return html("article", {}, html("p", {}, html("b", {}, name ?? (node === null ? say("inside.stranger") : `node-${node + 1}`))), html("p", { class: "faint" }, facts));
+    const facts = [
+        way,
+        say("inside.has-block", { height }),
+        ping === null || ping === undefined ? null : say("inside.answers", { time: `${ping} ms` }),
+    ]
+        .filter(Boolean)
+        .join(", ");
+    return html(
+        "article",
+        {},
+        html("p", {}, html("b", {}, name ?? (node === null ? say("inside.stranger") : `node-${node + 1}`))),
+        html("p", { class: "faint" }, facts),
+    );
 }

@@ -1,12 +1,15 @@
-// The labs: a question, a theory, and an experiment that measures a little more with each answer. They have a worker of their own, so the network does not
-// change.
+// The labs: a question, a theory, and an experiment that measures a little more with each answer. They have a worker of
+// their own, so the network does not change.
 
 import { byId, html, setAttribute, setText } from "./dom.js";
 import { Diagram } from "./plot.js";
 import { Thread } from "./thread.js";
 import { figure, refusal, say } from "./words.js";
 
-/** The texts of each lab: its name and question, what one sees in the diagram, the slider, and the axes. @type {Record<string, Record<string, import("./words.js").Key>>} */
+/**
+ * The texts of each lab: its name and question, what one sees in the diagram, the slider, and the axes. @type
+ * {Record<string, Record<string, import("./words.js").Key>>}
+ */
 const LABS = {
     "double-spend": {
         name: "lab.double-spend",
@@ -42,7 +45,10 @@ const LABS = {
     },
 };
 
-/** The lines and dots that have an ordinary word as their name. The others are formulas. @type {Record<string, import("./words.js").Key>} */
+/**
+ * The lines and dots that have an ordinary word as their name. The others are formulas. @type {Record<string,
+ * import("./words.js").Key>}
+ */
 const SERIES = { theory: "lab.theory", measured: "lab.measured", honest: "lab.honest" };
 
 export class Labs {
@@ -102,7 +108,12 @@ export class Labs {
 
     draw({ part, plot, setting }) {
         if (this.setting?.name !== setting.name) {
-            for (const [name, value] of [["min", setting.least], ["max", setting.most], ["step", setting.step]]) setAttribute(this.slider, name, value);
+            for (const [name, value] of [
+                ["min", setting.least],
+                ["max", setting.most],
+                ["step", setting.step],
+            ])
+                setAttribute(this.slider, name, value);
             this.slider.value = String(setting.value);
             setText(byId("lab-label"), say(LABS[this.name].setting));
         }

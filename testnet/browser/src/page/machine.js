@@ -1,5 +1,5 @@
-// The network as a WebAssembly module. It imports nothing, so it has no clock, no randomness and no files: it changes only when the page asks a question.
-// Questions and answers are JSON.
+// The network as a WebAssembly module. It imports nothing, so it has no clock, no randomness and no files: it changes
+// only when the page asks a question. Questions and answers are JSON.
 
 /** Memory grows by pages of this size. */
 export const PAGE_BYTES = 65_536;
@@ -12,7 +12,8 @@ export const PAGE_BYTES = 65_536;
 export const refuse = (key, values = {}) => ({ error: key, error_said: { key, values } });
 
 /**
- * The questions. Each is an object with one of these fields. Times are in milliseconds of the network's own clock, which starts at 0.
+ * The questions. Each is an object with one of these fields. Times are in milliseconds of the network's own clock,
+ * which starts at 0.
  *
  * | question | answer |
  * |---|---|
@@ -46,7 +47,8 @@ export const refuse = (key, values = {}) => ({ error: key, error_said: { key, va
  * What a node knows.
  * @typedef {object} Inside
  * @property {number} node
- * @property {{ hash: string, height: number, miner?: string, transactions?: number, time_ms?: number }[]} chain Its last blocks.
+ * @property {{ hash: string, height: number, miner?: string, transactions?: number, time_ms?: number }[]} chain Its
+ * last blocks.
  * @property {{ txid: string, from?: string, to?: string, amount?: number, fee?: number, size?: number }[]} mempool
  * @property {{ node: number, name?: string, direction?: string, height?: number }[]} peers
  * @property {Message[]} messages
@@ -140,8 +142,8 @@ export class Machine {
     }
 
     /**
-     * Gives the memory this size, before a snapshot is written into it. Memory cannot shrink, and the module would never use the rest of a larger one. So a
-     * new instance replaces one that is too large or has failed.
+     * Gives the memory this size, before a snapshot is written into it. Memory cannot shrink, and the module would
+     * never use the rest of a larger one. So a new instance replaces one that is too large or has failed.
      * @param {number} bytes
      */
     resize(bytes, isBroken = false) {

@@ -1,4 +1,5 @@
-// How far the network's clock should be. It follows the computer's clock, slower or faster. If the network cannot keep up, it does not catch up later.
+// How far the network's clock should be. It follows the computer's clock, slower or faster. If the network cannot keep
+// up, it does not catch up later.
 
 /** The network may be late by this much of the computer's time. */
 const LATE_MS = 250;
@@ -13,7 +14,10 @@ export class Pace {
         this.start(0, 0);
     }
 
-    /** The network's clock shows `ms` now, when the computer's shows `clock`. Call this after every jump and every change. */
+    /**
+     * The network's clock shows `ms` now, when the computer's shows `clock`. Call this after every jump and every
+     * change.
+     */
     start(clock, ms) {
         this.from = { clock, ms };
         this.mark = { clock, ms };

@@ -1,5 +1,5 @@
-// The past of a world: the actions in it, its latest moment, and snapshots of moments before. An action in the past makes another ending. The old ending is
-// kept, because it is only a link, a time and one snapshot.
+// The past of a world: the actions in it, its latest moment, and snapshots of moments before. An action in the past
+// makes another ending. The old ending is kept, because it is only a link, a time and one snapshot.
 
 import { Snapshots } from "./snapshots.js";
 
@@ -8,7 +8,9 @@ const ENDINGS = 6;
 /** Snapshots that are closer than this to the present moment are equally near. */
 const NEAR_MS = 1000;
 
-/** @typedef {import("./machine.js").Link} Story All that was done in a world. Its link leads to the same ending again. */
+/**
+ * @typedef {import("./machine.js").Link} Story All that was done in a world. Its link leads to the same ending again.
+ */
 
 /**
  * @typedef {object} Ending
@@ -70,8 +72,8 @@ export class Past {
     }
 
     /**
-     * The snapshot that leaves the smallest gap, compared with its distance from the present moment. So there are many around the moment at which the user
-     * looks, and ever fewer far away.
+     * The snapshot that leaves the smallest gap, compared with its distance from the present moment. So there are many
+     * around the moment at which the user looks, and ever fewer far away.
      */
     leastNeeded(present) {
         let [least, smallest] = [-1, Infinity];

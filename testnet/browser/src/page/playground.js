@@ -118,7 +118,8 @@ class Playground {
 
     /** Scenes need a network that runs. */
     resume(event) {
-        if (event.target.closest("button") && this.simulation.batch.paused) this.simulation.ask({ pace: { paused: false } });
+        if (event.target.closest("button") && this.simulation.batch.paused)
+            this.simulation.ask({ pace: { paused: false } });
     }
 
     /** Pauses the network while it is not visible. */

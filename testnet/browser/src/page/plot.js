@@ -16,13 +16,17 @@ function ticks(from, to, count = TICKS) {
     const power = 10 ** Math.floor(Math.log10(raw));
     const step = power * ([1, 2, 5].find((factor) => factor * power >= raw) ?? 10);
     const first = Math.ceil(from / step - 1e-9);
-    return Array.from({ length: Math.floor(to / step + 1e-9) - first + 1 }, (_, index) => +((first + index) * step).toPrecision(12));
+    return Array.from(
+        { length: Math.floor(to / step + 1e-9) - first + 1 },
+        (_, index) => +((first + index) * step).toPrecision(12),
+    );
 }
 
 /** 1, 2, 5, 10, 20 … between two numbers. */
 function powers(from, to) {
     const all = [];
-    for (let power = Math.floor(Math.log10(from)); power <= Math.log10(to); power += 1) all.push(...[1, 2, 5].map((factor) => +(factor * 10 ** power).toPrecision(6)));
+    for (let power = Math.floor(Math.log10(from)); power <= Math.log10(to); power += 1)
+        all.push(...[1, 2, 5].map((factor) => +(factor * 10 ** power).toPrecision(6)));
     return all.filter((value) => value >= from * 0.999 && value <= to * 1.001);
 }
 
@@ -41,9 +45,17 @@ export class Diagram {
         const floor = height - EDGE.bottom;
         const across = (x.logarithmic ? powers : ticks)(this.left, this.right);
         const grid = [
-            ...across.map((value) => svg("text", { x: this.x(value), y: floor + 18, class: "middle" }, figure(value, 6))),
+            ...across.map((value) =>
+                svg("text", { x: this.x(value), y: floor + 18, class: "middle" }, figure(value, 6)),
+            ),
             ...ticks(0, this.top).flatMap((value) => [
-                svg("line", { class: "grid", x1: EDGE.left, x2: width - EDGE.right, y1: this.y(value), y2: this.y(value) }),
+                svg("line", {
+                    class: "grid",
+                    x1: EDGE.left,
+                    x2: width - EDGE.right,
+                    y1: this.y(value),
+                    y2: this.y(value),
+                }),
                 svg("text", { x: EDGE.left - 8, y: this.y(value) + 5, class: "end" }, figure(value, 6)),
             ]),
             svg("text", { x: (EDGE.left + width - EDGE.right) / 2, y: height - 6, class: "middle" }, x.label),
@@ -73,7 +85,9 @@ export class Diagram {
     }
 
     x(value) {
-        const part = this.isLogarithmic ? Math.log(value / this.left) / Math.log(this.right / this.left) : (value - this.left) / (this.right - this.left);
+        const part = this.isLogarithmic
+            ? Math.log(value / this.left) / Math.log(this.right / this.left)
+            : (value - this.left) / (this.right - this.left);
         return +(EDGE.left + part * (this.width - EDGE.left - EDGE.right)).toFixed(1);
     }
 
@@ -84,14 +98,20 @@ export class Diagram {
     }
 
     line({ points }, index) {
-        return svg("polyline", { class: `line-${index}`, points: points.map(({ x, y }) => `${this.x(x)},${this.y(y)}`).join(" ") });
+        return svg("polyline", {
+            class: `line-${index}`,
+            points: points.map(({ x, y }) => `${this.x(x)},${this.y(y)}`).join(" "),
+        });
     }
 
     dots({ points }) {
         const dots = points.flatMap(({ x, y, interval }) => {
             const dot = svg("circle", { cx: this.x(x), cy: this.y(y), r: 4.5 });
             if (!interval) return [dot];
-            return [svg("line", { x1: this.x(x), x2: this.x(x), y1: this.y(interval[0]), y2: this.y(interval[1]) }), dot];
+            return [
+                svg("line", { x1: this.x(x), x2: this.x(x), y1: this.y(interval[0]), y2: this.y(interval[1]) }),
+                dot,
+            ];
         });
         return svg("g", { class: "measured" }, ...dots);
     }
@@ -100,7 +120,22 @@ export class Diagram {
         const key = JSON.stringify([series.map((one) => one.name), y.label]);
         if (key === this.key) return;
         this.key = key;
-        const sign = ({ is_line: isLine }, index) => svg("svg", { viewBox: "0 0 40 16", "aria-hidden": "true" }, isLine ? svg("polyline", { class: `line-${index}`, points: "0,8 40,8" }) : svg("g", { class: "measured" }, svg("line", { x1: 20, x2: 20, y1: 0, y2: 16 }), svg("circle", { cx: 20, cy: 8, r: 5 })));
-        this.legend.replaceChildren(html("li", {}, y.label), ...series.map((one, index) => html("li", {}, sign(one, index), one.name)));
+        const sign = ({ is_line: isLine }, index) =>
+            svg(
+                "svg",
+                { viewBox: "0 0 40 16", "aria-hidden": "true" },
+                isLine
+                    ? svg("polyline", { class: `line-${index}`, points: "0,8 40,8" })
+                    : svg(
+                          "g",
+                          { class: "measured" },
+                          svg("line", { x1: 20, x2: 20, y1: 0, y2: 16 }),
+                          svg("circle", { cx: 20, cy: 8, r: 5 }),
+                      ),
+            );
+        this.legend.replaceChildren(
+            html("li", {}, y.label),
+            ...series.map((one, index) => html("li", {}, sign(one, index), one.name)),
+        );
     }
 }

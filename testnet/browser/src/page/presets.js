@@ -21,7 +21,11 @@ const SUM = 10_000;
  * @param {string} own The user's list.
  */
 export function sharesOf(rates, nodes, own) {
-    if (rates === "own") return own.split(/[\s,;]+/).filter(Boolean).map(Number);
+    if (rates === "own")
+        return own
+            .split(/[\s,;]+/)
+            .filter(Boolean)
+            .map(Number);
     const large = (RATES[rates] ?? []).slice(0, Math.max(0, nodes - 1)).map((percent) => (percent * SUM) / 100);
     if (large.length === 0) return [];
     const rest = SUM - large.reduce((sum, share) => sum + share, 0);

@@ -27,16 +27,32 @@ export class SettingsForm {
     }
 
     show() {
-        const { nodes, spacing_seconds: spacing, delay, payments_a_minute: payments, shares = [] } = this.simulation.settings;
-        const place = delay === "regions" ? { place: "regions" } : { place: "constant", delay: delay?.constant?.ms ?? 100 };
-        this.fill({ nodes, spacing, ...place, payments, rates: shares.length > 0 ? "own" : "equal", shares: shares.join(", "), seed: someSeed() });
+        const {
+            nodes,
+            spacing_seconds: spacing,
+            delay,
+            payments_a_minute: payments,
+            shares = [],
+        } = this.simulation.settings;
+        const place =
+            delay === "regions" ? { place: "regions" } : { place: "constant", delay: delay?.constant?.ms ?? 100 };
+        this.fill({
+            nodes,
+            spacing,
+            ...place,
+            payments,
+            rates: shares.length > 0 ? "own" : "equal",
+            shares: shares.join(", "),
+            seed: someSeed(),
+        });
         reply(byId("world-answer"), "", "");
         this.dialog.showModal();
     }
 
     fill(values) {
         for (const [name, value] of Object.entries(values)) {
-            if (value !== undefined) /** @type {HTMLInputElement} */ (this.form.elements.namedItem(name)).value = String(value);
+            if (value !== undefined)
+                /** @type {HTMLInputElement} */ (this.form.elements.namedItem(name)).value = String(value);
         }
         this.adapt();
     }

@@ -35,7 +35,10 @@ export class Sharing {
 
     /** A page from disk may not have the permission for the clipboard. */
     async copy() {
-        const isCopied = await navigator.clipboard?.writeText(this.text.value).then(() => true, () => false);
+        const isCopied = await navigator.clipboard?.writeText(this.text.value).then(
+            () => true,
+            () => false,
+        );
         this.text.select();
         if (isCopied || document.execCommand("copy")) reply(byId("link-answer"), say("share.copied"), "good");
         else reply(byId("link-answer"), say("share.not-copied"), "");
@@ -78,14 +81,21 @@ export class Address {
         history.replaceState({ isOwn: true }, "", `#${link}`);
     }
 
-    /** The network in which a lecture begins stays in the address, so it is there again after the page was loaded again, or after a scene with its own network. */
+    /**
+     * The network in which a lecture begins stays in the address, so it is there again after the page was loaded again,
+     * or after a scene with its own network.
+     */
     keepHome() {
         const { story } = this.simulation;
         const { lecture, link } = read(location.hash);
-        if (link === undefined && story.link) history.replaceState({ isOwn: true }, "", `#${lecture}&${beginningOf(story.link)}`);
+        if (link === undefined && story.link)
+            history.replaceState({ isOwn: true }, "", `#${lecture}&${beginningOf(story.link)}`);
     }
 
-    /** The link that the user has typed or clicked. Going back to an address that was written here must not replace the network. */
+    /**
+     * The link that the user has typed or clicked. Going back to an address that was written here must not replace the
+     * network.
+     */
     get wanted() {
         return history.state?.isOwn ? undefined : read(this.lecture.place).link;
     }

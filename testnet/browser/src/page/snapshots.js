@@ -1,5 +1,6 @@
-// Copies of the module's memory. Full copies would soon fill any computer. But most of the memory stays as it is, and where it changes, only a few words do.
-// So a snapshot has a page of its own only where much has changed. Otherwise it shares the page of the snapshot before, or stores the difference to it.
+// Copies of the module's memory. Full copies would soon fill any computer. But most of the memory stays as it is, and
+// where it changes, only a few words do. So a snapshot has a page of its own only where much has changed. Otherwise it
+// shares the page of the snapshot before, or stores the difference to it.
 
 import { PAGE_BYTES } from "./machine.js";
 
@@ -61,7 +62,9 @@ export class Snapshots {
         const count = this.compare(words, base.words);
         if (count > MOST_CHANGES) return { words: words.slice(), places: null, base: null, uses: 0 };
         const changes = { words: this.found.words.subarray(0, count), places: this.found.places.subarray(0, count) };
-        const isKnown = known.base ? isSame(changes.words, known.words) && isSame(changes.places, known.places) : count === 0;
+        const isKnown = known.base
+            ? isSame(changes.words, known.words) && isSame(changes.places, known.places)
+            : count === 0;
         if (isKnown) return known;
         return count === 0 ? base : { words: changes.words.slice(), places: changes.places.slice(), base, uses: 0 };
     }
@@ -112,17 +115,21 @@ export class Snapshots {
         snapshot.pages.forEach(({ words, places, base }, index) => {
             const start = index * WORDS;
             memory.set(base ? base.words : words, start);
-            places?.forEach((place, number) => { memory[start + place] = words[number]; });
+            places?.forEach((place, number) => {
+                memory[start + place] = words[number];
+            });
         });
         this.latest = snapshot;
     }
 }
 
 /**
- * Whether an error says that the browser has no memory left. Instead of a RangeError, Firefox may throw a mere text, or an InternalError.
+ * Whether an error says that the browser has no memory left. Instead of a RangeError, Firefox may throw a mere text, or
+ * an InternalError.
  * @param {any} error
  */
-export const isMemoryFull = (error) => error instanceof RangeError || ["out of memory", "allocation size overflow"].includes(error?.message ?? error);
+export const isMemoryFull = (error) =>
+    error instanceof RangeError || ["out of memory", "allocation size overflow"].includes(error?.message ?? error);
 
 const sizeOf = ({ words, places }) => words.byteLength + (places?.byteLength ?? 0);
 

@@ -69,7 +69,9 @@ export class Time {
         this.ran = false;
     }
 
-    /** Another ending of the same past: the miners draw their next blocks again, as after every change of their speed. */
+    /**
+     * Another ending of the same past: the miners draw their next blocks again, as after every change of their speed.
+     */
     async fork() {
         await this.simulation.control("speed", { factor: this.room.speed });
         this.toggle(false);
@@ -77,8 +79,15 @@ export class Time {
 
     press(event) {
         const { batch } = this.simulation;
-        const isOther = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || !byId("question").hidden || byId("stage").hidden;
-        if (isOther || event.target.closest?.(USES_KEYS) || (event.key === " " && event.target.closest?.(USES_SPACE))) return;
+        const isOther =
+            event.defaultPrevented ||
+            event.ctrlKey ||
+            event.metaKey ||
+            event.altKey ||
+            !byId("question").hidden ||
+            byId("stage").hidden;
+        if (isOther || event.target.closest?.(USES_KEYS) || (event.key === " " && event.target.closest?.(USES_SPACE)))
+            return;
         const step = event.shiftKey ? KEY_MS / 10 : KEY_MS;
         const acts = {
             " ": () => this.toggle(),
@@ -110,11 +119,17 @@ export class Time {
         const isPast = (batch.goal_ms ?? batch.now_ms) < batch.end_ms;
         setText(byId("run"), batch.paused ? say("time.run") : say("bar.pause"));
         setAttribute(byId("run"), "class", batch.paused ? "primary" : null);
-        for (const button of this.paces) setAttribute(button, "aria-pressed", String(Number(button.value) === batch.factor));
+        for (const button of this.paces)
+            setAttribute(button, "aria-pressed", String(Number(button.value) === batch.factor));
         setAttribute(byId("time"), "data-travels", batch.goal_ms === null ? null : "");
         setAttribute(byId("time"), "data-speed", batch.speed.toFixed(1));
         for (const id of ["past-note", "fork", "to-end"]) byId(id).hidden = !isPast;
-        setText(this.paces.at(-1), batch.factor === Infinity && batch.speed > 0 && !batch.paused ? `${Math.round(batch.speed)}×` : say("time.max"));
+        setText(
+            this.paces.at(-1),
+            batch.factor === Infinity && batch.speed > 0 && !batch.paused
+                ? `${Math.round(batch.speed)}×`
+                : say("time.max"),
+        );
         const end = Math.max(1000, batch.end_ms);
         const key = JSON.stringify([story, Math.round(end / 1000)]);
         if (key === this.key) return;
@@ -126,12 +141,20 @@ export class Time {
     /** Marks the moments of all actions. */
     drawMarks(actions, end) {
         setAttribute(byId("marks"), "viewBox", `0 0 ${end} 10`);
-        byId("marks").replaceChildren(...actions.map(({ at_ms: x, text, text_said: said }) => svg("line", { x1: x, x2: x, y1: 0, y2: 10 }, svg("title", {}, told(text, said)))));
+        byId("marks").replaceChildren(
+            ...actions.map(({ at_ms: x, text, text_said: said }) =>
+                svg("line", { x1: x, x2: x, y1: 0, y2: 10 }, svg("title", {}, told(text, said))),
+            ),
+        );
     }
 
     drawEndings(endings) {
         const buttons = endings.map((end, number) => {
-            const button = html("button", { type: "button", class: "turn", title: say("time.another-ending") }, say("time.ending", { time: duration(end) }));
+            const button = html(
+                "button",
+                { type: "button", class: "turn", title: say("time.another-ending") },
+                say("time.ending", { time: duration(end) }),
+            );
             button.addEventListener("click", () => this.simulation.ask({ ending: number }));
             return button;
         });

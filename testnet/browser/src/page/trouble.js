@@ -26,7 +26,12 @@ export class Trouble {
         this.isOver = isOver;
         const now = duration(this.simulation.batch.now_ms);
         const what = isOver ? say("trouble.stopped") : say("trouble.crashed", { at: duration(at), now });
-        this.say(what, isOver ? say("trouble.reason", { reason: text }) : `${say("trouble.again")} ${say("trouble.reason", { reason: text })}`);
+        this.say(
+            what,
+            isOver
+                ? say("trouble.reason", { reason: text })
+                : `${say("trouble.again")} ${say("trouble.reason", { reason: text })}`,
+        );
         setText(byId("trouble-back"), isOver ? say("trouble.restart") : say("trouble.go-on"));
     }
 

@@ -1,4 +1,5 @@
-// The worker. It owns the network, so the page never waits for it. The first message brings the packed module, and all others are questions.
+// The worker. It owns the network, so the page never waits for it. The first message brings the packed module, and all
+// others are questions.
 
 import { Dispatcher } from "./dispatcher.js";
 import { Engine } from "./engine.js";
@@ -22,7 +23,9 @@ async function unpack(text) {
     return new Response(stream).arrayBuffer();
 }
 
-/** Like setTimeout, but without the 4 ms that browsers add to short times. Messages from the page still get their turn. */
+/**
+ * Like setTimeout, but without the 4 ms that browsers add to short times. Messages from the page still get their turn.
+ */
 function makeLater() {
     const waiting = [];
     const { port1, port2 } = new MessageChannel();
@@ -44,7 +47,12 @@ async function start({ module: packed }) {
         const machine = new Machine(() => /** @type {any} */ (new WebAssembly.Instance(module, {}).exports));
         const memory = /** @type {any} */ (navigator).deviceMemory ?? USUAL_GIGABYTES;
         const limit = Math.min(MOST_SNAPSHOTS, memory * SNAPSHOTS_A_GIGABYTE);
-        const engine = new Engine(machine, { clock: () => performance.now(), later: makeLater(), post: (message) => self.postMessage(message), limit });
+        const engine = new Engine(machine, {
+            clock: () => performance.now(),
+            later: makeLater(),
+            post: (message) => self.postMessage(message),
+            limit,
+        });
         return new Dispatcher(engine);
     } catch (error) {
         self.postMessage({ trouble: { text: String(error?.message ?? error), at_ms: 0, is_over: true } });

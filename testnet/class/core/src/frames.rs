@@ -1,4 +1,5 @@
-//! The binary messages of the WebSocket: the number of a cable, and bytes that one of its ends has sent. They are a piece of a stream, as over TCP.
+//! The binary messages of the WebSocket: the number of a cable, and bytes that one of its ends has sent. They are a
+//! piece of a stream, as over TCP.
 
 use std::sync::Arc;
 
@@ -40,7 +41,8 @@ pub enum Relayed {
 /// What a relay tells the lecturer's machine. Older versions say none of this, and ignore it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Notice {
-    /// Its first message: texts may have [`MAX_TEXT_BYTES`]. Other relays end the class for one that is longer than a frame.
+    /// Its first message: texts may have [`MAX_TEXT_BYTES`]. Other relays end the class for one that is longer than a
+    /// frame.
     TakesLongTexts,
     /// It has refused a phone, because it has no room.
     Full,
@@ -48,7 +50,8 @@ pub enum Notice {
     Throttled,
 }
 
-/// The longest text for a phone behind a relay. The welcome has the network file, which grows with the people who have money at first.
+/// The longest text for a phone behind a relay. The welcome has the network file, which grows with the people who have
+/// money at first.
 pub const MAX_TEXT_BYTES: usize = 4 << 20;
 
 /// The longest message between a relay and the lecturer's machine.

@@ -1,8 +1,9 @@
-//! A class: people whose phones are nodes of a network. Each phone has one WebSocket to the lecturer's machine, which forwards frames between phones and
-//! nodes as if there were cables between them. So every phone has several peers, and news hop from phone to phone.
+//! A class: people whose phones are nodes of a network. Each phone has one WebSocket to the lecturer's machine, which
+//! forwards frames between phones and nodes as if there were cables between them. So every phone has several peers, and
+//! news hop from phone to phone.
 //!
-//! **Forbids** sockets, clocks and the node: the owner brings connections and the time, and carries out what [`Class`] says. What nodes say to each other is
-//! encrypted, and passes through here as bytes.
+//! **Forbids** sockets, clocks and the node: the owner brings connections and the time, and carries out what [`Class`]
+//! says. What nodes say to each other is encrypted, and passes through here as bytes.
 //!
 //! A module imports only from those above it in this table:
 //!

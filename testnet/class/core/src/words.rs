@@ -1,5 +1,5 @@
-//! What a phone and the class say to each other, as JSON in the text messages of the WebSocket. A phone that cannot run a node says the same, but for what is
-//! about nodes.
+//! What a phone and the class say to each other, as JSON in the text messages of the WebSocket. A phone that cannot run
+//! a node says the same, but for what is about nodes.
 
 use std::net::SocketAddr;
 
@@ -75,7 +75,8 @@ pub enum ToPhone {
         /// What the network's clocks show, in milliseconds since 1970.
         date_ms: u64,
     },
-    /// The answer to `here`. A phone that is silent gets it too, and answers: the timers of a hidden page may run only once a minute.
+    /// The answer to `here`. A phone that is silent gets it too, and answers: the timers of a hidden page may run only
+    /// once a minute.
     Here {},
     /// The phone cannot take part.
     Refused {
@@ -87,7 +88,8 @@ pub enum ToPhone {
         peer: SocketAddr,
         calls: bool,
     },
-    /// In place of `open`, if both ends have an identity: the node calls this one, and uses the cable only if that fails.
+    /// In place of `open`, if both ends have an identity: the node calls this one, and uses the cable only if that
+    /// fails.
     Meet {
         cable: u32,
         identity: String,
@@ -191,7 +193,8 @@ pub enum Side {
     Blue,
 }
 
-/// A nickname as everybody may see it: one line without anything that misleads, and not too long. `None` if nothing is left.
+/// A nickname as everybody may see it: one line without anything that misleads, and not too long. `None` if nothing is
+/// left.
 pub fn nickname(text: &str) -> Option<String> {
     // Miners write names between slashes.
     let plain = without_invisible(&one_line(text)).replace('/', " ");
@@ -216,8 +219,8 @@ fn without_invisible(text: &str) -> String {
     kept
 }
 
-/// What a reader sees of a name: the same text for two names that somebody could take for each other. Capitals, spaces, accents, and letters of other
-/// alphabets with the same shape make no difference.
+/// What a reader sees of a name: the same text for two names that somebody could take for each other. Capitals, spaces,
+/// accents, and letters of other alphabets with the same shape make no difference.
 pub fn look(name: &str) -> String {
     let shapes = |text: &str| -> String {
         skeleton(text).filter(|sign| !sign.is_whitespace()).flat_map(char::to_lowercase).collect()

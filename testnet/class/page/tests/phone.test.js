@@ -5,8 +5,27 @@ import { de } from "../de.js";
 import { en } from "../en.js";
 import { Phone } from "../phone.js";
 
-const VIEW = { name: "Mia", height: 10, headers: 10, tip: "a", peers: 4, lines: [], catches: [], caught: 0, reorg: null, round: null, last_found: null };
-const QUESTION = { say: "question", number: 7, text: "Which one?", answers: ["this", "that"], right: null, is_over: false };
+const VIEW = {
+    name: "Mia",
+    height: 10,
+    headers: 10,
+    tip: "a",
+    peers: 4,
+    lines: [],
+    catches: [],
+    caught: 0,
+    reorg: null,
+    round: null,
+    last_found: null,
+};
+const QUESTION = {
+    say: "question",
+    number: 7,
+    text: "Which one?",
+    answers: ["this", "that"],
+    right: null,
+    is_over: false,
+};
 const RESULT = { ...QUESTION, right: 1, is_over: true, votes: [0, 1] };
 const INCOME = { txid: "t", other: "Ben", is_income: true, amount: 5, height: null };
 
@@ -18,7 +37,15 @@ function joined(votes = []) {
 }
 
 const see = (phone, change, now = 0) => phone.see({ ...phone.view, ...change }, now);
-const place = (phone, split, now) => phone.hear({ say: "place", neighbours: [], split: { side: "orange", since: 10, is_healed: false, agreed: null, ...split } }, now);
+const place = (phone, split, now) =>
+    phone.hear(
+        {
+            say: "place",
+            neighbours: [],
+            split: { side: "orange", since: 10, is_healed: false, agreed: null, ...split },
+        },
+        now,
+    );
 
 /** A phone of the orange side, which has found this many blocks when the hall is healed. */
 function healed(blocks) {
@@ -32,7 +59,11 @@ function healed(blocks) {
 }
 
 test("both languages have the same texts with the same values", () => {
-    const values = (texts) => Object.entries(texts).map(([key, text]) => [key, [...text.matchAll(/\{(\w+)/g)].map((match) => match[1]).sort()]);
+    const values = (texts) =>
+        Object.entries(texts).map(([key, text]) => [
+            key,
+            [...text.matchAll(/\{(\w+)/g)].map((match) => match[1]).sort(),
+        ]);
     assert.deepEqual(values(de), values(en));
 });
 
@@ -52,7 +83,10 @@ test("the most important thing is shown first", () => {
 test("a moment leaves by itself, and does not wait long", () => {
     const phone = joined();
     see(phone, { lines: [INCOME] });
-    assert.deepEqual([0, 5999, 6000].map((now) => phone.screen(now).name), ["coin", "coin", "rest"]);
+    assert.deepEqual(
+        [0, 5999, 6000].map((now) => phone.screen(now).name),
+        ["coin", "coin", "rest"],
+    );
     see(phone, { lines: [{ ...INCOME, height: 11 }] }, 6000);
     assert.equal(phone.screen(6000).name, "rest", "it is the same payment");
     phone.page = { name: "amount" };
@@ -69,7 +103,10 @@ test("a vote outlives the page, but not its question", () => {
     first.vote(1);
     const again = joined(JSON.parse(JSON.stringify(first.votes)));
     again.hear(RESULT, 0);
-    assert.deepEqual([again.screen(0).name, again.screen(0).chosen, again.votes.map((vote) => vote.isRight)], ["result", 1, [true]]);
+    assert.deepEqual(
+        [again.screen(0).name, again.screen(0).chosen, again.votes.map((vote) => vote.isRight)],
+        ["result", 1, [true]],
+    );
     assert.equal(again.voteOn({ ...QUESTION, number: 8 }), undefined);
     assert.equal(again.voteOn({ ...QUESTION, text: "Another one?" }), undefined);
 });

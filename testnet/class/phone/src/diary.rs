@@ -1,5 +1,5 @@
-//! What has happened to this phone: its payments and blocks, what a reorg cost it, and what its node refused. The chain has most of it, so a page that is
-//! loaded again finds it there.
+//! What has happened to this phone: its payments and blocks, what a reorg cost it, and what its node refused. The chain
+//! has most of it, so a page that is loaded again finds it there.
 
 use tally_primitives::block::Block;
 use tally_primitives::hash::{LockHash, Txid};

@@ -1,7 +1,8 @@
 //! The functions that JavaScript calls, and the one that it offers: random bytes, without which there are no secrets.
 //!
-//! The page asks for room, writes a question there, and reads the answer where [`answer`] says. JavaScript writes only into memory that `allocate` has filled
-//! with zeros before, and into the buffers for random bytes, which their owners give for this.
+//! The page asks for room, writes a question there, and reads the answer where [`answer`] says. JavaScript writes only
+//! into memory that `allocate` has filled with zeros before, and into the buffers for random bytes, which their owners
+//! give for this.
 
 #![allow(unsafe_code, reason = "exports and imports count as unsafe")]
 

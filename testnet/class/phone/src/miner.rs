@@ -1,4 +1,5 @@
-//! The phone's miner. All phones of a class make as many hashes a second, so a new phone finds no more blocks than an old one.
+//! The phone's miner. All phones of a class make as many hashes a second, so a new phone finds no more blocks than an
+//! old one.
 
 use tally_node_core::node::Node;
 use tally_primitives::block::Block;

@@ -63,7 +63,8 @@ impl People {
         }
     }
 
-    /// Alice's wallet takes a new lock for its change each time. So an unknown lock that was paid beside a known person belongs to the payer.
+    /// Alice's wallet takes a new lock for its change each time. So an unknown lock that was paid beside a known person
+    /// belongs to the payer.
     pub fn owner(&self, mut lock: LockHash) -> Option<&str> {
         for _ in 0..MOST_STEPS {
             if let Some(name) = self.names.get(&lock) {

@@ -462,7 +462,8 @@ impl Phone {
         self.diary.catch(Catch { fraud, twice_by: None, text });
     }
 
-    /// Gives the node a payment, and sees what it makes of it. It refuses a second one with the same coin without a word, but the class should find that.
+    /// Gives the node a payment, and sees what it makes of it. It refuses a second one with the same coin without a
+    /// word, but the class should find that.
     fn offer(&mut self, payment: &Arc<Transaction>, peer: PeerId, now: Timestamp) {
         let (txid, caught) = (payment.txid(), self.diary.caught);
         self.offered_by = self.people.payer(payment).map(str::to_owned);

@@ -1,5 +1,6 @@
-//! What the page asks, and what it gets: bytes in, bytes out. The first byte of a question says what it is: JSON, a frame, or a block that the browser kept.
-//! An answer is a list of parts, each with its kind, its length (u32, little-endian) and its bytes.
+//! What the page asks, and what it gets: bytes in, bytes out. The first byte of a question says what it is: JSON, a
+//! frame, or a block that the browser kept. An answer is a list of parts, each with its kind, its length (u32,
+//! little-endian) and its bytes.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -14,8 +15,8 @@ pub const ASK: u8 = 0;
 pub const FRAME: u8 = 1;
 pub const KEPT: u8 = 2;
 
-/// Kinds of parts of an answer: the answer to a question, a text and a frame for the WebSocket, a block to keep, after its hash, and what to remember of the
-/// wallet before the parts after it leave.
+/// Kinds of parts of an answer: the answer to a question, a text and a frame for the WebSocket, a block to keep, after
+/// its hash, and what to remember of the wallet before the parts after it leave.
 pub const ANSWER: u8 = 0;
 pub const SAY: u8 = 1;
 pub const SEND: u8 = 2;
@@ -48,7 +49,8 @@ pub enum Question {
         buffered: usize,
     },
     Tap {},
-    /// The receiver is a nickname or an address, and the amount is in TALLY. The answer says whether the payment waits for a connection, or `why` there is none.
+    /// The receiver is a nickname or an address, and the amount is in TALLY. The answer says whether the payment waits
+    /// for a connection, or `why` there is none.
     Pay {
         to: String,
         amount: String,

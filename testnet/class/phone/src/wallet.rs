@@ -1,5 +1,5 @@
-//! The phone's money. Everybody is paid at one address, so that all can see who pays whom. The same words open the same money in `wallet`, which uses more
-//! addresses. So the phone looks at the usual rows of them too.
+//! The phone's money. Everybody is paid at one address, so that all can see who pays whom. The same words open the same
+//! money in `wallet`, which uses more addresses. So the phone looks at the usual rows of them too.
 //!
 //! Each payment is an [order](tally_wallet_core::orders) with one attempt. The page keeps the attempts.
 
@@ -299,7 +299,8 @@ impl Wallet {
         view
     }
 
-    /// Payments of this phone that neither the chain nor the mempool has, and whether their coins are gone. Those that can be sent come parents first.
+    /// Payments of this phone that neither the chain nor the mempool has, and whether their coins are gone. Those that
+    /// can be sent come parents first.
     pub fn missing(&self, node: &Node) -> Vec<(&Transaction, bool)> {
         let view = self.view(node);
         let review = self.book.review(&view);

@@ -1,4 +1,5 @@
-//! The ends of the class's cables at a student's node. Each is a TCP connection to the node, whose bytes travel through the class.
+//! The ends of the class's cables at a student's node. Each is a TCP connection to the node, whose bytes travel through
+//! the class.
 //!
 //! A cable to another computer needs that only if the two nodes cannot reach each other by identity.
 

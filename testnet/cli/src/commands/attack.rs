@@ -63,8 +63,8 @@ pub struct AttackArgs {
     pub json: bool,
 }
 
-/// The attack needs exact shares of the hash rate. With too few hashes a block would need hardly any, and with too many the miners would not reach
-/// their limits.
+/// The attack needs exact shares of the hash rate. With too few hashes a block would need hardly any, and with too many
+/// the miners would not reach their limits.
 fn mining_rate(text: &str) -> Result<u64, String> {
     match parse_hash_rate(text)? {
         rate if (10_000..=10_000_000).contains(&rate) => Ok(rate),

@@ -1,4 +1,5 @@
-//! The controls as subcommands: each does what the page of the control room can do. It sends a request to the running `up`, and prints its answer.
+//! The controls as subcommands: each does what the page of the control room can do. It sends a request to the running
+//! `up`, and prints its answer.
 
 use tally_net::files::{Error, Layout};
 use tally_net::network::{Programs, State, Wallet};

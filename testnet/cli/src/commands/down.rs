@@ -88,8 +88,8 @@ fn report(args: &DownArgs, stopped: usize, deleted: bool, text: String) -> Resul
     if args.json { print_json(&Stopped { stopped, deleted }) } else { print_line(&text) }
 }
 
-/// Whether the wallets of added people may be deleted too. `None` if the user does not want to delete anything. Scripts are not asked, and keep these
-/// wallets unless they say `--yes`.
+/// Whether the wallets of added people may be deleted too. `None` if the user does not want to delete anything. Scripts
+/// are not asked, and keep these wallets unless they say `--yes`.
 fn permission(args: &DownArgs, added: &[String]) -> Result<Option<bool>, Error> {
     if !args.delete || args.yes || args.json || !io::stdin().is_terminal() {
         return Ok(Some(args.yes));

@@ -1,5 +1,5 @@
-//! Stands between `testnet examine` and the node of a student. That may be behind scripts and start other programs, and all of them must end with the
-//! examination, however it ends.
+//! Stands between `testnet examine` and the node of a student. That may be behind scripts and start other programs, and
+//! all of them must end with the examination, however it ends.
 
 use std::ffi::OsString;
 use std::process::{self, Stdio};
@@ -15,8 +15,8 @@ use tally_process::system::{Family, open_output};
 const PAUSE: Duration = Duration::from_millis(10);
 const ATTEMPTS: u32 = 500;
 
-/// Starts the program, and copies to standard output what it prints: first an empty line, or why it does not start. Ends with the program, and ends it when
-/// standard input closes. The system closes it when the examiner ends.
+/// Starts the program, and copies to standard output what it prints: first an empty line, or why it does not start.
+/// Ends with the program, and ends it when standard input closes. The system closes it when the examiner ends.
 pub fn run(program: &[OsString]) -> Result<(), Error> {
     let (mut printed, output) = open_output().map_err(Error::system("make a terminal"))?;
     let copy = output.try_clone().map_err(Error::system("make a terminal"))?;

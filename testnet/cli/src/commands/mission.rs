@@ -1,4 +1,5 @@
-//! `testnet mission`: tasks to try on a running network. The control room knows how far each is, so this only asks it and explains.
+//! `testnet mission`: tasks to try on a running network. The control room knows how far each is, so this only asks it
+//! and explains.
 
 use std::thread;
 use std::time::Duration;

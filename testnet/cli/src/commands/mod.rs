@@ -1,4 +1,5 @@
-//! The program `testnet`, from its command line to its exit code. A subcommand with many options has them in its own file, next to what it does.
+//! The program `testnet`, from its command line to its exit code. A subcommand with many options has them in its own
+//! file, next to what it does.
 
 mod attack;
 mod control;

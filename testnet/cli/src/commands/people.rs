@@ -1,5 +1,5 @@
-//! `testnet person` adds a person with a wallet and money; `pay`, `up` and the control room then know the name. `testnet reset` starts a new chain for the
-//! same people, with the same addresses and settings.
+//! `testnet person` adds a person with a wallet and money; `pay`, `up` and the control room then know the name.
+//! `testnet reset` starts a new chain for the same people, with the same addresses and settings.
 
 use clap::Args as ClapArgs;
 use serde::Serialize;

@@ -1,4 +1,5 @@
-//! `testnet status`: asks the nodes of a running network for their state. `up` shows the same report, as JSON or as a table for terminals.
+//! `testnet status`: asks the nodes of a running network for their state. `up` shows the same report, as JSON or as a
+//! table for terminals.
 
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal};
@@ -130,12 +131,14 @@ const RPC: usize = 5;
 /// Whether a column is aligned to the right, as numbers are.
 const RIGHT: [bool; 7] = [false, true, true, false, true, false, true];
 
-/// The headings, a line for each node, and the address for Stratum miners. A node with another tip than most nodes is marked.
+/// The headings, a line for each node, and the address for Stratum miners. A node with another tip than most nodes is
+/// marked.
 pub fn table(report: &Report, colours: Colours) -> Vec<String> {
     table_within(report, colours, usize::MAX)
 }
 
-/// The same for a terminal with this many columns. Less important texts are shortened until the table fits. Numbers are never cut.
+/// The same for a terminal with this many columns. Less important texts are shortened until the table fits. Numbers are
+/// never cut.
 pub fn table_within(report: &Report, colours: Colours, columns: usize) -> Vec<String> {
     let headings = ["node", "peers", "height", "tip", "mempool", "RPC", "pid"].map(str::to_owned);
     let mut rows: Vec<[String; 7]> = std::iter::once(headings).chain(report.nodes.iter().map(cells)).collect();

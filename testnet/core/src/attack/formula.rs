@@ -54,8 +54,9 @@ pub struct Race {
     pub premined: u32,
 }
 
-/// The attacker usually gives up when the others are this many blocks more than the confirmations ahead. With 3 confirmations and 60 % of
-/// the hash rate, this costs her less than one attack in a hundred, and a hopeless race ends after about 20 blocks.
+/// The attacker usually gives up when the others are this many blocks more than the confirmations ahead. With 3
+/// confirmations and 60 % of the hash rate, this costs her less than one attack in a hundred, and a hopeless race ends
+/// after about 20 blocks.
 const GIVES_UP_BEYOND_CONFIRMATIONS: u32 = 7;
 
 pub fn terms(share: f64, confirmations: u32, give_up_at: Option<u32>) -> Terms {
@@ -184,7 +185,8 @@ pub fn usual_hits(trials: u32, probability: f64, confidence: f64) -> (u32, u32) 
     (beyond(&mut weights.iter()), trials - beyond(&mut weights.iter().rev()))
 }
 
-/// A selfish pool's long-run share of the chain's blocks (Eyal and Sirer, equation 8). `gamma` is the share of the other miners that takes its side in a tie.
+/// A selfish pool's long-run share of the chain's blocks (Eyal and Sirer, equation 8). `gamma` is the share of the
+/// other miners that takes its side in a tie.
 pub fn revenue(share: f64, gamma: f64) -> f64 {
     let others = 1.0 - share;
     let gained = share * others * others * (4.0 * share + gamma * (1.0 - 2.0 * share)) - share.powi(3);

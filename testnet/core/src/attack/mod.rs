@@ -1,9 +1,11 @@
-//! The 51 % attack, phase by phase: Alice pays Bob, and mines in private a chain in which the same coin goes back to herself. When Bob has shipped the
-//! goods and her chain has more work, she publishes it. And the states of all attacks as JSON, also of those that only a simulated network has.
+//! The 51 % attack, phase by phase: Alice pays Bob, and mines in private a chain in which the same coin goes back to
+//! herself. When Bob has shipped the goods and her chain has more work, she publishes it. And the states of all attacks
+//! as JSON, also of those that only a simulated network has.
 //!
-//! This only decides and tells. `testnet attack` carries the attack out with real nodes, and the playground with simulated ones: both look at the chains
-//! ([`Standing::see`]), ask for the next [`Step`], and do it. The race must be the one of the theory, so it needs a sharp start: all honest nodes get the
-//! payment at the same moment, and the attacker's miner starts at that moment.
+//! This only decides and tells. `testnet attack` carries the attack out with real nodes, and the playground with
+//! simulated ones: both look at the chains ([`Standing::see`]), ask for the next [`Step`], and do it. The race must be
+//! the one of the theory, so it needs a sharp start: all honest nodes get the payment at the same moment, and the
+//! attacker's miner starts at that moment.
 
 pub mod formula;
 
@@ -142,7 +144,8 @@ pub enum Step {
     Wait,
     /// Ask the lecturer whether this phase may begin, then call [`Standing::allow`].
     Ask(Phase),
-    /// When all honest nodes have the same tip, give them the payment, and the attacker's node the other one. Start her miner, and call [`Standing::paid`].
+    /// When all honest nodes have the same tip, give them the payment, and the attacker's node the other one. Start her
+    /// miner, and call [`Standing::paid`].
     Pay,
     /// Connect the attacker's node to the others.
     Publish,
@@ -173,8 +176,8 @@ impl Standing {
         self.confirmations_seen = self.confirmations_seen.max(*confirmations);
     }
 
-    /// An honest block may come without the payment while the attacker has none. Then the race has not begun: she must build on that block, see
-    /// [`Standing::start_at`].
+    /// An honest block may come without the payment while the attacker has none. Then the race has not begun: she must
+    /// build on that block, see [`Standing::start_at`].
     pub fn has_begun(&self) -> bool {
         self.honest_blocks == 0 || self.attacker_blocks > 0 || self.chains.confirmations > 0
     }
@@ -221,8 +224,8 @@ impl Standing {
         }
     }
 
-    /// If an honest block comes at the last moment, the race goes on in public. If even the attacker's own node has left her chain, the others were
-    /// faster.
+    /// If an honest block comes at the last moment, the race goes on in public. If even the attacker's own node has
+    /// left her chain, the others were faster.
     fn is_decided(&self) -> bool {
         let has_left = self.chains.blocks.first() != self.blocks.first();
         self.chains.published == Some(true) || (self.chains.published == Some(false) && has_left)
@@ -267,8 +270,8 @@ impl Standing {
         self.tell(Phase::Publishing, story);
     }
 
-    /// The end, as the merchant's node `asked` says. `replaced` is the number of blocks that it disconnected for the attacker's chain, or `None` if its chain
-    /// does not have her payment. `seconds` have passed since the payment.
+    /// The end, as the merchant's node `asked` says. `replaced` is the number of blocks that it disconnected for the
+    /// attacker's chain, or `None` if its chain does not have her payment. `seconds` have passed since the payment.
     pub fn conclude(&mut self, asked: &str, replaced: Option<u32>, seconds: f64) -> Verdict {
         let gave_up = self.phase < Phase::Publishing;
         // The node may have connected another block since the last look.
@@ -331,7 +334,8 @@ pub struct SelfishPool {
     pub share_by_theory: f64,
 }
 
-/// The state of an eclipse: all peers of a node belong to an attacker, who shows it another chain. Blocks are counted from the start.
+/// The state of an eclipse: all peers of a node belong to an attacker, who shows it another chain. Blocks are counted
+/// from the start.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Eclipse {
     pub victim: usize,

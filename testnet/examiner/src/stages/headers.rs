@@ -90,8 +90,8 @@ impl Exam {
         self.doubts_after(chain, what, make)
     }
 
-    /// Shows a chain that ends with a wrong header. The student's node must not ask for its block, but for that of a good
-    /// one that another peer shows later.
+    /// Shows a chain that ends with a wrong header. The student's node must not ask for its block, but for that of a
+    /// good one that another peer shows later.
     fn doubts_after(&mut self, chain: Chain, what: &str, make: fn(&Chain) -> Block) -> Answered {
         let bad = make(&chain);
         let sent = format!("{} good headers and one {what}", chain.height());

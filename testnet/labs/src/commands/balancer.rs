@@ -1,10 +1,12 @@
-//! `testnet lab balancer`: three real nodes behind one address, with the proxy Caddy in front. A visitor asks for the height again and again.
+//! `testnet lab balancer`: three real nodes behind one address, with the proxy Caddy in front. A visitor asks for the
+//! height again and again.
 //!
-//! **Going back in time.** One of n nodes is a block behind. An answer is older than the one before it if it comes from that node, and the last one
-//! did not. With round robin that is every n-th answer, with random choice a share of (1/n) · (1 − 1/n), and with sticky sessions none.
+//! **Going back in time.** One of n nodes is a block behind. An answer is older than the one before it if it comes from
+//! that node, and the last one did not. With round robin that is every n-th answer, with random choice a share of (1/n)
+//! · (1 − 1/n), and with sticky sessions none.
 //!
-//! **Lost answers.** With one of n nodes dead, round robin loses every n-th answer. With health checks it loses none, once the proxy has noticed.
-//! New nodes that take over only when they are in step (blue-green) lose none either.
+//! **Lost answers.** With one of n nodes dead, round robin loses every n-th answer. With health checks it loses none,
+//! once the proxy has noticed. New nodes that take over only when they are in step (blue-green) lose none either.
 
 use std::fs::{self, File};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -113,8 +115,8 @@ fn experiment(program: &Program, dir: &Path, requests: usize) -> Result<Vec<Row>
     Ok(rows)
 }
 
-/// Blue-green: new nodes start beside the old ones and catch up. Then the proxy changes over, and the old ones stop when they have nothing more to
-/// answer. The visitor asks all the time, and makes `requests` more afterwards.
+/// Blue-green: new nodes start beside the old ones and catch up. Then the proxy changes over, and the old ones stop
+/// when they have nothing more to answer. The visitor asks all the time, and makes `requests` more afterwards.
 fn upgrade(
     proxy: &mut Proxy,
     blue: [RealNode; 2],
@@ -246,7 +248,8 @@ impl Proxy {
         Ok(proxy)
     }
 
-    /// Gives the running proxy other nodes and settings, as `caddy reload` does. The old ones serve open connections for a moment longer.
+    /// Gives the running proxy other nodes and settings, as `caddy reload` does. The old ones serve open connections
+    /// for a moment longer.
     fn change(&mut self, nodes: &[SocketAddr], settings: &str) -> Result<(), Error> {
         self.version += 1;
         let version = self.version;

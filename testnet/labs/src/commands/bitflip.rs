@@ -1,8 +1,8 @@
 //! `testnet lab bitflip`: flips bits in simulated connections, and in the stores of real nodes.
 //!
-//! A real node makes a chain with payments. Many copies of its store get one flipped bit each, and then what a careful owner would do: `node check`, if that
-//! finds something `node check --repair`, and then a start of the node, connected to one that has all blocks. In the end all its answers are compared with
-//! the right ones.
+//! A real node makes a chain with payments. Many copies of its store get one flipped bit each, and then what a careful
+//! owner would do: `node check`, if that finds something `node check --repair`, and then a start of the node, connected
+//! to one that has all blocks. In the end all its answers are compared with the right ones.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -176,7 +176,8 @@ impl Laboratory<'_> {
             }
             wait(end, "does not catch up")?;
         }
-        // Blocks below the tip that the repair removed come from the peer, too. Until then the node refuses to show them.
+        // Blocks below the tip that the repair removed come from the peer, too. Until then the node refuses to show
+        // them.
         let compared = loop {
             match self.compare(&node.client) {
                 Err(Judgement::Refused) if node.runs() && wait(end, "has not all blocks").is_ok() => {}

@@ -1,4 +1,5 @@
-//! `testnet lab encodings`: adds the speed to what [`crate::simulated::encodings`] finds, and draws the bytes as strips.
+//! `testnet lab encodings`: adds the speed to what [`crate::simulated::encodings`] finds, and draws the bytes as
+//! strips.
 
 use std::collections::BTreeSet;
 use std::hint::black_box;

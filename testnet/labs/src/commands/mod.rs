@@ -1,4 +1,5 @@
-//! `testnet lab`: questions about networks, answered by the simulator. [`crate::simulated`] has the labs themselves. Here is the command line of each.
+//! `testnet lab`: questions about networks, answered by the simulator. [`crate::simulated`] has the labs themselves.
+//! Here is the command line of each.
 
 mod all;
 mod balancer;

@@ -1,5 +1,5 @@
-//! The plots of the labs: lines for theories, dots with intervals for measurements. There is no background, so all colours must be readable on white and
-//! on black.
+//! The plots of the labs: lines for theories, dots with intervals for measurements. There is no background, so all
+//! colours must be readable on white and on black.
 
 use std::fmt::Write;
 

@@ -1,4 +1,5 @@
-//! Real `node` programs on devnet, for the experiments that a simulator cannot do. Dropping a [`RealNode`] kills its process.
+//! Real `node` programs on devnet, for the experiments that a simulator cannot do. Dropping a [`RealNode`] kills its
+//! process.
 
 use std::net::SocketAddr;
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! Whole worlds: `testnet lab worlds` runs random ones on all cores, and `testnet lab replay` the one of a playground link, without the page. A world
-//! depends only on its seed, so it does not matter which core runs it.
+//! Whole worlds: `testnet lab worlds` runs random ones on all cores, and `testnet lab replay` the one of a playground
+//! link, without the page. A world depends only on its seed, so it does not matter which core runs it.
 
 mod record;
 

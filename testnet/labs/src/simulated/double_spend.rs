@@ -1,6 +1,7 @@
 //! How often does an attacker undo a payment that has z confirmations: a double spend?
 //!
-//! [`tally_testnet_core::attack::formula`] has the theory. The race is a walk, decided by coin tosses, and no nodes take part.
+//! [`tally_testnet_core::attack::formula`] has the theory. The race is a walk, decided by coin tosses, and no nodes
+//! take part.
 //!
 //! Experiment: the race as a walk. `testnet attack` runs it with real nodes. Measured: the share of races that the
 //! attacker wins.

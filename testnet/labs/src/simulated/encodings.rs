@@ -112,7 +112,8 @@ pub fn usual_payment(seed: u64) -> Transaction {
     testing::spend(&params, &testing::rich_key(), &[coin], outputs)
 }
 
-/// Each bit flipped, each byte left out, each possible byte added at each place, and a byte and a zero added at the end.
+/// Each bit flipped, each byte left out, each possible byte added at each place, and a byte and a zero added at the
+/// end.
 fn mutations(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     let replaced = |at: usize, old: usize, new: &[u8]| [&bytes[..at], new, &bytes[at + old..]].concat();
     let flipped = (0..8 * bytes.len()).map(move |bit| replaced(bit / 8, 1, &[bytes[bit / 8] ^ (1 << (bit % 8))]));

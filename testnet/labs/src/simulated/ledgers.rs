@@ -1,5 +1,5 @@
-//! The same payments on two models of money: [`Coins`] that are created and spent (UTXO), and [`Accounts`] with balances,
-//! which are signed with the same keys.
+//! The same payments on two models of money: [`Coins`] that are created and spent (UTXO), and [`Accounts`] with
+//! balances, which are signed with the same keys.
 
 use std::collections::BTreeMap;
 
@@ -239,7 +239,8 @@ impl Coins {
         Some(transaction)
     }
 
-    /// Puts all payments into a block, which the chain checks in full: rules, amounts, signatures. `None` if it refuses.
+    /// Puts all payments into a block, which the chain checks in full: rules, amounts, signatures. `None` if it
+    /// refuses.
     pub fn confirm(&mut self) -> Option<Vec<Transaction>> {
         let payments = std::mem::take(&mut self.block);
         let builder = payments.iter().cloned().fold(self.chain.next(), testing::BlockBuilder::with);

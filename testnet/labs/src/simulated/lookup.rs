@@ -2,8 +2,8 @@
 //!
 //! **Hops.** The target is in one bucket of the node that is asked, which knows k of all nodes that belong there. If m
 //! others do, the target is among the known ones with the probability k / (m + 1). Otherwise the closest of the k is
-//! asked next. It has j more bits in common with the target than the last one, and P(j > i) = 1 − (1 − 2^−i)^k. Each
-//! of the m − k unknown nodes then belongs into the next bucket with the probability 2^−j. So the hops from there on are
+//! asked next. It has j more bits in common with the target than the last one, and P(j > i) = 1 − (1 − 2^−i)^k. Each of
+//! the m − k unknown nodes then belongs into the next bucket with the probability 2^−j. So the hops from there on are
 //!
 //! H(m) = 1 + max(0, 1 − k / (m + 1)) · E H(Binomial(m − k, 2^−j))
 //!
@@ -194,8 +194,8 @@ impl Nodes {
         Contact { id: long(id), address: SocketAddr::from((ip.to_be_bytes(), 9_740)) }
     }
 
-    /// What a node knows about a target. Its buckets are filled with random nodes, the closest to the target first, until
-    /// the others cannot change the answer.
+    /// What a node knows about a target. Its buckets are filled with random nodes, the closest to the target first,
+    /// until the others cannot change the answer.
     fn ask(&self, own: u64, target: u64) -> Vec<Contact> {
         let (mut table, mut random) = (Table::new(long(own), GROUPS), Random::new(own));
         let mut buckets: Vec<(u64, u32)> = (0..64).map(|free_bits| ((own >> free_bits) ^ 1, free_bits)).collect();

@@ -23,9 +23,9 @@
 //! m R) / (1 + R) times as much as one of the others. With ASERT the difficulty stays at √R, and a hash earns the same
 //! for all, except for a block's step.
 //!
-//! Experiment: ASERT as the nodes compute it, and the window as a model. How far ahead the chain settles is measured on many chains whose times are
-//! random. Everything else is measured on one chain whose blocks take exactly their expected times, so that it can be
-//! compared with the formulas to a few parts in a thousand.
+//! Experiment: ASERT as the nodes compute it, and the window as a model. How far ahead the chain settles is measured on
+//! many chains whose times are random. Everything else is measured on one chain whose blocks take exactly their
+//! expected times, so that it can be compared with the formulas to a few parts in a thousand.
 
 use tally_consensus::difficulty::{ANCHOR_HEIGHT, next_bits};
 use tally_node_core::input::Random;

@@ -9,9 +9,9 @@
 //! which is more than α as soon as α > (1 − γ) / (3 − 2γ) (I. Eyal and E. G. Sirer, "Majority is not enough: Bitcoin
 //! mining is vulnerable", 2014).
 //!
-//! Experiment: the race is a walk, as in [`double_spend`](crate::simulated::double_spend). Who finds the next block is a coin toss, and no
-//! nodes take part. Measured: the pool's share of the blocks that end up in the chain. Beside it is what the best
-//! strategy would earn ([`best_revenue`]).
+//! Experiment: the race is a walk, as in [`double_spend`](crate::simulated::double_spend). Who finds the next block is
+//! a coin toss, and no nodes take part. Measured: the pool's share of the blocks that end up in the chain. Beside it is
+//! what the best strategy would earn ([`best_revenue`]).
 //!
 //! **The best strategy** is the answer of a Markov decision process.
 //! A state is how many blocks the pool (a) and the others (h) have found since their chains parted, and whether the

@@ -3,8 +3,8 @@
 //! Time is divided into epochs, and each has a leader that everybody knows. There are three rules:
 //!
 //! 1. **Propose.** The leader extends a longest notarised chain that it knows.
-//! 2. **Vote.** A validator votes for the leader's first proposal, if that extends a longest notarised chain. A block is
-//!    *notarised* when validators with two thirds of the stake have voted for it.
+//! 2. **Vote.** A validator votes for the leader's first proposal, if that extends a longest notarised chain. A block
+//!    is *notarised* when validators with two thirds of the stake have voted for it.
 //! 3. **Finalise.** If a notarised chain has three blocks of consecutive epochs, it is final up to the middle one.
 //!
 //! Two quorums of two thirds share a third of the stake. So two histories can only become final if that third lies.

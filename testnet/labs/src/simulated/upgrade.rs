@@ -1,13 +1,13 @@
 //! How long does it take until new rules apply, and what if nobody asks the miners?
 //!
-//! A share p of the miners is ready, and signals that in its blocks. A window of n blocks decides for the change if t of
-//! them signal. That happens with the probability q, the tail of a binomial distribution, so it takes 1 / q windows on
-//! average. One more window gives everybody else time to upgrade.
+//! A share p of the miners is ready, and signals that in its blocks. A window of n blocks decides for the change if t
+//! of them signal. That happens with the probability q, the tail of a binomial distribution, so it takes 1 / q windows
+//! on average. One more window gives everybody else time to upgrade.
 //!
-//! Such a *soft fork* forbids something, so nodes without the new rule follow all the same. A *hard fork* allows what was
-//! forbidden: here some nodes pay miners twice as much. The others refuse these blocks, and there are two networks from
-//! then on. They share all coins from before, so a payment on one of them is valid on the other too: somebody replays it
-//! there.
+//! Such a *soft fork* forbids something, so nodes without the new rule follow all the same. A *hard fork* allows what
+//! was forbidden: here some nodes pay miners twice as much. The others refuse these blocks, and there are two networks
+//! from then on. They share all coins from before, so a payment on one of them is valid on the other too: somebody
+//! replays it there.
 //!
 //! Experiment: the signals on a real chain, with the nodes' own rules. For each chain also a world whose nodes disagree
 //! about the reward. Measured: blocks from the first signal that counts to the first block under the new rule.

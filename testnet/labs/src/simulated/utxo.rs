@@ -10,8 +10,8 @@
 //!
 //! With as many coins as payments it is 1: a processor of its own could check each payment.
 //!
-//! The same payments go through accounts ([`ledgers`](crate::simulated::ledgers)), where every payment depends on the last
-//! one that touched the payer or the payee, whatever coins there are. After every block both ledgers must give
+//! The same payments go through accounts ([`ledgers`](crate::simulated::ledgers)), where every payment depends on the
+//! last one that touched the payer or the payee, whatever coins there are. After every block both ledgers must give
 //! everybody the same balance, to the notch.
 //!
 //! Experiment: real transactions, signatures, blocks and rules on a real chain for the coins, and a small model for the

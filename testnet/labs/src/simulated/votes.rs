@@ -5,7 +5,8 @@
 //!
 //! A side with less than two thirds of the stake notarises nothing. One with a share p ≥ 2/3 gets a block in each epoch
 //! whose leader it hears, which happens with the probability p. Finality needs three such epochs in a row, which take
-//! 1/p + 1/p² + 1/p³ epochs on average. The last epoch before the split is the first of them, so a payment is final after
+//! 1/p + 1/p² + 1/p³ epochs on average. The last epoch before the split is the first of them, so a payment is final
+//! after
 //!
 //! 1/p² + 1/p³ epochs.
 //!
@@ -57,7 +58,8 @@ pub fn epochs_to_finality(stake: u32, all: u32) -> f64 {
     if is_quorum(stake, all) { share.powi(-2) + share.powi(-3) } else { f64::INFINITY }
 }
 
-/// The variance of these epochs: that of the wait for three in a row (W. Feller, 1968), less that of the wait for the first.
+/// The variance of these epochs: that of the wait for three in a row (W. Feller, 1968), less that of the wait for the
+/// first.
 fn variance(share: f64) -> f64 {
     let (missed, run) = (1.0 - share, share.powi(3));
     let of_three = (missed * run).powi(-2) - 7.0 / (missed * run) - share / missed.powi(2);
@@ -115,7 +117,8 @@ impl Lab for Votes {
             Row::exact(at, never, theory, is_sound && theory == never)
         } else {
             let epochs = Estimate::over(samples, |sample| sample.final_after[richer].unwrap_or(SPLIT_EPOCHS).into());
-            // Long waits are rare. A few splits without one seem to vary less than they do, so the theory says how much.
+            // Long waits are rare. A few splits without one seem to vary less than they do, so the theory says how
+            // much.
             let error =
                 epochs.error.max((variance(f64::from(stakes[richer]) / f64::from(all)) / samples.len() as f64).sqrt());
             Row::new(at, &epochs, theory, is_sound && Estimate { error, ..epochs }.allows(theory))

@@ -160,7 +160,8 @@ impl Moment {
         (is_one_fork && agree && !one.is_empty() && !other.is_empty()).then_some([one, other])
     }
 
-    /// Lets the network run until all nodes have the same chain. `None` if somebody finds a block before: then nobody could foresee the end.
+    /// Lets the network run until all nodes have the same chain. `None` if somebody finds a block before: then nobody
+    /// could foresee the end.
     pub fn agree_later(&mut self) -> Option<()> {
         const MOST_MS: u64 = 8_000;
         const STEP_MS: u64 = 500;

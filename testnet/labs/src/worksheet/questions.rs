@@ -64,7 +64,8 @@ impl Topic {
     }
 }
 
-/// The questions of a sheet. The last one is always the same, with a network to take home. `None` if no network fits, which does not happen in practice.
+/// The questions of a sheet. The last one is always the same, with a network to take home. `None` if no network fits,
+/// which does not happen in practice.
 pub fn ask(topics: &[Topic], language: &'static Language, seed: u64) -> Option<Vec<Question>> {
     let mut asker = Asker { language, random: Random::new(seed) };
     let all = topics.iter().flat_map(|topic| topic.questions()).copied().chain([Asker::undone as Ask]);
@@ -83,7 +84,8 @@ struct Asker {
     random: Random,
 }
 
-/// A link to a small network without payments by chance, and at a constant difficulty: there the longest chain has the most work.
+/// A link to a small network without payments by chance, and at a constant difficulty: there the longest chain has the
+/// most work.
 fn small(seed: u64, rest: &str) -> String {
     format!("v1&seed={seed}&nodes=5&halflife=0&payments=0&{rest}")
 }
@@ -403,7 +405,8 @@ impl Asker {
     }
 }
 
-/// Lets an attack go on until its chain is ahead, but still hidden. All miners pause there. Afterwards the story goes on.
+/// Lets an attack go on until its chain is ahead, but still hidden. All miners pause there. Afterwards the story goes
+/// on.
 fn attack_before_its_end(mut play: Play) -> Option<Story> {
     const MOST_SECONDS: u64 = 120;
     for second in 10..MOST_SECONDS {

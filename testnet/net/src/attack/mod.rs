@@ -1,8 +1,9 @@
-//! The 51 % attack, a double spend with real nodes. The attacker pays a merchant. In private she mines a chain in which the same coin goes back to
-//! herself, and publishes it when the merchant has shipped the goods.
+//! The 51 % attack, a double spend with real nodes. The attacker pays a merchant. In private she mines a chain in which
+//! the same coin goes back to herself, and publishes it when the merchant has shipped the goods.
 //!
-//! Nothing is faked. The nodes, miners and wallets are the usual programs. Each side has the hash rate to which its miners are limited. The
-//! attacker's chain reaches the others over the peer protocol, and an honest node gives the verdict over RPC.
+//! Nothing is faked. The nodes, miners and wallets are the usual programs. Each side has the hash rate to which its
+//! miners are limited. The attacker's chain reaches the others over the peer protocol, and an honest node gives the
+//! verdict over RPC.
 //!
 //! A module imports only from those above it: [`nodes`] of both sides, [`screen`], [`race`].
 
@@ -72,7 +73,8 @@ impl Default for Pace {
     }
 }
 
-/// Asks the control room for the pace, and tells it the attack's state if that has changed. The room never calls the attack.
+/// Asks the control room for the pace, and tells it the attack's state if that has changed. The room never calls the
+/// attack.
 pub type CallRoom<'a> = &'a dyn Fn(Option<&Standing>) -> Result<Pace, Error>;
 
 /// The state of an attack, for its file and for the control room.
@@ -153,8 +155,8 @@ pub struct Make {
     pub share: f64,
 }
 
-/// A network made for one attack: the same nodes, wallets and files as `testnet up` makes, in a temporary directory. Only the difficulty is different: it
-/// never changes. Dropping it stops and removes everything.
+/// A network made for one attack: the same nodes, wallets and files as `testnet up` makes, in a temporary directory.
+/// Only the difficulty is different: it never changes. Dropping it stops and removes everything.
 #[derive(Debug)]
 pub struct OwnNetwork {
     pub layout: Layout,
@@ -220,8 +222,8 @@ impl Drop for OwnNetwork {
     }
 }
 
-/// Rules as `up` makes them, but every block has the same target, which fits the hash rate of everybody together. So this is the race of the
-/// textbook: the probability that the next block is the attacker's never changes.
+/// Rules as `up` makes them, but every block has the same target, which fits the hash rate of everybody together. So
+/// this is the race of the textbook: the probability that the next block is the attacker's never changes.
 fn params(make: &Make) -> Result<Params, Error> {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and far below 2^64")]
     let (seconds, hashes) = (make.spacing.ceil() as u32, (make.hashrate as f64 * make.spacing) as u64);

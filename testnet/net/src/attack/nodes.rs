@@ -1,5 +1,5 @@
-//! The nodes of both sides: the honest ones as RPC shows them, and the attacker's node with her miner. These have a directory of their own, so the next
-//! attack finds whatever a killed one left behind.
+//! The nodes of both sides: the honest ones as RPC shows them, and the attacker's node with her miner. These have a
+//! directory of their own, so the next attack finds whatever a killed one left behind.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
@@ -70,7 +70,8 @@ pub(super) fn longest_disconnected(tips: &[ChainTip], fork: Height) -> u32 {
             // Somebody went on mining on the branch, so its last blocks were never connected.
             _ => tip.connectedlen,
         };
-        // Of two honest blocks found at the same moment the attacker may have built on the one that lost. Then the branch begins below the fork.
+        // Of two honest blocks found at the same moment the attacker may have built on the one that lost. Then the
+        // branch begins below the fork.
         let begins = tip.height.checked_sub_blocks(tip.branchlen).filter(|begins| *begins <= fork)?;
         Some((begins.get() + connected).saturating_sub(fork.get()))
     });
@@ -296,8 +297,8 @@ impl Attacker {
         Ok(())
     }
 
-    /// Copies the blocks that the node has missed since it was cut off, from an honest node over RPC. A link would reveal the attacker's own
-    /// payment.
+    /// Copies the blocks that the node has missed since it was cut off, from an honest node over RPC. A link would
+    /// reveal the attacker's own payment.
     pub(super) fn catch_up(&self, from: &NamedNode, tip: &Tip) -> Result<(), Error> {
         let mut missing = Vec::new();
         let mut hash = tip.hash;
@@ -317,8 +318,8 @@ impl Attacker {
         Ok(())
     }
 
-    /// Moves the node to the others' tip. Of two blocks found at the same moment it may follow the one that the others have left. Both have
-    /// the same work, so it would not leave that block by itself.
+    /// Moves the node to the others' tip. Of two blocks found at the same moment it may follow the one that the others
+    /// have left. Both have the same work, so it would not leave that block by itself.
     pub(super) fn move_to(&self, from: &NamedNode, tip: &Tip) -> Result<(), Error> {
         self.catch_up(from, tip)?;
         loop {
@@ -354,8 +355,8 @@ impl Attacker {
         }
     }
 
-    /// The blocks above the fork of the chain that ends at `tip`, the lowest first. It follows the links from block to block: if it asked by height, a
-    /// reorganisation could mix two branches.
+    /// The blocks above the fork of the chain that ends at `tip`, the lowest first. It follows the links from block to
+    /// block: if it asked by height, a reorganisation could mix two branches.
     pub(super) fn blocks_above(&self, fork: Height, tip: &Tip) -> Result<Vec<PrivateBlock>, Error> {
         let mut blocks = Vec::new();
         let mut next = Some(tip.hash).filter(|_| tip.height > fork);

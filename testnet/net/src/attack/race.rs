@@ -1,11 +1,12 @@
-//! Carries out the attack on real nodes. [`Standing`](tally_testnet_core::attack::Standing) says what to do next, as it does for the simulated nodes of the
-//! playground.
+//! Carries out the attack on real nodes. [`Standing`](tally_testnet_core::attack::Standing) says what to do next, as it
+//! does for the simulated nodes of the playground.
 //!
-//! The race needs a sharp start. The payment goes to all honest nodes at the same moment, and the attacker's miner starts at that moment. Miners include
-//! a new payment at once, except in the half second after they got new work, so the attack waits for a quiet moment.
+//! The race needs a sharp start. The payment goes to all honest nodes at the same moment, and the attacker's miner
+//! starts at that moment. Miners include a new payment at once, except in the half second after they got new work, so
+//! the attack waits for a quiet moment.
 //!
-//! In a lesson, each phase waits for the lecturer. On a terminal that is Enter, and the race goes on in the meantime. The control room pauses all miners
-//! instead.
+//! In a lesson, each phase waits for the lecturer. On a terminal that is Enter, and the race goes on in the meantime.
+//! The control room pauses all miners instead.
 
 use std::time::{Duration, Instant};
 
@@ -228,8 +229,8 @@ impl<'a, 'r> Race<'a, 'r> {
         self.show()
     }
 
-    /// An honest block came without the payment. The attacker builds on it when all honest nodes have it: of two blocks found at the same moment, one
-    /// will be abandoned.
+    /// An honest block came without the payment. The attacker builds on it when all honest nodes have it: of two blocks
+    /// found at the same moment, one will be abandoned.
     fn move_start(&mut self, tip: &Tip) -> Result<(), Error> {
         if self.honest.have(tip.height, &tip.hash)? != Some(true) {
             return Ok(());
@@ -336,8 +337,8 @@ impl<'a, 'r> Race<'a, 'r> {
     }
 }
 
-/// Signs both payments. If the wallet has just paid somebody, it may select change that no block contains yet. The attacker's node does not know
-/// that coin, so this waits for the next block.
+/// Signs both payments. If the wallet has just paid somebody, it may select change that no block contains yet. The
+/// attacker's node does not know that coin, so this waits for the next block.
 fn sign_payments(
     wallet: &Wallet<'_>,
     merchant: &Address,
@@ -362,8 +363,8 @@ fn hashes(rate: f64) -> String {
     if rate >= 1e6 { format!("{:.2} MH/s", rate / 1e6) } else { format!("{:.0} kH/s", rate / 1e3) }
 }
 
-/// Waits until the honest nodes are at one tip. If the network is partitioned, the attacker's links would heal it, and half of the miners would
-/// not take part in the race.
+/// Waits until the honest nodes are at one tip. If the network is partitioned, the attacker's links would heal it, and
+/// half of the miners would not take part in the race.
 fn wait_for_agreement(honest: &Honest, layout: &Layout, interrupts: &Interrupts) -> Result<(), Error> {
     let end = Instant::now() + CALM_LIMIT;
     while honest.common_tip()?.is_none() {
@@ -397,8 +398,8 @@ struct Payments {
 }
 
 impl Payments {
-    /// Signs both payments. The wallet selects coins by the amount alone, so the second payment usually spends the same ones. If it does not,
-    /// the attacker pays herself everything, and that includes the coin.
+    /// Signs both payments. The wallet selects coins by the amount alone, so the second payment usually spends the same
+    /// ones. If it does not, the attacker pays herself everything, and that includes the coin.
     fn sign(wallet: &Wallet<'_>, merchant: &Address) -> Result<Payments, Error> {
         let price = PRICE_TALLY.to_string();
         let payment = Signed::by(wallet, merchant, &price)?;

@@ -1,4 +1,5 @@
-//! Shows an attack: a race that is redrawn in place on a terminal, a line for each phase elsewhere, one JSON object for programs.
+//! Shows an attack: a race that is redrawn in place on a terminal, a line for each phase elsewhere, one JSON object for
+//! programs.
 
 use std::io::{self, BufRead, IsTerminal, Stdout};
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
@@ -106,7 +107,8 @@ impl AttackScreen {
         Ok(answered)
     }
 
-    /// Counts how often Enter was pressed. The terminal has moved the cursor down as often. If the input is closed, the attack goes on without a lesson.
+    /// Counts how often Enter was pressed. The terminal has moved the cursor down as often. If the input is closed, the
+    /// attack goes on without a lesson.
     fn hear(&mut self) {
         let Some(lesson) = &self.lesson else {
             return;
@@ -177,7 +179,8 @@ fn listen() -> Receiver<()> {
 /// Room for the text to the right of a chain.
 const REMARK_COLUMNS: usize = 48;
 
-/// Both chains, one above the other, from the last block that both contain; and what the merchant and the attacker have.
+/// Both chains, one above the other, from the last block that both contain; and what the merchant and the attacker
+/// have.
 pub(super) fn draw_chains(now: &Standing, colours: Colours, columns: usize) -> Vec<String> {
     let root = format!("  #{} ", now.fork_height.unwrap_or_default());
     let indent = " ".repeat(root.chars().count());

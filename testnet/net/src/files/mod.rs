@@ -1,5 +1,5 @@
-//! A network's directory: the paths in it, the lock with which one `testnet up` at a time uses it, and how its files are read and written. Each is
-//! written whole or not at all, so nobody reads half of one.
+//! A network's directory: the paths in it, the lock with which one `testnet up` at a time uses it, and how its files
+//! are read and written. Each is written whole or not at all, so nobody reads half of one.
 
 pub mod error;
 
@@ -34,7 +34,8 @@ const CLASS_FILE: &str = "class.json";
 /// The attacker of `testnet attack`, and the directory of the attacker's own nodes.
 pub const ATTACKER: &str = "attacker";
 
-/// A network's directory, as an absolute path. A process is recognised as a node of this network by this path on its command line.
+/// A network's directory, as an absolute path. A process is recognised as a node of this network by this path on its
+/// command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Layout {
     dir: PathBuf,
@@ -206,7 +207,8 @@ impl Layout {
         self.node_dir(name).join(TOKEN_KEY_FILE)
     }
 
-    /// A page that sends a browser on to the control room. On a command line, other users could read the address with its token.
+    /// A page that sends a browser on to the control room. On a command line, other users could read the address with
+    /// its token.
     pub fn entrance(&self) -> PathBuf {
         self.dir.join("open.html")
     }
@@ -261,7 +263,8 @@ pub fn usual_dir() -> PathBuf {
 /// Enough for the last lines of a log.
 const TAIL_BYTES: u64 = 16 * 1024;
 
-/// The limit of wallets, which have the longest files of a network. Without a limit, a device or another program's file could fill the memory.
+/// The limit of wallets, which have the longest files of a network. Without a limit, a device or another program's file
+/// could fill the memory.
 const MAX_FILE_BYTES: u64 = 64 << 20;
 
 pub fn replace(path: &Path, content: &str) -> Result<(), Error> {
@@ -357,8 +360,8 @@ pub fn last_lines(path: &Path, start: u64, count: usize) -> Vec<String> {
     lines[lines.len().saturating_sub(count)..].iter().map(|line| one_line(line)).collect()
 }
 
-/// A new directory for temporary files, for its owner alone: wallets without a passphrase may be in it. Dropping it removes everything in it, unless the
-/// user wants to keep it.
+/// A new directory for temporary files, for its owner alone: wallets without a passphrase may be in it. Dropping it
+/// removes everything in it, unless the user wants to keep it.
 #[derive(Debug)]
 pub struct TemporaryDir {
     path: PathBuf,

@@ -1,5 +1,5 @@
-//! What a network consists of: its rules, its people with their wallets, and its settings. This file makes all of it in a directory, unless that holds
-//! other files; and it has what is remembered of a network.
+//! What a network consists of: its rules, its people with their wallets, and its settings. This file makes all of it in
+//! a directory, unless that holds other files; and it has what is remembered of a network.
 
 pub mod people;
 pub mod programs;
@@ -64,8 +64,8 @@ pub struct NetworkSize {
 
 /// Makes a network with these rules.
 ///
-/// The wallets come first, because the genesis block pays to their addresses. The settings come last: a directory that has them holds a complete
-/// network.
+/// The wallets come first, because the genesis block pays to their addresses. The settings come last: a directory that
+/// has them holds a complete network.
 pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSize) -> Result<Settings, Error> {
     // The wallet program reads the address prefix from the network file.
     files::replace(&layout.network_file(), &params.to_toml())?;
@@ -92,8 +92,8 @@ pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSi
     Ok(settings)
 }
 
-/// The same rules with a genesis block that pays everybody's first money: to alice and bob, and to people that `testnet person` added to an earlier
-/// network in this directory. Prepares the wallets of those for the new chain.
+/// The same rules with a genesis block that pays everybody's first money: to alice and bob, and to people that
+/// `testnet person` added to an earlier network in this directory. Prepares the wallets of those for the new chain.
 pub fn with_money(
     params: Params,
     layout: &Layout,
@@ -112,8 +112,9 @@ pub fn with_money(
     Ok(params)
 }
 
-/// Fails with [`Error::NotOurs`] if the directory contains files but no network. Its files have common names such as `state.json`, and a user who types
-/// the wrong directory must not lose files. Two files tell that there is a network, so one of them may be damaged.
+/// Fails with [`Error::NotOurs`] if the directory contains files but no network. Its files have common names such as
+/// `state.json`, and a user who types the wrong directory must not lose files. Two files tell that there is a network,
+/// so one of them may be damaged.
 pub fn refuse_strangers(layout: &Layout) -> Result<(), Error> {
     if is_network(layout)? { Ok(()) } else { refuse_other_files(layout, |_| false) }
 }
@@ -153,7 +154,8 @@ pub struct Settings {
     pub hashrate: u64,
     /// The hash rate for which the network's easiest target was chosen, in H/s.
     pub made_for_hashrate: u64,
-    /// How far the nodes' date is ahead of the machine's clock, see [`Supervisor::advance_clock`](crate::nodes::Supervisor::advance_clock).
+    /// How far the nodes' date is ahead of the machine's clock, see
+    /// [`Supervisor::advance_clock`](crate::nodes::Supervisor::advance_clock).
     #[serde(default)]
     pub clock_ahead_seconds: u32,
     /// Nodes without the network's newest rules, counted from 0.

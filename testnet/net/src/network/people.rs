@@ -1,5 +1,5 @@
-//! The people of a network: alice, bob, the miner, and those that `testnet person` added. Each added person has a file of their own beside the
-//! wallet, so two processes never change the same list.
+//! The people of a network: alice, bob, the miner, and those that `testnet person` added. Each added person has a file
+//! of their own beside the wallet, so two processes never change the same list.
 
 use std::path::PathBuf;
 
@@ -38,7 +38,8 @@ impl Added {
         files::load_json(layout, &file_of(layout, name))
     }
 
-    /// Whether this person has brought a wallet along. If the person's file is damaged, the wallet counts as such: nobody may lose anything by that.
+    /// Whether this person has brought a wallet along. If the person's file is damaged, the wallet counts as such:
+    /// nobody may lose anything by that.
     pub fn has_brought(layout: &Layout, name: &str) -> bool {
         Added::load(layout, name).map_or(true, |added| added.is_some_and(|added| !added.is_made_here))
     }

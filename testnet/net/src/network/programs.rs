@@ -1,4 +1,5 @@
-//! The other programs of Tallystick. They are in the same directory, or part of this program: `tally` contains all of them and starts itself.
+//! The other programs of Tallystick. They are in the same directory, or part of this program: `tally` contains all of
+//! them and starts itself.
 
 use std::env::consts::EXE_SUFFIX;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! The network file. Each network has a genesis block of its own, a difficulty that fits the hash rate, and coins for the first wallets.
+//! The network file. Each network has a genesis block of its own, a difficulty that fits the hash rate, and coins for
+//! the first wallets.
 
 use std::path::Path;
 
@@ -15,8 +16,8 @@ use crate::files::{self, Error, Layout};
 /// Of one person in the genesis block.
 const MOST_COINS: u64 = 10;
 
-/// ASERT halves the difficulty when blocks are this many spacings late, and doubles it when they are as much too early. With the usual spacing of three seconds
-/// that is two minutes.
+/// ASERT halves the difficulty when blocks are this many spacings late, and doubles it when they are as much too early.
+/// With the usual spacing of three seconds that is two minutes.
 const HALF_LIFE_BLOCKS: u32 = 40;
 
 /// The first of the ports for nodes that are started without `--listen` and similar options.
@@ -98,8 +99,8 @@ pub fn easiest_target(hashrate: u64, spacing_seconds: u32) -> CompactTarget {
     Target::from_be_bytes(quotient).to_compact()
 }
 
-/// The same network with this amount for an address in its genesis block. It is paid as several coins unless it is small, because a payment locks the coins
-/// that it spends until it is confirmed.
+/// The same network with this amount for an address in its genesis block. It is paid as several coins unless it is
+/// small, because a payment locks the coins that it spends until it is confirmed.
 pub fn with_money(mut params: Params, to: &Address, amount: Amount) -> Params {
     let coins = (amount.to_notches() / Amount::ONE_TALLY.to_notches()).clamp(1, MOST_COINS);
     let (part, rest) = (amount.to_notches() / coins, amount.to_notches() % coins);
@@ -112,7 +113,8 @@ pub fn with_money(mut params: Params, to: &Address, amount: Amount) -> Params {
     params
 }
 
-/// The rules of a new chain that replaces an old one: the same, but with a new genesis block, and without coins. A new spacing also changes the difficulty.
+/// The rules of a new chain that replaces an old one: the same, but with a new genesis block, and without coins. A new
+/// spacing also changes the difficulty.
 pub fn again(old: Params, hashrate: u64, spacing_seconds: Option<u32>) -> Result<Params, Error> {
     let spacing = spacing_seconds.unwrap_or(old.spacing_seconds);
     let new = fresh(hashrate, spacing)?;

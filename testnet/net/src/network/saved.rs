@@ -1,11 +1,11 @@
 //! A whole network in one file: `testnet save` writes it, and `testnet up --from` continues from it.
 //!
-//! The file is a tar archive that is compressed with gzip, so other programs can look into it. What belongs to one machine or one run stays out: ports,
-//! process ids, cookies, logs, and the token of the control room. [`belongs`] is asked again when a file is unpacked, so nothing can come out that could not
-//! go in.
+//! The file is a tar archive that is compressed with gzip, so other programs can look into it. What belongs to one
+//! machine or one run stays out: ports, process ids, cookies, logs, and the token of the control room. [`belongs`] is
+//! asked again when a file is unpacked, so nothing can come out that could not go in.
 //!
-//! Some browsers decompress what they download, and people pack such a file again. Then the entries have another order, a directory of their own, and
-//! files of the operating system beside them ([`is_of_system`]).
+//! Some browsers decompress what they download, and people pack such a file again. Then the entries have another order,
+//! a directory of their own, and files of the operating system beside them ([`is_of_system`]).
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
@@ -108,8 +108,8 @@ struct Head {
     conditions: Conditions,
 }
 
-/// The owners of all wallets in the directory: those whose wallets are saved, and the others. A wallet that somebody brought along stays out: its words may
-/// guard other money too.
+/// The owners of all wallets in the directory: those whose wallets are saved, and the others. A wallet that somebody
+/// brought along stays out: its words may guard other money too.
 fn owners(layout: &Layout) -> Result<(Vec<String>, Vec<String>), Error> {
     #[derive(Deserialize)]
     struct Wallet {
@@ -167,7 +167,8 @@ pub fn refuse_to_replace(path: &Path) -> Result<(), Error> {
     if may_replace { Ok(()) } else { Err(Error::NotReplaced { path: path.to_owned() }) }
 }
 
-/// Saves a network whose nodes do not run. `go_on` is asked before each file. The new file is complete, or there is none.
+/// Saves a network whose nodes do not run. `go_on` is asked before each file. The new file is complete, or there is
+/// none.
 pub fn save(
     layout: &Layout,
     conditions: &Conditions,
@@ -257,7 +258,8 @@ pub fn refuse_unless_empty(layout: &Layout) -> Result<(), Error> {
     }
 }
 
-/// Puts a saved network into its new directory, which must be empty and locked. Everything is unpacked and checked first, in a directory of its own.
+/// Puts a saved network into its new directory, which must be empty and locked. Everything is unpacked and checked
+/// first, in a directory of its own.
 pub fn unpack(path: &Path, layout: &Layout, go_on: impl Fn() -> Result<(), Error>) -> Result<Conditions, Error> {
     let inner = layout.dir().join(UNPACKING);
     let remove = || match fs::remove_dir_all(&inner) {
@@ -348,7 +350,8 @@ fn open(path: &Path) -> Result<Archive<Box<dyn Read>>, Error> {
     Ok(Archive::new(Box::new(file)))
 }
 
-/// Whether an operating system adds a file of this name when people pack a directory. Macs write `._NAME` beside each file.
+/// Whether an operating system adds a file of this name when people pack a directory. Macs write `._NAME` beside each
+/// file.
 fn is_of_system(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     name.starts_with("._") || [".DS_Store", "desktop.ini", "Thumbs.db"].contains(&&*name)
@@ -383,8 +386,8 @@ fn read_head<R: Read>(path: &Path, entry: &mut Entry<'_, R>) -> Result<Condition
     Ok(head.conditions)
 }
 
-/// Writes one file in pieces, because a chain may be larger than the memory, and returns its length. Pieces of zeros become holes: the journal of a node's index
-/// has 64 MB of them.
+/// Writes one file in pieces, because a chain may be larger than the memory, and returns its length. Pieces of zeros
+/// become holes: the journal of a node's index has 64 MB of them.
 fn write_entry(path: &Path, from: &mut impl Read, to: &Path) -> Result<u64, Error> {
     let cannot_write = || Error::file("write", to);
     if let Some(dir) = to.parent() {
@@ -436,7 +439,8 @@ fn move_all(from: &Path, layout: &Layout) -> Result<(), Error> {
         fs::rename(path, &to).map_err(Error::file("write", &to))
     });
     if moved.is_err() {
-        // The directory was empty, so all of this comes from the file. The error of the move matters more than one here.
+        // The directory was empty, so all of this comes from the file. The error of the move matters more than one
+        // here.
         for to in paths.iter().map(|path| place(path)) {
             let _ = if to.is_dir() { fs::remove_dir_all(&to) } else { fs::remove_file(&to) };
         }

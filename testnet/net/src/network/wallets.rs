@@ -1,5 +1,5 @@
-//! The wallets of the network's people. The wallet program makes them like any other wallet. A configuration beside each names all nodes of the
-//! network.
+//! The wallets of the network's people. The wallet program makes them like any other wallet. A configuration beside
+//! each names all nodes of the network.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -106,7 +106,8 @@ impl<'a> Wallet<'a> {
         Ok(coins.into_iter().map(|coin| coin.address).collect())
     }
 
-    /// What the wallet has to tell its owner: warnings and notes, some of which it gives only once. So call this only where somebody reads them.
+    /// What the wallet has to tell its owner: warnings and notes, some of which it gives only once. So call this only
+    /// where somebody reads them.
     pub fn notices(&self) -> Vec<String> {
         let output = self.command().arg("balance").stdin(Stdio::null()).output();
         let said = output.map(|output| output.stderr).unwrap_or_default();
@@ -132,7 +133,8 @@ impl<'a> Wallet<'a> {
         Ok(finished.hex)
     }
 
-    /// Runs a command with `--json`, and reads its answer. If the program refuses, the error has its message and its exit code.
+    /// Runs a command with `--json`, and reads its answer. If the program refuses, the error has its message and its
+    /// exit code.
     pub fn ask<T: DeserializeOwned>(&self, arguments: &[&str]) -> Result<T, Error> {
         self.ask_about(arguments, "")
     }
@@ -152,7 +154,8 @@ impl<'a> Wallet<'a> {
         command
     }
 
-    /// Runs a command that may read standard input, and returns what it prints. What the wallet tells its owner only once stays for the owner.
+    /// Runs a command that may read standard input, and returns what it prints. What the wallet tells its owner only
+    /// once stays for the owner.
     fn run(&self, arguments: &[&str], input: &str) -> Result<Vec<u8>, Error> {
         let mut command = self.command();
         command.arg("--background").args(arguments);
@@ -171,8 +174,9 @@ impl<'a> Wallet<'a> {
         }
     }
 
-    /// Makes the wallet again for a new chain: from its words, with its addresses, policies and labels, but without the payments of the old chain. A
-    /// wallet that does not show its words (it has a passphrase, or only watches) stays as it is. The old wallet stays until the new one is complete.
+    /// Makes the wallet again for a new chain: from its words, with its addresses, policies and labels, but without the
+    /// payments of the old chain. A wallet that does not show its words (it has a passphrase, or only watches) stays as
+    /// it is. The old wallet stays until the new one is complete.
     pub fn renew(&self) -> Result<(), Error> {
         let words = match self.ask::<Value>(&["words", "--yes", "--json"]) {
             Ok(answer) => answer["words"].as_str().map(str::to_owned),
@@ -224,7 +228,8 @@ impl<'a> Wallet<'a> {
     }
 }
 
-/// The part that we need of a wallet file without a passphrase. The wallet program lists these things only while a node answers.
+/// The part that we need of a wallet file without a passphrase. The wallet program lists these things only while a node
+/// answers.
 #[derive(Deserialize)]
 struct WalletState {
     receive: Row,
@@ -287,7 +292,8 @@ pub fn remove(layout: &Layout, person: &str, endings: &[&str]) -> Result<(), Err
     endings.iter().try_for_each(|ending| files::remove_if_there(&beside(&layout.wallet(person), ending)))
 }
 
-/// The configuration beside a wallet. Its paths are relative to the network's directory, so that the directory may move.
+/// The configuration beside a wallet. Its paths are relative to the network's directory, so that the directory may
+/// move.
 #[derive(Serialize)]
 struct Config<'a> {
     network: &'a Path,
@@ -315,7 +321,8 @@ pub fn has_own_settings(layout: &Layout, person: &str) -> bool {
     has_foreign_settings(layout, person) && Added::has_brought(layout, person)
 }
 
-/// Whether there are settings beside a wallet that the network has not written. Those that cannot be read count as such.
+/// Whether there are settings beside a wallet that the network has not written. Those that cannot be read count as
+/// such.
 fn has_foreign_settings(layout: &Layout, person: &str) -> bool {
     let settings = files::read_if_there(&layout.wallet_config(person));
     settings.map_or(true, |text| text.is_some_and(|text| !text.starts_with(NOTE)))
@@ -331,7 +338,8 @@ pub fn unconfigured(layout: &Layout) -> Result<Vec<String>, Error> {
     Ok(owners(layout)?.into_iter().filter(|owner| !has_foreign_settings(layout, owner)).collect())
 }
 
-/// Writes the configuration of these people's wallets. Each wallet asks its owner's home node first, and then the others.
+/// Writes the configuration of these people's wallets. Each wallet asks its owner's home node first, and then the
+/// others.
 pub fn configure(layout: &Layout, people: &[&str], endpoints: &[RpcEndpoint]) -> Result<(), Error> {
     let mut endpoints = endpoints.to_vec();
     for endpoint in &mut endpoints {

@@ -1,5 +1,5 @@
-//! Cables: the nodes of a network run on one machine and hear each other at once, so two histories hardly ever grow by themselves. A cable carries the bytes of
-//! a link between two nodes, and each takes as long as the user wants.
+//! Cables: the nodes of a network run on one machine and hear each other at once, so two histories hardly ever grow by
+//! themselves. A cable carries the bytes of a link between two nodes, and each takes as long as the user wants.
 //!
 //! The node that dials the link connects to the cable, and the cable connects to the other node.
 
@@ -30,7 +30,8 @@ pub fn delay(seconds: f64) -> Result<Duration, Error> {
 /// Bytes that are read at a time.
 const PIECE: usize = 4 << 10;
 
-/// Pieces under way in one direction: 4 MB, as much as the largest block. While there are more, the cable does not read, and the sender waits.
+/// Pieces under way in one direction: 4 MB, as much as the largest block. While there are more, the cable does not
+/// read, and the sender waits.
 const MOST_PIECES: usize = 1 << 10;
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(2);

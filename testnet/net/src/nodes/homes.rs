@@ -1,7 +1,8 @@
 //! The nodes of `testnet up --routers`: the first one is public, and each other one has a home with a router.
 //!
-//! All homes dial the public node by its address. Their other links are the usual ones, but they know each other by identity only, and must meet first.
-//! Each port of a node also has a door on this machine, so wallets, the control room and an attacker need not know about the routers.
+//! All homes dial the public node by its address. Their other links are the usual ones, but they know each other by
+//! identity only, and must meet first. Each port of a node also has a door on this machine, so wallets, the control
+//! room and an attacker need not know about the routers.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -40,7 +41,8 @@ pub struct Homes {
 }
 
 impl Homes {
-    /// Makes the routers, and changes the plans so that the nodes start behind them. There must be one more plan than routers.
+    /// Makes the routers, and changes the plans so that the nodes start behind them. There must be one more plan than
+    /// routers.
     pub fn build(routers: &[Router], plans: &mut [Plan]) -> Result<Homes, Error> {
         let routers: Vec<Router> = [&[Router::None], routers].concat();
         let (mut internet, mut homes, mut doors) = (Internet::new()?, Vec::new(), Vec::new());

@@ -1,8 +1,8 @@
-//! What nodes are told and asked by RPC. All are asked for their state at the same time and with short time limits, so that a node that hangs does not delay
-//! the others.
+//! What nodes are told and asked by RPC. All are asked for their state at the same time and with short time limits, so
+//! that a node that hangs does not delay the others.
 //!
-//! Links are made as soon as all nodes have addresses. A node that restarts dials its own peers, and the nodes that dial it are
-//! told to do so at once, so that nobody has to wait for their next attempt. A link that was cut stays cut.
+//! Links are made as soon as all nodes have addresses. A node that restarts dials its own peers, and the nodes that
+//! dial it are told to do so at once, so that nobody has to wait for their next attempt. A link that was cut stays cut.
 
 use std::collections::BTreeSet;
 use std::thread;
@@ -37,8 +37,8 @@ pub fn make_all(layout: &Layout, nodes: &[NodeState], wiring: &Wiring) -> Result
     })
 }
 
-/// Tells the nodes that dial this one that it runs again, and at which address. A node that does not answer now will find it itself, or dials it after its own
-/// restart.
+/// Tells the nodes that dial this one that it runs again, and at which address. A node that does not answer now will
+/// find it itself, or dials it after its own restart.
 pub fn renew(layout: &Layout, nodes: &[NodeState], node: usize, before: &Addresses, wiring: &Wiring) {
     for link in wiring.links(nodes.len()).into_iter().filter(|link| link.to == node && !wiring.cut.contains(link)) {
         let Some((dialler, now)) = ends(layout, nodes, wiring, link) else {
@@ -54,7 +54,8 @@ pub fn renew(layout: &Layout, nodes: &[NodeState], node: usize, before: &Address
     }
 }
 
-/// Cuts a link, or makes it again. To cut it, the node that dials forgets it and closes the connection. If that node is down, it will dial or not when it starts.
+/// Cuts a link, or makes it again. To cut it, the node that dials forgets it and closes the connection. If that node is
+/// down, it will dial or not when it starts.
 pub fn set_cut(
     layout: &Layout,
     nodes: &[NodeState],
@@ -178,8 +179,8 @@ pub fn client_with(addresses: &Addresses, auth: Auth) -> Client {
     Client::with_timeouts(addresses.rpc_url(), auth, TIMEOUTS)
 }
 
-/// Tells all running nodes how far the network's date is ahead of the machine's clock. Does not wait for their answers, because a node that hangs must
-/// not delay the others. A node that misses this learns it with the next block.
+/// Tells all running nodes how far the network's date is ahead of the machine's clock. Does not wait for their answers,
+/// because a node that hangs must not delay the others. A node that misses this learns it with the next block.
 pub fn set_date_of_all(layout: &Layout, nodes: &[NodeState], ahead_seconds: u32) {
     for client in nodes.iter().filter_map(|node| client(layout, node)) {
         std::thread::spawn(move || client.set_clock_ahead(ahead_seconds));
@@ -201,7 +202,8 @@ fn health(client: &Client) -> Result<Health, ClientError> {
     })
 }
 
-/// What is missing until the nodes are in step: all answer, have their links, and have the same tip as those that they can reach. `None` if they are.
+/// What is missing until the nodes are in step: all answer, have their links, and have the same tip as those that they
+/// can reach. `None` if they are.
 pub fn missing(health: &[Option<Health>], cut: &BTreeSet<Link>) -> Option<String> {
     let count = health.len();
     let answering: Vec<&Health> = health.iter().flatten().collect();

@@ -1,4 +1,5 @@
-//! Keeps nodes running: starts them, restarts those that crash, and stops them all. A node is ready when its `node.json` says so.
+//! Keeps nodes running: starts them, restarts those that crash, and stops them all. A node is ready when its
+//! `node.json` says so.
 
 pub mod cables;
 pub mod homes;
@@ -112,7 +113,8 @@ impl Supervisor {
         (0..self.nodes.len()).filter_map(|index| Some((index, self.look_at(index, now)?))).collect()
     }
 
-    /// The same for nodes that are all needed: fails if one has ended. `name` replaces the node's own name in the error.
+    /// The same for nodes that are all needed: fails if one has ended. `name` replaces the node's own name in the
+    /// error.
     pub fn check(&mut self, name: Option<&str>) -> Result<(), Error> {
         for (node, notice) in self.tick(Instant::now()) {
             let name = name.unwrap_or(&self.nodes[node].plan.name);
@@ -327,8 +329,8 @@ impl Supervisor {
 
     /// Moves the network's date forward, and returns how far it is ahead now. The nodes do not know it yet.
     ///
-    /// Blocks on demand take hardly any time, but their timestamps must be as far apart as those of usual blocks: otherwise the difficulty would double
-    /// with every forty of them, and time locks would not open.
+    /// Blocks on demand take hardly any time, but their timestamps must be as far apart as those of usual blocks:
+    /// otherwise the difficulty would double with every forty of them, and time locks would not open.
     pub fn advance_clock(&mut self, seconds: u32) -> u32 {
         self.clock_ahead_seconds = self.clock_ahead_seconds.saturating_add(seconds);
         self.clock_ahead_seconds
@@ -344,7 +346,8 @@ impl Supervisor {
         self.nodes.iter().map(|node| node.plan.mining.as_ref().map(|mining| mining.limit * self.speed)).collect()
     }
 
-    /// Cuts or heals links: no node dials over a link that is cut, and a healed link is quick. Returns the links that this changed.
+    /// Cuts or heals links: no node dials over a link that is cut, and a healed link is quick. Returns the links that
+    /// this changed.
     pub fn set_cut(&mut self, links: &[Link], cut: bool) -> Vec<Link> {
         let change = |link: &&Link| match cut {
             true => self.wiring.cut.insert(**link),
@@ -501,8 +504,8 @@ impl Process {
         }
     }
 
-    /// Sends a signal. A child keeps its process id until we have asked how it ended, so the signal cannot reach a stranger. A process that
-    /// we only found may have ended; then `ended` reports it.
+    /// Sends a signal. A child keeps its process id until we have asked how it ended, so the signal cannot reach a
+    /// stranger. A process that we only found may have ended; then `ended` reports it.
     fn signal(&self, end: End) {
         processes::signal(self.pid(), end);
     }

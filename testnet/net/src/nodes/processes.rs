@@ -1,5 +1,5 @@
-//! Finds and ends the processes of a network's nodes. They are recognised by the data directory on their command lines. Process ids alone prove nothing,
-//! because the system uses them again.
+//! Finds and ends the processes of a network's nodes. They are recognised by the data directory on their command lines.
+//! Process ids alone prove nothing, because the system uses them again.
 
 use std::path::Path;
 use std::process::Child;
@@ -84,7 +84,8 @@ fn node_of(dir: &Path, words: &[String]) -> Option<String> {
     number.bytes().all(|byte| byte.is_ascii_digit()).then(|| name.to_owned())
 }
 
-/// The path behind an option. Some systems only know the whole command line, and so a path with spaces is several words.
+/// The path behind an option. Some systems only know the whole command line, and so a path with spaces is several
+/// words.
 fn path_behind(option: &str, words: &[String]) -> Option<String> {
     let behind = words.iter().skip_while(|word| *word != option).skip(1);
     let is_end = |word: &&str| word.is_empty() || word.starts_with("--");

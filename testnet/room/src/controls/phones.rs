@@ -122,7 +122,8 @@ impl Controls {
         Ok(Answer::Paid(Payment { people: Some(addresses.len()), ..self.alice().ask(&arguments)? }))
     }
 
-    /// Alice pays two people with the same coin: the network hears of one payment, and the phones of the other. Each node keeps what it hears of first.
+    /// Alice pays two people with the same coin: the network hears of one payment, and the phones of the other. Each
+    /// node keeps what it hears of first.
     pub(super) fn cheat(&self) -> Result<Answer, Error> {
         let (all, wallet) = (self.addresses()?, self.alice());
         let other = if all.len() > 1 { &all[all.len() - 1] } else { &self.settings.miner };

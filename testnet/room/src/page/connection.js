@@ -10,8 +10,8 @@ const EVENTS = at("api/events");
 const RETRY_MS = 1000;
 
 /**
- * Moves the token from the address to the storage of this tab, so that the user does not bookmark or share it by mistake. If the browser stores nothing, the
- * token stays in the address, so that the page can be loaded again.
+ * Moves the token from the address to the storage of this tab, so that the user does not bookmark or share it by
+ * mistake. If the browser stores nothing, the token stays in the address, so that the page can be loaded again.
  */
 export function takeToken() {
     const token = /^#token=([\w.-]+)$/.exec(location.hash)?.[1];
@@ -39,7 +39,10 @@ export class Connection {
         this.hasSockets = true;
     }
 
-    /** The server's time. Its clock and the browser's may differ, and the user may change a clock while the page is open. */
+    /**
+     * The server's time. Its clock and the browser's may differ, and the user may change a clock while the page is
+     * open.
+     */
     now() {
         return performance.now() + this.offset;
     }
@@ -54,24 +57,36 @@ export class Connection {
      * @param {() => void} lost
      */
     listen(take, lost) {
-        // A browser allows only six streams for all tabs together, but many WebSockets. Some proxies do not let these through.
+        // A browser allows only six streams for all tabs together, but many WebSockets. Some proxies do not let these
+        // through.
         const source = this.hasSockets ? new WebSocket(EVENTS.replace(/^http/, "ws")) : new EventSource(EVENTS);
         let isOpen = false;
-        source.addEventListener("open", () => { isOpen = true; });
+        source.addEventListener("open", () => {
+            isOpen = true;
+        });
         source.addEventListener("message", (/** @type {MessageEvent} */ message) => {
             const events = JSON.parse(message.data);
             const state = events.findLast((event) => event.type === "state");
             if (state) this.offset = state.time_ms - performance.now();
             take(events);
         });
-        source.addEventListener(this.hasSockets ? "close" : "error", async () => {
-            source.close();
-            lost();
-            if (!isOpen && (await answers())) this.hasSockets = !this.hasSockets;
-            // Firefox delays WebSockets by up to a minute after others have failed. So the page opens none before the server answers.
-            do await new Promise((resolve) => { setTimeout(resolve, RETRY_MS); }); while (!(await answers()));
-            this.listen(take, lost);
-        }, { once: true });
+        source.addEventListener(
+            this.hasSockets ? "close" : "error",
+            async () => {
+                source.close();
+                lost();
+                if (!isOpen && (await answers())) this.hasSockets = !this.hasSockets;
+                // Firefox delays WebSockets by up to a minute after others have failed. So the page opens none before
+                // the server answers.
+                do
+                    await new Promise((resolve) => {
+                        setTimeout(resolve, RETRY_MS);
+                    });
+                while (!(await answers()));
+                this.listen(take, lost);
+            },
+            { once: true },
+        );
     }
 
     /**
@@ -82,12 +97,20 @@ export class Connection {
     async control(action, body = {}) {
         const headers = { "Content-Type": "application/json", "X-Tally-Token": this.token ?? "" };
         try {
-            const response = await fetch(at("api/control"), { method: "POST", headers, body: JSON.stringify({ action, ...body }) });
+            const response = await fetch(at("api/control"), {
+                method: "POST",
+                headers,
+                body: JSON.stringify({ action, ...body }),
+            });
             const text = await response.text();
             const answer = parse(text);
             if (response.ok) return { ok: true, ...answer };
             if (response.status === 401) return { ok: false, error: say("connection.old-token") };
-            return { ...answer, ok: false, error: answer.error ?? (text.trim() || say("connection.status", { status: response.status })) };
+            return {
+                ...answer,
+                ok: false,
+                error: answer.error ?? (text.trim() || say("connection.status", { status: response.status })),
+            };
         } catch {
             return { ok: false, error: say("connection.silent") };
         }
@@ -108,10 +131,14 @@ export class Connection {
 }
 
 /** Whether the server is there. If it is closed now, the page gives way to the form for a token. */
-const answers = () => fetch(at(".")).then((response) => {
-    if (response.status === 401) location.reload();
-    return response.ok;
-}, () => false);
+const answers = () =>
+    fetch(at(".")).then(
+        (response) => {
+            if (response.status === 401) location.reload();
+            return response.ok;
+        },
+        () => false,
+    );
 
 /** @param {string} text */
 function parse(text) {

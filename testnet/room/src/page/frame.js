@@ -1,5 +1,5 @@
-// The page in a frame, such as an output of a notebook. There it cannot reach the server. The page around the frame passes on its requests, the answers and the
-// events (`postMessage`):
+// The page in a frame, such as an output of a notebook. There it cannot reach the server. The page around the frame
+// passes on its requests, the answers and the events (`postMessage`):
 //
 //     from the frame                                         answer
 //     {ready: true}                                          {events: […]} from then on, the state first; {lost: true} when the network has ended
@@ -31,7 +31,9 @@ class Owner {
     ask(request) {
         const id = ++this.requests;
         window.parent.postMessage({ id, ...request }, "*");
-        return new Promise((resolve) => { this.waiting.set(id, resolve); });
+        return new Promise((resolve) => {
+            this.waiting.set(id, resolve);
+        });
     }
 
     /**
@@ -83,7 +85,8 @@ for (const id of ["to-lecture", "more-languages", "class-notes"]) byId(id).class
 // A frame can open no window, so the buttons for the class stand beside its code.
 byId("class-people").classList.add("cannot");
 byId("class-check").before(byId("notes-class"));
-for (const button of byId("notes-class").querySelectorAll("button")) button.addEventListener("click", () => page.class.press(button.value));
+for (const button of byId("notes-class").querySelectorAll("button"))
+    button.addEventListener("click", () => page.class.press(button.value));
 setInterval(() => drawButtons(page.class.report, (name) => page.class.press("mute", name)), 250);
 page.desk.open = () => page.class.call(true);
 

@@ -14,7 +14,10 @@ if (!isForNotes()) {
     const connection = new Connection(token);
     const page = new Page(connection);
     page.greet();
-    connection.listen((events) => page.take(events), () => page.lost());
+    connection.listen(
+        (events) => page.take(events),
+        () => page.lost(),
+    );
 }
 
 // Opening an address with another token in this tab does not reload the page by itself.

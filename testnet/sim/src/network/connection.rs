@@ -1,5 +1,5 @@
-//! Connections between hosts, and what travels on them: messages as they are, or encoded frames in pieces, whose bits may
-//! flip.
+//! Connections between hosts, and what travels on them: messages as they are, or encoded frames in pieces, whose bits
+//! may flip.
 
 use std::collections::VecDeque;
 

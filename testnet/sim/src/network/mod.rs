@@ -269,10 +269,10 @@ const MAX_LOSSES: u32 = 6;
 
 const MILLION: u64 = 1_000_000;
 
-/// The delay that losses add to a message. Peers talk over TCP, which sends a lost packet again, so a loss is a delay and
-/// never a gap. For the same reason nothing arrives twice or out of order on one connection. Between connections
-/// everything may. `loss` counts lost packets out of a million. A packet without bytes of its
-/// own is never lost: it is a further piece of a frame, which travels with the first.
+/// The delay that losses add to a message. Peers talk over TCP, which sends a lost packet again, so a loss is a delay
+/// and never a gap. For the same reason nothing arrives twice or out of order on one connection. Between connections
+/// everything may. `loss` counts lost packets out of a million. A packet without bytes of its own is never lost: it is
+/// a further piece of a frame, which travels with the first.
 fn delay_micros(bytes: usize, one_way_micros: u64, loss: u64, random: &mut Random) -> u64 {
     let segments = bytes.div_ceil(SEGMENT_BYTES);
     if loss == 0 || segments == 0 || !random.chance(any_of(segments, loss), MILLION) {

@@ -40,7 +40,8 @@ pub(super) enum Field {
 /// The word for an action in a link, its name in JSON, and its fields.
 pub(super) type Form = (&'static str, &'static str, &'static [(&'static str, Field)]);
 
-/// All that a simulated network can do. A packed link has the place of a row in place of its word, so new rows come at the end. There is space for 31.
+/// All that a simulated network can do. A packed link has the place of a row in place of its word, so new rows come at
+/// the end. There is space for 31.
 pub(super) const FORMS: &[Form] = &[
     ("mine", "mine", &[("node", Node)]),
     ("pay", "pay", &[("from", Person), ("to", Person), ("amount", Money), ("node", MaybeNode)]),

@@ -204,8 +204,8 @@ const MOST_WINDOWS: u32 = 100;
 /// What happened before somebody plays: a short chain that all nodes have from the start, up to the moment `now`.
 ///
 /// The difficulty can only fall if it is above the easiest target, and every chain begins with that one. So the first
-/// blocks of this chain come much too fast, which raises the difficulty by a few doublings. Then it goes on in step, and
-/// the world begins where the hash rate and the difficulty fit together.
+/// blocks of this chain come much too fast, which raises the difficulty by a few doublings. Then it goes on in step,
+/// and the world begins where the hash rate and the difficulty fit together.
 pub fn make_history(settings: &Settings, people: &[Person], now: Timestamp) -> History {
     let times = times(settings);
     let length = times.last().copied().unwrap_or(0);

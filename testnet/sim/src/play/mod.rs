@@ -169,8 +169,8 @@ impl Play {
         }
     }
 
-    /// Does something in the world, now. A success becomes a part of the story, which goes on from here: what is left of
-    /// a story that is played again does not happen any more. After a refusal nothing has changed.
+    /// Does something in the world, now. A success becomes a part of the story, which goes on from here: what is left
+    /// of a story that is played again does not happen any more. After a refusal nothing has changed.
     pub fn act(&mut self, action: Action) -> Result<Done, Refusal> {
         self.pass_time(self.now_ms());
         let done = self.carry_out(action)?;

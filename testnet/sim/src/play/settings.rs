@@ -56,8 +56,8 @@ pub struct Settings {
     pub payments_a_minute: u32,
     /// 2 to [`MAX_PEOPLE`].
     pub people: usize,
-    /// The hash rate of each node, as a number without a unit up to [`MAX_SHARE`]. Empty: [`USUAL_SHARE`] for all. At the
-    /// start all nodes together find a block in each spacing.
+    /// The hash rate of each node, as a number without a unit up to [`MAX_SHARE`]. Empty: [`USUAL_SHARE`] for all. At
+    /// the start all nodes together find a block in each spacing.
     pub shares: Vec<u32>,
     /// How many nodes, the last ones, lack the newest rules. `None`: the network has no new rules.
     pub old_rules: Option<usize>,
@@ -122,8 +122,8 @@ pub(crate) fn within(what: &'static str, value: u64, low: u64, high: u64) -> Res
 /// Up to this many nodes the links are those of a network of real processes. The page can draw them.
 pub const DRAWN_NODES: usize = 30;
 
-/// The links between this many nodes, sorted. The first node of each calls the second. In a large network the chords of a
-/// [small one](topology::links) would leave long ways, so every node has one to a random other.
+/// The links between this many nodes, sorted. The first node of each calls the second. In a large network the chords of
+/// a [small one](topology::links) would leave long ways, so every node has one to a random other.
 pub fn links(nodes: usize, seed: u32) -> Vec<Link> {
     if nodes <= DRAWN_NODES {
         return topology::links(nodes).into_iter().map(|link| (link.from, link.to)).collect();

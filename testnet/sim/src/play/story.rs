@@ -1,8 +1,9 @@
 //! A story: a world's settings, what the user did in it, and the moment to look at. Its text is a link:
 //! `v1&seed=7&nodes=10&…&do=12.5:mine-3,20:cut-1-2&at=151`.
 //!
-//! The text has only signs that no program changes in an address. Nodes and people are called as on the page, so `mine-3`
-//! is a block on `node-3`. Settings that are missing have their usual values. Times are seconds since the beginning.
+//! The text has only signs that no program changes in an address. Nodes and people are called as on the page, so
+//! `mine-3` is a block on `node-3`. Settings that are missing have their usual values. Times are seconds since the
+//! beginning.
 //!
 //! In front there may be a check value: `3f9a#v1&…`. Programs that do not know it read only what follows the last `#`.
 
@@ -31,8 +32,8 @@ pub struct Story {
     pub actions: Vec<(u64, Action)>,
     /// The moment that the link shows, in virtual milliseconds.
     pub look_at_ms: u64,
-    /// What the author of the link saw at that moment: the first digits of the [log hash](Play::log_hash). A version that
-    /// makes another world has another hash.
+    /// What the author of the link saw at that moment: the first digits of the [log hash](Play::log_hash). A version
+    /// that makes another world has another hash.
     pub check: Option<u16>,
 }
 
@@ -143,7 +144,8 @@ impl FromStr for Story {
     }
 }
 
-/// The version of this text. A change of the rules by which worlds run needs none: the same program must read and write.
+/// The version of this text. A change of the rules by which worlds run needs none: the same program must read and
+/// write.
 const VERSION: &str = "v1";
 
 /// The delay of nodes all over the world.
@@ -417,8 +419,8 @@ const MAX_POWER: u32 = 15;
 
 /// Many actions in few signs: a stream of bits, six to a sign. An action takes five signs where the text needs a dozen.
 ///
-/// Numbers without a limit are written as exponential Golomb codes, in which small numbers are short: with the order k, a
-/// number of about 2^k takes k + 2 bits.
+/// Numbers without a limit are written as exponential Golomb codes, in which small numbers are short: with the order k,
+/// a number of about 2^k takes k + 2 bits.
 #[derive(Default)]
 struct Writer {
     text: String,

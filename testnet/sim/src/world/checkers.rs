@@ -1,6 +1,6 @@
-//! What must hold in every world: work and supply after every call of a node, limits of memory and traffic, and agreement
-//! when all is quiet. The checkers know nothing of how a node works inside and look only at results, so they cannot repeat
-//! its mistakes. Hostile hosts may end in any state.
+//! What must hold in every world: work and supply after every call of a node, limits of memory and traffic, and
+//! agreement when all is quiet. The checkers know nothing of how a node works inside and look only at results, so they
+//! cannot repeat its mistakes. Hostile hosts may end in any state.
 
 use std::collections::BTreeSet;
 

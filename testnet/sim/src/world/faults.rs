@@ -33,8 +33,8 @@ impl World {
         self.partition = Some(partition);
     }
 
-    /// Breaks the connections between hosts that are now apart, the oldest first. Both sides notice, and what was on its way
-    /// is lost.
+    /// Breaks the connections between hosts that are now apart, the oldest first. Both sides notice, and what was on
+    /// its way is lost.
     pub(crate) fn break_connections(&mut self, are_apart: impl Fn(usize, usize) -> bool) {
         for number in self.connection_numbers() {
             let ends = self.connection(number).map(|connection| &connection.ends);

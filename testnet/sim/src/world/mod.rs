@@ -70,8 +70,8 @@ pub enum Event {
     },
 }
 
-/// What the queue holds. Small, since an entry is moved a few times. A packet, a call or the answer to one comes to an end
-/// of a connection: to end 1 if `end` is true.
+/// What the queue holds. Small, since an entry is moved a few times. A packet, a call or the answer to one comes to an
+/// end of a connection: to end 1 if `end` is true.
 #[derive(Debug)]
 pub(crate) enum Next {
     Arrive { connection: u32, end: bool, packet: u32 },

@@ -1,6 +1,6 @@
-//! A world with somebody who plays with it: news for the stage that shows it, the nodes' last messages for those who look
-//! inside, calls to act, and what the player does to single hosts and lines. A world without a player has no ears, and does
-//! nothing of this.
+//! A world with somebody who plays with it: news for the stage that shows it, the nodes' last messages for those who
+//! look inside, calls to act, and what the player does to single hosts and lines. A world without a player has no ears,
+//! and does nothing of this.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -334,9 +334,9 @@ impl World {
         self.start(host);
     }
 
-    /// Checks a payment's signatures once for all nodes, as the daemon does on other threads. Otherwise most of the time
-    /// would go into checking each of them on every node. A verdict names the coins that it holds for, so a node for
-    /// which they differ checks the signatures itself.
+    /// Checks a payment's signatures once for all nodes, as the daemon does on other threads. Otherwise most of the
+    /// time would go into checking each of them on every node. A verdict names the coins that it holds for, so a node
+    /// for which they differ checks the signatures itself.
     pub(crate) fn verify_for_all(&self, host: usize, payment: &Transaction) {
         let submitted = [HashedTransaction::new(payment.clone())];
         let checks = self.node(host).map(|node| node.witness_checks(&submitted)).unwrap_or_default();

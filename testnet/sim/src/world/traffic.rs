@@ -203,7 +203,8 @@ impl World {
         self.schedule_payment(mean_ms);
     }
 
-    /// Submits a payment to a host's node, and remembers its outputs for the payer. Returns whether the node accepts it.
+    /// Submits a payment to a host's node, and remembers its outputs for the payer. Returns whether the node accepts
+    /// it.
     pub fn submit(&mut self, host: usize, payment: Transaction) -> bool {
         let accepted = self.hand_in(host, Arc::new(payment.clone()));
         self.log.trace(self.now, host, || format!("payment {}: accepted = {accepted}", payment.txid()));

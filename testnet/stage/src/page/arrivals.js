@@ -1,5 +1,5 @@
-// When a block or a payment reaches each node in the picture. The real ones take milliseconds, and the drawn ones are slow enough to be seen. A node must not
-// show a block whose square is still on its way.
+// When a block or a payment reaches each node in the picture. The real ones take milliseconds, and the drawn ones are
+// slow enough to be seen. A node must not show a block whose square is still on its way.
 
 /** The way of a block is known a little later than the nodes' tips. */
 const PATIENCE_MS = 700;
@@ -13,7 +13,9 @@ export class Arrivals {
     constructor() {
         /** The page's time of each arrival, by the thing and the node. @type {Map<string, number>} */
         this.times = new Map();
-        /** What each node shows, and since when it has something newer. @type {Map<number, Look & { since?: number }>} */
+        /**
+         * What each node shows, and since when it has something newer. @type {Map<number, Look & { since?: number }>}
+         */
         this.looks = new Map();
     }
 
@@ -40,7 +42,10 @@ export class Arrivals {
         const before = this.looks.get(index);
         if (before?.tip && before.tip !== real.tip) {
             before.since ??= now;
-            const until = Math.min(this.times.get(`${real.tip} ${index}`) ?? before.since + PATIENCE_MS, before.since + LONGEST_MS);
+            const until = Math.min(
+                this.times.get(`${real.tip} ${index}`) ?? before.since + PATIENCE_MS,
+                before.since + LONGEST_MS,
+            );
             if (until > now) return { ...before, until };
         }
         this.looks.set(index, { ...real });

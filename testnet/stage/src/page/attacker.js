@@ -1,5 +1,5 @@
-// The attacker on the stage: a red node beside the others, with a wall between them while nobody hears of its blocks. Alice stands at it,
-// and gets the goods from Bob. An eclipse surrounds its victim.
+// The attacker on the stage: a red node beside the others, with a wall between them while nobody hears of its blocks.
+// Alice stands at it, and gets the goods from Bob. An eclipse surrounds its victim.
 
 import { setAttribute, svg } from "./dom.js";
 import { parcel, personAt, standing } from "./people.js";
@@ -28,8 +28,15 @@ export const MERCHANT = "bob";
  * @returns {Enemy | null}
  */
 export function attackerOf({ attack, selfish, moments }) {
-    if (attack && attack.phase !== "done") return { ...stateOf(attack), sign: "!", owner: THIEF, goods: ["shipped", "publishing"].includes(attack.phase) ? THIEF : MERCHANT };
-    if (moments.attack?.attack.verdict?.double_spent) return { sign: "!", owner: THIEF, goods: THIEF, isOpen: true, text: say("attacker.shown") };
+    if (attack && attack.phase !== "done")
+        return {
+            ...stateOf(attack),
+            sign: "!",
+            owner: THIEF,
+            goods: ["shipped", "publishing"].includes(attack.phase) ? THIEF : MERCHANT,
+        };
+    if (moments.attack?.attack.verdict?.double_spent)
+        return { sign: "!", owner: THIEF, goods: THIEF, isOpen: true, text: say("attacker.shown") };
     return selfish ? stateOfPool(selfish) : null;
 }
 
@@ -66,8 +73,15 @@ export class Attacker {
         if (this.root.dataset.key === key) return;
         this.root.dataset.key = key;
         const { x, y } = this.network.place(ATTACKER);
-        const text = (content, at, size) => svg("text", { "font-size": size, y: at, class: size > 24 ? "number" : "height" }, content);
-        const body = svg("g", { transform: `translate(${x} ${y})` }, svg("circle", { class: "body", r: this.radius }), text(state.sign, 2, 44), text(state.text, 32, 24));
+        const text = (content, at, size) =>
+            svg("text", { "font-size": size, y: at, class: size > 24 ? "number" : "height" }, content);
+        const body = svg(
+            "g",
+            { transform: `translate(${x} ${y})` },
+            svg("circle", { class: "body", r: this.radius }),
+            text(state.sign, 2, 44),
+            text(state.text, 32, 24),
+        );
         if (state.owner) body.append(personAt(state.owner, this.radius, true, 0));
         setAttribute(this.root, "class", `enemy t-red ${state.isOpen ? "open" : ""}`);
         this.root.replaceChildren(...(state.isOpen ? this.wires(x, y) : this.wall(x)), body);
@@ -82,7 +96,10 @@ export class Attacker {
         setAttribute(this.goods, "data-holder", holder ?? null);
         if (home === undefined) return;
         const node = network.place(home);
-        const { size, x, y } = home === ATTACKER ? standing(this.radius, true, 0) : standing(network.size.isCrowd ? 0 : network.size.radius, network.isLow(home), 0);
+        const { size, x, y } =
+            home === ATTACKER
+                ? standing(this.radius, true, 0)
+                : standing(network.size.isCrowd ? 0 : network.size.radius, network.isLow(home), 0);
         this.goods.style.transform = `translate(${Math.max(24, node.x + x - size - 16)}px, ${node.y + y + 10}px)`;
     }
 
@@ -94,7 +111,7 @@ export class Attacker {
     }
 
     wall(x) {
-        const at = x - (2.3 * this.radius);
+        const at = x - 2.3 * this.radius;
         return [svg("line", { class: "wall", x1: at, x2: at, y1: 20, y2: this.network.view.height - 20 })];
     }
 
@@ -104,11 +121,15 @@ export class Attacker {
         setAttribute(this.siege, "hidden", eclipse ? null : "");
         if (!eclipse) return;
         const { x, y } = this.network.place(eclipse.victim);
-        for (const [name, value] of Object.entries({ cx: x, cy: y, r: this.network.size.radius + 12 })) setAttribute(this.siege, name, value);
+        for (const [name, value] of Object.entries({ cx: x, cy: y, r: this.network.size.radius + 12 }))
+            setAttribute(this.siege, name, value);
     }
 }
 
-/** At first the attacker's node copies the chain of the others, like every node. It has no links until it publishes its own. */
+/**
+ * At first the attacker's node copies the chain of the others, like every node. It has no links until it publishes its
+ * own.
+ */
 function stateOf(attack) {
     const isCopying = attack.phase === "preparing" && !attack.waits_for && attack.allowed !== "paying";
     if (isCopying) return { isOpen: true, text: say("attacker.copies") };
@@ -118,5 +139,9 @@ function stateOf(attack) {
 }
 
 function stateOfPool({ blocks }) {
-    return { sign: "!", isOpen: blocks.length === 0, text: blocks.length === 0 ? say("attacker.mines") : say("attacker.secret", { n: blocks.length }) };
+    return {
+        sign: "!",
+        isOpen: blocks.length === 0,
+        text: blocks.length === 0 ? say("attacker.mines") : say("attacker.secret", { n: blocks.length }),
+    };
 }

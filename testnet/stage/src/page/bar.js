@@ -19,8 +19,10 @@ export class Bar {
         click("do-attack", () => card.start("attack"));
         click("do-scenes", () => card.menu());
         this.speeds = /** @type {HTMLButtonElement[]} */ ([...document.querySelectorAll("#speeds button")]);
-        for (const button of this.speeds) button.addEventListener("click", () => this.ask("speed", { factor: Number(button.value) }));
-        for (const id of ["do-pay", "do-split", "do-heal", "do-attack"]) /** @type {HTMLButtonElement} */ (byId(id)).disabled = !controls.allowed;
+        for (const button of this.speeds)
+            button.addEventListener("click", () => this.ask("speed", { factor: Number(button.value) }));
+        for (const id of ["do-pay", "do-split", "do-heal", "do-attack"])
+            /** @type {HTMLButtonElement} */ (byId(id)).disabled = !controls.allowed;
         for (const button of this.speeds) button.disabled = !controls.allowed;
     }
 
@@ -34,6 +36,7 @@ export class Bar {
         const isCut = links.some((link) => link.state === "cut");
         byId("do-heal").hidden = !isCut && !links.some((link) => link.delay_ms);
         byId("do-split").hidden = isCut;
-        for (const button of this.speeds) setAttribute(button, "aria-pressed", String(Number(button.value) === this.room.speed));
+        for (const button of this.speeds)
+            setAttribute(button, "aria-pressed", String(Number(button.value) === this.room.speed));
     }
 }

@@ -1,5 +1,5 @@
-// Arranges the whole tree of blocks for the details. The main chain is the history with the most work. Unlike on the stage, every other branch gets a lane.
-// This file only computes; tree.js and nodes.js draw.
+// Arranges the whole tree of blocks for the details. The main chain is the history with the most work. Unlike on the
+// stage, every other branch gets a lane. This file only computes; tree.js and nodes.js draw.
 
 import { chainOf, followers, sideBranches } from "./histories.js";
 
@@ -8,8 +8,9 @@ const LETTERS = "ABCDEFGH";
 
 /**
  * Sorts blocks into lanes.
- * `main` is the previous tip of the main chain: among branches with equal work the old one stays the main chain, as for a node.
- * Returns { main, lanes: hash → { lane, kind, letter }, followers: hash → [node index], letters: node index → letter, depth }.
+ * `main` is the previous tip of the main chain: among branches with equal work the old one stays the main chain, as for
+ * a node. Returns { main, lanes: hash → { lane, kind, letter }, followers: hash → [node index], letters: node index →
+ * letter, depth }.
  */
 export function sort(room, main) {
     const followed = room.picture.branches.filter((branch) => branch.nodes.length > 0);
@@ -26,7 +27,9 @@ export function sort(room, main) {
     return { main: best, lanes, followers: followers(room), letters, depth };
 }
 
-/** Work always has 64 hex digits, so it can be compared as text. Where it is not known, the height is nearly as good. */
+/**
+ * Work always has 64 hex digits, so it can be compared as text. Where it is not known, the height is nearly as good.
+ */
 function compareWork(a, b) {
     if (!a.work || !b.work) return a.height - b.height;
     return a.work === b.work ? 0 : a.work > b.work ? 1 : -1;
@@ -48,7 +51,10 @@ function choose(room, followed, main) {
     return highest?.hash ?? null;
 }
 
-/** The blocks beside the main chain, as branches from a fork to a tip. Blocks that two branches share belong to the higher one. */
+/**
+ * The blocks beside the main chain, as branches from a fork to a tip. Blocks that two branches share belong to the
+ * higher one.
+ */
 function segmentsBeside(room, trunk) {
     const taken = new Set(trunk);
     const segments = [];

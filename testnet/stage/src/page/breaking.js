@@ -1,5 +1,5 @@
-// "Break a chain": the user changes an amount in one of the newest blocks. Hashes and work are computed here as nodes do it, and the user can ask the nodes
-// what they think of the changed blocks.
+// "Break a chain": the user changes an amount in one of the newest blocks. Hashes and work are computed here as nodes
+// do it, and the user can ask the nodes what they think of the changed blocks.
 
 import { byId, html, setAttribute, setText, short, zerosMarked } from "./dom.js";
 import { Guess } from "./guess.js";
@@ -26,7 +26,9 @@ function readAmount(text) {
 
 /** An amount with all its digits, for a field. */
 function writeAmount(notches) {
-    const part = String(notches % NOTCHES).padStart(8, "0").replace(/0{1,6}$/, "");
+    const part = String(notches % NOTCHES)
+        .padStart(8, "0")
+        .replace(/0{1,6}$/, "");
     return `${notches / NOTCHES}${POINT}${part}`;
 }
 
@@ -68,12 +70,21 @@ export class Breaking {
         if (!this.isLoaded) this.load();
     }
 
-    /** Loads the newest blocks that all nodes have. The first block of all is a part of the rules, so nobody can change it. */
+    /**
+     * Loads the newest blocks that all nodes have. The first block of all is a part of the rules, so nobody can change
+     * it.
+     */
     async load() {
         this.mining = null;
         this.asked = "";
-        const trunk = [...this.shown.places].filter(([, place]) => place.lane === 0 && place.tone !== "lost").map(([hash]) => this.room.blocks.get(hash));
-        const newest = trunk.filter((block) => !block.private && block.height > 0).sort((a, b) => b.height - a.height).slice(0, BLOCKS).reverse();
+        const trunk = [...this.shown.places]
+            .filter(([, place]) => place.lane === 0 && place.tone !== "lost")
+            .map(([hash]) => this.room.blocks.get(hash));
+        const newest = trunk
+            .filter((block) => !block.private && block.height > 0)
+            .sort((a, b) => b.height - a.height)
+            .slice(0, BLOCKS)
+            .reverse();
         this.isLoaded = newest.length > 0;
         const raw = await Promise.all(newest.map((block) => this.source.block(block.hash)));
         this.cells = raw.flatMap((one, index) => (one ? [this.make(one, newest[index])] : []));
@@ -91,14 +102,28 @@ export class Breaking {
         const payment = this.room.payments.get(raw.payments?.[0]?.txid);
         const draft = new Draft(raw, block.height, payment?.amount);
         const [from, to] = [person(payment?.from), person(payment?.to, say("payment.address"))];
-        const what = draft.position > 0 ? say("break.pays", { from, to }) : say("break.reward", { miner: minerName(block.miner) ?? say("payment.somebody") });
-        const input = /** @type {HTMLInputElement} */ (html("input", { inputmode: "decimal", autocomplete: "off", size: 8 }));
+        const what =
+            draft.position > 0
+                ? say("break.pays", { from, to })
+                : say("break.reward", { miner: minerName(block.miner) ?? say("payment.somebody") });
+        const input = /** @type {HTMLInputElement} */ (
+            html("input", { inputmode: "decimal", autocomplete: "off", size: 8 })
+        );
         input.value = writeAmount(draft.amount);
         const more = block.transactions - 2;
         const [prev, hash, nonce, state] = [html("dd"), html("dd"), html("dd"), html("p", { class: "state" })];
         const mine = /** @type {HTMLButtonElement} */ (html("button", { type: "button" }, say("break.mine")));
         const name = (text) => html("dt", {}, text);
-        const facts = html("dl", {}, name(say("break.before")), prev, name(say("break.number")), nonce, name(say("break.hash")), hash);
+        const facts = html(
+            "dl",
+            {},
+            name(say("break.before")),
+            prev,
+            name(say("break.number")),
+            nonce,
+            name(say("break.hash")),
+            hash,
+        );
         const payments = html("label", {}, html("span", {}, what), input, " TALLY");
         const rest = html("p", { class: "rest" }, more > 0 ? say("break.more", { more }) : "");
         const title = html("h2", {}, say("break.block", { height: block.height }));
@@ -120,7 +145,10 @@ export class Breaking {
         return this.cells.filter(({ draft }) => draft.hash !== draft.original);
     }
 
-    /** A block holds if its hash has enough zeros, if it contains the hash of the block before it, and if that block holds. Mining mends only this. */
+    /**
+     * A block holds if its hash has enough zeros, if it contains the hash of the block before it, and if that block
+     * holds. Mining mends only this.
+     */
     draw() {
         let before = null;
         let isValid = true;
@@ -128,7 +156,13 @@ export class Breaking {
             const { draft } = cell;
             const isLinked = before === null || draft.prev === before.hash;
             const { hasWork } = draft;
-            const why = !isLinked ? say("break.noLink") : !hasWork ? say("break.noWork") : !isValid ? say("break.brokenBefore") : "";
+            const why = !isLinked
+                ? say("break.noLink")
+                : !hasWork
+                  ? say("break.noWork")
+                  : !isValid
+                    ? say("break.brokenBefore")
+                    : "";
             isValid = isValid && isLinked && hasWork;
             cell.prev.replaceChildren(digits(draft.prev));
             cell.hash.replaceChildren(digits(draft.hash));
@@ -141,7 +175,8 @@ export class Breaking {
             before = draft;
         }
         const isChanged = this.changed.length > 0;
-        /** @type {HTMLButtonElement} */ (byId("offer")).disabled = !isChanged || !this.source.allowed || this.mining !== null || this.isAsking;
+        /** @type {HTMLButtonElement} */ (byId("offer")).disabled =
+            !isChanged || !this.source.allowed || this.mining !== null || this.isAsking;
         this.ask(isChanged && isValid);
     }
 
@@ -154,9 +189,16 @@ export class Breaking {
         const last = this.cells.at(-1).draft.height;
         const [story, question] = [say("break.story", { height, last }), say("break.question")];
         const answers = this.cells.map((_, index) => say("chain.length", { n: index + 1 }));
-        const sketch = changeSketch(this.cells.map(({ draft }) => draft.height), height);
+        const sketch = changeSketch(
+            this.cells.map(({ draft }) => draft.height),
+            height,
+        );
         this.guess.pose({ story, question, answers, figure: sketch }, `${story} ${question}`);
-        this.guess.answer(isDone ? { right: last - height, reason: say("break.answer", { count: last - height + 1, height, last }) } : null);
+        this.guess.answer(
+            isDone
+                ? { right: last - height, reason: say("break.answer", { count: last - height + 1, height, last }) }
+                : null,
+        );
     }
 
     /** Puts the hash of the block before it into a block, and searches for a nonce. */
@@ -204,7 +246,12 @@ export class Breaking {
             if (!answer.ok) return { text: refusal(answer), isBad: true };
             const refused = answer.verdicts.filter((one) => one.reason);
             if (refused.length === 0) continue;
-            const values = { refused: refused.length, nodes: answer.verdicts.length, height: draft.height, why: whyRefused(refused[0].reason) };
+            const values = {
+                refused: refused.length,
+                nodes: answer.verdicts.length,
+                height: draft.height,
+                why: whyRefused(refused[0].reason),
+            };
             const isByAll = refused.length === answer.verdicts.length;
             return { text: isByAll ? say("break.allRefuse", values) : say("break.someRefuse", values), isBad: true };
         }
@@ -217,7 +264,10 @@ export class Breaking {
         return this.cells.map(({ draft }) => draft.hash).join();
     }
 
-    /** The next step for a clicker: ask the hall, change an amount, ask the nodes, mine the blocks again, answer, ask the nodes once more. Returns false after the last one. */
+    /**
+     * The next step for a clicker: ask the hall, change an amount, ask the nodes, mine the blocks again, answer, ask
+     * the nodes once more. Returns false after the last one.
+     */
     forward() {
         const { cells } = this;
         if (cells.length === 0) return false;
@@ -229,7 +279,8 @@ export class Breaking {
             // A miner may take less than the reward, but never more.
             input.value = draft.position > 0 ? `1${input.value}` : writeAmount(draft.amount / 10n);
             input.dispatchEvent(new Event("input"));
-        } else if (this.source.allowed && (this.asked === "" || (broken < 0 && this.asked !== this.state))) this.offer();
+        } else if (this.source.allowed && (this.asked === "" || (broken < 0 && this.asked !== this.state)))
+            this.offer();
         else if (broken >= 0) this.mine(broken);
         else return false;
         return true;
@@ -243,4 +294,5 @@ function withWorkAgain({ draft, from }) {
 }
 
 /** The list shows the ends of a hash, or all of it. */
-const digits = (hash) => html("span", { class: "hash", title: hash }, zerosMarked(short(hash), "ends"), zerosMarked(hash, "all"));
+const digits = (hash) =>
+    html("span", { class: "hash", title: hash }, zerosMarked(short(hash), "ends"), zerosMarked(hash, "all"));

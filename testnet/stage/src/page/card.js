@@ -1,4 +1,5 @@
-// The card beside the people. It shows the choice of scenes, what a scene tells, or the form for a payment. It also starts and ends the scenes.
+// The card beside the people. It shows the choice of scenes, what a scene tells, or the form for a payment. It also
+// starts and ends the scenes.
 
 import { byId, html, onceAFrame, setAttribute, setText, shrink } from "./dom.js";
 import { Histogram } from "./meters.js";
@@ -59,7 +60,9 @@ export class Card {
         this.said = html("p", { id: "said", role: "status" });
         this.problem = html("p", { class: "bad", role: "alert" });
         const buttons = this.scenes.map((scene) => {
-            const button = /** @type {HTMLButtonElement} */ (html("button", { type: "button", "data-scene": scene.id }, scene.title));
+            const button = /** @type {HTMLButtonElement} */ (
+                html("button", { type: "button", "data-scene": scene.id }, scene.title)
+            );
             button.disabled = !this.source.allowed;
             button.addEventListener("click", () => this.start(scene.id));
             return button;
@@ -163,7 +166,10 @@ export class Card {
         else setText(this.problem, say("scene.unknown", { name }));
     }
 
-    /** Call this for the first picture. If the page was loaded again during an attack, its scene goes on, and the phones keep their question. */
+    /**
+     * Call this for the first picture. If the page was loaded again during an attack, its scene goes on, and the phones
+     * keep their question.
+     */
     resume(address) {
         const { left } = Question;
         const { attack } = this.room;
@@ -175,7 +181,10 @@ export class Card {
         if (!goesOn) this.follow(address);
     }
 
-    /** Ends the scene without repairs. Call this after a jump in time: what the scene is about may not have happened yet. */
+    /**
+     * Ends the scene without repairs. Call this after a jump in time: what the scene is about may not have happened
+     * yet.
+     */
     forget() {
         if (this.scene && !this.isMoving) this.menu();
     }
@@ -254,8 +263,10 @@ export class Card {
     /** Call this when something has changed. */
     draw() {
         const { attack } = this.room;
-        // This attack was started in the details, or before the page was opened, and it waits. The user needs the button that continues it.
-        if (attack?.waits_for && !this.scene?.needs.includes("go_on") && attack.started_ms !== this.left) this.start(ATTACK, "joining");
+        // This attack was started in the details, or before the page was opened, and it waits. The user needs the
+        // button that continues it.
+        if (attack?.waits_for && !this.scene?.needs.includes("go_on") && attack.started_ms !== this.left)
+            this.start(ATTACK, "joining");
         if (!this.play) return;
         this.play.look();
         this.write();

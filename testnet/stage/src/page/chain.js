@@ -1,5 +1,6 @@
-// The chain at the top of the stage. The newest blocks are at the right, and each history that nodes follow has a lane and a colour. The element of a
-// block stays the same until the block leaves the picture, so that the stylesheet can move it smoothly.
+// The chain at the top of the stage. The newest blocks are at the right, and each history that nodes follow has a lane
+// and a colour. The element of a block stays the same until the block leaves the picture, so that the stylesheet can
+// move it smoothly.
 
 import { THIEF } from "./attacker.js";
 import { arrange, byId, keepRows, mark, setAttribute, setText, sizeOf, svg } from "./dom.js";
@@ -29,7 +30,13 @@ export class Chain {
         this.world = svg("g", { class: "world" });
         this.labels = svg("g", { class: "labels" });
         this.next = svg("g", { class: "next" });
-        this.drawing = svg("svg", { role: "group", "aria-label": say("chain.label") }, this.world, this.next, this.labels);
+        this.drawing = svg(
+            "svg",
+            { role: "group", "aria-label": say("chain.label") },
+            this.world,
+            this.next,
+            this.labels,
+        );
         this.box.append(this.drawing);
         this.blocks = new Map();
         this.origin = null;
@@ -75,7 +82,12 @@ export class Chain {
         keepRows(this.blocks, (hash) => keep.has(hash));
         for (const one of shown) this.place(one, picture);
         // Screen readers and the keyboard follow this order.
-        arrange(this.world, shown.sort((a, b) => a.block.height - b.block.height || a.lane - b.lane).map(({ block }) => this.blocks.get(block.hash).root));
+        arrange(
+            this.world,
+            shown
+                .sort((a, b) => a.block.height - b.block.height || a.lane - b.lane)
+                .map(({ block }) => this.blocks.get(block.hash).root),
+        );
         this.highest = highest;
         this.right = this.x(highest) - this.shift + this.size.block;
         this.drawNext(picture);
@@ -109,14 +121,22 @@ export class Chain {
         }
         const secret = block.private ? " secret" : "";
         const shown = tone === "plain" ? (picture.tints.get(block.hash) ?? tone) : tone;
-        setAttribute(drawn.root, "class", `cube t-${shown}${secret}${block.hash === picture.found?.hash ? " found" : ""}`);
+        setAttribute(
+            drawn.root,
+            "class",
+            `cube t-${shown}${secret}${block.hash === picture.found?.hash ? " found" : ""}`,
+        );
         const miner = this.minerOf(block);
         setText(drawn.miner, clipped(miner, LETTERS.narrow));
         setAttribute(drawn.miner, "textLength", miner.length > LETTERS.wide ? 84 : null);
         setAttribute(drawn.root, "data-tone", shown);
         const payments = Math.max(0, (block.transactions ?? 1) - 1);
         setAttribute(drawn.coin, "hidden", payments > 0 ? null : "");
-        setAttribute(drawn.root, "aria-label", say("chain.block", { height: block.height, miner: miner || "?", n: payments }));
+        setAttribute(
+            drawn.root,
+            "aria-label",
+            say("chain.block", { height: block.height, miner: miner || "?", n: payments }),
+        );
     }
 
     /** Nodes have numbers, and phones the nicknames of their owners. */
@@ -131,11 +151,20 @@ export class Chain {
     make(block) {
         const path = svg("path", { class: "link" });
         const digits = String(block.height).length;
-        const height = svg("text", { class: "height", x: 48, y: 56, "font-size": [40, 40, 40, 40, 36, 30][digits] ?? 28 }, String(block.height));
+        const height = svg(
+            "text",
+            { class: "height", x: 48, y: 56, "font-size": [40, 40, 40, 40, 36, 30][digits] ?? 28 },
+            String(block.height),
+        );
         const miner = svg("text", { class: "miner", x: 48, y: 82, "font-size": 21, lengthAdjust: "spacingAndGlyphs" });
         const coin = svg("circle", { class: "coin", cx: 92, cy: 5, r: 14 });
         const inner = svg("g", {}, svg("rect", { class: "face", width: 96, height: 96, rx: 16 }), miner, height, coin);
-        const root = svg("g", { "data-block": block.hash, "data-height": block.height, tabindex: 0, role: "button" }, path, inner);
+        const root = svg(
+            "g",
+            { "data-block": block.hash, "data-height": block.height, tabindex: 0, role: "button" },
+            path,
+            inner,
+        );
         // A block appears only once, although its element moves, or is shown again with the stage.
         const settle = () => root.setAttribute("data-seen", "");
         if (document.body.matches(".still, .busy") || byId("stage").hidden) settle();
@@ -143,7 +172,10 @@ export class Chain {
         return { root, inner, link: path, coin, miner, key: "" };
     }
 
-    /** The next block, which all miners search for. While histories compete it is not drawn, because each has its own next block. */
+    /**
+     * The next block, which all miners search for. While histories compete it is not drawn, because each has its own
+     * next block.
+     */
     makeNext() {
         this.nextText = svg("text", { class: "height", x: 48, y: 63, "font-size": 44 }, "?");
         this.nextCoin = svg("circle", { class: "coin", cx: 92, cy: 5, r: 14 });
@@ -157,39 +189,76 @@ export class Chain {
         setAttribute(this.next, "hidden", isAlone && place ? null : "");
         if (!isAlone || !place) return;
         this.next.style.transform = `translate(${this.right + this.size.gap}px, ${this.y(place.lane)}px)`;
-        this.waiting = [...this.room.nodes.values()].reduce((most, node) => Math.max(most, node.running ? node.mempool : 0), 0);
+        this.waiting = [...this.room.nodes.values()].reduce(
+            (most, node) => Math.max(most, node.running ? node.mempool : 0),
+            0,
+        );
         setAttribute(this.nextCoin, "hidden", this.waiting > 0 ? null : "");
         setAttribute(this.next, "class", this.room.speed === 0 ? "next still" : "next");
         setText(this.nextText, this.room.speed === 0 ? "Ⅱ" : "?");
     }
 
-    /** Writes beside each competing history how long it is, which nodes follow it, and whether it has the most work, and beside a single one what comes next. */
+    /**
+     * Writes beside each competing history how long it is, which nodes follow it, and whether it has the most work, and
+     * beside a single one what comes next.
+     */
     drawLabels(picture) {
         const branches = picture.branches.length > 1 ? picture.branches.slice(0, this.lanes) : [];
-        const key = JSON.stringify([this.highest, branches.map((one) => [one.tone, one.work, one.length, one.nodes, one.secret]), this.right, this.lanes, this.waiting, this.room.speed]);
+        const key = JSON.stringify([
+            this.highest,
+            branches.map((one) => [one.tone, one.work, one.length, one.nodes, one.secret]),
+            this.right,
+            this.lanes,
+            this.waiting,
+            this.room.speed,
+        ]);
         if (key === this.key) return;
         this.key = key;
         const most = Math.max(...branches.map((one) => one.work));
         const isTie = branches.filter((one) => one.work === most).length > 1;
         const x = Math.min(this.right + 30, this.width - (this.width < NARROW ? 200 : LABELS - 10));
         const isNarrow = this.width < NARROW;
-        const lines = branches.length === 0 ? (isNarrow ? [] : [this.nextInWords(picture)]) : branches.map((branch) => {
-            const y = this.y(laneOf(picture, branch)) + this.size.block / 2;
-            const hidden = Math.max(0, branch.height - this.highest);
-            const who = hidden > 0 ? `${this.followers(branch)} · ${say("chain.hidden", { n: hidden })}` : this.followers(branch);
-            const ahead = !isTie && branch.work === most ? [say("chain.ahead")] : [];
-            const rows = [say("chain.length", { n: branch.length }), who, ...ahead];
-            const top = y + 26 - 15 * rows.length;
-            return svg("g", { class: `t-${branch.tone}`, "data-label": branch.tone }, ...rows.map((text, row) => svg("text", { class: row === 0 ? "work" : "who", x, y: top + 30 * row }, text)));
-        });
+        const lines =
+            branches.length === 0
+                ? isNarrow
+                    ? []
+                    : [this.nextInWords(picture)]
+                : branches.map((branch) => {
+                      const y = this.y(laneOf(picture, branch)) + this.size.block / 2;
+                      const hidden = Math.max(0, branch.height - this.highest);
+                      const who =
+                          hidden > 0
+                              ? `${this.followers(branch)} · ${say("chain.hidden", { n: hidden })}`
+                              : this.followers(branch);
+                      const ahead = !isTie && branch.work === most ? [say("chain.ahead")] : [];
+                      const rows = [say("chain.length", { n: branch.length }), who, ...ahead];
+                      const top = y + 26 - 15 * rows.length;
+                      return svg(
+                          "g",
+                          { class: `t-${branch.tone}`, "data-label": branch.tone },
+                          ...rows.map((text, row) =>
+                              svg("text", { class: row === 0 ? "work" : "who", x, y: top + 30 * row }, text),
+                          ),
+                      );
+                  });
         this.labels.replaceChildren(...lines);
     }
 
     nextInWords(picture) {
         const x = this.right + this.size.gap + this.size.block + 24;
         const y = this.y(picture.branches[0] ? laneOf(picture, picture.branches[0]) : 0) + this.size.block / 2;
-        const what = this.waiting > 0 ? say("chain.waiting", { n: this.waiting }) : this.room.speed === 0 ? say("chain.paused") : say("chain.who");
-        return svg("g", { class: "t-plain" }, svg("text", { class: "work", x, y: y - 4 }, say("chain.next")), svg("text", { class: "who", x, y: y + 30 }, what));
+        const what =
+            this.waiting > 0
+                ? say("chain.waiting", { n: this.waiting })
+                : this.room.speed === 0
+                  ? say("chain.paused")
+                  : say("chain.who");
+        return svg(
+            "g",
+            { class: "t-plain" },
+            svg("text", { class: "work", x, y: y - 4 }, say("chain.next")),
+            svg("text", { class: "who", x, y: y + 30 }, what),
+        );
     }
 
     followers(branch) {
@@ -205,7 +274,10 @@ export class Chain {
     }
 }
 
-/** The highest block that is drawn. If one history is far ahead, its newest blocks are left out, so that the tips of the others stay in the picture. */
+/**
+ * The highest block that is drawn. If one history is far ahead, its newest blocks are left out, so that the tips of the
+ * others stay in the picture.
+ */
 function highestShown({ branches, places }, columns) {
     const tips = branches.map((branch) => branch.height);
     const highest = Math.max(0, ...tips);

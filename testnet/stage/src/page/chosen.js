@@ -23,7 +23,8 @@ export class Chosen {
         drawing.setAttribute("role", "group");
         drawing.setAttribute("aria-label", say("stage.keys"));
         drawing.addEventListener("click", (event) => {
-            if (!network.knife.hasCut && !event.target.closest("[data-link]")) this.choose(this.nearest(network.pointOf(event)));
+            if (!network.knife.hasCut && !event.target.closest("[data-link]"))
+                this.choose(this.nearest(network.pointOf(event)));
         });
         drawing.addEventListener("keydown", (event) => this.key(event));
     }
@@ -49,7 +50,12 @@ export class Chosen {
         const node = chosen === null ? null : this.network.room.nodes.get(chosen);
         setAttribute(this.network.box, "data-chosen", node?.name ?? null);
         // For screen readers.
-        setText(byId("chosen-node"), node ? `${node.name}: ${node.running ? say("block.number", { height: node.height ?? "?" }) : say("nodes.down")}` : "");
+        setText(
+            byId("chosen-node"),
+            node
+                ? `${node.name}: ${node.running ? say("block.number", { height: node.height ?? "?" }) : say("nodes.down")}`
+                : "",
+        );
         this.tell(node?.name ?? null, chosen);
     }
 
@@ -66,12 +72,16 @@ export class Chosen {
     /** The nearest node in this direction, within an angle of 45 degrees to both sides. */
     neighbour([dx, dy]) {
         const from = this.network.place(this.node);
-        const [upper, lower] = [{ x: from.x + dx + dy, y: from.y + dy - dx }, { x: from.x + dx - dy, y: from.y + dy + dx }];
+        const [upper, lower] = [
+            { x: from.x + dx + dy, y: from.y + dy - dx },
+            { x: from.x + dx - dy, y: from.y + dy + dx },
+        ];
         let [best, least] = [null, Infinity];
         for (const index of this.network.room.nodes.keys()) {
             const to = this.network.place(index);
             const distance = Math.hypot(to.x - from.x, to.y - from.y);
-            if (index === this.node || distance >= least || sideOf(from, upper, to) < 0 || sideOf(from, lower, to) > 0) continue;
+            if (index === this.node || distance >= least || sideOf(from, upper, to) < 0 || sideOf(from, lower, to) > 0)
+                continue;
             [best, least] = [index, distance];
         }
         return best;
@@ -88,7 +98,9 @@ export class Chosen {
             const { x, y } = this.network.place(index);
             return svg("circle", { class: kind, cx: x, cy: y, r: size.radius + (kind === "ring" ? 7 : 3) });
         };
-        const links = [...room.links.values()].filter((link) => link.state === "up" && (link.a === this.node || link.b === this.node));
+        const links = [...room.links.values()].filter(
+            (link) => link.state === "up" && (link.a === this.node || link.b === this.node),
+        );
         const lines = links.map(({ a, b }) => {
             const [from, to] = [this.network.place(a), this.network.place(b)];
             return svg("line", { x1: from.x, y1: from.y, x2: to.x, y2: to.y });

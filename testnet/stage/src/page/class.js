@@ -1,4 +1,5 @@
-// The class. The hall sees where phones join and who is there. The lecturer's buttons are in the other window (notes.js), and what they do is here.
+// The class. The hall sees where phones join and who is there. The lecturer's buttons are in the other window
+// (notes.js), and what they do is here.
 
 import { byId, setAttribute, setText, svg } from "./dom.js";
 import { face } from "./face.js";
@@ -73,8 +74,13 @@ export class ClassView {
         this.answer = { text: "…", isBad: false, countsRefusals: false };
         const answer = await room.source.control(action, body);
         // A switch shows its effect by itself.
-        const done = action === "coins" || action === "cheat" ? asSentence(told(answer.text ?? "…", answer.text_said)) : "";
-        this.answer = { text: answer.ok ? done : refusal(answer), isBad: !answer.ok, countsRefusals: answer.ok && action === "cheat" };
+        const done =
+            action === "coins" || action === "cheat" ? asSentence(told(answer.text ?? "…", answer.text_said)) : "";
+        this.answer = {
+            text: answer.ok ? done : refusal(answer),
+            isBad: !answer.ok,
+            countsRefusals: answer.ok && action === "cheat",
+        };
         return room.touch("class");
     }
 
@@ -86,7 +92,13 @@ export class ClassView {
         return {
             name: own.name,
             count: say("class.count", { awake: own.awake, asleep: own.asleep }),
-            pressed: { lock: own.locked, tap: own.by_tapping, code: this.isCalled, split: this.isSplit, arm: own.attackers > 0 },
+            pressed: {
+                lock: own.locked,
+                tap: own.by_tapping,
+                code: this.isCalled,
+                split: this.isSplit,
+                arm: own.attackers > 0,
+            },
             said: countsRefusals ? `${text} ${say("class.refused", { n: own.refused })}` : text,
             isBad,
             trouble: problems(own),
@@ -123,20 +135,31 @@ function gathering(names) {
     while (!fits(cell)) cell *= 0.97;
     const columns = Math.floor(width / cell);
     const radius = cell * (names.length > named ? 0.42 : 0.32);
-    const seat = [svg("circle", { class: "empty", r: radius }), svg("text", { "font-size": radius, y: radius * 0.36 }, "?")];
+    const seat = [
+        svg("circle", { class: "empty", r: radius }),
+        svg("text", { "font-size": radius, y: radius * 0.36 }, "?"),
+    ];
     const people = names.map((name, index) => {
         const size = cell * 0.17;
         const tag = names.length > named ? [] : [nameTag(clipped(name, 9), size, radius + size * 1.1)];
-        return [index === names.length - 1 ? face(name, radius, { towards: [0, -1] }) : disc(name, radius), ...tag, svg("title", {}, name)];
+        return [
+            index === names.length - 1 ? face(name, radius, { towards: [0, -1] }) : disc(name, radius),
+            ...tag,
+            svg("title", {}, name),
+        ];
     });
-    const place = (index) => `translate(${((index % columns) + 0.5) * cell} ${Math.floor(index / columns) * cell + radius + 4})`;
+    const place = (index) =>
+        `translate(${((index % columns) + 0.5) * cell} ${Math.floor(index / columns) * cell + radius + 4})`;
     return [...people, seat].map((parts, index) => svg("g", { transform: place(index) }, ...parts));
 }
 
 /** What is wrong with the class, or was a moment ago. */
 function problems({ problem, warnings = [], has_program: hasProgram }) {
     if (problem) return say("class.relay", { why: problem });
-    return [...warnings.map((warning) => say(WARNINGS[warning])), ...(hasProgram ? [] : [say("class.only-votes")])].join(" ");
+    return [
+        ...warnings.map((warning) => say(WARNINGS[warning])),
+        ...(hasProgram ? [] : [say("class.only-votes")]),
+    ].join(" ");
 }
 
 /** What keeps the last phone from getting further. */

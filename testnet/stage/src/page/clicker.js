@@ -22,7 +22,16 @@ export function listen(act, isOn = () => true) {
         const wish = /** @type {Wish[]} */ (Object.keys(KEYS)).find((one) => KEYS[one].includes(key));
         // Nobody types Page Up and Page Down.
         const isTyped = !key.startsWith("Page") && event.target.closest?.(FIELDS);
-        if (!wish || isTyped || event.ctrlKey || event.metaKey || event.altKey || event.target.closest?.("dialog") || !isOn(wish)) return null;
+        if (
+            !wish ||
+            isTyped ||
+            event.ctrlKey ||
+            event.metaKey ||
+            event.altKey ||
+            event.target.closest?.("dialog") ||
+            !isOn(wish)
+        )
+            return null;
         return wish === "forward" && event.shiftKey ? "skip" : wish;
     };
     const hear = (event) => {

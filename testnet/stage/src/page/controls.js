@@ -7,7 +7,10 @@ import { asSentence, figure, language, refusal, say, told } from "./words.js";
 
 /** Real networks lack these controls. */
 const SIMULATED = ["share", "selfish", "stop_selfish", "eclipse", "end_eclipse"];
-/** A wallet says in English why it does not pay. Its exit code says enough in other languages. @type {Record<number, import("./words.js").Key>} */
+/**
+ * A wallet says in English why it does not pay. Its exit code says enough in other languages. @type {Record<number,
+ * import("./words.js").Key>}
+ */
 const UNPAID = { 2: "pay.unfit", 3: "pay.poor", 4: "pay.refused", 5: "pay.no-node" };
 
 /** A point or a comma, as the reader writes numbers. */
@@ -21,27 +24,43 @@ export class Controls {
     constructor(room, source) {
         this.room = room;
         this.source = source;
-        /** Whether the network has a control. The page hides the others, and the scenes that need them. @param {string} action */
+        /**
+         * Whether the network has a control. The page hides the others, and the scenes that need them. @param {string}
+         * action
+         */
         this.can = (action) => source.isSimulated || !SIMULATED.includes(action);
-        for (const element of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-control]"))) element.classList.toggle("cannot", !this.can(element.dataset.control));
+        for (const element of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-control]")))
+            element.classList.toggle("cannot", !this.can(element.dataset.control));
         // If time itself can be slowed and stopped, nobody needs to slow the miners.
         if (source.pace) byId("speeds").classList.add("cannot");
         this.links = new Links(room, this);
         byId("watching").hidden = this.allowed;
         document.body.classList.toggle("watching", !this.allowed);
         if (!this.allowed) reply(byId("network-answer"), say("controls.watch"), "");
-        for (const fieldset of document.querySelectorAll("fieldset.control")) fieldset.toggleAttribute("disabled", !this.allowed);
+        for (const fieldset of document.querySelectorAll("fieldset.control"))
+            fieldset.toggleAttribute("disabled", !this.allowed);
         this.form("pay", (data) => {
             const to = data.get("to") === "address" ? data.get("address") : data.get("to");
             const node = data.get("node");
-            return { from: data.get("from"), to: to.trim(), amount: data.get("amount").trim().replace(POINT, "."), ...(node ? { node } : {}) };
+            return {
+                from: data.get("from"),
+                to: to.trim(),
+                amount: data.get("amount").trim().replace(POINT, "."),
+                ...(node ? { node } : {}),
+            };
         });
         this.form("partition", () => ({ side: this.links.side() }));
-        this.form("attack", (data) => ({ share: Number(data.get("share")) / 100, confirmations: Number(data.get("confirmations")), steps: data.has("steps") }));
+        this.form("attack", (data) => ({
+            share: Number(data.get("share")) / 100,
+            confirmations: Number(data.get("confirmations")),
+            steps: data.has("steps"),
+        }));
         this.button("heal-all", "heal", {}, "links-answer");
         this.button("stop-attack", "stop_attack", {}, "attack-answer");
         const to = /** @type {HTMLSelectElement} */ (byId("pay-to"));
-        to.addEventListener("change", () => { byId("pay-address-label").hidden = to.value !== "address"; });
+        to.addEventListener("change", () => {
+            byId("pay-address-label").hidden = to.value !== "address";
+        });
     }
 
     get allowed() {
@@ -59,7 +78,8 @@ export class Controls {
         // A payment without an answer is no failure: the wallet sends it again by itself.
         const isUnknown = result.ok && result.answer === "unknown";
         if (isUnknown) reply(answer, say("done.unknown"), "");
-        else if (action === "pay" && language !== "en" && !result.error_said && result.code in UNPAID) reply(answer, say(UNPAID[result.code]), "bad");
+        else if (action === "pay" && language !== "en" && !result.error_said && result.code in UNPAID)
+            reply(answer, say(UNPAID[result.code]), "bad");
         else reply(answer, result.ok ? done(result) : refusal(result), result.ok ? "good" : "bad");
         return result.ok;
     }
@@ -110,8 +130,13 @@ export class Controls {
         }
         // In a crowd, only the nodes of people are worth a choice.
         const homes = new Set(this.room.wallets.map((wallet) => wallet.node));
-        const choice = [...this.room.nodes.values()].filter((node) => this.room.nodes.size <= LIST || homes.has(node.index));
-        byId("pay-node").replaceChildren(html("option", { value: "" }, say("pay.own-node")), ...choice.map(({ name }) => html("option", { value: name }, name)));
+        const choice = [...this.room.nodes.values()].filter(
+            (node) => this.room.nodes.size <= LIST || homes.has(node.index),
+        );
+        byId("pay-node").replaceChildren(
+            html("option", { value: "" }, say("pay.own-node")),
+            ...choice.map(({ name }) => html("option", { value: name }, name)),
+        );
         const wallets = this.room.wallets.map((wallet) => wallet.name);
         options(byId("pay-from"), wallets);
         options(byId("pay-to"), wallets, ["address"], wallets[1]);
@@ -122,7 +147,11 @@ export class Controls {
 function options(select, names, more = [], chosen = names[0]) {
     const before = select.value || chosen;
     const all = [...names, ...more];
-    select.replaceChildren(...all.map((name) => html("option", { value: name }, name === "address" ? say("pay.an-address") : person(name))));
+    select.replaceChildren(
+        ...all.map((name) =>
+            html("option", { value: name }, name === "address" ? say("pay.an-address") : person(name)),
+        ),
+    );
     if (all.includes(before)) select.value = before;
 }
 

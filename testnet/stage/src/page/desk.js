@@ -1,4 +1,5 @@
-// This page's end of the line to the lecturer's window (notes.js): it opens the window, tells it what to show, and does what its buttons ask for.
+// This page's end of the line to the lecturer's window (notes.js): it opens the window, tells it what to show, and does
+// what its buttons ask for.
 
 import { byId, setText } from "./dom.js";
 import { say } from "./words.js";
@@ -15,7 +16,11 @@ export class Desk {
 
     /** The window is the same page with another address, because a page from disk may open nothing else. */
     open() {
-        const opened = window.open(`${location.href.replace(/#.*$/, "")}#notes`, "tallystick-notes", "popup,width=1200,height=700");
+        const opened = window.open(
+            `${location.href.replace(/#.*$/, "")}#notes`,
+            "tallystick-notes",
+            "popup,width=1200,height=700",
+        );
         setText(byId("lecture-problem"), opened ? "" : say("lecture.blocked"));
     }
 
@@ -39,7 +44,10 @@ export class Desk {
             plan: lecture.report,
             class: own.report,
             scene: card.scene?.title ?? null,
-            question: asked && votes.hasVoters ? { answers: asked.answers, counts: votes.counts, turnout: votes.turnout } : null,
+            question:
+                asked && votes.hasVoters
+                    ? { answers: asked.answers, counts: votes.counts, turnout: votes.turnout }
+                    : null,
             press: own.isCalled ? say("class.hide-code") : foot.label,
             isBlank: !byId("blank").hidden,
         };

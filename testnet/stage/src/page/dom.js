@@ -1,5 +1,6 @@
 // Helpers for all parts of the page: they make elements, write text, and limit drawing to once in each animation frame.
-// Numbers and times have the form of the reader's language. Text is inserted only with textContent, so text from the chain can never become HTML.
+// Numbers and times have the form of the reader's language. Text is inserted only with textContent, so text from the
+// chain can never become HTML.
 
 import { fixed, language } from "./words.js";
 
@@ -19,7 +20,8 @@ function fill(element, attributes, children) {
 export const html = (tag, attributes = {}, ...children) => fill(document.createElement(tag), attributes, children);
 
 /** Makes an SVG element. */
-export const svg = (tag, attributes = {}, ...children) => fill(document.createElementNS(SVG, tag), attributes, children);
+export const svg = (tag, attributes = {}, ...children) =>
+    fill(document.createElementNS(SVG, tag), attributes, children);
 
 /** @type {WeakMap<Element, string>} */
 const written = new WeakMap();
@@ -40,7 +42,10 @@ export function setAttribute(element, name, value) {
     }
 }
 
-/** Puts elements into this order below their parent. Those at their places are not touched, because an element that moves loses the focus. */
+/**
+ * Puts elements into this order below their parent. Those at their places are not touched, because an element that
+ * moves loses the focus.
+ */
 export function arrange(parent, elements) {
     for (const [place, element] of elements.entries()) {
         if (parent.children[place] !== element) parent.insertBefore(element, parent.children[place] ?? null);
@@ -84,7 +89,11 @@ export function minerClass(name) {
 export function rate(hashes) {
     if (hashes === null || hashes === undefined) return "–";
     /** @type {[number, string][]} */
-    const units = [[1e9, " GH/s"], [1e6, " MH/s"], [1e3, " kH/s"]];
+    const units = [
+        [1e9, " GH/s"],
+        [1e6, " MH/s"],
+        [1e3, " kH/s"],
+    ];
     for (const [size, unit] of units) {
         if (hashes >= size) return `${fixed(hashes / size, hashes >= 100 * size ? 0 : 1)}${unit}`;
     }
@@ -110,7 +119,7 @@ export const mean = (values) => values.reduce((sum, value) => sum + value, 0) / 
 /** Writes numbers as ranges: 1, 2, 3, 5 become "1–3, 5". */
 export function ranges(numbers) {
     const parts = [];
-    for (let start = 0; start < numbers.length; ) {
+    for (let start = 0; start < numbers.length;) {
         let end = start;
         while (end + 1 < numbers.length && numbers[end + 1] === numbers[end] + 1) end += 1;
         if (end - start < 2) parts.push(...numbers.slice(start, end + 1));
@@ -120,7 +129,10 @@ export function ranges(numbers) {
     return parts.join(", ");
 }
 
-/** The size of a part of the stage in the unit of its drawings: a pixel on a screen 1,080 pixels high, where 1em is 28 pixels. */
+/**
+ * The size of a part of the stage in the unit of its drawings: a pixel on a screen 1,080 pixels high, where 1em is 28
+ * pixels.
+ */
 export function sizeOf(box) {
     const unit = Number.parseFloat(getComputedStyle(box).fontSize) / 28;
     return { width: Math.round(box.clientWidth / unit), height: Math.round(box.clientHeight / unit) };

@@ -1,5 +1,6 @@
-// Many nodes, as dots on a canvas: hundreds of elements would take longer to draw than there is time between two updates. A dot has the colour of the
-// history that the node follows. It is hollow while the node has not heard of the newest block.
+// Many nodes, as dots on a canvas: hundreds of elements would take longer to draw than there is time between two
+// updates. A dot has the colour of the history that the node follows. It is hollow while the node has not heard of the
+// newest block.
 
 import { html, sharpen } from "./dom.js";
 import { faceColour, initial } from "./face.js";
@@ -16,7 +17,9 @@ export class Dots {
         this.network = network;
         // A canvas does not use the colours of the stylesheet by itself. These elements have them.
         this.samples = TONES.map((tone) => html("i", { class: `t-${tone}` }));
-        this.canvas = /** @type {HTMLCanvasElement} */ (html("canvas", { class: "dots", "aria-hidden": "true", hidden: "" }, ...this.samples));
+        this.canvas = /** @type {HTMLCanvasElement} */ (
+            html("canvas", { class: "dots", "aria-hidden": "true", hidden: "" }, ...this.samples)
+        );
         this.context = this.canvas.getContext("2d");
         this.colours();
     }
@@ -73,7 +76,8 @@ export class Dots {
         const { network } = this;
         const toneOf = (node) => picture.tones.get(node.index) ?? "plain";
         const heights = new Map();
-        for (const node of network.room.nodes.values()) heights.set(toneOf(node), Math.max(heights.get(toneOf(node)) ?? 0, node.height ?? 0));
+        for (const node of network.room.nodes.values())
+            heights.set(toneOf(node), Math.max(heights.get(toneOf(node)) ?? 0, node.height ?? 0));
         const [full, hollow, down] = [new Map(), new Map(), []];
         const put = (map, tone, place) => (map.has(tone) ? map.get(tone).push(place) : map.set(tone, [place]));
         // With many blocks a second, most dots would only flicker.
@@ -101,8 +105,18 @@ export class Dots {
     drawLinks() {
         const all = this.network.room.linksShown;
         this.context.lineWidth = 2;
-        this.lines(all.filter((link) => link.state === "up"), this.ink.plain, 0.3, []);
-        this.lines(all.filter((link) => link.state === "cut"), this.ink.red, 0.55, [2, 9]);
+        this.lines(
+            all.filter((link) => link.state === "up"),
+            this.ink.plain,
+            0.3,
+            [],
+        );
+        this.lines(
+            all.filter((link) => link.state === "cut"),
+            this.ink.red,
+            0.55,
+            [2, 9],
+        );
         this.context.setLineDash([]);
         this.context.globalAlpha = 1;
     }

@@ -2,7 +2,10 @@
 
 import { svg } from "./dom.js";
 
-/** White has a contrast of 4.5 on each, and each has one of 3 on light and on dark paper. Blue and orange are for histories. */
+/**
+ * White has a contrast of 4.5 on each, and each has one of 3 on light and on dark paper. Blue and orange are for
+ * histories.
+ */
 const COLOURS = ["#7a4bc4", "#14736f", "#8a6200", "#b03475", "#5a7029", "#9a3fa8", "#5b6b8c", "#1f7a45"];
 const WHITE = "#fff";
 const DARK = "#10141f";
@@ -23,7 +26,8 @@ export function initial(name) {
 /** @typedef {"awake" | "happy" | "stern" | "asleep"} Mood */
 
 /**
- * A person's circle with eyes, around the point 0, 0. It needs no styles; the eyes have the class `eyes`, so that a page can let them blink.
+ * A person's circle with eyes, around the point 0, 0. It needs no styles; the eyes have the class `eyes`, so that a
+ * page can let them blink.
  * @param {string} name
  * @param {number} radius
  * @param {{ mood?: Mood, towards?: number[] }} [how] `towards` is the direction of the look, such as [0, -1] for up.
@@ -37,7 +41,10 @@ export function face(name, radius, { mood = "awake", towards = [0, 0] } = {}) {
     const eye = (x) => {
         if (mood === "happy") return [lid(`M${x - 26} 2q26-48 52 0`)];
         if (mood === "asleep") return [lid(`M${x - 24}-10q24 18 48 0`)];
-        const open = [svg("circle", { cx: x, cy: -10, r: 28, fill: WHITE }), svg("circle", { class: "pupil", cx: x + right, cy: down - 10, r: 13, fill: DARK })];
+        const open = [
+            svg("circle", { cx: x, cy: -10, r: 28, fill: WHITE }),
+            svg("circle", { class: "pupil", cx: x + right, cy: down - 10, r: 13, fill: DARK }),
+        ];
         return mood === "stern" ? [...open, svg("path", { d: `M${x - 30}-40h60v22h-60z`, fill })] : open;
     };
     const eyes = svg("g", { class: "eyes" }, ...eye(-36), ...eye(36));

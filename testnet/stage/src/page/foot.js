@@ -1,4 +1,5 @@
-// The row at the bottom during a scene or a question. Its one dark button says what comes next, and is always in the same place.
+// The row at the bottom during a scene or a question. Its one dark button says what comes next, and is always in the
+// same place.
 
 import { byId, setText } from "./dom.js";
 

@@ -1,4 +1,5 @@
-// A question in one of the first steps. It is a line with a button, which lets it own the screen. Who does not press that reads the answer in the line.
+// A question in one of the first steps. It is a line with a button, which lets it own the screen. Who does not press
+// that reads the answer in the line.
 
 import { html, setText } from "./dom.js";
 import { say } from "./words.js";
@@ -63,7 +64,10 @@ export class Guess {
     /** Shows the answer if the hall waits for it. Returns whether it did. */
     reveal() {
         const isDue = this.isOpen && this.outcome !== null;
-        if (isDue) this.question.tell({ ...this.outcome, figure: this.asked.figure, go: say("scene.next") }, () => this.draw());
+        if (isDue)
+            this.question.tell({ ...this.outcome, figure: this.asked.figure, go: say("scene.next") }, () =>
+                this.draw(),
+            );
         return isDue;
     }
 

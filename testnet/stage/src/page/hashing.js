@@ -37,10 +37,16 @@ export class Hashing {
         this.text = /** @type {HTMLInputElement} */ (byId("hash-text"));
         this.number = /** @type {HTMLInputElement} */ (byId("hash-number"));
         this.button = /** @type {HTMLButtonElement} */ (byId("find-zeros"));
-        this.digits = Array.from({ length: DIGITS }, () => html("span", {}, html("b"), ...Array.from({ length: 4 }, () => html("i"))));
+        this.digits = Array.from({ length: DIGITS }, () =>
+            html("span", {}, html("b"), ...Array.from({ length: 4 }, () => html("i"))),
+        );
         byId("hash-digits").append(...this.digits);
         this.guess = new Guess(byId("hash-guess"), question, "hash");
-        this.guess.pose({ story: say("hash.story"), question: say("hash.question"), answers: [2, 16, 100].map((times) => say("hash.times", { times })) });
+        this.guess.pose({
+            story: say("hash.story"),
+            question: say("hash.question"),
+            answers: [2, 16, 100].map((times) => say("hash.times", { times })),
+        });
         this.text.value = say("hash.example");
         this.hash = null;
         this.searching = null;
@@ -94,7 +100,11 @@ export class Hashing {
             setAttribute(digit, "class", index < zeros ? "zero" : null);
             bits.forEach((bit, place) => {
                 const mask = 8 >> place;
-                setAttribute(bit, "class", `${value & mask ? "one" : ""}${(value ^ old) & mask ? " changed" : ""}`.trim() || null);
+                setAttribute(
+                    bit,
+                    "class",
+                    `${value & mask ? "one" : ""}${(value ^ old) & mask ? " changed" : ""}`.trim() || null,
+                );
             });
         });
         setText(byId("hash-value"), hex);
@@ -107,7 +117,10 @@ export class Hashing {
     /** Says how far the search is. */
     tell() {
         const { tries, best, goal } = this;
-        setText(byId("best-hash"), best ? say("hash.best", { tries, zeros: best.zeros, number: best.number }) : say("hash.hand"));
+        setText(
+            byId("best-hash"),
+            best ? say("hash.best", { tries, zeros: best.zeros, number: best.number }) : say("hash.hand"),
+        );
         setText(this.button, say("hash.find", { zeros: Math.min(goal, MOST_ZEROS) }));
         this.button.disabled = this.searching !== null || goal > MOST_ZEROS;
     }
@@ -145,7 +158,9 @@ export class Hashing {
         this.searching = job;
         const start = (Number.parseInt(this.number.value, 10) || 0) + 1;
         const tries = html("td");
-        byId("searches").append(html("tr", {}, html("th", { scope: "row" }, "0".repeat(goal)), tries, html("td", {}, figure(16 ** goal))));
+        byId("searches").append(
+            html("tr", {}, html("th", { scope: "row" }, "0".repeat(goal)), tries, html("td", {}, figure(16 ** goal))),
+        );
         this.tell();
         let number = start;
         const some = () => {
@@ -173,7 +188,10 @@ export class Hashing {
         this.count(tries);
     }
 
-    /** The next step for a clicker: change a letter, try some numbers, ask, search for more and more zeros, answer. Returns false after the last one. */
+    /**
+     * The next step for a clicker: change a letter, try some numbers, ask, search for more and more zeros, answer.
+     * Returns false after the last one.
+     */
     forward() {
         if (this.searching) return true;
         if (!this.isChanged) {

@@ -15,7 +15,9 @@ export function drawHead(room) {
 }
 
 export function drawNews(room) {
-    const items = room.news.slice(0, SHOWN).map(({ text, ms }) => html("li", {}, html("span", { class: "faint" }, room.clock(ms)), ` ${text}`));
+    const items = room.news
+        .slice(0, SHOWN)
+        .map(({ text, ms }) => html("li", {}, html("span", { class: "faint" }, room.clock(ms)), ` ${text}`));
     byId("news").replaceChildren(...items);
     // Screen readers read only the newest line.
     setText(byId("latest"), room.news[0]?.text ?? "");

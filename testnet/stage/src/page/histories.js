@@ -1,5 +1,5 @@
-// Finds the histories: one if all nodes agree, and one for each branch that nodes follow if there is a fork. A history keeps its colour and its lane
-// as long as nodes follow it. This file only computes; others draw.
+// Finds the histories: one if all nodes agree, and one for each branch that nodes follow if there is a fork. A history
+// keeps its colour and its lane as long as nodes follow it. This file only computes; others draw.
 
 /** The colours of competing histories. An attacker's is always red. */
 const TONES = ["a", "b", "c"];
@@ -22,12 +22,15 @@ const LANES = 3;
  * @typedef {object} Picture
  * @property {Branch[]} branches The histories that nodes follow, sorted by lane.
  * @property {number} height That of the highest block that is public.
- * @property {Map<string, { lane: number, tone: string }>} places Where each block is drawn. The tone "lost" means that no node follows its branch.
+ * @property {Map<string, { lane: number, tone: string }>} places Where each block is drawn. The tone "lost" means that
+ * no node follows its branch.
  * @property {Map<number, string>} tones The colour of the history that a node follows.
  * @property {number[][]} groups Running nodes that can reach each other, the largest group last.
  */
 
-/** @typedef {{ root: string, tone: string }[]} Colours The colour of each history by its first block, in the order of the lanes. */
+/**
+ * @typedef {{ root: string, tone: string }[]} Colours The colour of each history by its first block, in the order of the lanes.
+ */
 
 /**
  * @param {import("./state.js").Room} room
@@ -38,7 +41,8 @@ export function histories(room) {
     const common = inAll(leaves.map((leaf) => leaf.chain));
     const fork = room.blocks.get(leaves[0]?.chain.find((hash) => common.has(hash)));
     const colours = leaves.length > 1 ? colour(room, leaves, common) : [];
-    const branches = leaves.length > 1 ? compete(room, leaves, common, colours, fork) : leaves.map((leaf) => alone(leaf));
+    const branches =
+        leaves.length > 1 ? compete(room, leaves, common, colours, fork) : leaves.map((leaf) => alone(leaf));
     const places = new Map();
     for (const hash of common) places.set(hash, { lane: 0, tone: "plain" });
     branches.forEach((branch, lane) => {
@@ -57,14 +61,20 @@ export function histories(room) {
 function colour(room, leaves, common) {
     const taken = new Set();
     for (const leaf of leaves) {
-        const own = room.colours.find((one) => !taken.has(one) && leaf.chain.includes(one.root) && !common.has(one.root));
+        const own = room.colours.find(
+            (one) => !taken.has(one) && leaf.chain.includes(one.root) && !common.has(one.root),
+        );
         if (own) taken.add(own);
         leaf.known = own;
     }
     const colours = room.colours.filter((one) => taken.has(one));
-    const fresh = leaves.filter((leaf) => !leaf.known).sort((a, b) => rootOf(room, a, common).seen_ms - rootOf(room, b, common).seen_ms);
+    const fresh = leaves
+        .filter((leaf) => !leaf.known)
+        .sort((a, b) => rootOf(room, a, common).seen_ms - rootOf(room, b, common).seen_ms);
     for (const leaf of fresh) {
-        const free = [...toneOfSide(room, leaf), ...TONES].find((tone) => colours.every((one) => one.tone !== tone)) ?? TONES.at(-1);
+        const free =
+            [...toneOfSide(room, leaf), ...TONES].find((tone) => colours.every((one) => one.tone !== tone)) ??
+            TONES.at(-1);
         const root = rootOf(room, leaf, common);
         const isHers = leaf.secret || (room.selfish && root.miner === room.selfish.miner);
         leaf.known = { root: root.hash, tone: isHers ? "red" : free };
@@ -98,7 +108,16 @@ function compete(room, leaves, common, colours, fork) {
 }
 
 function alone(leaf) {
-    return { tone: "plain", tip: leaf.tip, height: leaf.height, length: 0, work: 0, nodes: leaf.nodes, secret: false, blocks: new Set(leaf.chain) };
+    return {
+        tone: "plain",
+        tip: leaf.tip,
+        height: leaf.height,
+        length: 0,
+        work: 0,
+        nodes: leaf.nodes,
+        secret: false,
+        blocks: new Set(leaf.chain),
+    };
 }
 
 /** The first block of a branch. */
@@ -115,14 +134,21 @@ export function followers(room) {
     return tips;
 }
 
-/** A block and its ancestors, as far as they are known and not `placed`. @param {{ has: (hash: string) => boolean }} placed */
+/**
+ * A block and its ancestors, as far as they are known and not `placed`. @param {{ has: (hash: string) => boolean }}
+ * placed
+ */
 export function chainOf(room, tip, placed = new Set()) {
     const chain = [];
-    for (let block = room.blocks.get(tip); block && !placed.has(block.hash); block = room.blocks.get(block.prev)) chain.push(block);
+    for (let block = room.blocks.get(tip); block && !placed.has(block.hash); block = room.blocks.get(block.prev))
+        chain.push(block);
     return chain;
 }
 
-/** The branches beside the `placed` blocks, the highest first, each from its tip downwards. What the caller places is not a part of later branches. */
+/**
+ * The branches beside the `placed` blocks, the highest first, each from its tip downwards. What the caller places is
+ * not a part of later branches.
+ */
 export function* sideBranches(room, placed) {
     const parents = new Set([...room.blocks.values()].map((block) => block.prev));
     const tips = [...room.blocks.values()].filter((block) => !placed.has(block.hash) && !parents.has(block.hash));
@@ -135,7 +161,8 @@ function leavesOf(room) {
     const secret = secretTip(room);
     if (secret && !tips.has(secret.hash)) tips.set(secret.hash, []);
     // No node runs, so the page shows the highest chain that it knows.
-    if (tips.size === 0 && room.blocks.size > 0) tips.set([...room.blocks.values()].reduce((a, b) => (b.height > a.height ? b : a)).hash, []);
+    if (tips.size === 0 && room.blocks.size > 0)
+        tips.set([...room.blocks.values()].reduce((a, b) => (b.height > a.height ? b : a)).hash, []);
     const sorted = [...tips].sort(([a], [b]) => room.blocks.get(b).height - room.blocks.get(a).height);
     const leaves = [];
     const late = [];
@@ -147,9 +174,17 @@ function leavesOf(room) {
             continue;
         }
         const chain = chainOf(room, tip).map((block) => block.hash);
-        leaves.push({ tip, chain, nodes: [...nodes], height: room.blocks.get(tip).height, secret: tip === secret?.hash, known: null });
+        leaves.push({
+            tip,
+            chain,
+            nodes: [...nodes],
+            height: room.blocks.get(tip).height,
+            secret: tip === secret?.hash,
+            known: null,
+        });
     }
-    // A node whose tip is below the fork belongs to no branch yet. A node that is only late belongs to the branch of its tip, but never to a secret one.
+    // A node whose tip is below the fork belongs to no branch yet. A node that is only late belongs to the branch of
+    // its tip, but never to a secret one.
     for (const { on, nodes } of late) {
         const open = on.filter((leaf) => !leaf.secret);
         if (open.length === 1) open[0].nodes.push(...nodes);
@@ -179,7 +214,10 @@ function inAll(chains) {
     return new Set([...(first ?? [])].filter((hash) => rest.every((chain) => chain.has(hash))));
 }
 
-/** The work of a branch since the fork, measured in blocks with the difficulty of the last common one. Of secret blocks only the number is known. */
+/**
+ * The work of a branch since the fork, measured in blocks with the difficulty of the last common one. Of secret blocks
+ * only the number is known.
+ */
 function workSince(room, leaf, fork) {
     const above = leaf.chain.filter((hash) => room.blocks.get(hash).height > (fork?.height ?? -1));
     const tip = room.blocks.get(above.find((hash) => room.blocks.get(hash).work));
@@ -199,7 +237,9 @@ function placeLost(room, places) {
     for (const [hash, { lane }] of places) taken[lane].push(room.blocks.get(hash).height);
     for (const run of sideBranches(room, places)) {
         const [from, to] = [run.at(-1).height - 1, run[0].height + 1];
-        const lane = taken.findIndex((heights, index) => index > 0 && heights.every((height) => height < from || height > to));
+        const lane = taken.findIndex(
+            (heights, index) => index > 0 && heights.every((height) => height < from || height > to),
+        );
         if (lane < 0) continue;
         for (const block of run) {
             places.set(block.hash, { lane, tone: "lost" });
@@ -209,12 +249,15 @@ function placeLost(room, places) {
 }
 
 /**
- * Groups of running nodes that are linked, directly or through others. Only a link that the user cut separates nodes, because one that is down comes
- * back. For nodes that run elsewhere we do not know the cuts: there, every missing link separates.
+ * Groups of running nodes that are linked, directly or through others. Only a link that the user cut separates nodes,
+ * because one that is down comes back. For nodes that run elsewhere we do not know the cuts: there, every missing link
+ * separates.
  */
 function groupsOf(room) {
     const { watched } = room.network;
-    const running = [...room.nodes.values()].filter((node) => node.running && (node.answers || !watched)).map((node) => node.index);
+    const running = [...room.nodes.values()]
+        .filter((node) => node.running && (node.answers || !watched))
+        .map((node) => node.index);
     const joins = (link) => (watched ? link.state === "up" : link.state !== "cut");
     const group = new Map(running.map((index) => [index, index]));
     const find = (index) => {

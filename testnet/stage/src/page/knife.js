@@ -17,14 +17,22 @@ export class Knife {
         const { drawing } = network;
         drawing.addEventListener("pointerdown", (event) => this.begin(event));
         drawing.addEventListener("pointermove", (event) => this.move(event));
-        drawing.addEventListener("pointercancel", () => { this.start = null; });
+        drawing.addEventListener("pointercancel", () => {
+            this.start = null;
+        });
         window.addEventListener("pointerup", (event) => this.end(event));
     }
 
     begin(event) {
         this.hasCut = false;
         // Only for a mouse or a pen, because a finger scrolls the page.
-        if (!this.network.controls.allowed || event.button !== 0 || event.pointerType === "touch" || event.target.closest("[data-link]")) return;
+        if (
+            !this.network.controls.allowed ||
+            event.button !== 0 ||
+            event.pointerType === "touch" ||
+            event.target.closest("[data-link]")
+        )
+            return;
         // Otherwise the browser would select text.
         event.preventDefault();
         this.start = this.network.pointOf(event);
@@ -36,7 +44,8 @@ export class Knife {
         if (Math.hypot(end.x - this.start.x, end.y - this.start.y) < LEAST) return;
         this.hasCut = true;
         this.line.removeAttribute("hidden");
-        for (const [name, value] of Object.entries({ x1: this.start.x, y1: this.start.y, x2: end.x, y2: end.y })) this.line.setAttribute(name, String(value));
+        for (const [name, value] of Object.entries({ x1: this.start.x, y1: this.start.y, x2: end.x, y2: end.y }))
+            this.line.setAttribute(name, String(value));
     }
 
     end(event) {
@@ -53,7 +62,9 @@ export class Knife {
             if (side.length > 0 && side.length < room.nodes.size) controls.separate(side.map((node) => node.name));
             return;
         }
-        const crossed = [...room.links.values()].filter((link) => link.state !== "cut" && cross(from, to, at(link.a), at(link.b)));
+        const crossed = [...room.links.values()].filter(
+            (link) => link.state !== "cut" && cross(from, to, at(link.a), at(link.b)),
+        );
         if (crossed.length > 0) controls.cutAll(crossed);
     }
 }

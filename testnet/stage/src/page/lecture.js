@@ -1,5 +1,6 @@
-// Lecture mode: the steps of a plan in their order, with a clicker. The address has the plan and the step, such as #lecture=90&step=7. So the same step comes
-// back when the page is loaded again. What a playground adds to the address stays there.
+// Lecture mode: the steps of a plan in their order, with a clicker. The address has the plan and the step, such as
+// #lecture=90&step=7. So the same step comes back when the page is loaded again. What a playground adds to the address
+// stays there.
 
 import { listen } from "./clicker.js";
 import { byId, setAttribute, setText } from "./dom.js";
@@ -30,7 +31,10 @@ export class Lecture {
         this.plans = new Plans((step) => this.missing(step));
         /** When the lecture began, on this computer's clock. 0: it has not begun. */
         this.started = Number(kept(START) ?? 0);
-        listen((wish) => this.act(wish), (wish) => this.here !== null || !byId("blank").hidden || (wish === "notes" && page.class.report !== null));
+        listen(
+            (wish) => this.act(wish),
+            (wish) => this.here !== null || !byId("blank").hidden || (wish === "notes" && page.class.report !== null),
+        );
     }
 
     /** @returns {Here | null} */

@@ -2,7 +2,8 @@
 
 use maud::{Markup, html};
 
-/// The plans by their names, most of which are their minutes, and by their languages. English comes first: it helps out where a language has no plan.
+/// The plans by their names, most of which are their minutes, and by their languages. English comes first: it helps out
+/// where a language has no plan.
 const PLANS: [(&str, &str, &str); 7] = [
     ("15", "en", include_str!("plans/15.en.md")),
     ("45", "en", include_str!("plans/45.en.md")),

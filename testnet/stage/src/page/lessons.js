@@ -1,5 +1,5 @@
-// The scenes that need a simulated network: a network of their own, a fast clock, or attackers that real processes do not have. They have the form of those in
-// scenes.js.
+// The scenes that need a simulated network: a network of their own, a fast clock, or attackers that real processes do
+// not have. They have the form of those in scenes.js.
 
 import { person } from "./money.js";
 import { mean, seconds } from "./dom.js";
@@ -30,10 +30,17 @@ const upgrade = {
         const is = (status) => room.newRules?.status === status;
         const old = () => room.running.filter((node) => !node.has_new_rules);
         const answers = [say("scene.upgrade.developers"), say("scene.upgrade.miners"), say("scene.upgrade.everybody")];
-        await play.ask({ story: say("scene.upgrade.begin", { n: UPGRADE.nodes - UPGRADE.old, all: UPGRADE.nodes }), question: say("scene.upgrade.ask"), answers, go: say("scene.upgrade.go") });
+        await play.ask({
+            story: say("scene.upgrade.begin", { n: UPGRADE.nodes - UPGRADE.old, all: UPGRADE.nodes }),
+            question: say("scene.upgrade.ask"),
+            answers,
+            go: say("scene.upgrade.go"),
+        });
         play.pace(30);
         play.tell(() => say("scene.upgrade.signals"), "newRules");
-        await play.until(() => !is("defined") && room.newRules.statistics.elapsed >= room.newRules.statistics.period - 1);
+        await play.until(
+            () => !is("defined") && room.newRules.statistics.elapsed >= room.newRules.statistics.period - 1,
+        );
         await play.hold(true);
         const { count, threshold } = room.newRules.statistics;
         if (is("started") && count < threshold) {
@@ -75,7 +82,12 @@ const retarget = {
     play: async (play) => {
         const { room } = play;
         const answers = [say("scene.difficulty.twice"), say("scene.difficulty.same"), say("scene.difficulty.slower")];
-        await play.ask({ story: say("scene.difficulty.begin"), question: say("scene.difficulty.ask"), answers, go: say("scene.difficulty.go") });
+        await play.ask({
+            story: say("scene.difficulty.begin"),
+            question: say("scene.difficulty.ask"),
+            answers,
+            go: say("scene.difficulty.go"),
+        });
         const from = play.picture.height;
         for (const { name } of room.nodes.values()) await play.control("share", { node: name, share: DOUBLE.share });
         play.pace(300);
@@ -85,10 +97,20 @@ const retarget = {
         play.tell(() => {
             const found = play.picture.height - from;
             if (found > 0) first ??= difficulty(play);
-            return found < 2 ? say("scene.difficulty.comes") : say("scene.difficulty.now", { n: found, took: took(Math.min(10, found)), times: times() });
+            return found < 2
+                ? say("scene.difficulty.comes")
+                : say("scene.difficulty.now", { n: found, took: took(Math.min(10, found)), times: times() });
         });
         await play.until(() => play.picture.height - from >= DOUBLE.blocks);
-        await play.result(1, say("scene.difficulty.why", { n: DOUBLE.counted, took: took(DOUBLE.counted), times: times(), half: DOUBLE.half_life }));
+        await play.result(
+            1,
+            say("scene.difficulty.why", {
+                n: DOUBLE.counted,
+                took: took(DOUBLE.counted),
+                times: times(),
+                half: DOUBLE.half_life,
+            }),
+        );
     },
 };
 
@@ -104,7 +126,12 @@ const gossip = {
         const { room } = play;
         const all = { n: GOSSIP.nodes, delay: seconds(GOSSIP.delay_ms / 1000) };
         const answers = [say("scene.gossip.ten"), say("scene.gossip.half"), say("scene.gossip.most")];
-        await play.ask({ story: say("scene.gossip.begin", all), question: say("scene.gossip.ask", all), answers, go: say("scene.gossip.go") });
+        await play.ask({
+            story: say("scene.gossip.begin", all),
+            question: say("scene.gossip.ask", all),
+            answers,
+            go: say("scene.gossip.go"),
+        });
         play.pace(0.2);
         const { hash } = await play.control("mine", { node: room.name(0) });
         const times = () => (room.spread?.hash === hash ? room.spread.after_ms : []);
@@ -113,7 +140,9 @@ const gossip = {
         const soon = times().filter((ms) => ms <= GOSSIP.second_ms).length;
         const half = times()[Math.ceil(times().length / 2) - 1] / 1000;
         const right = soon < times().length / 4 ? 0 : soon < (3 * times().length) / 4 ? 1 : 2;
-        await play.result(right, say("scene.gossip.why", { soon, all: times().length, half: seconds(half) }), { chart: "spread" });
+        await play.result(right, say("scene.gossip.why", { soon, all: times().length, half: seconds(half) }), {
+            chart: "spread",
+        });
     },
 };
 
@@ -130,17 +159,29 @@ const selfish = {
         const { room } = play;
         const share = percent(POOL.share);
         const answers = [say("scene.selfish.fewer", { share }), share, say("scene.selfish.more", { share })];
-        await play.ask({ story: say("scene.selfish.begin", { share }), question: say("scene.selfish.ask"), answers, go: say("scene.selfish.go") });
+        await play.ask({
+            story: say("scene.selfish.begin", { share }),
+            question: say("scene.selfish.ask"),
+            answers,
+            go: say("scene.selfish.go"),
+        });
         await play.control("selfish", { share: POOL.share });
         await play.until(() => room.selfish);
         play.pace(600);
         const found = () => (room.selfish ? room.selfish.own_blocks + room.selfish.others_blocks : 0);
         const part = () => room.selfish.own_blocks / found();
-        play.tell(() => (found() === 0 ? say("scene.selfish.first") : say("scene.selfish.now", { own: room.selfish?.own_blocks, n: found(), share: percent(part()) })));
+        play.tell(() =>
+            found() === 0
+                ? say("scene.selfish.first")
+                : say("scene.selfish.now", { own: room.selfish?.own_blocks, n: found(), share: percent(part()) }),
+        );
         await play.until(() => !room.selfish || found() >= POOL.blocks);
         if (!room.selfish) return play.result(null, say("scene.selfish.stopped"));
         const right = part() > POOL.share + 0.01 ? 2 : part() < POOL.share - 0.01 ? 0 : 1;
-        await play.result(right, say("scene.selfish.why", { share: percent(part()), theory: percent(room.selfish.share_by_theory) }));
+        await play.result(
+            right,
+            say("scene.selfish.why", { share: percent(part()), theory: percent(room.selfish.share_by_theory) }),
+        );
         return play.control("stop_selfish");
     },
 };
@@ -153,11 +194,15 @@ function lost({ room, picture }, from) {
     const all = [...room.blocks.values()].filter((block) => block.height > from && !block.private);
     // The newest may still get into the history.
     const settled = all.filter((block) => block.height < top - 2);
-    return { n: settled.length, lost: settled.filter((block) => !picture.branches.some((branch) => branch.blocks.has(block.hash))).length };
+    return {
+        n: settled.length,
+        lost: settled.filter((block) => !picture.branches.some((branch) => branch.blocks.has(block.hash))).length,
+    };
 }
 
 /**
- * The share of blocks that are lost if each reaches the other miners after this part of the time between blocks. The lab "latency" explains the formula.
+ * The share of blocks that are lost if each reaches the other miners after this part of the time between blocks. The
+ * lab "latency" explains the formula.
  * @param {number} miners
  * @param {number} delay
  */
@@ -173,7 +218,8 @@ export function lostByTheory(miners, delay) {
         return sum * Math.exp(-time);
     };
     let integral = 0;
-    for (let step = 0; step < STEPS; step += 1) integral += (unreached((step * delay) / STEPS) + unreached(((step + 1) * delay) / STEPS)) / 2;
+    for (let step = 0; step < STEPS; step += 1)
+        integral += (unreached((step * delay) / STEPS) + unreached(((step + 1) * delay) / STEPS)) / 2;
     return 1 - 1 / ((integral * delay) / STEPS + unreached(delay));
 }
 
@@ -182,11 +228,22 @@ const latency = {
     id: "latency",
     title: say("scene.latency"),
     needs: [],
-    world: { ...QUIET, nodes: SLOW.miners, spacing_seconds: SLOW.spacing, half_life_blocks: 0, delay: { constant: { ms: SLOW.delay_ms } } },
+    world: {
+        ...QUIET,
+        nodes: SLOW.miners,
+        spacing_seconds: SLOW.spacing,
+        half_life_blocks: 0,
+        delay: { constant: { ms: SLOW.delay_ms } },
+    },
     play: async (play) => {
         const { room } = play;
         const answers = [say("scene.latency.none"), say("scene.latency.tenth"), say("scene.latency.third")];
-        await play.ask({ story: say("scene.latency.begin", { spacing: play.spacing }), question: say("scene.latency.ask"), answers, go: say("scene.latency.go") });
+        await play.ask({
+            story: say("scene.latency.begin", { spacing: play.spacing }),
+            question: say("scene.latency.ask"),
+            answers,
+            go: say("scene.latency.go"),
+        });
         const from = play.picture.height;
         /** How long each block took to the others, for those that reached all. */
         const waits = new Map();
@@ -197,18 +254,23 @@ const latency = {
         });
         await play.until(() => {
             const { spread } = room;
-            if (spread?.after_ms.length === room.nodes.size) waits.set(spread.hash, mean(spread.after_ms.slice(1)) / 1000);
+            if (spread?.after_ms.length === room.nodes.size)
+                waits.set(spread.hash, mean(spread.after_ms.slice(1)) / 1000);
             return lost(play, from).n >= SLOW.blocks;
         });
         const { n, lost: gone } = lost(play, from);
         const wait = waits.size > 0 ? mean([...waits.values()]) : SLOW.delay_ms / 1000;
         const theory = lostByTheory(SLOW.miners, wait / SLOW.spacing);
         const right = gone / n < 0.05 ? 0 : gone / n < 0.2 ? 1 : 2;
-        await play.result(right, say("scene.latency.why", { share: percent(gone / n), wait: seconds(wait), theory: percent(theory) }));
+        await play.result(
+            right,
+            say("scene.latency.why", { share: percent(gone / n), wait: seconds(wait), theory: percent(theory) }),
+        );
     },
 };
 
-const merchant = (room) => room.wallets.find((wallet) => wallet.name !== "miner" && wallet !== room.wallets[0]) ?? room.wallets[0];
+const merchant = (room) =>
+    room.wallets.find((wallet) => wallet.name !== "miner" && wallet !== room.wallets[0]) ?? room.wallets[0];
 
 /** @type {import("./scenes.js").Scene} */
 const eclipse = {
@@ -220,11 +282,22 @@ const eclipse = {
         const { room } = play;
         const who = person(merchant(room).name);
         const answers = [say("scene.eclipse.yes"), say("scene.eclipse.later"), say("scene.eclipse.no")];
-        await play.ask({ story: say("scene.eclipse.begin", { who }), question: say("scene.eclipse.ask"), answers, go: say("scene.eclipse.go", { who }) });
+        await play.ask({
+            story: say("scene.eclipse.begin", { who }),
+            question: say("scene.eclipse.ask"),
+            answers,
+            go: say("scene.eclipse.go", { who }),
+        });
         await play.control("eclipse", { node: room.name(merchant(room).node) });
         await play.until(() => room.eclipse);
         play.pace(60);
-        play.tell(() => say("scene.eclipse.now", { who, n: room.eclipse?.confirmations ?? 0, others: room.eclipse?.honest_blocks ?? 0 }));
+        play.tell(() =>
+            say("scene.eclipse.now", {
+                who,
+                n: room.eclipse?.confirmations ?? 0,
+                others: room.eclipse?.honest_blocks ?? 0,
+            }),
+        );
         await play.until(() => !room.eclipse || room.eclipse.confirmations >= 2);
         play.pace(1);
         play.tell(say("scene.eclipse.ships", { who }));
@@ -235,7 +308,10 @@ const eclipse = {
         play.tell(say("scene.eclipse.meets", { who }));
         await play.until(() => !room.eclipse && play.picture.branches.length === 1);
         await play.linger();
-        await play.result(isLonger ? 0 : 2, `${isLonger ? say("scene.eclipse.lucky", { who }) : say("scene.eclipse.loses", { who })} ${say("scene.eclipse.why")}`);
+        await play.result(
+            isLonger ? 0 : 2,
+            `${isLonger ? say("scene.eclipse.lucky", { who }) : say("scene.eclipse.loses", { who })} ${say("scene.eclipse.why")}`,
+        );
     },
 };
 

@@ -10,7 +10,9 @@ const RANGE = /^\s*(\d+)(?:\s*[–-]\s*(\d+))?\s*$/;
 /** @type {Record<string, import("./words.js").Key>} */
 const STATES = { up: "links.up", cut: "links.is-cut", down: "links.down" };
 
-/** What the button makes each message take, in seconds: long enough to watch, and shorter than the time between blocks. */
+/**
+ * What the button makes each message take, in seconds: long enough to watch, and shorter than the time between blocks.
+ */
 const DELAY = 2;
 
 export class Links {
@@ -28,7 +30,13 @@ export class Links {
     build() {
         const names = [...this.room.nodes.values()].map((node) => node.name);
         const box = (name) => html("label", {}, html("input", { type: "checkbox", name: "side", value: name }), name);
-        const field = () => html("input", { name: "range", value: `1–${Math.floor(names.length / 2)}`, autocomplete: "off", "aria-label": say("links.numbers") });
+        const field = () =>
+            html("input", {
+                name: "range",
+                value: `1–${Math.floor(names.length / 2)}`,
+                autocomplete: "off",
+                "aria-label": say("links.numbers"),
+            });
         byId("sides").replaceChildren(...(names.length > LIST ? [field()] : names.map(box)));
         this.rows = new Map();
         byId("links").replaceChildren();
@@ -38,10 +46,14 @@ export class Links {
     /** The names of the nodes that the user wants to separate. */
     side() {
         const field = /** @type {HTMLInputElement | null} */ (document.querySelector("#sides [name=range]"));
-        if (!field) return [...document.querySelectorAll("#sides :checked")].map((box) => /** @type {HTMLInputElement} */ (box).value);
+        if (!field)
+            return [...document.querySelectorAll("#sides :checked")].map(
+                (box) => /** @type {HTMLInputElement} */ (box).value,
+            );
         const ranges = field.value.split(",").map((part) => RANGE.exec(part));
         if (ranges.includes(null)) throw new Error(say("links.example"));
-        const inside = (number) => ranges.some(([, from, to]) => number >= Number(from) && number <= Number(to ?? from));
+        const inside = (number) =>
+            ranges.some(([, from, to]) => number >= Number(from) && number <= Number(to ?? from));
         return [...this.room.nodes.values()].map((node) => node.name).filter((name) => inside(Number(mark(name))));
     }
 
@@ -71,7 +83,11 @@ export class Links {
         setAttribute(row.button, "aria-label", isCut ? say("links.heal-one", ends) : say("links.cut-one", ends));
         row.slow.hidden = isCut || !this.controls.can("slow");
         setText(row.slow, seconds > 0 ? say("bar.heal") : say("links.slow"));
-        setAttribute(row.slow, "aria-label", seconds > 0 ? say("links.heal-one", ends) : say("links.slow-one", { ...ends, seconds: DELAY }));
+        setAttribute(
+            row.slow,
+            "aria-label",
+            seconds > 0 ? say("links.heal-one", ends) : say("links.slow-one", { ...ends, seconds: DELAY }),
+        );
     }
 
     make(link) {

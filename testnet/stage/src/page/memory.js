@@ -1,8 +1,8 @@
 // What the browser remembers for this page: for all visits, or in this tab until it is closed.
 
 /**
- * The memory for all visits, or for this tab alone. Null if the browser stores nothing, as for a page from disk, in a frame, or when the user forbids it. Then
- * even the question is an error.
+ * The memory for all visits, or for this tab alone. Null if the browser stores nothing, as for a page from disk, in a
+ * frame, or when the user forbids it. Then even the question is an error.
  * @param {"localStorage" | "sessionStorage"} name
  * @returns {Storage | null}
  */

@@ -1,5 +1,5 @@
-// The figures in the details: each miner's share of the hash rate and of the blocks, and the time between blocks. That time follows an exponential
-// distribution, because mining has no memory: earlier tries do not help.
+// The figures in the details: each miner's share of the hash rate and of the blocks, and the time between blocks. That
+// time follows an exponential distribution, because mining has no memory: earlier tries do not help.
 
 import { byId, html, keepRows, mean, minerClass, rate, seconds, setAttribute, setText, svg } from "./dom.js";
 import { minerName } from "./money.js";
@@ -31,17 +31,29 @@ export class Shares {
     row(one, ofBlocks, ofHashes, most) {
         let row = this.rows.get(one.miner);
         if (!row) {
-            const bars = { hashes: html("span", { class: "bar hashes" }), blocks: html("span", { class: "bar blocks" }) };
+            const bars = {
+                hashes: html("span", { class: "bar hashes" }),
+                blocks: html("span", { class: "bar blocks" }),
+            };
             const name = html("span", { class: "name" }, minerName(one.miner) ?? say("shares.unknown"));
             const figures = html("span", { class: "figures" });
-            const root = html("li", { class: minerClass(one.miner) }, name, html("span", { class: "bars" }, bars.hashes, bars.blocks), figures);
+            const root = html(
+                "li",
+                { class: minerClass(one.miner) },
+                name,
+                html("span", { class: "bars" }, bars.hashes, bars.blocks),
+                figures,
+            );
             row = { root, bars, figures };
             this.rows.set(one.miner, row);
             this.list.append(root);
         }
         row.bars.hashes.style.width = `${((100 * ofHashes) / most).toFixed(1)}%`;
         row.bars.blocks.style.width = `${((100 * ofBlocks) / most).toFixed(1)}%`;
-        setText(row.figures, `${rate(one.hashrate)} · ${say("shares.blocks", { percent: Math.round(100 * ofBlocks) })}`);
+        setText(
+            row.figures,
+            `${rate(one.hashrate)} · ${say("shares.blocks", { percent: Math.round(100 * ofBlocks) })}`,
+        );
     }
 }
 
@@ -56,7 +68,12 @@ export class Histogram {
         );
         const floor = PLOT.height - PLOT.bottom;
         const axis = svg("line", { class: "floor", x1: PLOT.left, x2: PLOT.width - PLOT.left, y1: floor, y2: floor });
-        this.drawing = svg("svg", { class: "histogram", viewBox: `0 0 ${PLOT.width} ${PLOT.height}`, role: "img", "aria-label": say("clock.histogram") });
+        this.drawing = svg("svg", {
+            class: "histogram",
+            viewBox: `0 0 ${PLOT.width} ${PLOT.height}`,
+            role: "img",
+            "aria-label": say("clock.histogram"),
+        });
         this.drawing.append(...this.bars, this.curve, axis, this.hand, ...this.labels);
     }
 
@@ -82,7 +99,10 @@ export class Histogram {
             setAttribute(bar, "y", y(count).toFixed(1));
             setAttribute(bar, "height", (PLOT.height - PLOT.bottom - y(count)).toFixed(1));
         });
-        const points = Array.from({ length: 41 }, (_, index) => `${this.x(index / 40).toFixed(1)} ${y(theory(index / 40)).toFixed(1)}`);
+        const points = Array.from(
+            { length: 41 },
+            (_, index) => `${this.x(index / 40).toFixed(1)} ${y(theory(index / 40)).toFixed(1)}`,
+        );
         setAttribute(this.curve, "d", values.length > 0 ? `M${points.join(" L")}` : "");
         this.labels.forEach((label, index) => setText(label, index === 0 ? "0" : `${figure(index * expected, 2)} s`));
     }
@@ -90,7 +110,8 @@ export class Histogram {
     /** Moves the hand to the time since the last block. null hides it. */
     point(since, expected) {
         setAttribute(this.hand, "hidden", since === null ? "" : null);
-        if (since !== null) this.hand.style.transform = `translateX(${this.x(Math.min(1, since / (SPAN * (expected || 1)))).toFixed(1)}px)`;
+        if (since !== null)
+            this.hand.style.transform = `translateX(${this.x(Math.min(1, since / (SPAN * (expected || 1)))).toFixed(1)}px)`;
     }
 }
 
@@ -108,7 +129,12 @@ export class Clock {
         if (!expected) return;
         this.histogram.draw(this.room.intervals);
         const aim = seconds(expected);
-        setText(this.summary, values.length > 0 ? say("clock.average", { n: values.length, mean: seconds(mean(values)), aim }) : say("clock.aim", { aim }));
+        setText(
+            this.summary,
+            values.length > 0
+                ? say("clock.average", { n: values.length, mean: seconds(mean(values)), aim })
+                : say("clock.aim", { aim }),
+        );
     }
 
     /** Moves the hand; called a few times a second. */

@@ -1,5 +1,5 @@
-// Missions: tasks for people who try things out. The network says how far each is (room/missions.rs). Here is the list of all, and the chosen one, which stays on
-// the stage until it is done.
+// Missions: tasks for people who try things out. The network says how far each is (room/missions.rs). Here is the list
+// of all, and the chosen one, which stays on the stage until it is done.
 
 import { byId, setAttribute, setText } from "./dom.js";
 import { memory } from "./memory.js";
@@ -21,14 +21,21 @@ export class Missions {
         const { chosen = null, done = {} } = remembered();
         /** The name of the chosen mission. @type {string | null} */
         this.chosen = chosen;
-        /** The missions that were done in simulated networks, by their names. These networks come and go, and the page stays. @type {Record<string, Mission>} */
+        /**
+         * The missions that were done in simulated networks, by their names. These networks come and go, and the page
+         * stays. @type {Record<string, Mission>}
+         */
         this.done = done;
         this.isHinted = false;
-        /** The moments at which missions were done, as far as this page has seen them. @type {Map<string, number | undefined> | null} */
+        /**
+         * The moments at which missions were done, as far as this page has seen them. @type {Map<string, number |
+         * undefined> | null}
+         */
         this.seen = null;
         /** The same for those that a lecture has done. @type {Map<string, number>} */
         this.lectured = new Map();
-        for (const item of this.items) item.querySelector("button").addEventListener("click", () => this.start(item.dataset.mission));
+        for (const item of this.items)
+            item.querySelector("button").addEventListener("click", () => this.start(item.dataset.mission));
         byId("mission-close").addEventListener("click", () => this.choose(null));
         byId("mission-next").addEventListener("click", () => this.choose(this.next()));
         byId("mission-hint").addEventListener("click", () => {
@@ -57,7 +64,9 @@ export class Missions {
     next() {
         const place = this.items.findIndex((item) => item.dataset.mission === this.chosen);
         const others = [...this.items.slice(place + 1), ...this.items.slice(0, Math.max(0, place))];
-        return others.find((item) => this.isPossible(item) && !this.result(item.dataset.mission))?.dataset.mission ?? null;
+        return (
+            others.find((item) => this.isPossible(item) && !this.result(item.dataset.mission))?.dataset.mission ?? null
+        );
     }
 
     isPossible(item) {
@@ -88,7 +97,9 @@ export class Missions {
     /** What the scenes of a lecture do is not the work of its audience. */
     reopen() {
         const { missions, source } = this.room;
-        const fresh = [...missions.values()].filter(({ name, done_ms: ms }) => this.seen && ms !== undefined && ms !== this.seen.get(name));
+        const fresh = [...missions.values()].filter(
+            ({ name, done_ms: ms }) => this.seen && ms !== undefined && ms !== this.seen.get(name),
+        );
         this.seen = new Map([...missions.values()].map(({ name, done_ms: ms }) => [name, ms]));
         if (fresh.length === 0 || !source.allowed || !document.body.hasAttribute("data-lecture")) return;
         for (const { name, done_ms: ms } of fresh) this.lectured.set(name, ms);
@@ -98,7 +109,9 @@ export class Missions {
     /** Remembers what was done in a simulated network. A real one remembers it itself. */
     learn() {
         if (this.room.source.start_ms === undefined) return;
-        const news = [...this.room.missions.values()].filter((mission) => this.counts(mission) && !this.done[mission.name]);
+        const news = [...this.room.missions.values()].filter(
+            (mission) => this.counts(mission) && !this.done[mission.name],
+        );
         for (const mission of news) this.done[mission.name] = mission;
         if (news.length > 0) this.save();
     }
@@ -114,7 +127,10 @@ export class Missions {
         setAttribute(item, "class", result ? "done" : null);
         setAttribute(button, "aria-pressed", String(name === this.chosen));
         button.disabled = !this.isPossible(item);
-        setText(item.querySelector(".state"), result || this.isPossible(item) ? inWords(result) : say("mission.simulated"));
+        setText(
+            item.querySelector(".state"),
+            result || this.isPossible(item) ? inWords(result) : say("mission.simulated"),
+        );
         item.querySelector("details").hidden = Boolean(result) || !this.isPossible(item);
     }
 
@@ -126,7 +142,9 @@ export class Missions {
         const result = this.result(this.chosen);
         setAttribute(section, "class", result ? "mission done" : "mission");
         setText(byId("mission-task"), item.querySelector("button").textContent);
-        const state = this.isHinted ? item.querySelector("details p").textContent : inWords(this.room.missions.get(this.chosen));
+        const state = this.isHinted
+            ? item.querySelector("details p").textContent
+            : inWords(this.room.missions.get(this.chosen));
         setText(byId("mission-state"), result ? "" : state);
         setText(byId("mission-result"), result ? inWords(result) : "");
         setAttribute(byId("mission-hint"), "aria-expanded", String(this.isHinted));

@@ -1,5 +1,6 @@
-// What the audience must have time to read: a fork that has ended, a payment that got its block, an attack that is over. Each is an event with an end, in the
-// state. The audience's time counts, because people read as slowly as always when the network runs fast; it stands still while the miners do.
+// What the audience must have time to read: a fork that has ended, a payment that got its block, an attack that is
+// over. Each is an event with an end, in the state. The audience's time counts, because people read as slowly as always
+// when the network runs fast; it stands still while the miners do.
 
 import { whereIs } from "./money.js";
 
@@ -12,7 +13,9 @@ const WITHIN_MS = 5000;
 /** How long the finder of a block is celebrated, also while the miners are paused. */
 const FEAST_MS = 4000;
 
-/** @typedef {{ name: string, node: number, height: number, hash: string, ends: number }} Find A block that a phone has found. It ends in the page's time. */
+/**
+ * @typedef {{ name: string, node: number, height: number, hash: string, ends: number }} Find A block that a phone has found. It ends in the page's time.
+ */
 
 export class Moments {
     constructor() {
@@ -26,7 +29,10 @@ export class Moments {
         this.watched = 0;
         /** The fork that is open. */
         this.fork = null;
-        /** `tints` has the winner's blocks since the fork, which keep their colour for as long. @type {{ ends: number, parted: boolean, payments: string[], tints: Map<string, string> } | null} */
+        /**
+         * `tints` has the winner's blocks since the fork, which keep their colour for as long. @type {{ ends: number,
+         * parted: boolean, payments: string[], tints: Map<string, string> } | null}
+         */
         this.joined = null;
         /** The latest payment that got its block. @type {{ ends: number, txid: string } | null} */
         this.paid = null;
@@ -111,16 +117,32 @@ export class Moments {
         const open = picture.branches.filter((branch) => !branch.secret);
         const isParted = picture.groups.length > 1;
         if (open.length > 1) {
-            const payments = [...room.payments.values()].filter((payment) => room.isOurs(payment) && whereIs(payment, room, picture).state === "only");
+            const payments = [...room.payments.values()].filter(
+                (payment) => room.isOurs(payment) && whereIs(payment, room, picture).state === "only",
+            );
             // One block against one is an ordinary fork, even if the network is split.
             const isSplit = isParted && open.some((branch) => branch.length > 1);
-            this.fork = { since: this.fork?.since ?? this.last.page, parted: this.fork?.parted || isSplit, payments, places: picture.places };
+            this.fork = {
+                since: this.fork?.since ?? this.last.page,
+                parted: this.fork?.parted || isSplit,
+                payments,
+                places: picture.places,
+            };
         } else if (this.fork && open.length === 1) {
-            const gone = this.fork.payments.filter((payment) => !payment.blocks.some((hash) => open[0].blocks.has(hash)));
+            const gone = this.fork.payments.filter(
+                (payment) => !payment.blocks.some((hash) => open[0].blocks.has(hash)),
+            );
             if (this.fork.parted || this.isFork) {
-                const own = [...this.fork.places].filter(([hash, { tone }]) => tone !== "plain" && open[0].blocks.has(hash));
+                const own = [...this.fork.places].filter(
+                    ([hash, { tone }]) => tone !== "plain" && open[0].blocks.has(hash),
+                );
                 const tints = new Map(own.map(([hash, { tone }]) => [hash, tone]));
-                this.joined = { ends: this.watched + READ_MS, parted: this.fork.parted, payments: gone.map(({ txid }) => txid), tints };
+                this.joined = {
+                    ends: this.watched + READ_MS,
+                    parted: this.fork.parted,
+                    payments: gone.map(({ txid }) => txid),
+                    tints,
+                };
             }
             this.fork = null;
         }
@@ -129,8 +151,12 @@ export class Moments {
 
     followPayments(room, picture) {
         const ours = [...room.payments.values()].filter((payment) => room.isOurs(payment));
-        const settled = new Set(ours.filter((payment) => whereIs(payment, room, picture).state === "in").map(({ txid }) => txid));
-        const fresh = ours.filter(({ txid }) => this.known && settled.has(txid) && !this.known.settled.has(txid)).at(-1);
+        const settled = new Set(
+            ours.filter((payment) => whereIs(payment, room, picture).state === "in").map(({ txid }) => txid),
+        );
+        const fresh = ours
+            .filter(({ txid }) => this.known && settled.has(txid) && !this.known.settled.has(txid))
+            .at(-1);
         if (fresh) this.paid = { ends: this.watched + READ_MS / 2, txid: fresh.txid };
         // A new payment is more interesting than what is over.
         if (this.known && ours.some(({ txid }) => !this.known.all.has(txid))) this.joined = null;

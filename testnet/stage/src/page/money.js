@@ -11,11 +11,17 @@ const TO = "\u2060–\u2060";
 const LIST = new Intl.ListFormat(language);
 
 /** "Alice" for "alice". Without a name, the other text. */
-export const person = (name, otherwise = say("payment.somebody")) => (name ? name[0].toUpperCase() + name.slice(1) : otherwise);
+export const person = (name, otherwise = say("payment.somebody")) =>
+    name ? name[0].toUpperCase() + name.slice(1) : otherwise;
 
 /** An amount such as 997.50. It leaves out digits as small as fees, so that it can be read from a distance. */
 export const amount = (notches) =>
-    notches === null || notches === undefined ? "…" : (notches / NOTCHES).toLocaleString(language, { minimumFractionDigits: 2, maximumFractionDigits: notches % 1_000_000 && notches < NOTCHES ? 8 : 2 });
+    notches === null || notches === undefined
+        ? "…"
+        : (notches / NOTCHES).toLocaleString(language, {
+              minimumFractionDigits: 2,
+              maximumFractionDigits: notches % 1_000_000 && notches < NOTCHES ? 8 : 2,
+          });
 
 /** "Alice → Bob". */
 export const title = (payment) => `${person(payment.from)} → ${person(payment.to, say("payment.address"))}`;
@@ -24,7 +30,14 @@ export const title = (payment) => `${person(payment.from)} → ${person(payment.
 export const titleWithAmount = (payment) => `${title(payment)} ${payment.amount ? amount(payment.amount) : ""}`;
 
 /** The names of the colours, for texts. */
-export const COLOUR = { a: say("colour.a"), b: say("colour.b"), c: say("colour.c"), red: say("colour.red"), plain: "", lost: "" };
+export const COLOUR = {
+    a: say("colour.a"),
+    b: say("colour.b"),
+    c: say("colour.c"),
+    red: say("colour.red"),
+    plain: "",
+    lost: "",
+};
 
 /**
  * The state of a payment.
@@ -56,7 +69,12 @@ export function whereIs(payment, room, picture) {
         const missing = living.filter((branch) => !having.includes(branch)).flatMap((branch) => branch.nodes);
         const reader = room.wallets.find((wallet) => wallet.name === payment.to && missing.includes(wallet.node));
         const values = { height: block.height, colour: COLOUR[tone], who: person(reader?.name) };
-        return { state: "only", text: reader ? say("payment.only.but", values) : say("payment.only", values), tone, height: block.height };
+        return {
+            state: "only",
+            text: reader ? say("payment.only.but", values) : say("payment.only", values),
+            tone,
+            height: block.height,
+        };
     }
     return underWay(payment, room, blocks, payment.height ?? null);
 }
@@ -77,7 +95,8 @@ function underWay(payment, room, blocks, height) {
     if (height !== null) return { state: "in", text: say("payment.old", { height }), tone: "good", height };
     const lost = (text) => /** @type {Place} */ ({ state: "lost", text, tone: "lost", height: dropped ?? null });
     if (payment.gone === "replaced") return lost(say("payment.replaced"));
-    // A payment whose block was dropped waits again, unless its coin was spent in the meantime. That is what an attacker does.
+    // A payment whose block was dropped waits again, unless its coin was spent in the meantime. That is what an
+    // attacker does.
     if (["evicted", "expired"].includes(payment.gone)) return lost(say("payment.forgotten"));
     if (dropped !== undefined) return lost(say("payment.lost", { height: dropped, who: person(payment.from) }));
     if (payment.gone === "conflict") return lost(say("payment.conflict", { who: person(payment.from) }));
@@ -87,7 +106,14 @@ function underWay(payment, room, blocks, height) {
 /** A list of nodes by their numbers, such as "1–4 and 7". */
 export function nodesInWords(room, indices) {
     const phones = indices.filter((index) => room.nodes.get(index)?.phone).length;
-    if (phones > 0) return say("nodes.and-phones", { list: nodesInWords(room, indices.filter((index) => !room.nodes.get(index)?.phone)), n: phones });
+    if (phones > 0)
+        return say("nodes.and-phones", {
+            list: nodesInWords(
+                room,
+                indices.filter((index) => !room.nodes.get(index)?.phone),
+            ),
+            n: phones,
+        });
     const numbers = indices.map((index) => Number(mark(room.name(index)))).sort((a, b) => a - b);
     const runs = [];
     for (const number of numbers) {

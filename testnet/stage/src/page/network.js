@@ -1,5 +1,6 @@
-// The network on the stage: nodes in the colour of the history that they follow, links, people at their nodes, an attacker beside the others, and the way
-// of a chosen block or payment. What moves along the links is drawn by pulses.js. A network of hundreds has dots instead of circles (dots.js).
+// The network on the stage: nodes in the colour of the history that they follow, links, people at their nodes, an
+// attacker beside the others, and the way of a chosen block or payment. What moves along the links is drawn by
+// pulses.js. A network of hundreds has dots instead of circles (dots.js).
 
 import { Arrivals } from "./arrivals.js";
 import { ATTACKER, Attacker } from "./attacker.js";
@@ -41,7 +42,10 @@ export class Network {
         this.dots = new Dots(this);
         this.attacker = new Attacker(this);
         this.knife = new Knife(this);
-        /** Called when the user chooses a node, and with null when no node is chosen any more. @type {(name: string | null, index: number | null) => void} */
+        /**
+         * Called when the user chooses a node, and with null when no node is chosen any more. @type {(name: string |
+         * null, index: number | null) => void}
+         */
         this.onNode = () => {};
         this.chosen = new Chosen(this, (name, index) => this.onNode(name, index));
         this.box.prepend(this.dots.canvas, this.drawing);
@@ -51,7 +55,8 @@ export class Network {
 
     fit() {
         const view = sizeOf(this.box);
-        if (view.width < 50 || view.height < 50 || (view.width === this.view.width && view.height === this.view.height)) return;
+        if (view.width < 50 || view.height < 50 || (view.width === this.view.width && view.height === this.view.height))
+            return;
         this.view = view;
         this.onFit();
     }
@@ -70,7 +75,10 @@ export class Network {
     /** The point of the drawing under the mouse. */
     pointOf(event) {
         const box = this.drawing.getBoundingClientRect();
-        return { x: ((event.clientX - box.left) / box.width) * this.view.width, y: ((event.clientY - box.top) / box.height) * this.view.height };
+        return {
+            x: ((event.clientX - box.left) / box.width) * this.view.width,
+            y: ((event.clientY - box.top) / box.height) * this.view.height,
+        };
     }
 
     /** Replaces all elements. Call this when there are other nodes or links, or another size. */
@@ -81,14 +89,29 @@ export class Network {
         this.size = this.layOut(all);
         const { isCrowd } = this.size;
         // Nodes that run elsewhere choose their peers themselves. Links that they do not use are hidden.
-        setAttribute(this.drawing, "class", [room.network.watched ? "free" : "", isCrowd ? "crowd" : ""].join(" ").trim() || null);
+        setAttribute(
+            this.drawing,
+            "class",
+            [room.network.watched ? "free" : "", isCrowd ? "crowd" : ""].join(" ").trim() || null,
+        );
         this.links = new Map();
         this.nodes = new Map();
         this.way = svg("g", { class: "way" });
         const links = svg("g", {}, ...(isCrowd ? [] : [...room.links.values()].map((link) => this.makeLink(link))));
         const nodes = svg("g", {}, ...(isCrowd ? this.facesOfCrowd() : all.map((node) => this.makeNode(node))));
         const names = this.size.names.map(({ text, x }) => svg("text", { class: "part", x, y: 24 }, text));
-        this.drawing.replaceChildren(...names, links, this.way, this.attacker.root, this.attacker.siege, nodes, this.attacker.goods, this.feast, this.chosen.root, this.knife.line);
+        this.drawing.replaceChildren(
+            ...names,
+            links,
+            this.way,
+            this.attacker.root,
+            this.attacker.siege,
+            nodes,
+            this.attacker.goods,
+            this.feast,
+            this.chosen.root,
+            this.knife.line,
+        );
         this.dots.canvas.hidden = !isCrowd;
         if (isCrowd) this.dots.resize();
         this.updateLinks();
@@ -111,7 +134,14 @@ export class Network {
         const ends = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
         const title = svg("title");
         const delay = svg("text", { class: "delay", x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 + 8 });
-        const root = svg("g", { "data-link": linkKey(link) }, svg("line", { class: "wire", ...ends }), delay, svg("path", { class: "grip", d: strip(from, to) }), title);
+        const root = svg(
+            "g",
+            { "data-link": linkKey(link) },
+            svg("line", { class: "wire", ...ends }),
+            delay,
+            svg("path", { class: "grip", d: strip(from, to) }),
+            title,
+        );
         root.addEventListener("click", () => this.controls.toggleLink(this.room.links.get(linkKey(link))));
         this.links.set(linkKey(link), { root, title, delay });
         return root;
@@ -124,9 +154,16 @@ export class Network {
             if (!drawn) continue;
             const [a, b] = [picture?.tones.get(link.a), picture?.tones.get(link.b)];
             setAttribute(drawn.root, "class", `link ${link.state} t-${a === b && a ? a : "plain"}`);
-            const values = { a: this.room.name(link.a), b: this.room.name(link.b), seconds: (link.delay_ms ?? 0) / 1000 };
+            const values = {
+                a: this.room.name(link.a),
+                b: this.room.name(link.b),
+                seconds: (link.delay_ms ?? 0) / 1000,
+            };
             const isSlow = link.state !== "cut" && values.seconds > 0;
-            setText(drawn.title, say(link.state === "cut" ? "network.cut" : isSlow ? "network.slow" : "network.link", values));
+            setText(
+                drawn.title,
+                say(link.state === "cut" ? "network.cut" : isSlow ? "network.slow" : "network.link", values),
+            );
             setText(drawn.delay, isSlow ? say("network.delay", values) : "");
         }
     }
@@ -140,12 +177,23 @@ export class Network {
         const { x, y } = this.place(node.index);
         const { radius } = this.size;
         const isBig = radius >= 60 && !node.phone;
-        const number = svg("text", { class: "number", "font-size": Math.max(24, radius * 0.64), y: isBig ? 2 : radius * 0.26 }, mark(node.name));
+        const number = svg(
+            "text",
+            { class: "number", "font-size": Math.max(24, radius * 0.64), y: isBig ? 2 : radius * 0.26 },
+            mark(node.name),
+        );
         const height = svg("text", { class: "height", "font-size": 24, y: 34 });
         const title = svg("title");
         const guests = svg("g", { class: "guests" });
         const inside = node.phone ? this.owner(node) : [number, height, ...this.people(node.index, radius)];
-        const root = svg("g", { "data-node": node.name, transform: `translate(${x} ${y})` }, guests, svg("circle", { class: "body", r: radius }), ...inside, title);
+        const root = svg(
+            "g",
+            { "data-node": node.name, transform: `translate(${x} ${y})` },
+            guests,
+            svg("circle", { class: "body", r: radius }),
+            ...inside,
+            title,
+        );
         this.nodes.set(node.index, { root, height, title, isBig, guests });
         return root;
     }
@@ -159,7 +207,9 @@ export class Network {
         // At the left and right edges, the neighbours are above and below.
         const isAtEdge = Math.abs(y - height / 2) < 0.75 * (height / 2 - radius);
         const beside = Math.sign(width / 2 - x) * (radius + 8 + halfWidth(text, size));
-        const tag = isAtEdge ? nameTag(text, size, size / 3, beside) : nameTag(text, size, this.isLow(index) ? -radius - 12 : radius + size + 2, inset(x, text, size, width));
+        const tag = isAtEdge
+            ? nameTag(text, size, size / 3, beside)
+            : nameTag(text, size, this.isLow(index) ? -radius - 12 : radius + size + 2, inset(x, text, size, width));
         return [svg("g", { class: "owner" }, disc(name, radius - 7), tag)];
     }
 
@@ -186,7 +236,8 @@ export class Network {
     update(picture) {
         if (this.size.isCrowd) {
             this.dots.draw(picture);
-            for (const { index, root } of this.homes) setAttribute(root, "class", `home t-${picture.tones.get(index) ?? "plain"}`);
+            for (const { index, root } of this.homes)
+                setAttribute(root, "class", `home t-${picture.tones.get(index) ?? "plain"}`);
         }
         if (this.room.moments.isFast) this.arrivals.forget();
         const now = performance.now();
@@ -203,13 +254,25 @@ export class Network {
     /** Returns when a block that is on its way arrives. */
     updateNode(node, picture, now) {
         const drawn = this.nodes.get(node.index);
-        const { height, tone, until } = this.arrivals.look(node.index, { tip: node.tip, height: node.height, tone: picture.tones.get(node.index) ?? "plain" }, now);
+        const { height, tone, until } = this.arrivals.look(
+            node.index,
+            { tip: node.tip, height: node.height, tone: picture.tones.get(node.index) ?? "plain" },
+            now,
+        );
         const isSilent = node.running && node.answers === false;
         const isOld = this.room.network?.can_upgrade && !node.has_new_rules && !node.phone;
         const state = !node.running ? (node.phone ? "asleep" : "down") : isSilent ? "silent" : isOld ? "old" : "";
-        setAttribute(drawn.root, "class", `node t-${tone} ${state} ${picture.found?.node === node.index ? "finds" : ""}`);
+        setAttribute(
+            drawn.root,
+            "class",
+            `node t-${tone} ${state} ${picture.found?.node === node.index ? "finds" : ""}`,
+        );
         setAttribute(drawn.root, "data-tip", node.running ? node.tip : null);
-        const what = !node.running ? say(node.phone ? "node.asleep" : "node.down") : isSilent ? say("node.silent") : say("node.block", { height: height ?? "?" });
+        const what = !node.running
+            ? say(node.phone ? "node.asleep" : "node.down")
+            : isSilent
+              ? say("node.silent")
+              : say("node.block", { height: height ?? "?" });
         setText(drawn.height, drawn.isBig ? what : "");
         setText(drawn.title, `${node.name}: ${what}`);
         this.drawGuests(node, drawn.guests);
@@ -234,14 +297,34 @@ export class Network {
         const up = this.isLow(index) ? -1 : 1;
         const right = this.place(index).x > this.view.width / 2 ? -1 : 1;
         const size = Math.max(16, radius * 0.34);
-        const corners = [0, 1, 2, 3, 4, 5].map((corner) => [Math.cos((corner * Math.PI) / 3), Math.sin((corner * Math.PI) / 3)]);
+        const corners = [0, 1, 2, 3, 4, 5].map((corner) => [
+            Math.cos((corner * Math.PI) / 3),
+            Math.sin((corner * Math.PI) / 3),
+        ]);
         const points = corners.map(([x, y]) => `${(x * size).toFixed(1)},${(y * size).toFixed(1)}`).join(" ");
-        group.replaceChildren(...guests.map((name, place) => {
-            const [x, y] = [right * radius * 1.05, up * (radius + size * (0.6 + 2.3 * place))];
-            const label = svg("text", { x: right * (size + 10), y: 8, "font-size": 24, class: right > 0 ? null : "before" }, clipped(name, 16));
-            const wire = svg("line", { class: "wire", x1: 0, y1: 0, x2: x, y2: y });
-            return svg("g", { class: "guest" }, wire, svg("g", { transform: `translate(${x} ${y})` }, svg("polygon", { points }), label, svg("title", {}, name)));
-        }));
+        group.replaceChildren(
+            ...guests.map((name, place) => {
+                const [x, y] = [right * radius * 1.05, up * (radius + size * (0.6 + 2.3 * place))];
+                const label = svg(
+                    "text",
+                    { x: right * (size + 10), y: 8, "font-size": 24, class: right > 0 ? null : "before" },
+                    clipped(name, 16),
+                );
+                const wire = svg("line", { class: "wire", x1: 0, y1: 0, x2: x, y2: y });
+                return svg(
+                    "g",
+                    { class: "guest" },
+                    wire,
+                    svg(
+                        "g",
+                        { transform: `translate(${x} ${y})` },
+                        svg("polygon", { points }),
+                        label,
+                        svg("title", {}, name),
+                    ),
+                );
+            }),
+        );
     }
 
     /** Draws the way of a block or a payment through the network. null removes it. */
@@ -265,7 +348,9 @@ export class Network {
         const gap = this.size.radius + 5;
         const tip = { x: b.x - dx * gap, y: b.y - dy * gap };
         const wing = (side) => `${tip.x - dx * 20 + side * dy * 11} ${tip.y - dy * 20 - side * dx * 11}`;
-        return svg("path", { d: `M${a.x + dx * gap} ${a.y + dy * gap} L${tip.x} ${tip.y} M${wing(1)} L${tip.x} ${tip.y} L${wing(-1)}` });
+        return svg("path", {
+            d: `M${a.x + dx * gap} ${a.y + dy * gap} L${tip.x} ${tip.y} M${wing(1)} L${tip.x} ${tip.y} L${wing(-1)}`,
+        });
     }
 }
 

@@ -10,7 +10,14 @@ const UNITS = { k: 1e3, M: 1e6 };
 /** A simulated network has hash rates that no real one has. So they are offered as multiples of the first one. */
 const MULTIPLES = [0, 0.25, 0.5, 1, 2, 4, 10];
 /** The cells of a row, with their titles for narrow screens. @type {Record<string, import("./words.js").Key>} */
-const COLUMNS = { state: "nodes.state", height: "nodes.height", chain: "nodes.tip", mempool: "nodes.waiting", peers: "nodes.peers", hashrate: "nodes.rate" };
+const COLUMNS = {
+    state: "nodes.state",
+    height: "nodes.height",
+    chain: "nodes.tip",
+    mempool: "nodes.waiting",
+    peers: "nodes.peers",
+    hashrate: "nodes.rate",
+};
 
 const value = (text) => Number.parseFloat(text) * (UNITS[text.at(-1)] ?? 1);
 
@@ -40,13 +47,24 @@ export class Nodes {
     }
 
     make(node) {
-        const cells = Object.fromEntries(Object.entries(COLUMNS).map(([name, title]) => [name, html("td", { "data-label": say(title), class: name })]));
+        const cells = Object.fromEntries(
+            Object.entries(COLUMNS).map(([name, title]) => [
+                name,
+                html("td", { "data-label": say(title), class: name }),
+            ]),
+        );
         const answer = html("output", { class: "answer" });
         const row = { cells, answer };
         const buttons = html("td", { class: "acts" }, ...this.acts(node, row), answer);
         const badge = html("span", { class: `badge ${minerClass(node.name)}`, "aria-hidden": "true" }, mark(node.name));
         row.link = html("a", {}, node.name);
-        row.root = html("tr", { "data-node": node.name }, html("th", { scope: "row" }, badge, row.link), ...Object.values(cells), buttons);
+        row.root = html(
+            "tr",
+            { "data-node": node.name },
+            html("th", { scope: "row" }, badge, row.link),
+            ...Object.values(cells),
+            buttons,
+        );
         this.rows.set(node.index, row);
         return row.root;
     }
@@ -68,7 +86,9 @@ export class Nodes {
         row.limit = html("select", { "aria-label": say("nodes.rate-of", { name }) });
         row.limit.disabled = !this.controls.allowed;
         row.limit.classList.toggle("cannot", !this.controls.can("limit"));
-        row.limit.addEventListener("change", () => this.controls.send("limit", { node: name, rate: value(row.limit.value) }, row.answer));
+        row.limit.addEventListener("change", () =>
+            this.controls.send("limit", { node: name, rate: value(row.limit.value) }, row.answer),
+        );
         return [row.mine, row.limit, row.kill, row.start, row.restart, row.upgrade];
     }
 
@@ -87,7 +107,14 @@ export class Nodes {
         // We do not know the process ids of nodes that run elsewhere, and simulated nodes have none.
         const isHere = !this.room.network.watched && this.room.source.start_ms === undefined;
         const pid = node.pid && isHere ? ` (${node.pid})` : "";
-        setText(cells.state, !node.running ? say(node.phone ? "node.asleep" : "nodes.down") : node.answers === false ? say("nodes.silent") : `${say("nodes.runs")}${pid}`);
+        setText(
+            cells.state,
+            !node.running
+                ? say(node.phone ? "node.asleep" : "nodes.down")
+                : node.answers === false
+                  ? say("nodes.silent")
+                  : `${say("nodes.runs")}${pid}`,
+        );
         setText(cells.height, node.running ? String(node.height ?? "–") : "–");
         setText(cells.chain, node.running && node.tip ? `${letter ?? "?"} …${node.tip.slice(-6)}` : "–");
         setAttribute(cells.chain, "class", `chain ${letter ? `b-${letter}` : ""}`);
@@ -107,10 +134,15 @@ export class Nodes {
         if (row.shown === limit) return;
         row.shown = limit;
         row.first ??= limit;
-        const usual = this.controls.can("share") && row.first > 0 ? MULTIPLES.map((times) => String(times * row.first)) : RATES;
+        const usual =
+            this.controls.can("share") && row.first > 0 ? MULTIPLES.map((times) => String(times * row.first)) : RATES;
         const rates = usual.some((text) => value(text) === limit) ? usual : [...usual, String(limit)];
         const sorted = [...rates].sort((a, b) => value(a) - value(b));
-        row.limit.replaceChildren(...sorted.map((text) => html("option", { value: text }, value(text) === 0 ? say("nodes.idle") : rate(value(text)))));
+        row.limit.replaceChildren(
+            ...sorted.map((text) =>
+                html("option", { value: text }, value(text) === 0 ? say("nodes.idle") : rate(value(text))),
+            ),
+        );
         row.limit.value = sorted.find((text) => value(text) === limit);
     }
 

@@ -1,5 +1,6 @@
-// The lecturer's window: notes, what comes next, a clock, the votes so far, and the buttons for the class. It is the same page with the address #notes, and
-// asks the page that has opened it (desk.js). A page from disk has no other way to talk with another one.
+// The lecturer's window: notes, what comes next, a clock, the votes so far, and the buttons for the class. It is the
+// same page with the address #notes, and asks the page that has opened it (desk.js). A page from disk has no other way
+// to talk with another one.
 
 import { listen } from "./clicker.js";
 import { byId, duration, html, setAttribute, setText } from "./dom.js";
@@ -35,8 +36,12 @@ class Notes {
         for (const one of this.view.parentElement.children) /** @type {HTMLElement} */ (one).hidden = one !== this.view;
         this.heard = 0;
         this.told = null;
-        for (const button of /** @type {NodeListOf<HTMLButtonElement>} */ (this.view.querySelectorAll("button[value]"))) {
-            button.addEventListener("click", () => (button.closest("aside") ? this.send("class", { button: button.value }) : this.send(button.value)));
+        for (const button of /** @type {NodeListOf<HTMLButtonElement>} */ (
+            this.view.querySelectorAll("button[value]")
+        )) {
+            button.addEventListener("click", () =>
+                button.closest("aside") ? this.send("class", { button: button.value }) : this.send(button.value),
+            );
         }
         listen((wish) => this.send(wish));
         window.addEventListener("message", ({ source, data }) => {
@@ -70,7 +75,9 @@ class Notes {
             return;
         }
         const { plan } = told;
-        const next = plan?.next ? say("lecture.next", { title: plan.next.title, n: plan.next.minutes }) : say("lecture.last");
+        const next = plan?.next
+            ? say("lecture.next", { title: plan.next.title, n: plan.next.minutes })
+            : say("lecture.last");
         setText(byId("notes-title"), plan?.title ?? told.scene ?? say("class.title"));
         setText(byId("notes-problem"), told.isBlank ? say("lecture.is_blank") : (plan?.problem ?? ""));
         setText(byId("notes-press"), told.press ?? say("lecture.forward"));
@@ -82,8 +89,10 @@ class Notes {
     }
 
     drawNotes(notes) {
-        const write = (element, parts) => html(element, {}, ...parts.map(({ text, tag }) => (tag ? html(tag, {}, text) : text)));
-        const block = ({ isList, lines }) => (isList ? html("ul", {}, ...lines.map((line) => write("li", line))) : write("p", lines[0]));
+        const write = (element, parts) =>
+            html(element, {}, ...parts.map(({ text, tag }) => (tag ? html(tag, {}, text) : text)));
+        const block = ({ isList, lines }) =>
+            isList ? html("ul", {}, ...lines.map((line) => write("li", line))) : write("p", lines[0]);
         if (fill("notes-text", notes, () => readNotes(notes).map(block))) byId("notes-text").scrollTop = 0;
     }
 
@@ -91,7 +100,14 @@ class Notes {
         setText(byId("notes-voted"), question ? say("lecture.votes", question.turnout) : "");
         const row = (text, index) => {
             const value = question.counts[index] ?? 0;
-            return html("li", {}, html("b", { class: "letter" }, letterOf(index)), html("span", {}, text), html("meter", { value, max: Math.max(1, ...question.counts) }), html("b", {}, String(value)));
+            return html(
+                "li",
+                {},
+                html("b", { class: "letter" }, letterOf(index)),
+                html("span", {}, text),
+                html("meter", { value, max: Math.max(1, ...question.counts) }),
+                html("b", {}, String(value)),
+            );
         };
         fill("notes-votes", question, () => question?.answers.map(row) ?? []);
     }
@@ -101,14 +117,21 @@ class Notes {
         const late = passed - (starts + minutes) * MINUTE_MS;
         setText(byId("notes-clock"), duration(passed));
         setAttribute(byId("notes-clock"), "class", late > LATE_MS ? "late" : null);
-        setText(byId("notes-plan"), minutes ? say("lecture.planned", { from: starts, to: starts + minutes, total }) : say("lecture.minutes", { n: total }));
+        setText(
+            byId("notes-plan"),
+            minutes
+                ? say("lecture.planned", { from: starts, to: starts + minutes, total })
+                : say("lecture.minutes", { n: total }),
+        );
         setAttribute(byId("notes-steps"), "aria-label", say("lecture.place", { number, all: steps.length }));
         // One piece for each step, as wide as its minutes.
-        fill("notes-steps", [steps, number], () => steps.map((length, index) => {
-            const piece = html("i", { class: index + 1 < number ? "over" : index + 1 === number ? "now" : null });
-            piece.style.flexGrow = String(length);
-            return piece;
-        }));
+        fill("notes-steps", [steps, number], () =>
+            steps.map((length, index) => {
+                const piece = html("i", { class: index + 1 < number ? "over" : index + 1 === number ? "now" : null });
+                piece.style.flexGrow = String(length);
+                return piece;
+            }),
+        );
     }
 }
 
@@ -122,12 +145,15 @@ export function drawButtons(own, mute) {
     setText(byId("notes-said"), own.said);
     setAttribute(byId("notes-said"), "class", own.isBad ? "bad" : null);
     setText(byId("notes-trouble"), own.trouble);
-    for (const [name, isOn] of Object.entries(own.pressed)) setAttribute(aside.querySelector(`[value=${name}]`), "aria-pressed", String(isOn));
-    fill("notes-names", own.people, () => own.people.map((name) => {
-        const button = html("button", { type: "button" }, name);
-        button.addEventListener("click", () => mute(name));
-        return html("li", {}, button);
-    }));
+    for (const [name, isOn] of Object.entries(own.pressed))
+        setAttribute(aside.querySelector(`[value=${name}]`), "aria-pressed", String(isOn));
+    fill("notes-names", own.people, () =>
+        own.people.map((name) => {
+            const button = html("button", { type: "button" }, name);
+            button.addEventListener("click", () => mute(name));
+            return html("li", {}, button);
+        }),
+    );
 }
 
 /** Shows the notes if this window is for them. Then it needs no network. */

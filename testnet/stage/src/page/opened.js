@@ -64,9 +64,15 @@ export class Opened {
         const { kind, id } = this.thing;
         const found = { block: this.room.blocks, payment: this.room.payments, node: this.room.nodes }[kind].get(id);
         if (!found) return this.close();
-        const { name, rows, link } = { block: () => this.block(found), payment: () => this.payment(found), node: () => this.node(found) }[kind]();
+        const { name, rows, link } = {
+            block: () => this.block(found),
+            payment: () => this.payment(found),
+            node: () => this.node(found),
+        }[kind]();
         setText(byId("opened-title"), name);
-        byId("block-facts").replaceChildren(...rows.flatMap(([term, value]) => [html("dt", {}, term), html("dd", {}, value)]));
+        byId("block-facts").replaceChildren(
+            ...rows.flatMap(([term, value]) => [html("dt", {}, term), html("dd", {}, value)]),
+        );
         byId("block-link").hidden = !link;
         setAttribute(byId("block-link"), "href", link);
     }
@@ -84,10 +90,17 @@ export class Opened {
             [say("block.before"), block.height === 0 ? say("block.is-first") : zerosMarked(block.prev)],
             [say("block.nonce"), header ? figure(header.nonce) : block.private ? say("block.secret") : "…"],
             [say("block.time"), this.room.clock(1000 * (header?.time ?? block.time))],
-            [say("block.miner"), block.height === 0 ? say("block.nobody") : (minerName(block.miner) ?? say("block.unknown"))],
+            [
+                say("block.miner"),
+                block.height === 0 ? say("block.nobody") : (minerName(block.miner) ?? say("block.unknown")),
+            ],
             [say("payments.title"), this.payments(block)],
         ];
-        return { name: say("block.number", { height: block.height }), rows, link: block.private ? null : this.explorer(`block/${block.hash}`) };
+        return {
+            name: say("block.number", { height: block.height }),
+            rows,
+            link: block.private ? null : this.explorer(`block/${block.hash}`),
+        };
     }
 
     payments(block) {
@@ -95,7 +108,9 @@ export class Opened {
         const more = Math.max(0, (block.transactions ?? 1) - 1 - known.length);
         const lines = known.map(titleWithAmount);
         if (more > 0) lines.push(known.length > 0 ? say("block.more", { n: more }) : String(more));
-        return lines.length > 0 ? html("span", {}, ...lines.flatMap((line, index) => (index > 0 ? [html("br"), line] : [line]))) : say("block.no-payments");
+        return lines.length > 0
+            ? html("span", {}, ...lines.flatMap((line, index) => (index > 0 ? [html("br"), line] : [line])))
+            : say("block.no-payments");
     }
 
     payment(payment) {
@@ -104,14 +119,23 @@ export class Opened {
             [say("opened.where"), whereIs(payment, this.room, this.room.picture).text],
             [say("opened.seen"), payment.seen_ms ? this.room.clock(payment.seen_ms) : "–"],
             [say("opened.way"), way ? say("opened.reached", { n: way.steps.length }) : say("payments.unseen")],
-            [say("opened.fee"), payment.size ? say("payments.fee", { size: payment.size, rate: figure(payment.fee / payment.size) }) : "–"],
+            [
+                say("opened.fee"),
+                payment.size
+                    ? say("payments.fee", { size: payment.size, rate: figure(payment.fee / payment.size) })
+                    : "–",
+            ],
             [say("opened.id"), html("span", { class: "hash" }, payment.txid)],
         ];
         return { name: titleWithAmount(payment), rows, link: this.explorer(`tx/${payment.txid}`) };
     }
 
     node(node) {
-        const state = !node.running ? say(node.phone ? "node.asleep" : "node.down") : node.answers === false ? say("node.silent") : say("opened.runs");
+        const state = !node.running
+            ? say(node.phone ? "node.asleep" : "node.down")
+            : node.answers === false
+              ? say("node.silent")
+              : say("opened.runs");
         const people = this.room.peopleAt(node.index).map(({ name }) => person(name));
         const rows = [
             [say("opened.state"), state],
@@ -121,6 +145,10 @@ export class Opened {
             [say("opened.miner"), rate(node.limit === null ? 0 : node.hashrate)],
             [say("opened.people"), people.join(", ") || "–"],
         ];
-        return { name: node.phone ? node.name : say("opened.node", { node: node.index + 1 }), rows, link: node.running ? (node.web ?? null) : null };
+        return {
+            name: node.phone ? node.name : say("opened.node", { node: node.index + 1 }),
+            rows,
+            link: node.running ? (node.web ?? null) : null,
+        };
     }
 }

@@ -1,5 +1,5 @@
-// The page. It receives events, keeps their content (state.js), and lets each part redraw what changed, at most once in each animation frame. It does not
-// know where the events come from.
+// The page. It receives events, keeps their content (state.js), and lets each part redraw what changed, at most once in
+// each animation frame. It does not know where the events come from.
 
 import { byId, html, onceAFrame, setAttribute, setText } from "./dom.js";
 import { Bar } from "./bar.js";
@@ -34,21 +34,29 @@ import { Welcome } from "./welcome.js";
 import { language, parts, say, translate } from "./words.js";
 
 /**
- * The network behind the page: carries out the controls, and reads blocks. Whoever owns it passes its events to `Page.take`.
+ * The network behind the page: carries out the controls, and reads blocks. Whoever owns it passes its events to
+ * `Page.take`.
  * @typedef {object} Source
  * @property {boolean} allowed Whether controls may be used.
- * @property {() => number} now The network's time, in milliseconds since the Unix epoch, as in the events. All clocks of the page follow it. It may be faster or
- * slower than real time, stand still, and jump. After a jump, and for another network, the next event must be a `state`.
+ * @property {() => number} now The network's time, in milliseconds since the Unix epoch, as in the events. All clocks
+ * of the page follow it. It may be faster or slower than real time, stand still, and jump. After a jump, and for
+ * another network, the next event must be a `state`.
  * @property {(action: string, body?: object) => Promise<Answer>} control Carries out a control.
- * @property {(hash: string) => Promise<RawBlock | null>} block A block's header and coinbase; null if no node has the block.
+ * @property {(hash: string) => Promise<RawBlock | null>} block A block's header and coinbase; null if no node has the
+ * block.
  * @property {boolean} [isSimulated] Then it has more controls, such as `selfish` and `eclipse`.
- * @property {number} [start_ms] If the network's time is not that of any clock on a wall: when it began. The page then shows times since that moment.
- * @property {(times: number) => void} [pace] Lets the network's time run this many times as fast as real time; 0 stops it. Scenes use it.
- * @property {(settings: object) => Promise<Answer>} [world] Starts another network. Scenes use it, if they show nothing in the present one. What the settings leave
- * out stays as it is. Resolves when `Page.take` has the new state.
- * @property {() => Promise<void>} [keep] Called before the page is loaded again in another language. A network that lives in the page writes itself into the address.
- * @property {() => boolean} [forward] Lets a network that waits for the audience go on. Returns false if it does not wait.
- * @property {(node: string | null) => void} [inside] Called when the user chooses a node, and with null when no node is chosen any more.
+ * @property {number} [start_ms] If the network's time is not that of any clock on a wall: when it began. The page then
+ * shows times since that moment.
+ * @property {(times: number) => void} [pace] Lets the network's time run this many times as fast as real time; 0 stops
+ * it. Scenes use it.
+ * @property {(settings: object) => Promise<Answer>} [world] Starts another network. Scenes use it, if they show nothing
+ * in the present one. What the settings leave out stays as it is. Resolves when `Page.take` has the new state.
+ * @property {() => Promise<void>} [keep] Called before the page is loaded again in another language. A network that
+ * lives in the page writes itself into the address.
+ * @property {() => boolean} [forward] Lets a network that waits for the audience go on. Returns false if it does not
+ * wait.
+ * @property {(node: string | null) => void} [inside] Called when the user chooses a node, and with null when no node is
+ * chosen any more.
  */
 
 /**
@@ -109,7 +117,8 @@ export class Page {
         });
         /** The views by their names. @type {Map<string, HTMLElement>} */
         this.views = new Map([["stage", byId("stage")]]);
-        for (const name of ["details", ...Object.keys(this.steps), "missions", "lecture", "more"]) this.views.set(name, byId(`view-${name}`));
+        for (const name of ["details", ...Object.keys(this.steps), "missions", "lecture", "more"])
+            this.views.set(name, byId(`view-${name}`));
         this.lecture = new Lecture(this);
         this.desk = new Desk(this);
         this.foot = new Foot(this);
@@ -119,7 +128,11 @@ export class Page {
                 this.desk.tell();
             };
         }
-        this.switchView = views(this.views, (view) => this.show(view), () => this.lecture.place);
+        this.switchView = views(
+            this.views,
+            (view) => this.show(view),
+            () => this.lecture.place,
+        );
         window.addEventListener("hashchange", () => {
             if (this.shown) this.card.follow(this.lecture.place);
         });
@@ -146,7 +159,9 @@ export class Page {
             if (thing?.kind !== "node" && !source.inside) this.network.chosen.choose(null);
         });
         // A simulated node shows more of itself.
-        this.network.onNode = source.inside ? (name) => source.inside(name) : (_, index) => (index === null ? this.opened.close() : this.opened.open("node", index));
+        this.network.onNode = source.inside
+            ? (name) => source.inside(name)
+            : (_, index) => (index === null ? this.opened.close() : this.opened.open("node", index));
         this.chain = new Chain(room, (hash) => this.opened.open("block", hash));
         this.story = new Story(room, (txid) => this.opened.open("payment", txid));
         this.question = new Question(room, source);
@@ -154,7 +169,11 @@ export class Page {
         this.bar = new Bar(room, this.controls, this.card);
         this.welcome = new Welcome(room, this.card);
         this.class = new ClassView(room);
-        const first = { hash: new Hashing(this.question), signature: new Signing(room, source), break: new Breaking(room, source, this.question) };
+        const first = {
+            hash: new Hashing(this.question),
+            signature: new Signing(room, source),
+            break: new Breaking(room, source, this.question),
+        };
         /** By the names of their views. @type {Record<string, Step>} */
         this.steps = { start: this.welcome, class: this.class, ...first, ...tales() };
         this.missions = new Missions(room, this.controls.can);
@@ -210,7 +229,9 @@ export class Page {
         this.schedule();
     }
 
-    /** Forgets what happened after this time, because the next state is from an earlier moment or of another network. */
+    /**
+     * Forgets what happened after this time, because the next state is from an earlier moment or of another network.
+     */
     jump(ms) {
         this.room.forgetAfter(ms);
         this.still();
@@ -225,8 +246,8 @@ export class Page {
     }
 
     /**
-     * Adds something of the source's own: buttons in the bar, a row above it, a panel beside the network, which covers the people while it is not hidden, or a
-     * link in the list of views.
+     * Adds something of the source's own: buttons in the bar, a row above it, a panel beside the network, which covers
+     * the people while it is not hidden, or a link in the list of views.
      * @param {"bar" | "row" | "beside" | "inside"} place
      * @param {Element[]} elements
      */
@@ -377,7 +398,11 @@ export class Page {
         const key = JSON.stringify(sentence);
         if (key === this.said) return;
         this.said = key;
-        byId("sentence").replaceChildren(...sentence.map(({ text, tone }) => html("span", { class: tone && tone !== "plain" ? `t-${tone}` : null }, text)));
+        byId("sentence").replaceChildren(
+            ...sentence.map(({ text, tone }) =>
+                html("span", { class: tone && tone !== "plain" ? `t-${tone}` : null }, text),
+            ),
+        );
     }
 
     drawDetails(is) {

@@ -46,9 +46,16 @@ export class Payments {
         this.dots(row.dots, has, confirmed);
         setAttribute(row.root, "data-height", confirmed ? payment.height : null);
         setText(row.who, payment.from ? titleWithAmount(payment) : "");
-        const place = confirmed ? say("payments.in-block", { height: payment.height }) : has.size > 0 ? say("payments.waits", { some: has.size, all: running }) : whereIs(payment, this.room, picture).text;
+        const place = confirmed
+            ? say("payments.in-block", { height: payment.height })
+            : has.size > 0
+              ? say("payments.waits", { some: has.size, all: running })
+              : whereIs(payment, this.room, picture).text;
         setText(row.where, place);
-        setText(row.fee, payment.size ? say("payments.fee", { size: payment.size, rate: fixed(payment.fee / payment.size, 1) }) : "");
+        setText(
+            row.fee,
+            payment.size ? say("payments.fee", { size: payment.size, rate: fixed(payment.fee / payment.size, 1) }) : "",
+        );
     }
 
     /** A dot for each node. Of many nodes, each dot stands for several. */
@@ -57,7 +64,9 @@ export class Payments {
         const nodes = all.length <= LIST ? all : all.filter((_, place) => place % Math.ceil(all.length / LIST) === 0);
         while (box.children.length > nodes.length) box.lastChild.remove();
         while (box.children.length < nodes.length) box.append(html("i"));
-        nodes.forEach((index, place) => setAttribute(box.children[place], "class", confirmed ? "done" : has.has(index) ? "on" : null));
+        nodes.forEach((index, place) =>
+            setAttribute(box.children[place], "class", confirmed ? "done" : has.has(index) ? "on" : null),
+        );
     }
 
     select(txid) {
@@ -87,10 +96,20 @@ export class Payments {
         this.drawn = `${this.selected} ${way.steps.length}`;
         const first = way.steps[0].ms;
         const items = way.steps.map(({ from, to, ms }) => {
-            const text = from === null ? say("way.entered", { node: this.room.name(to) }) : `${this.room.name(from)} → ${this.room.name(to)}`;
+            const text =
+                from === null
+                    ? say("way.entered", { node: this.room.name(to) })
+                    : `${this.room.name(from)} → ${this.room.name(to)}`;
             // Real nodes are asked about ten times a second, so shorter times cannot be measured.
-            return html("li", {}, ms - first < 100 ? text : say("way.after", { step: text, time: seconds((ms - first) / 1000) }));
+            return html(
+                "li",
+                {},
+                ms - first < 100 ? text : say("way.after", { step: text, time: seconds((ms - first) / 1000) }),
+            );
         });
-        this.steps.replaceChildren(html("p", {}, say("way.payment", { id: short(this.selected), way: wayInWords(way) })), html("ol", {}, ...items));
+        this.steps.replaceChildren(
+            html("p", {}, say("way.payment", { id: short(this.selected), way: wayInWords(way) })),
+            html("ol", {}, ...items),
+        );
     }
 }

@@ -1,5 +1,5 @@
-// People in the picture of the network. A person is a filled circle in their own colour, and a node is a hollow one. Alice and Bob have eyes, and so has
-// whoever has just found a block.
+// People in the picture of the network. A person is a filled circle in their own colour, and a node is a hollow one.
+// Alice and Bob have eyes, and so has whoever has just found a block.
 
 import { svg } from "./dom.js";
 import { face, faceColour, initial } from "./face.js";
@@ -17,7 +17,8 @@ export function disc(name, radius) {
 }
 
 /** Somebody with a wallet. @param {number[]} towards */
-export const figureOf = (name, radius, towards) => (HEROES.includes(name) ? face(name, radius, { towards }) : disc(name, radius));
+export const figureOf = (name, radius, towards) =>
+    HEROES.includes(name) ? face(name, radius, { towards }) : disc(name, radius);
 
 /** The first letters of a name that is too long. */
 export function clipped(name, most) {
@@ -40,7 +41,12 @@ export function inset(x, text, size, width) {
 /** What Bob sells. */
 export function parcel(half) {
     const string = svg("path", { d: `M0 ${-half}V${half}M${-half} 0H${half}` });
-    return svg("g", { class: "parcel" }, svg("rect", { x: -half, y: -half, width: 2 * half, height: 2 * half, rx: half / 5 }), string);
+    return svg(
+        "g",
+        { class: "parcel" },
+        svg("rect", { x: -half, y: -half, width: 2 * half, height: 2 * half, rx: half / 5 }),
+        string,
+    );
 }
 
 /**
@@ -58,8 +64,14 @@ export function standing(radius, isLow, place) {
 export function personAt(name, radius, isLow, place) {
     const { size, x, y } = standing(radius, isLow, place);
     const font = size * 0.9;
-    const tag = place === 0 && HEROES.includes(name) ? [nameTag(person(name), font, isLow ? -size - 10 : size + font)] : [];
-    const parts = [svg("circle", { class: "rim", r: size + 2 }), figureOf(name, size, [1, isLow ? 0.5 : -0.5]), ...tag, svg("title", {}, person(name))];
+    const tag =
+        place === 0 && HEROES.includes(name) ? [nameTag(person(name), font, isLow ? -size - 10 : size + font)] : [];
+    const parts = [
+        svg("circle", { class: "rim", r: size + 2 }),
+        figureOf(name, size, [1, isLow ? 0.5 : -0.5]),
+        ...tag,
+        svg("title", {}, person(name)),
+    ];
     return svg("g", { class: "person", "data-person": name, transform: `translate(${x} ${y})` }, ...parts);
 }
 
@@ -74,10 +86,21 @@ export function feast(name, place, { width, height }) {
     const within = (value, least, most) => Math.max(least, Math.min(most, value));
     const [x, y] = [within(place.x, radius + 8, width - radius - 8), within(place.y, radius + 8, height - radius - 52)];
     const pieces = Array.from({ length: PIECES }, (_, index) => {
-        const piece = svg("rect", { class: `t-${CONFETTI[index % CONFETTI.length]}`, x: radius * (1.25 + (index % 3) * 0.22), width: 15, height: 15, rx: 2 });
+        const piece = svg("rect", {
+            class: `t-${CONFETTI[index % CONFETTI.length]}`,
+            x: radius * (1.25 + (index % 3) * 0.22),
+            width: 15,
+            height: 15,
+            rx: 2,
+        });
         return svg("g", { transform: `rotate(${(360 * index) / PIECES})` }, piece);
     });
-    const finder = svg("g", { class: "finder" }, svg("circle", { class: "rim", r: radius + 5 }), face(name, radius, { mood: "happy" }));
+    const finder = svg(
+        "g",
+        { class: "finder" },
+        svg("circle", { class: "rim", r: radius + 5 }),
+        face(name, radius, { mood: "happy" }),
+    );
     const tag = nameTag(name, 40, radius + 42, inset(x, name, 40, width));
     return svg("g", { transform: `translate(${x} ${y})` }, svg("g", { class: "confetti" }, ...pieces), finder, tag);
 }

@@ -1,4 +1,5 @@
-// Where the nodes are drawn, and how large. A few are circles with text on a frame, so that their links cross the middle. Many are dots that fill the space.
+// Where the nodes are drawn, and how large. A few are circles with text on a frame, so that their links cross the
+// middle. Many are dots that fill the space.
 
 /** More nodes than this are drawn as dots. `testnet up` has no more. */
 const CIRCLES = 30;
@@ -12,7 +13,11 @@ const LARGEST_DOT = 22;
 const MARGIN = 14;
 
 /** Parts of the world from west to east, by words in the names of regions. */
-const PARTS = [["Americas", /america/i], ["Europe", /europe|africa/i], ["Asia–Pacific", /./]];
+const PARTS = [
+    ["Americas", /america/i],
+    ["Europe", /europe|africa/i],
+    ["Asia–Pacific", /./],
+];
 /** The space for the names of the parts, and between them. */
 const NAMES = 30;
 const GAP = 26;
@@ -31,7 +36,10 @@ const LETTER = 11.5;
 
 const partOf = (node) => PARTS.findIndex(([, words]) => /** @type {RegExp} */ (words).test(node.region));
 
-/** The order of their numbers. The phones of a class are between the two halves of the network's own nodes, so that each half of the hall has some of those. */
+/**
+ * The order of their numbers. The phones of a class are between the two halves of the network's own nodes, so that each
+ * half of the hall has some of those.
+ */
 export function inOrder(nodes) {
     const sorted = [...nodes].sort((a, b) => a.index - b.index);
     const phones = sorted.filter((node) => node.phone);
@@ -47,7 +55,9 @@ export function inOrder(nodes) {
 export function fromLeft(room) {
     const nodes = inOrder(room.nodes.values());
     const isMap = nodes.length > CIRCLES && nodes.every((node) => node.region);
-    return isMap ? nodes.sort((a, b) => partOf(a) - partOf(b) || a.region.localeCompare(b.region) || a.index - b.index) : nodes;
+    return isMap
+        ? nodes.sort((a, b) => partOf(a) - partOf(b) || a.region.localeCompare(b.region) || a.index - b.index)
+        : nodes;
 }
 
 /**
@@ -58,15 +68,31 @@ export function fromLeft(room) {
  * @returns {Layout}
  */
 export function layout(nodes, { width, height }, reserved = 0) {
-    if (nodes.length > CIRCLES) return nodes.every((node) => node.region) ? map(nodes, { width, height }) : crowd(nodes, { width, height });
+    if (nodes.length > CIRCLES)
+        return nodes.every((node) => node.region) ? map(nodes, { width, height }) : crowd(nodes, { width, height });
     const radius = radiusFor(nodes.length, width * (1 - reserved), height);
     const space = { width: reserved > 0 ? width - 3.4 * Math.max(64, radius) : width, height };
-    return { radius, isCrowd: false, places: frame(nodes.map((node) => node.index), radius, space), names: [] };
+    return {
+        radius,
+        isCrowd: false,
+        places: frame(
+            nodes.map((node) => node.index),
+            radius,
+            space,
+        ),
+        names: [],
+    };
 }
 
 /** The radius of the circles. It depends on their number and on the space for them. */
 function radiusFor(count, width, height) {
-    const sizes = [[4, 74], [6, 64], [9, 54], [14, 44], [20, 36]];
+    const sizes = [
+        [4, 74],
+        [6, 64],
+        [9, 54],
+        [14, 44],
+        [20, 36],
+    ];
     const wanted = sizes.find(([most]) => count <= most)?.[1] ?? 29;
     return Math.min(wanted, height / 5, width / 7);
 }
@@ -86,12 +112,21 @@ function frame(indices, radius, { width, height }) {
     // More nodes need equal distances along the frame, or some would touch each other.
     const points = Array.from({ length: FRAME_POINTS + 1 }, (_, index) => at(index / FRAME_POINTS));
     const lengths = [0];
-    for (let i = 1; i < points.length; i += 1) lengths.push(lengths[i - 1] + Math.hypot(points[i].x - points[i - 1].x, points[i].y - points[i - 1].y));
+    for (let i = 1; i < points.length; i += 1)
+        lengths.push(lengths[i - 1] + Math.hypot(points[i].x - points[i - 1].x, points[i].y - points[i - 1].y));
     const total = lengths.at(-1);
-    return new Map(indices.map((index, position) => [index, points[lengths.findIndex((length) => length >= (total * (position + 0.5)) / count)]]));
+    return new Map(
+        indices.map((index, position) => [
+            index,
+            points[lengths.findIndex((length) => length >= (total * (position + 0.5)) / count)],
+        ]),
+    );
 }
 
-/** Columns of dots from left to right. Every second column is half a row lower, because dots packed like this can be largest. */
+/**
+ * Columns of dots from left to right. Every second column is half a row lower, because dots packed like this can be
+ * largest.
+ */
 function crowd(nodes, { width, height }) {
     const count = nodes.length;
     const [wide, high] = [width - 2 * MARGIN, height - 2 * MARGIN];
@@ -99,21 +134,26 @@ function crowd(nodes, { width, height }) {
     // Of the numbers of columns that fit well, the one that leaves the fewest gaps.
     const ideal = Math.round(wide / (distance * TRIANGLE));
     const gaps = (columns) => columns * Math.ceil(count / columns) - count;
-    const columns = [0, 1, -1, 2, -2].map((more) => Math.max(1, ideal + more)).reduce((best, one) => (gaps(one) < gaps(best) ? one : best));
+    const columns = [0, 1, -1, 2, -2]
+        .map((more) => Math.max(1, ideal + more))
+        .reduce((best, one) => (gaps(one) < gaps(best) ? one : best));
     const rows = Math.ceil(count / columns);
     const [across, down] = [wide / columns, high / (rows + 0.5)];
     const places = new Map();
     for (let column = 0; column < columns; column += 1) {
         const [from, to] = [Math.ceil((column * count) / columns), Math.ceil(((column + 1) * count) / columns)];
         const top = MARGIN + (column % 2 === 0 ? 0.5 : 1) * down;
-        for (let place = from; place < to; place += 1) places.set(nodes[place].index, { x: MARGIN + (column + 0.5) * across, y: top + (place - from) * down });
+        for (let place = from; place < to; place += 1)
+            places.set(nodes[place].index, { x: MARGIN + (column + 0.5) * across, y: top + (place - from) * down });
     }
     return { radius: Math.min(LARGEST_DOT, DOT * Math.min(down, across / TRIANGLE)), isCrowd: true, places, names: [] };
 }
 
 /** A crowd for each part of the world, each as wide as its number of nodes needs. */
 function map(nodes, { width, height }) {
-    const parts = PARTS.map(([name], part) => ({ name, nodes: nodes.filter((node) => partOf(node) === part) })).filter((part) => part.nodes.length > 0);
+    const parts = PARTS.map(([name], part) => ({ name, nodes: nodes.filter((node) => partOf(node) === part) })).filter(
+        (part) => part.nodes.length > 0,
+    );
     const [places, names] = [new Map(), []];
     let [left, radius] = [0, LARGEST_DOT];
     for (const { name, nodes: own } of parts) {

@@ -30,7 +30,20 @@ import { say } from "./words.js";
 
 /** The names that a kind allows. null: any text. `stage` needs none. @type {Record<Kind, string[] | null>} */
 const KINDS = {
-    scene: ["payment", "fork", "split", "attack", "patience", "luck", "difficulty", "gossip", "upgrade", "selfish", "latency", "eclipse"],
+    scene: [
+        "payment",
+        "fork",
+        "split",
+        "attack",
+        "patience",
+        "luck",
+        "difficulty",
+        "gossip",
+        "upgrade",
+        "selfish",
+        "latency",
+        "eclipse",
+    ],
     view: ["hash", "signature", "break", "doors", "overtake", "details"],
     lab: ["double-spend", "selfish", "latency", "partition"],
     words: null,
@@ -38,7 +51,10 @@ const KINDS = {
     stage: null,
 };
 const HEADING = /^(#{1,2})\s+(.*?)\s*$/;
-/** What people and their editors make of a heading: indented, without the space, with more signs, or with a backslash before each. */
+/**
+ * What people and their editors make of a heading: indented, without the space, with more signs, or with a backslash
+ * before each.
+ */
 const LOOSE_HEADING = /^\s*((?:\\?#)+)\s*(.*?)\s*$/;
 const DURATION = /\s*\((\d+(?:[.,]\d+)?)\s*(?:(\p{L}+)\.?)?\)$/u;
 /** Any other word means minutes, because plans may be in any language. */
@@ -53,9 +69,9 @@ const CODE_PAGES = {
     "windows-1255": ["he"],
     "windows-1256": ["ar", "fa"],
     "windows-1257": ["et", "lt", "lv"],
-    "shift_jis": ["ja"],
+    shift_jis: ["ja"],
     "euc-kr": ["ko"],
-    "gbk": ["zh"],
+    gbk: ["zh"],
 };
 const SHOWN = /^(\w+)\s*:\s*(.*?)\s*$/;
 const ITEM = /^\s*[-*]\s+/;
@@ -102,7 +118,14 @@ export function readPlan(text) {
             const minutes = readMinutes(title);
             if (minutes === null) blame(number, say("lecture.no_minutes"));
             /** @type {Step} */
-            const step = { title: title.replace(DURATION, ""), minutes: minutes ?? 0, starts: plan.minutes, kind: "stage", what: "", notes: "" };
+            const step = {
+                title: title.replace(DURATION, ""),
+                minutes: minutes ?? 0,
+                starts: plan.minutes,
+                kind: "stage",
+                what: "",
+                notes: "",
+            };
             plan.steps.push(step);
             plan.minutes = rounded(plan.minutes + step.minutes);
             part = step;
@@ -122,7 +145,9 @@ export function readPlan(text) {
     return plan;
 }
 
-/** The sign of a heading, # or ##, and its text. Nothing for other lines: notes may have `### Questions` or `#hashtag`. */
+/**
+ * The sign of a heading, # or ##, and its text. Nothing for other lines: notes may have `### Questions` or `#hashtag`.
+ */
 function readHeading(lines, index) {
     const exact = HEADING.exec(lines[index]);
     if (exact) return exact.slice(1);
@@ -185,6 +210,11 @@ export function readNotes(notes) {
 
 function marked(line) {
     // After each text without marks comes a part for each kind of mark. All but one of them are undefined.
-    const parts = line.replace(/\s+/g, " ").trim().split(/\*\*(.+?)\*\*|`(.+?)`|\*(.+?)\*/);
-    return parts.map((text, index) => ({ text, tag: /** @type {const} */ ([null, "strong", "code", "em"])[index % 4] })).filter(({ text }) => text);
+    const parts = line
+        .replace(/\s+/g, " ")
+        .trim()
+        .split(/\*\*(.+?)\*\*|`(.+?)`|\*(.+?)\*/);
+    return parts
+        .map((text, index) => ({ text, tag: /** @type {const} */ ([null, "strong", "code", "em"])[index % 4] }))
+        .filter(({ text }) => text);
 }

@@ -16,7 +16,8 @@ export class Plans {
         this.texts = new Map();
         // English first: it helps out where a plan is missing.
         for (const code of ["en", language]) {
-            for (const one of document.querySelectorAll(`[data-plan][lang="${code}"]`)) this.texts.set(one.getAttribute("data-plan"), one.textContent);
+            for (const one of document.querySelectorAll(`[data-plan][lang="${code}"]`))
+                this.texts.set(one.getAttribute("data-plan"), one.textContent);
         }
         /** @type {Map<string, import("./plan.js").Plan>} */
         this.read = new Map();
@@ -30,7 +31,8 @@ export class Plans {
         const file = /** @type {HTMLInputElement} */ (byId("plan-file"));
         byId("plan-open").addEventListener("click", () => file.click());
         file.addEventListener("change", async () => {
-            if (file.files.length > 0) this.change(decodePlan(new Uint8Array(await file.files[0].arrayBuffer()), navigator.language));
+            if (file.files.length > 0)
+                this.change(decodePlan(new Uint8Array(await file.files[0].arrayBuffer()), navigator.language));
             // The same file can be opened again after a change.
             file.value = "";
         });
@@ -78,8 +80,14 @@ export class Plans {
     }
 
     button(name) {
-        const text = { [OWN]: say("lecture.own"), course: say("lecture.course") }[name] ?? say("lecture.minutes", { n: Number(name) });
-        const button = html("button", { type: "button", "data-name": name, "aria-pressed": String(name === this.name) }, text);
+        const text =
+            { [OWN]: say("lecture.own"), course: say("lecture.course") }[name] ??
+            say("lecture.minutes", { n: Number(name) });
+        const button = html(
+            "button",
+            { type: "button", "data-name": name, "aria-pressed": String(name === this.name) },
+            text,
+        );
         button.addEventListener("click", () => {
             this.choose(name);
             /** @type {HTMLElement} */ (byId("plan-names").querySelector(`[data-name="${name}"]`)).focus();

@@ -1,4 +1,5 @@
-// A scene at work. A scene is a function that tells its story in order, and waits for the audience or for the network. What it can use is here; card.js shows it.
+// A scene at work. A scene is a function that tells its story in order, and waits for the audience or for the network.
+// What it can use is here; card.js shows it.
 
 import { seconds } from "./dom.js";
 import { refusal, say } from "./words.js";
@@ -21,7 +22,10 @@ export class Play {
         this.asks = true;
         /** How many times as fast as real time the network runs. */
         this.times = 1;
-        /** What the scene waits for. @type {{ condition: () => any, go: (value?: any) => void, stop: (error: Error) => void } | null} */
+        /**
+         * What the scene waits for. @type {{ condition: () => any, go: (value?: any) => void, stop: (error: Error) =>
+         * void } | null}
+         */
         this.waiting = null;
     }
 
@@ -38,7 +42,8 @@ export class Play {
     /**
      * Says something. A function is called again whenever something has changed.
      * @param {string | (() => string)} text
-     * @param {import("./card.js").Chart | null} [chart] A figure below the text: the time between blocks, how a block spreads, or who is ready for new rules.
+     * @param {import("./card.js").Chart | null} [chart] A figure below the text: the time between blocks, how a block
+     * spreads, or who is ready for new rules.
      */
     tell(text, chart = null) {
         this.check();
@@ -57,7 +62,9 @@ export class Play {
         await answered;
     }
 
-    /** Waits until somebody presses the button with this text, or the key that does the same, or until nobody needs to. */
+    /**
+     * Waits until somebody presses the button with this text, or the key that does the same, or until nobody needs to.
+     */
     next(text, isNeedless = () => false) {
         return this.wait(isNeedless, text);
     }
@@ -158,7 +165,12 @@ export class Play {
     async pay() {
         const [from, to] = this.room.wallets;
         const node = this.room.nodes.get(from.node)?.name;
-        const { txid } = await this.control("pay", { from: from.name, to: to.name, amount: "2.5", ...(node ? { node } : {}) });
+        const { txid } = await this.control("pay", {
+            from: from.name,
+            to: to.name,
+            amount: "2.5",
+            ...(node ? { node } : {}),
+        });
         this.room.keep(txid);
         this.room.touch("payments");
         await this.until(() => this.room.payments.has(txid));

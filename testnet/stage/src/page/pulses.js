@@ -1,5 +1,5 @@
-// Draws what moves along the links: a square for a block, a coin with its amount for a payment. They are painted on a canvas, because moving elements would
-// be too slow: thirty nodes and five blocks a second make 150 of them a second.
+// Draws what moves along the links: a square for a block, a coin with its amount for a payment. They are painted on a
+// canvas, because moving elements would be too slow: thirty nodes and five blocks a second make 150 of them a second.
 
 import { byId, reducedMotion, sharpen } from "./dom.js";
 import { amount } from "./money.js";
@@ -56,12 +56,16 @@ export class Pulses {
         this.context.clearRect(0, 0, this.network.view.width, this.network.view.height);
     }
 
-    /** Returns a function that tells how long after the start of its batch a pulse is drawn. A fast network does more in a batch, but a batch takes as long. */
+    /**
+     * Returns a function that tells how long after the start of its batch a pulse is drawn. A fast network does more in
+     * a batch, but a batch takes as long.
+     */
     delays() {
         const [network, page] = [this.room.now(), performance.now()];
         const { before } = this;
         this.before = { network, page };
-        const scale = network > before.network ? Math.min(BATCH_MS, page - before.page) / (network - before.network) : 0;
+        const scale =
+            network > before.network ? Math.min(BATCH_MS, page - before.page) / (network - before.network) : 0;
         return (ms) => (ms === undefined ? 0 : Math.min(BATCH_MS, Math.max(0, (ms - before.network) * scale)));
     }
 
@@ -80,7 +84,8 @@ export class Pulses {
             if (kind === "payment" && this.room.isScene && !this.room.isOurs({ txid: id })) continue;
             if (this.moving.length >= (isCrowd ? MOST_IN_CROWD : MOST)) break;
             const pulse = { kind, id, from: from ?? null, to, start: start + delays(time) };
-            if (!isCrowd && (kind === "payment" || !this.room.moments.isFast)) pulse.start = this.network.arrivals.plan(pulse, pulse.start, duration(pulse));
+            if (!isCrowd && (kind === "payment" || !this.room.moments.isFast))
+                pulse.start = this.network.arrivals.plan(pulse, pulse.start, duration(pulse));
             this.moving.push(pulse);
         }
         if (asleep && this.moving.length > 0) requestAnimationFrame(this.frame);
@@ -102,7 +107,10 @@ export class Pulses {
         if (this.moving.length > 0) requestAnimationFrame(this.frame);
     }
 
-    /** In a crowd: rings around the nodes that something has just reached. All rings of one age are one path, which is much faster to draw. */
+    /**
+     * In a crowd: rings around the nodes that something has just reached. All rings of one age are one path, which is
+     * much faster to draw.
+     */
     lights(now) {
         const { context, network } = this;
         const ages = new Map();

@@ -1,5 +1,6 @@
-// A question owns the screen: first its answers, then the votes, and at last the right answer beside its reason. Scenes and the first steps ask with it. The
-// phones of a class get the same question. Without them, a click on an answer marks what the hall guesses.
+// A question owns the screen: first its answers, then the votes, and at last the right answer beside its reason. Scenes
+// and the first steps ask with it. The phones of a class get the same question. Without them, a click on an answer
+// marks what the hall guesses.
 
 import { byId, html, setAttribute, setText, shrink } from "./dom.js";
 import { keep, kept } from "./memory.js";
@@ -39,7 +40,10 @@ export class Question {
     constructor(room, source) {
         this.root = byId("question");
         this.votes = new Votes(room, source);
-        /** "away": it is open, and the hall watches what happens. @type {"closed" | "asked" | "counted" | "away" | "told"} */
+        /**
+         * "away": it is open, and the hall watches what happens. @type {"closed" | "asked" | "counted" | "away" |
+         * "told"}
+         */
         this.phase = "closed";
         /** @type {Asked | null} */
         this.asked = null;
@@ -93,7 +97,11 @@ export class Question {
     }
 
     row(text, index) {
-        const parts = [html("b", { class: "letter" }, letterOf(index)), html("span", { class: "text" }, text), html("span", { class: "tally" }, html("i"), html("b"))];
+        const parts = [
+            html("b", { class: "letter" }, letterOf(index)),
+            html("span", { class: "text" }, text),
+            html("span", { class: "tally" }, html("i"), html("b")),
+        ];
         const button = html("button", { type: "button", "aria-pressed": "false" }, ...parts);
         button.addEventListener("click", () => {
             this.guess = this.guess === index ? null : index;
@@ -165,7 +173,12 @@ export class Question {
 
     /** Ignores presses until the hall and the phones have seen what is new. */
     async look(sent) {
-        const looking = Promise.all([sent, new Promise((resolve) => { setTimeout(resolve, LOOK_MS); })]);
+        const looking = Promise.all([
+            sent,
+            new Promise((resolve) => {
+                setTimeout(resolve, LOOK_MS);
+            }),
+        ]);
         this.looking = looking;
         await looking;
         if (this.looking !== looking) return;

@@ -1,4 +1,5 @@
-// The attack in the details: its phases, both chains from the fork on, the state of the merchant and of the attacker, the theory, and the verdict.
+// The attack in the details: its phases, both chains from the fork on, the state of the merchant and of the attacker,
+// the theory, and the verdict.
 
 import { byId, html, setAttribute, setText, short } from "./dom.js";
 import { figure, fixed, say, told } from "./words.js";
@@ -40,8 +41,18 @@ export class Race {
         });
         const privately = attack.phase !== "publishing" && attack.phase !== "done";
         this.lane(byId("honest-lane"), attack.honest_blocks ?? 0, "honest", attack.confirmations);
-        this.lane(byId("attacker-lane"), attack.attacker_blocks ?? 0, privately ? "attacker hidden-chain" : "attacker", null);
-        setText(byId("fork-point"), attack.fork_height !== null && attack.fork_height !== undefined ? say("race.fork", { height: attack.fork_height }) : say("race.no-fork"));
+        this.lane(
+            byId("attacker-lane"),
+            attack.attacker_blocks ?? 0,
+            privately ? "attacker hidden-chain" : "attacker",
+            null,
+        );
+        setText(
+            byId("fork-point"),
+            attack.fork_height !== null && attack.fork_height !== undefined
+                ? say("race.fork", { height: attack.fork_height })
+                : say("race.no-fork"),
+        );
         const terms = say("race.terms", { percent: figure(100 * attack.share), n: attack.confirmations });
         setText(byId("odds"), [terms, inTheory(attack.probability_by_theory)].join(" "));
         setText(byId("merchant"), merchant(attack));
@@ -82,7 +93,11 @@ export class Race {
         setAttribute(box, "class", `verdict ${verdict.double_spent ? "bad" : "good"}`);
         const lead = verdict.double_spent ? say("race.double-spend") : say("race.failed");
         const depth = verdict.reorg_depth ? [say("race.discarded", { n: verdict.reorg_depth })] : [];
-        const length = say("race.length", { secret: verdict.attacker_blocks, honest: verdict.honest_blocks, time: `${Math.round(verdict.seconds)} s` });
+        const length = say("race.length", {
+            secret: verdict.attacker_blocks,
+            honest: verdict.honest_blocks,
+            time: `${Math.round(verdict.seconds)} s`,
+        });
         setText(box, [lead, ...depth, length, inTheory(verdict.probability_by_theory)].join(" "));
     }
 }
@@ -90,10 +105,15 @@ export class Race {
 /** Small chances need more digits. */
 function inTheory(chance) {
     if (chance === null || chance === undefined) return "";
-    return say("race.theory", { percent: chance >= 0.9995 ? "100 %" : `${fixed(100 * chance, chance < 0.01 ? 3 : 1)} %` });
+    return say("race.theory", {
+        percent: chance >= 0.9995 ? "100 %" : `${fixed(100 * chance, chance < 0.01 ? 3 : 1)} %`,
+    });
 }
 
-/** Whether the merchant saw enough confirmations. The phase does not tell this, because an attack can be stopped earlier. */
+/**
+ * Whether the merchant saw enough confirmations. The phase does not tell this, because an attack can be stopped
+ * earlier.
+ */
 function hasShipped(attack) {
     return Boolean(attack.payment) && (attack.confirmations_seen ?? 0) >= attack.confirmations;
 }
@@ -110,7 +130,12 @@ function merchant(attack) {
 function attacker(attack) {
     if (attack.verdict) return attack.verdict.double_spent ? say("thief.won") : say("thief.lost");
     const lead = (attack.attacker_blocks ?? 0) - (attack.honest_blocks ?? 0);
-    const place = lead > 0 ? say("thief.ahead", { n: lead }) : lead === 0 ? say("thief.equal") : say("thief.behind", { n: -lead });
+    const place =
+        lead > 0
+            ? say("thief.ahead", { n: lead })
+            : lead === 0
+              ? say("thief.equal")
+              : say("thief.behind", { n: -lead });
     const goods = hasShipped(attack) ? say("thief.has-goods", { place }) : say("thief.waits", { place });
     const limit = attack.give_up_at ? [say("thief.limit", { n: attack.give_up_at })] : [];
     const conflict = attack.conflict ? [say("thief.conflict", { id: short(attack.conflict) })] : [];

@@ -1,5 +1,5 @@
-// The bytes of a block that its hash depends on: the 80 bytes of the header, and a transaction. The encoding is the same as in the nodes (see the chapter on
-// encoding), and so are the hashes.
+// The bytes of a block that its hash depends on: the 80 bytes of the header, and a transaction. The encoding is the
+// same as in the nodes (see the chapter on encoding), and so are the hashes.
 
 import { fromHex, sha256d, toHex, toNumber } from "./sha256.js";
 
@@ -31,7 +31,10 @@ function targetOf(bits) {
     return exponent >= 3 ? mantissa << BigInt(8 * (exponent - 3)) : mantissa >> BigInt(8 * (3 - exponent));
 }
 
-/** A block in which an amount, the previous hash and the nonce can be changed. The amount is that of a payment, or the reward if there is no payment. */
+/**
+ * A block in which an amount, the previous hash and the nonce can be changed. The amount is that of a payment, or the
+ * reward if there is no payment.
+ */
 export class Draft {
     /**
      * @param {import("./page.js").RawBlock} raw
@@ -89,7 +92,9 @@ export class Draft {
         return this.view.getBigUint64(this.amountAt, true);
     }
 
-    /** Changes the amount. That changes the hash of the transaction, the Merkle root, and with it the hash of the block. */
+    /**
+     * Changes the amount. That changes the hash of the transaction, the Merkle root, and with it the hash of the block.
+     */
     set amount(notches) {
         this.view.setBigUint64(this.amountAt, notches, true);
         let node = sha256d(this.transaction);
@@ -104,7 +109,10 @@ export class Draft {
     /** What the control `offer` needs. */
     get offer() {
         const transaction = toHex(this.transaction);
-        const changed = this.position > 0 ? { coinbase: this.coinbase, payments: [[this.position, transaction]] } : { coinbase: transaction };
+        const changed =
+            this.position > 0
+                ? { coinbase: this.coinbase, payments: [[this.position, transaction]] }
+                : { coinbase: transaction };
         return { block: this.original, header: toHex(this.header), ...changed };
     }
 

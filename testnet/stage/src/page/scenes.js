@@ -1,5 +1,5 @@
-// The scenes for a lecture. Each tells a story: it prepares the network, asks the audience, shows what happens, and says why. Those that only a simulated
-// network can show are in lessons.js. play.js has what a scene can use.
+// The scenes for a lecture. Each tells a story: it prepares the network, asks the audience, shows what happens, and
+// says why. Those that only a simulated network can show are in lessons.js. play.js has what a scene can use.
 
 import { MERCHANT, THIEF } from "./attacker.js";
 import { mean } from "./dom.js";
@@ -18,7 +18,10 @@ import { percent, say } from "./words.js";
  * @property {(play: import("./play.js").Play, isJoined: boolean) => Promise<any>} play
  */
 
-/** The first half of the running nodes. Neighbours have neighbouring numbers, so each half stays connected. Except on a map, it is the left half of the picture. */
+/**
+ * The first half of the running nodes. Neighbours have neighbouring numbers, so each half stays connected. Except on a
+ * map, it is the left half of the picture.
+ */
 export function leftHalf(room) {
     const running = inOrder(room.running);
     return running.slice(0, Math.floor(running.length / 2)).map((node) => node.name);
@@ -44,15 +47,29 @@ function rivals(play, txid = null) {
     const base = picture.branches[0].height - picture.branches[0].length;
     const place = txid && placeOf(play, txid);
     const lanes = picture.branches.map(({ tip, tone, length, nodes }) => {
-        const people = txid ? room.wallets.slice(0, 2).filter(({ node }) => nodes.includes(node)).map(({ name }) => name) : [];
+        const people = txid
+            ? room.wallets
+                  .slice(0, 2)
+                  .filter(({ node }) => nodes.includes(node))
+                  .map(({ name }) => name)
+            : [];
         return { tip, tone, length, people, coin: place?.tone === tone ? place.height : null };
     });
     const ending = () => {
         const [{ blocks, height }] = play.picture.branches;
         const winner = lanes.findIndex(({ tip }) => blocks.has(tip));
-        const dropped = lanes.filter((_, index) => index !== winner).map((lane) => ({ ...lane, people: [], isDropped: true }));
+        const dropped = lanes
+            .filter((_, index) => index !== winner)
+            .map((lane) => ({ ...lane, people: [], isDropped: true }));
         const waitsAgain = Boolean(txid) && placeOf(play, txid).state !== "in";
-        return { winner, figure: historiesSketch(base, [{ ...lanes[winner], people: [], length: height - base }, ...dropped], waitsAgain) };
+        return {
+            winner,
+            figure: historiesSketch(
+                base,
+                [{ ...lanes[winner], people: [], length: height - base }, ...dropped],
+                waitsAgain,
+            ),
+        };
     };
     return { figure: historiesSketch(base, lanes), ending };
 }
@@ -66,7 +83,13 @@ const payment = {
         const { room } = play;
         await play.calm();
         const answers = [say("scene.payment.once"), say("scene.payment.block"), say("scene.payment.agrees")];
-        await play.ask({ story: say("scene.payment.begin"), question: say("scene.payment.ask"), answers, go: say("scene.payment.go"), figure: paymentSketch(couple(room)) });
+        await play.ask({
+            story: say("scene.payment.begin"),
+            question: say("scene.payment.ask"),
+            answers,
+            go: say("scene.payment.go"),
+            figure: paymentSketch(couple(room)),
+        });
         play.tell(say("scene.payment.spreads"));
         const txid = await play.pay();
         await play.until(() => room.payments.get(txid).nodes.length >= room.tellers.length);
@@ -78,11 +101,18 @@ const payment = {
         await play.until(() => placeOf(play, txid).state === "in");
         const { height } = placeOf(play, txid);
         await play.linger();
-        await play.result(1, say("scene.payment.why", { height }), { figure: historiesSketch(height - 1, [{ tone: "good", length: 1, coin: height, people: couple(room).slice(1) }]) });
+        await play.result(1, say("scene.payment.why", { height }), {
+            figure: historiesSketch(height - 1, [
+                { tone: "good", length: 1, coin: height, people: couple(room).slice(1) },
+            ]),
+        });
     },
 };
 
-/** Two real miners rarely find a block within the same millisecond. So the halves cannot hear each other for a moment, which the audience does not see. */
+/**
+ * Two real miners rarely find a block within the same millisecond. So the halves cannot hear each other for a moment,
+ * which the audience does not see.
+ */
 async function findTwoAtOnce(play) {
     const { room } = play;
     const side = leftHalf(room);
@@ -90,7 +120,8 @@ async function findTwoAtOnce(play) {
     room.hidesCuts = true;
     await play.control("partition", { side });
     await Promise.all([play.control("mine", { node: side[0] }), play.control("mine", { node: other.name })]);
-    const isDivided = ({ branches }) => branches.length > 1 && branches.reduce((sum, branch) => sum + branch.nodes.length, 0) === room.running.length;
+    const isDivided = ({ branches }) =>
+        branches.length > 1 && branches.reduce((sum, branch) => sum + branch.nodes.length, 0) === room.running.length;
     await play.control("heal");
     await play.until(() => isDivided(play.picture) && [...room.links.values()].every((link) => link.state !== "cut"));
     await play.arrival();
@@ -107,7 +138,10 @@ const fork = {
         play.tell(say("scene.fork.begin", { height: play.picture.branches[0].height + 1 }));
         await play.next(say("scene.fork.go"));
         await findTwoAtOnce(play);
-        const sides = play.picture.branches.map(({ tone, nodes }) => ({ colour: COLOUR[tone], share: percent(shareOf(room, nodes)) }));
+        const sides = play.picture.branches.map(({ tone, nodes }) => ({
+            colour: COLOUR[tone],
+            share: percent(shareOf(room, nodes)),
+        }));
         const { figure, ending } = rivals(play);
         play.tell(say("scene.fork.both"));
         await play.next(say("question.ask"));
@@ -115,7 +149,13 @@ const fork = {
         room.hidesCuts = false;
         room.touch("links");
         const answers = [...sides.map(({ colour }) => person(colour)), say("scene.both")];
-        await play.ask({ story: say("scene.fork.both"), question: say("scene.fork.ask"), answers, go: say("scene.mine"), figure });
+        await play.ask({
+            story: say("scene.fork.both"),
+            question: say("scene.fork.ask"),
+            answers,
+            go: say("scene.mine"),
+            figure,
+        });
         play.tell(say("scene.fork.mines"));
         await play.hold(false);
         await play.until(() => isOne(play));
@@ -152,7 +192,13 @@ const split = {
         await play.next(say("question.ask"));
         const { figure, ending } = rivals(play, txid);
         const answers = [say("scene.split.alice"), say("scene.split.bob")];
-        await play.ask({ story: say("scene.split.only"), question: say("scene.split.ask"), answers, go: say("scene.split.heal"), figure });
+        await play.ask({
+            story: say("scene.split.only"),
+            question: say("scene.split.ask"),
+            answers,
+            go: say("scene.split.heal"),
+            figure,
+        });
         await play.control("heal");
         play.tell(say("scene.split.meet"));
         // A block may have come at the last moment, and the halves are equal.
@@ -160,7 +206,10 @@ const split = {
         await play.calm();
         const isBobs = placeOf(play, txid).state === "in";
         const end = ending();
-        const luck = Math.abs(share - 0.5) < 0.01 ? say("scene.split.luck") : say("scene.split.chance", { share: percent(share) });
+        const luck =
+            Math.abs(share - 0.5) < 0.01
+                ? say("scene.split.luck")
+                : say("scene.split.chance", { share: percent(share) });
         await play.linger();
         if (isBobs) return play.result(1, `${say("scene.split.why.bob")} ${luck}`, { figure: end.figure });
         // The next block makes this answer wrong, so it leaves the screen first.
@@ -179,9 +228,24 @@ const USUALLY = 0.5;
 function raceSketch({ attack: { verdict, fork_height: base, payment: txid }, payments, blocks }) {
     const hasWon = verdict.double_spent;
     const coin = blocks.get(payments.get(txid)?.blocks[0])?.height ?? base + 1;
-    const honest = { tone: "a", length: hasWon ? verdict.reorg_depth : verdict.honest_blocks, coin, people: [MERCHANT], isDropped: hasWon };
-    const hers = { tone: "red", length: verdict.attacker_blocks, people: [THIEF], hasGoods: hasWon, isDropped: !hasWon };
-    return historiesSketch(base, [honest, hers].filter(({ length }) => length > 0));
+    const honest = {
+        tone: "a",
+        length: hasWon ? verdict.reorg_depth : verdict.honest_blocks,
+        coin,
+        people: [MERCHANT],
+        isDropped: hasWon,
+    };
+    const hers = {
+        tone: "red",
+        length: verdict.attacker_blocks,
+        people: [THIEF],
+        hasGoods: hasWon,
+        isDropped: !hasWon,
+    };
+    return historiesSketch(
+        base,
+        [honest, hers].filter(({ length }) => length > 0),
+    );
 }
 
 /**
@@ -195,7 +259,13 @@ const attackWith = (share, confirmations) => ({
         if (!isJoined) {
             const story = say("scene.attack.begin", { share: percent(share), n: confirmations });
             const answers = [say("scene.attack.never"), say("scene.attack.sometimes"), say("scene.attack.usually")];
-            await play.ask({ story, question: say("scene.attack.ask"), answers, go: say("scene.attack.start"), figure: paymentSketch([THIEF, MERCHANT], true) });
+            await play.ask({
+                story,
+                question: say("scene.attack.ask"),
+                answers,
+                go: say("scene.attack.start"),
+                figure: paymentSketch([THIEF, MERCHANT], true),
+            });
             const before = room.attack?.started_ms;
             await play.control("attack", { share, confirmations, steps: true });
             play.tell(say("scene.attack.copies"));
@@ -206,9 +276,16 @@ const attackWith = (share, confirmations) => ({
             play.pace(1);
             if (step === "paying") play.tell(say("scene.attack.paying"));
             if (step === "shipped") play.tell(say("scene.attack.ship", { n: room.attack.confirmations_seen }));
-            if (step === "publishing") play.tell(say("scene.attack.publish", { n: room.attack.attacker_blocks, others: room.attack.honest_blocks }));
+            if (step === "publishing")
+                play.tell(
+                    say("scene.attack.publish", { n: room.attack.attacker_blocks, others: room.attack.honest_blocks }),
+                );
             if (step) {
-                const button = { paying: say("scene.attack.paying.go"), shipped: say("scene.attack.ship.go"), publishing: say("scene.attack.publish.go") }[step];
+                const button = {
+                    paying: say("scene.attack.paying.go"),
+                    shipped: say("scene.attack.ship.go"),
+                    publishing: say("scene.attack.publish.go"),
+                }[step];
                 // Somebody else may go on, in another window.
                 const waits = () => room.attack?.waits_for === step;
                 await play.next(button ?? say("scene.next"), () => !waits());
@@ -218,34 +295,38 @@ const attackWith = (share, confirmations) => ({
             play.pace(confirmations);
             play.tell(() => {
                 const { phase, allowed, honest_blocks: others, attacker_blocks: hers } = room.attack ?? {};
-                if (phase === "preparing") return allowed === "paying" ? say("scene.attack.pays") : say("scene.attack.copies");
+                if (phase === "preparing")
+                    return allowed === "paying" ? say("scene.attack.pays") : say("scene.attack.copies");
                 return say("scene.attack.race", { others, hers });
             });
-            await play.until(() => !room.attack || room.attack.phase === "done" || (room.attack.waits_for && room.attack.waits_for !== step));
+            await play.until(
+                () =>
+                    !room.attack ||
+                    room.attack.phase === "done" ||
+                    (room.attack.waits_for && room.attack.waits_for !== step),
+            );
         }
         const verdict = room.attack?.verdict;
         if (!verdict) return play.result(null, say("scene.attack.stopped"));
-        const what = verdict.double_spent ? say("scene.attack.won", { hers: verdict.attacker_blocks, n: verdict.reorg_depth }) : say("scene.attack.lost");
+        const what = verdict.double_spent
+            ? say("scene.attack.won", { hers: verdict.attacker_blocks, n: verdict.reorg_depth })
+            : say("scene.attack.lost");
         const theory = verdict.probability_by_theory;
         const figure = raceSketch(room);
         await play.linger();
-        return play.result(theory >= USUALLY ? 2 : 1, `${what} ${say("scene.attack.theory", { share: percent(theory) })}`, { figure });
+        return play.result(
+            theory >= USUALLY ? 2 : 1,
+            `${what} ${say("scene.attack.theory", { share: percent(theory) })}`,
+            { figure },
+        );
     },
 });
 
 /** @type {Scene} */
-const attack = {
-    id: "attack",
-    title: say("scene.attack"),
-    ...attackWith(0.6, 2),
-};
+const attack = { id: "attack", title: say("scene.attack"), ...attackWith(0.6, 2) };
 
 /** @type {Scene} */
-const patience = {
-    id: "patience",
-    title: say("scene.patience"),
-    ...attackWith(0.3, 6),
-};
+const patience = { id: "patience", title: say("scene.patience"), ...attackWith(0.3, 6) };
 
 /** Enough blocks for a figure. A real network would take too long. */
 const LUCKY = 50;
@@ -261,14 +342,27 @@ const luck = {
         const { room, spacing } = play;
         const answers = [say("scene.luck.now"), say("scene.luck.always"), say("scene.luck.twice")];
         const figure = waitingSketch(play.picture.height, spacing);
-        await play.ask({ story: say("scene.luck.begin", { spacing }), question: say("scene.luck.ask"), answers, go: say("scene.luck.go"), figure });
+        await play.ask({
+            story: say("scene.luck.begin", { spacing }),
+            question: say("scene.luck.ask"),
+            answers,
+            go: say("scene.luck.go"),
+            figure,
+        });
         play.pace(60);
         play.tell(() => say("scene.luck.collects", { n: room.intervals.seconds.length }), "intervals");
         await play.until(() => room.intervals.seconds.length >= (room.source.pace ? LUCKY : 1));
         const { expected_seconds: expected, seconds: all } = room.intervals;
         const long = all.filter((value) => value > expected).map((value) => value - expected);
-        const bars = long.length > 0 ? luckSketch({ n: all.length, mean: mean(all) }, { n: long.length, mean: mean(long) }, expected) : null;
-        await play.result(1, long.length < FEW ? `${say("scene.luck.why")} ${say("scene.luck.few")}` : say("scene.luck.why"), { figure: bars, chart: "intervals" });
+        const bars =
+            long.length > 0
+                ? luckSketch({ n: all.length, mean: mean(all) }, { n: long.length, mean: mean(long) }, expected)
+                : null;
+        await play.result(
+            1,
+            long.length < FEW ? `${say("scene.luck.why")} ${say("scene.luck.few")}` : say("scene.luck.why"),
+            { figure: bars, chart: "intervals" },
+        );
     },
 };
 
@@ -280,4 +374,5 @@ const SCENES = [payment, fork, split, attack, patience, luck, ...LESSONS];
  * @param {(action: string) => boolean} can
  * @returns {Scene[]}
  */
-export const scenesFor = (source, can) => SCENES.filter(({ needs, world }) => needs.every((control) => can(control)) && (!world || source.world));
+export const scenesFor = (source, can) =>
+    SCENES.filter(({ needs, world }) => needs.every((control) => can(control)) && (!world || source.world));

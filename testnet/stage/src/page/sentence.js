@@ -1,4 +1,5 @@
-// The sentence at the top of the stage, which tells what happens now in words that a first-year student knows. It is about the most important thing.
+// The sentence at the top of the stage, which tells what happens now in words that a first-year student knows. It is
+// about the most important thing.
 
 import { nodesInWords, person, whereIs } from "./money.js";
 import { parts, say } from "./words.js";
@@ -7,7 +8,9 @@ import { parts, say } from "./words.js";
 const HEIGHTS = 20;
 const LOST = 2;
 
-/** @typedef {{ text: string, tone?: string }} Part A part of the sentence, in the colour of the history that it is about. */
+/**
+ * @typedef {{ text: string, tone?: string }} Part A part of the sentence, in the colour of the history that it is about.
+ */
 
 /**
  * @param {import("./state.js").Room} room
@@ -27,24 +30,32 @@ export function sentence(room, picture) {
     if (gone) return gone;
     if (room.selfish) return selfish(room.selfish);
     if (moments.joined) return joined(room, moments.joined);
-    if (moments.found && !room.isScene) return parts("sentence.found", { name: moments.found.name, height: moments.found.height });
+    if (moments.found && !room.isScene)
+        return parts("sentence.found", { name: moments.found.name, height: moments.found.height });
     return underWay(room, picture) ?? (room.question ? [{ text: room.question }] : calm(room, picture));
 }
 
 function duringAttack(attack) {
     switch (attack.waits_for) {
-        case "paying": return parts("sentence.attack.pays");
-        case "shipped": return parts("sentence.attack.ships", { n: attack.confirmations_seen });
-        case "publishing": return parts("sentence.attack.ahead");
+        case "paying":
+            return parts("sentence.attack.pays");
+        case "shipped":
+            return parts("sentence.attack.ships", { n: attack.confirmations_seen });
+        case "publishing":
+            return parts("sentence.attack.ahead");
         default:
     }
     switch (attack.phase) {
         // The lecturer has let her pay, but not all nodes have heard of it.
-        case "preparing": return attack.allowed === "paying" ? parts("sentence.attack.pays") : parts("sentence.attack.prepares");
+        case "preparing":
+            return attack.allowed === "paying" ? parts("sentence.attack.pays") : parts("sentence.attack.prepares");
         case "paying":
-        case "mining": return parts("sentence.attack.mines");
-        case "shipped": return parts("sentence.attack.shipped");
-        default: return parts("sentence.attack.shows");
+        case "mining":
+            return parts("sentence.attack.mines");
+        case "shipped":
+            return parts("sentence.attack.shipped");
+        default:
+            return parts("sentence.attack.shows");
     }
 }
 
@@ -55,7 +66,9 @@ function afterAttack(attack) {
 
 function eclipsed(room) {
     const victim = room.peopleAt(room.eclipse.victim)[0];
-    return victim ? parts("sentence.eclipse", { who: person(victim.name) }) : parts("sentence.eclipse.node", { node: room.eclipse.victim + 1 });
+    return victim
+        ? parts("sentence.eclipse", { who: person(victim.name) })
+        : parts("sentence.eclipse.node", { node: room.eclipse.victim + 1 });
 }
 
 function selfish({ blocks }) {
@@ -65,9 +78,22 @@ function selfish({ blocks }) {
 function parted(room, picture) {
     const [first, others, ...more] = picture.groups;
     const open = picture.branches.filter((branch) => !branch.secret).length;
-    const result = open === 1 ? "" : room.speed === 0 ? say("sentence.parted.still", { n: open }) : say("sentence.parted.grow", { n: open });
+    const result =
+        open === 1
+            ? ""
+            : room.speed === 0
+              ? say("sentence.parted.still", { n: open })
+              : say("sentence.parted.grow", { n: open });
     if (more.length > 0) return parts("sentence.parted.groups", { n: picture.groups.length, result });
-    const values = { a: nodesInWords(room, first), n: first.length, b: nodesInWords(room, others), m: others.length, toneA: toneOf(picture, first), toneB: toneOf(picture, others), result };
+    const values = {
+        a: nodesInWords(room, first),
+        n: first.length,
+        b: nodesInWords(room, others),
+        m: others.length,
+        toneA: toneOf(picture, first),
+        toneB: toneOf(picture, others),
+        result,
+    };
     return open === 1 ? parts("sentence.parted.one", values) : parts("sentence.parted", values);
 }
 
@@ -86,7 +112,11 @@ function forked(picture) {
 
 function joined(room, { parted: wasParted, payments }) {
     const payment = room.payments.get(payments[0]);
-    const lost = !payment ? "" : payments.length === 1 ? say("sentence.joined.payment", { who: person(payment.from) }) : say("sentence.joined.payments", { n: payments.length });
+    const lost = !payment
+        ? ""
+        : payments.length === 1
+          ? say("sentence.joined.payment", { who: person(payment.from) })
+          : say("sentence.joined.payments", { n: payments.length });
     return wasParted ? parts("sentence.joined.parted", { lost }) : parts("sentence.joined", { lost });
 }
 
@@ -105,8 +135,13 @@ function underWay(room, picture) {
     if (!payment) return null;
     const place = whereIs(payment, room, picture);
     const [from, to] = [person(payment.from), person(payment.to, say("payment.address"))];
-    if (place.state === "waits" || place.state === "back") return room.speed === 0 ? parts("sentence.payment.still", { from, to }) : parts("sentence.payment", { from, to });
-    return room.moments.paid?.txid === payment.txid ? parts("sentence.payment.in", { from, height: place.height }) : null;
+    if (place.state === "waits" || place.state === "back")
+        return room.speed === 0
+            ? parts("sentence.payment.still", { from, to })
+            : parts("sentence.payment", { from, to });
+    return room.moments.paid?.txid === payment.txid
+        ? parts("sentence.payment.in", { from, height: place.height })
+        : null;
 }
 
 /** With many blocks a second, only what stays true for some time can be read. */
@@ -114,11 +149,15 @@ function fast(room, picture) {
     if (room.selfish) return parts("sentence.fast.selfish");
     const highest = picture.branches[0]?.height ?? 0;
     const recent = [...room.blocks.values()].filter((block) => !block.private && block.height > highest - HEIGHTS);
-    return recent.length > HEIGHTS + LOST ? parts("sentence.fast.forks") : parts("sentence.fast", { n: room.nodes.size });
+    return recent.length > HEIGHTS + LOST
+        ? parts("sentence.fast.forks")
+        : parts("sentence.fast", { n: room.nodes.size });
 }
 
 function calm(room, picture) {
     const count = room.running.length;
     if (room.speed === 0) return parts("sentence.calm.still", { n: count });
-    return picture.branches[0]?.height > 0 ? parts("sentence.calm", { n: count }) : parts("sentence.calm.first", { n: count });
+    return picture.branches[0]?.height > 0
+        ? parts("sentence.calm", { n: count })
+        : parts("sentence.calm.first", { n: count });
 }

@@ -1,4 +1,5 @@
-// SHA-256 (FIPS 180-4). The browser's own function is asynchronous, which is too slow for the million hashes that a block needs.
+// SHA-256 (FIPS 180-4). The browser's own function is asynchronous, which is too slow for the million hashes that a
+// block needs.
 
 /** The constants of SHA-256: FIPS 180-4 takes them from the fractional parts of the roots of the first primes. */
 function constants(count, root) {
@@ -6,7 +7,8 @@ function constants(count, root) {
     let filled = 0;
     for (let candidate = 2; filled < count; candidate += 1) {
         let isPrime = true;
-        for (let divisor = 2; divisor * divisor <= candidate && isPrime; divisor += 1) isPrime = candidate % divisor !== 0;
+        for (let divisor = 2; divisor * divisor <= candidate && isPrime; divisor += 1)
+            isPrime = candidate % divisor !== 0;
         if (isPrime) found[filled++] = fraction(BigInt(candidate), root);
     }
     return found;
@@ -111,7 +113,8 @@ export function search(header, target, from, tries) {
     for (let i = 0; i < 16; i += 1) w[i] = view.getInt32(4 * i);
     compress(middle);
     const rest = Int32Array.of(view.getInt32(64), view.getInt32(68), view.getInt32(72));
-    // The last word of the hash is the most significant part of the number. It is nearly always enough for the decision.
+    // The last word of the hash is the most significant part of the number. It is nearly always enough for the
+    // decision.
     const most = Number(target >> 224n);
     const state = new Int32Array(8);
     for (let nonce = from; nonce < from + tries; nonce += 1) {

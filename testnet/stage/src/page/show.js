@@ -1,4 +1,5 @@
-// From the state to what is shown: everything on the stage is drawn from the result of `show`, and depends on nothing else.
+// From the state to what is shown: everything on the stage is drawn from the result of `show`, and depends on nothing
+// else.
 
 import { attackerOf } from "./attacker.js";
 import { sentence } from "./sentence.js";
@@ -13,7 +14,8 @@ const PAYMENTS = 2;
  *     found: import("./moments.js").Find | null,
  *     payments: any[],
  *     tints: Map<string, string>,
- * }} Shown `payments` has the newest first, and `tints` the colours of blocks in the common history that had one before.
+ * }} Shown `payments` has the newest first, and `tints` the colours of blocks in the common history that had one
+ * before.
  */
 
 /**

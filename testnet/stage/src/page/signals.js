@@ -9,11 +9,19 @@ export class Signals {
     constructor() {
         this.blocks = svg("g", {});
         this.text = svg("text", { class: "axis", x: PLOT.width / 2, y: PLOT.height - 8 });
-        this.drawing = svg("svg", { class: "histogram signals", viewBox: `0 0 ${PLOT.width} ${PLOT.height}`, role: "img", "aria-label": say("scene.upgrade.figure"), hidden: "" });
+        this.drawing = svg("svg", {
+            class: "histogram signals",
+            viewBox: `0 0 ${PLOT.width} ${PLOT.height}`,
+            role: "img",
+            "aria-label": say("scene.upgrade.figure"),
+            hidden: "",
+        });
         this.drawing.append(this.blocks, this.text);
     }
 
-    /** @param {{ signalling: string, statistics: { period: number, threshold: number, count: number } } | null} rules */
+    /**
+     * @param {{ signalling: string, statistics: { period: number, threshold: number, count: number } } | null} rules
+     */
     draw(rules) {
         if (!rules) return;
         const { period, threshold, count } = rules.statistics;

@@ -17,7 +17,11 @@ export class Signing {
         this.source = source;
         this.to = /** @type {HTMLSelectElement} */ (byId("signed-to"));
         this.amount = /** @type {HTMLInputElement} */ (byId("signed-amount"));
-        this.buttons = /** @type {HTMLButtonElement[]} */ ([byId("sign-payment"), byId("ask-node"), byId("forge-payment")]);
+        this.buttons = /** @type {HTMLButtonElement[]} */ ([
+            byId("sign-payment"),
+            byId("ask-node"),
+            byId("forge-payment"),
+        ]);
         /** What was signed, with the transaction. @type {any} */
         this.signed = null;
         this.isBusy = false;
@@ -120,7 +124,10 @@ export class Signing {
         if (answer && JSON.stringify(wanted) !== JSON.stringify(this.wanted)) this.tell("", null);
         else if (answer) {
             const values = { node: answer.node, name: person(this.payer), why: whyRefused(answer.reason) };
-            this.tell(answer.reason ? say("signature.refused", values) : say("signature.accepted", values), !answer.reason);
+            this.tell(
+                answer.reason ? say("signature.refused", values) : say("signature.accepted", values),
+                !answer.reason,
+            );
         }
         this.draw();
     }

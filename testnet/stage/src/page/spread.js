@@ -14,9 +14,26 @@ export class Spread {
         this.second = svg("line", { class: "hand", y1: PLOT.top, y2: floor });
         this.end = svg("text", { class: "axis", x: PLOT.width - PLOT.right - 18, y: PLOT.height - 6 });
         this.all = svg("text", { class: "axis", x: PLOT.left / 2, y: PLOT.top + 12 });
-        const axes = svg("path", { class: "floor", fill: "none", d: `M${PLOT.left} ${PLOT.top} V${floor} H${PLOT.width - PLOT.right}` });
-        this.drawing = svg("svg", { class: "histogram", viewBox: `0 0 ${PLOT.width} ${PLOT.height}`, role: "img", "aria-label": say("scene.spread.figure"), hidden: "" });
-        this.drawing.append(axes, this.second, this.curve, svg("text", { class: "axis", x: PLOT.left, y: PLOT.height - 6 }, "0"), this.end, this.all);
+        const axes = svg("path", {
+            class: "floor",
+            fill: "none",
+            d: `M${PLOT.left} ${PLOT.top} V${floor} H${PLOT.width - PLOT.right}`,
+        });
+        this.drawing = svg("svg", {
+            class: "histogram",
+            viewBox: `0 0 ${PLOT.width} ${PLOT.height}`,
+            role: "img",
+            "aria-label": say("scene.spread.figure"),
+            hidden: "",
+        });
+        this.drawing.append(
+            axes,
+            this.second,
+            this.curve,
+            svg("text", { class: "axis", x: PLOT.left, y: PLOT.height - 6 }, "0"),
+            this.end,
+            this.all,
+        );
     }
 
     /** @param {{ after_ms: number[], nodes: number } | null} spread */
@@ -27,7 +44,13 @@ export class Spread {
         const end = ENDS.find((seconds) => seconds >= longest) ?? longest;
         const x = (ms) => PLOT.left + (ms / 1000 / end) * (PLOT.width - PLOT.left - PLOT.right);
         const y = (count) => PLOT.height - PLOT.bottom - (count / nodes) * (PLOT.height - PLOT.bottom - PLOT.top);
-        setAttribute(this.curve, "d", times.length > 0 ? `M${x(0)} ${y(0)} ${times.map((ms, index) => `H${x(ms).toFixed(1)} V${y(index + 1).toFixed(1)}`).join(" ")}` : "");
+        setAttribute(
+            this.curve,
+            "d",
+            times.length > 0
+                ? `M${x(0)} ${y(0)} ${times.map((ms, index) => `H${x(ms).toFixed(1)} V${y(index + 1).toFixed(1)}`).join(" ")}`
+                : "",
+        );
         setAttribute(this.second, "x1", x(1000).toFixed(1));
         setAttribute(this.second, "x2", x(1000).toFixed(1));
         setText(this.end, `${+end.toFixed(1)} s`);

@@ -1,5 +1,5 @@
-// What the page knows about the network: the last snapshot, changed by every event since. Nothing is drawn here. Each event names the parts that must be
-// redrawn. All lists have a maximum length.
+// What the page knows about the network: the last snapshot, changed by every event since. Nothing is drawn here. Each
+// event names the parts that must be redrawn. All lists have a maximum length.
 
 import { clock, duration } from "./dom.js";
 import { histories } from "./histories.js";
@@ -14,7 +14,10 @@ const WAYS = 200;
 /** As many as there can be nodes. */
 const STEPS = 500;
 const NEWS = 30;
-/** If the same happens to several nodes or links within this time, it is one piece of news. Real time counts, because people read it. */
+/**
+ * If the same happens to several nodes or links within this time, it is one piece of news. Real time counts, because
+ * people read it.
+ */
 const SAME_NEWS_MS = 3000;
 
 /** What the state of a change of the rules means. */
@@ -122,10 +125,14 @@ export class Room {
         this.moments.follow(this, this.picture);
     }
 
-    /** Call this when a scene begins or ends. What was before is over, also an attack that has not ended yet, unless the scene continues it. */
+    /**
+     * Call this when a scene begins or ends. What was before is over, also an attack that has not ended yet, unless the
+     * scene continues it.
+     */
     setScene(isScene, isJoined = false) {
         this.isScene = isScene;
-        this.oldAttack = this.attack?.phase === "done" || (isScene && !isJoined) ? (this.attack?.started_ms ?? null) : null;
+        this.oldAttack =
+            this.attack?.phase === "done" || (isScene && !isJoined) ? (this.attack?.started_ms ?? null) : null;
         this.hidesCuts = false;
         this.question = "";
         this.kept = new Set();
@@ -140,9 +147,16 @@ export class Room {
         return isOfAttack || this.kept.has(txid) || (!this.isScene && this.source.start_ms === undefined);
     }
 
-    /** Elements that the user may be using, such as forms, are only replaced if the lists of nodes, links or wallets changed. */
+    /**
+     * Elements that the user may be using, such as forms, are only replaced if the lists of nodes, links or wallets
+     * changed.
+     */
     touchShape() {
-        const shape = JSON.stringify([[...this.nodes.values()].map((node) => [node.index, node.name]), [...this.links.keys()], this.wallets.map((wallet) => [wallet.name, wallet.node])]);
+        const shape = JSON.stringify([
+            [...this.nodes.values()].map((node) => [node.index, node.name]),
+            [...this.links.keys()],
+            this.wallets.map((wallet) => [wallet.name, wallet.node]),
+        ]);
         if (shape !== this.shape) this.touch("shape");
         this.shape = shape;
     }
@@ -197,12 +211,18 @@ export class Room {
     apply(event) {
         this.latest = Math.max(this.latest, event.time_ms ?? event.block?.seen_ms ?? event.payment?.seen_ms ?? 0);
         switch (event.type) {
-            case "state": return this.reset(event);
-            case "node": return this.setNode(event.node);
-            case "link": return this.setLink(event.link);
-            case "block": return this.setBlock(event.block);
-            case "tip": return this.setTip(event);
-            case "pulse": return this.addPulse(event);
+            case "state":
+                return this.reset(event);
+            case "node":
+                return this.setNode(event.node);
+            case "link":
+                return this.setLink(event.link);
+            case "block":
+                return this.setBlock(event.block);
+            case "tip":
+                return this.setTip(event);
+            case "pulse":
+                return this.addPulse(event);
             case "payment":
                 this.addPayment(event.payment);
                 return this.touch("payments");
@@ -212,7 +232,8 @@ export class Room {
             case "shares":
                 this.shares = event.shares;
                 return this.touch("shares");
-            case "attack": return this.setAttack(event.attack);
+            case "attack":
+                return this.setAttack(event.attack);
             case "wallets":
                 this.wallets = event.wallets;
                 this.touchShape();
@@ -239,8 +260,10 @@ export class Room {
             case "spread":
                 this.spread = { ...event, nodes: this.running.length };
                 return this.touch("spread");
-            case "notice": return this.tell(told(event.text, event.text_said));
-            default: return undefined;
+            case "notice":
+                return this.tell(told(event.text, event.text_said));
+            default:
+                return undefined;
         }
     }
 
@@ -259,7 +282,8 @@ export class Room {
         if (before?.tip !== node.tip || before?.running !== node.running) this.touch("blocks");
         if (before && before.answers !== node.answers) this.touch("blocks");
         // A phone sleeps and wakes all the time.
-        if (before && before.running !== node.running && !node.phone) this.tell(node.running ? say("news.runs", { node: node.name }) : say("news.down", { node: node.name }));
+        if (before && before.running !== node.running && !node.phone)
+            this.tell(node.running ? say("news.runs", { node: node.name }) : say("news.down", { node: node.name }));
     }
 
     setLink(link) {
@@ -267,7 +291,8 @@ export class Room {
         this.links.set(linkKey(link), link);
         this.touch("links");
         if (!before) this.touch("shape");
-        if (before && before.state !== link.state && (link.state === "cut" || before.state === "cut")) this.tellLink(link);
+        if (before && before.state !== link.state && (link.state === "cut" || before.state === "cut"))
+            this.tellLink(link);
     }
 
     /** Links that are cut or healed at the same time are one piece of news. */
@@ -326,7 +351,8 @@ export class Room {
             this.ways.set(pulse.id, way);
             if (this.ways.size > WAYS) this.ways.delete(this.ways.keys().next().value);
         }
-        if (way.steps.length < STEPS) way.steps.push({ from: pulse.from ?? null, to: pulse.to, ms: pulse.time_ms ?? this.now() });
+        if (way.steps.length < STEPS)
+            way.steps.push({ from: pulse.from ?? null, to: pulse.to, ms: pulse.time_ms ?? this.now() });
         this.pulses.push(pulse);
         this.touch("pulses");
         if (pulse.kind === "payment") this.touch("payments");
@@ -334,7 +360,8 @@ export class Room {
 
     addPayment(payment) {
         this.payments.set(payment.txid, payment);
-        while (this.payments.size > PAYMENTS) this.payments.delete([...this.payments.keys()].find((txid) => !this.kept.has(txid)));
+        while (this.payments.size > PAYMENTS)
+            this.payments.delete([...this.payments.keys()].find((txid) => !this.kept.has(txid)));
     }
 
     /** Remembers a payment longer than others, because the user made it. */
@@ -347,7 +374,14 @@ export class Room {
         this.attack = attack;
         this.touch("attack");
         if (!attack) return;
-        if (isNews && before && before.phase !== "done" && attack.phase === "done" && attack.started_ms !== this.oldAttack) this.moments.end(attack);
+        if (
+            isNews &&
+            before &&
+            before.phase !== "done" &&
+            attack.phase === "done" &&
+            attack.started_ms !== this.oldAttack
+        )
+            this.moments.end(attack);
         if (before?.started_ms !== attack.started_ms) this.attackers.clear();
         for (const block of attack.blocks ?? []) {
             this.attackers.add(block.hash);
@@ -357,12 +391,17 @@ export class Room {
             this.touch("blocks");
         }
         this.prune();
-        if (isNews && before?.phase !== attack.phase && attack.story?.length) this.tell(told(attack.story.at(-1), attack.story_said?.at(-1)));
+        if (isNews && before?.phase !== attack.phase && attack.story?.length)
+            this.tell(told(attack.story.at(-1), attack.story_said?.at(-1)));
     }
 
-    /** The attacker's blocks do not name their miner, but the attack's record tells which they are. She may add some while she publishes them. */
+    /**
+     * The attacker's blocks do not name their miner, but the attack's record tells which they are. She may add some
+     * while she publishes them.
+     */
     named(block) {
-        const isPublic = this.attack?.phase === "publishing" || (this.attack && this.moments.attack?.attack.verdict?.double_spent);
+        const isPublic =
+            this.attack?.phase === "publishing" || (this.attack && this.moments.attack?.attack.verdict?.double_spent);
         if (isPublic && !block.miner && block.height > this.attack.fork_height) this.attackers.add(block.hash);
         return block.miner || !this.attackers.has(block.hash) ? block : { ...block, miner: this.attackersName };
     }

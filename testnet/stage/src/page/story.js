@@ -27,17 +27,30 @@ export class Story {
         const people = peopleShown(this.room);
         keepRows(this.rows, (name) => people.some((wallet) => wallet.name === name));
         for (const wallet of people) this.drawPerson(wallet, picture);
-        arrange(this.people, people.map((wallet) => this.rows.get(wallet.name).root));
+        arrange(
+            this.people,
+            people.map((wallet) => this.rows.get(wallet.name).root),
+        );
         this.drawPayments(picture);
     }
 
     drawPerson(wallet, picture) {
         let row = this.rows.get(wallet.name);
         if (!row) {
-            const face = svg("svg", { viewBox: "-50 -50 100 100", "aria-hidden": "true" }, figureOf(wallet.name, 50, [1, 0]));
+            const face = svg(
+                "svg",
+                { viewBox: "-50 -50 100 100", "aria-hidden": "true" },
+                figureOf(wallet.name, 50, [1, 0]),
+            );
             const node = html("span", { class: "note" });
             const sum = html("span", { class: "sum" });
-            const root = html("li", { "data-person": wallet.name }, face, html("span", { class: "name" }, person(wallet.name), node), sum);
+            const root = html(
+                "li",
+                { "data-person": wallet.name },
+                face,
+                html("span", { class: "name" }, person(wallet.name), node),
+                sum,
+            );
             // A mark that ended would begin again whenever the people are shown again.
             sum.addEventListener("animationend", () => setAttribute(sum, "class", "sum"));
             row = { root, node, sum };
@@ -52,7 +65,11 @@ export class Story {
         // An amount that changed is marked for a moment.
         const moved = Math.abs((wallet.balance ?? 0) - (row.balance ?? wallet.balance ?? 0)) >= NOTCHES / 100;
         setAttribute(row.sum, "class", `sum${moved ? (wallet.balance > row.balance ? " up" : " down") : ""}`);
-        setAttribute(row.sum, "title", wallet.balance === null || wallet.balance === undefined ? null : `${wallet.balance / NOTCHES} TALLY`);
+        setAttribute(
+            row.sum,
+            "title",
+            wallet.balance === null || wallet.balance === undefined ? null : `${wallet.balance / NOTCHES} TALLY`,
+        );
         row.balance = wallet.balance;
         setText(row.sum, amount(wallet.balance));
     }
@@ -63,8 +80,17 @@ export class Story {
         for (const payment of latest) {
             let line = this.lines.get(payment.txid);
             if (!line) {
-                const [head, sum, where] = [html("b", {}), html("b", { class: "much" }), html("span", { class: "note" })];
-                const button = html("button", { type: "button" }, html("span", { class: "who" }, head, " ", sum), where);
+                const [head, sum, where] = [
+                    html("b", {}),
+                    html("b", { class: "much" }),
+                    html("span", { class: "note" }),
+                ];
+                const button = html(
+                    "button",
+                    { type: "button" },
+                    html("span", { class: "who" }, head, " ", sum),
+                    where,
+                );
                 button.addEventListener("click", () => this.choose(payment.txid));
                 line = { root: html("li", { "data-payment": payment.txid }, button), head, sum, where };
                 this.lines.set(payment.txid, line);
@@ -76,7 +102,10 @@ export class Story {
             setAttribute(line.root, "class", `transfer t-${place.tone} ${place.state}`);
             setAttribute(line.root, "data-state", place.state);
         }
-        arrange(this.transfers, latest.map((payment) => this.lines.get(payment.txid).root));
+        arrange(
+            this.transfers,
+            latest.map((payment) => this.lines.get(payment.txid).root),
+        );
     }
 }
 
@@ -85,7 +114,12 @@ function peopleShown(room) {
     const people = room.wallets.filter((wallet) => wallet.name !== "miner");
     // In all scenes the first one pays the second one.
     if (room.isScene) return people.slice(0, 2);
-    const latest = new Map([...room.payments.values()].flatMap(({ from, to }, index) => [[from, index], [to, index]]));
+    const latest = new Map(
+        [...room.payments.values()].flatMap(({ from, to }, index) => [
+            [from, index],
+            [to, index],
+        ]),
+    );
     const when = (wallet) => latest.get(wallet.name) ?? -1;
     const chosen = new Set([...people].sort((a, b) => when(b) - when(a)).slice(0, PEOPLE));
     return people.filter((wallet) => chosen.has(wallet));

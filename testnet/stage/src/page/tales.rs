@@ -1,4 +1,5 @@
-//! The HTML of the tales: pictures that explain, step by step, how nodes at home call each other, and how a block overtakes others.
+//! The HTML of the tales: pictures that explain, step by step, how nodes at home call each other, and how a block
+//! overtakes others.
 
 use maud::{Markup, html};
 

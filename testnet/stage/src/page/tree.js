@@ -1,5 +1,6 @@
-// The block tree in the details. Higher blocks are further right, and the main chain is the top lane. The element of a block stays the same until the block
-// leaves the picture. In a reorganisation it moves to another lane, and the stylesheet animates that.
+// The block tree in the details. Higher blocks are further right, and the main chain is the top lane. The element of a
+// block stays the same until the block leaves the picture. In a reorganisation it moves to another lane, and the
+// stylesheet animates that.
 
 import { byId, html, keepRows, mark, minerClass, ranges, setAttribute, setText, short, svg } from "./dom.js";
 import { HEIGHTS } from "./state.js";
@@ -36,7 +37,9 @@ export class Tree {
         this.follow = true;
         this.box.addEventListener("keydown", (event) => this.key(event));
         this.box.addEventListener("click", (event) => {
-            const group = /** @type {SVGElement | null} */ (/** @type {Element} */ (event.target).closest("[data-hash]"));
+            const group = /** @type {SVGElement | null} */ (
+                /** @type {Element} */ (event.target).closest("[data-hash]")
+            );
             if (group) this.select(group.dataset.hash);
         });
         this.box.addEventListener("scroll", () => {
@@ -113,11 +116,15 @@ export class Tree {
             group.rise = rise;
             const middle = BLOCK.height / 2;
             const reach = CELL - BLOCK.width;
-            setAttribute(group.edge, "d", rise === null ? "" : `M0 ${middle} C${-reach} ${middle} 0 ${middle + rise} ${-reach} ${middle + rise}`);
+            setAttribute(
+                group.edge,
+                "d",
+                rise === null ? "" : `M0 ${middle} C${-reach} ${middle} 0 ${middle + rise} ${-reach} ${middle + rise}`,
+            );
         }
         const selected = block.hash === this.selected ? " selected" : "";
         const branch = letter ? ` b-${letter}` : "";
-        const moved = group.kind && group.kind !== kind ? ` turned-${kind}` : group.turned ?? "";
+        const moved = group.kind && group.kind !== kind ? ` turned-${kind}` : (group.turned ?? "");
         group.turned = moved;
         group.kind = kind;
         setAttribute(group.root, "class", `block ${kind} ${group.miner}${branch}${moved}${selected}`);
@@ -137,12 +144,23 @@ export class Tree {
     make(block) {
         const edge = svg("path", { class: "edge" });
         const box = svg("rect", { class: "box", width: BLOCK.width, height: BLOCK.height });
-        const text = svg("text", { class: "mark", x: BLOCK.width / 2, y: BLOCK.height / 2 + 5 }, block.height === 0 ? "0" : mark(block.miner));
+        const text = svg(
+            "text",
+            { class: "mark", x: BLOCK.width / 2, y: BLOCK.height / 2 + 5 },
+            block.height === 0 ? "0" : mark(block.miner),
+        );
         const cross = svg("path", { class: "cross", d: `M-3 ${BLOCK.height + 3} L${BLOCK.width + 3} -3` });
         const tips = svg("text", { class: "tips", x: BLOCK.width / 2, y: -6 });
         const root = svg("g", { "data-hash": block.hash, "data-height": block.height }, edge, box, text, cross, tips);
         this.world.append(root);
-        return { root, edge, tips, miner: block.height === 0 ? "m-unknown" : minerClass(block.miner), lane: null, kind: null };
+        return {
+            root,
+            edge,
+            tips,
+            miner: block.height === 0 ? "m-unknown" : minerClass(block.miner),
+            lane: null,
+            kind: null,
+        };
     }
 
     select(hash) {
@@ -169,8 +187,16 @@ export class Tree {
         const { kind } = this.sorted.lanes.get(block.hash);
         const way = this.room.ways.get(block.hash);
         const parts = [say("block.number", { height: block.height }), short(block.hash)];
-        parts.push(block.height === 0 ? say("block.first") : say("block.mined-by", { miner: minerName(block.miner) ?? say("block.unknown") }), say(KINDS[kind]));
-        if (block.transactions) parts.push(block.transactions === 1 ? say("block.empty") : say("block.payments", { n: block.transactions - 1 }));
+        parts.push(
+            block.height === 0
+                ? say("block.first")
+                : say("block.mined-by", { miner: minerName(block.miner) ?? say("block.unknown") }),
+            say(KINDS[kind]),
+        );
+        if (block.transactions)
+            parts.push(
+                block.transactions === 1 ? say("block.empty") : say("block.payments", { n: block.transactions - 1 }),
+            );
         if (block.seen_ms && block.height > 0) parts.push(say("block.seen", { time: this.room.clock(block.seen_ms) }));
         if (way) parts.push(wayInWords(way));
         setText(this.details, `${parts.join(" · ")}.`);
@@ -193,7 +219,9 @@ export class Tree {
         if (along === -1) return this.room.blocks.get(block.prev);
         const laneOf = (other) => this.sorted.lanes.get(other.hash).lane;
         const candidates = [...this.room.blocks.values()].filter((other) =>
-            along === 1 ? other.prev === block.hash : other.height === block.height && Math.sign(laneOf(other) - lane) === across,
+            along === 1
+                ? other.prev === block.hash
+                : other.height === block.height && Math.sign(laneOf(other) - lane) === across,
         );
         return candidates.sort((a, b) => Math.abs(laneOf(a) - lane) - Math.abs(laneOf(b) - lane))[0];
     }
@@ -210,14 +238,18 @@ export function branchesInWords(room, sorted) {
     const list = [...groups].sort(([a], [b]) => (a < b ? -1 : 1));
     if (list.length === 0) return say("tree.down");
     if (list.length === 1) return say("tree.agree");
-    return say("tree.disagree", { groups: list.map(([letter, names]) => `${letter}: ${ranges(names.sort((a, b) => a - b))}`).join("; ") });
+    return say("tree.disagree", {
+        groups: list.map(([letter, names]) => `${letter}: ${ranges(names.sort((a, b) => a - b))}`).join("; "),
+    });
 }
 
 /** How many nodes a block or a payment reached, and how fast. */
 export function wayInWords(way) {
     const took = Math.max(...way.steps.map((step) => step.ms)) - way.steps[0].ms;
     const count = way.steps.length;
-    return took < 100 ? say("way.fast", { n: count }) : say("way.slow", { n: count, time: `${fixed(took / 1000, 1)} s` });
+    return took < 100
+        ? say("way.fast", { n: count })
+        : say("way.slow", { n: count, time: `${fixed(took / 1000, 1)} s` });
 }
 
 /** Explains the signs of the tree. */
@@ -225,7 +257,13 @@ export function legend() {
     const one = (kind, text) => {
         const box = svg("svg", { width: 44, height: 30, viewBox: "-13 -2 44 30", "aria-hidden": "true" });
         const cross = svg("path", { class: "cross", d: `M-3 ${BLOCK.height + 3} L${BLOCK.width + 3} -3` });
-        const body = svg("g", { class: `block ${kind} m0` }, svg("path", { class: "edge", d: "M-12 13 H0" }), svg("rect", { class: "box", width: 28, height: 26 }), cross);
+        const body = svg(
+            "g",
+            { class: `block ${kind} m0` },
+            svg("path", { class: "edge", d: "M-12 13 H0" }),
+            svg("rect", { class: "box", width: 28, height: 26 }),
+            cross,
+        );
         box.append(body);
         return html("li", {}, box, text);
     };

@@ -1,12 +1,13 @@
-// Switches between the views (the stage, the details, and "Break a chain"), between light and dark colours, and between languages.
+// Switches between the views (the stage, the details, and "Break a chain"), between light and dark colours, and between
+// languages.
 
 import { byId, setAttribute } from "./dom.js";
 import { memory } from "./memory.js";
 import { choose, language } from "./words.js";
 
 /**
- * Switches between the views. The address names one: #details, or #NAME=… with more for the view. All other addresses show the stage. No element may have a
- * view's name as its id, because browsers would scroll to it.
+ * Switches between the views. The address names one: #details, or #NAME=… with more for the view. All other addresses
+ * show the stage. No element may have a view's name as its id, because browsers would scroll to it.
  * @param {Map<string, HTMLElement>} all The views by their names.
  * @param {(view: string) => void} shown Called with the view that is shown now.
  * @param {() => string} [place] The address to follow, from its # on.

@@ -1,4 +1,5 @@
-// The phones' part of a question. They get it and its answer. The hall first sees who has answered but never what, and then one dot for each vote.
+// The phones' part of a question. They get it and its answer. The hall first sees who has answered but never what, and
+// then one dot for each vote.
 
 import { byId, html, setAttribute, setText } from "./dom.js";
 import { faceColour, initial } from "./face.js";
@@ -22,7 +23,10 @@ export class Votes {
     constructor(room, source) {
         this.room = room;
         this.source = source;
-        /** The last control. The next one waits for it, or a question could overtake the end of the one before. @type {Promise<unknown>} */
+        /**
+         * The last control. The next one waits for it, or a question could overtake the end of the one before. @type
+         * {Promise<unknown>}
+         */
         this.sent = Promise.resolve();
         this.drawn = "";
     }
@@ -106,7 +110,10 @@ export class Votes {
             if (name) circle.style.background = faceColour(name);
             return circle;
         });
-        byId("voters").style.setProperty("--rows", String(Math.max(count > 2 * WIDE ? 3 : 1, Math.ceil(Math.sqrt(count / WIDE)))));
+        byId("voters").style.setProperty(
+            "--rows",
+            String(Math.max(count > 2 * WIDE ? 3 : 1, Math.ceil(Math.sqrt(count / WIDE)))),
+        );
         byId("voters").replaceChildren(...circles);
     }
 }

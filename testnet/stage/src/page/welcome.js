@@ -8,15 +8,36 @@ import { changeLanguage } from "./views.js";
 import { language, say } from "./words.js";
 
 /** Alice, four computers, and Bob. */
-const PLACES = [[150, 250], [560, 250], [790, 440], [960, 110], [1240, 350], [1650, 180]];
-const LINKS = [[0, 1], [1, 2], [1, 3], [1, 4], [2, 4], [3, 4], [4, 5]];
+const PLACES = [
+    [150, 250],
+    [560, 250],
+    [790, 440],
+    [960, 110],
+    [1240, 350],
+    [1650, 180],
+];
+const LINKS = [
+    [0, 1],
+    [1, 2],
+    [1, 3],
+    [1, 4],
+    [2, 4],
+    [3, 4],
+    [4, 5],
+];
 
 function picture() {
     const at = (place, ...parts) => svg("g", { transform: `translate(${PLACES[place].join(" ")})` }, ...parts);
-    const list = () => [svg("path", { class: "wire", d: "M-50 0H50" }), ...[-62, -29, 4, 37].map((x) => svg("rect", { class: "usual", x, y: -13, width: 25, height: 26, rx: 5 }))];
+    const list = () => [
+        svg("path", { class: "wire", d: "M-50 0H50" }),
+        ...[-62, -29, 4, 37].map((x) => svg("rect", { class: "usual", x, y: -13, width: 25, height: 26, rx: 5 })),
+    ];
     const computers = [1, 2, 3, 4].map((place) => at(place, svg("circle", { class: "host", r: 92 }), ...list()));
-    const one = (place, name, towards) => at(place, figureOf(name, 120, towards), svg("text", { y: 184, "font-size": 54 }, person(name)));
-    const wires = LINKS.map(([from, to]) => svg("path", { class: "wire", d: `M${PLACES[from].join(" ")}L${PLACES[to].join(" ")}` }));
+    const one = (place, name, towards) =>
+        at(place, figureOf(name, 120, towards), svg("text", { y: 184, "font-size": 54 }, person(name)));
+    const wires = LINKS.map(([from, to]) =>
+        svg("path", { class: "wire", d: `M${PLACES[from].join(" ")}L${PLACES[to].join(" ")}` }),
+    );
     const offer = svg("g", { class: "offer" }, coin(340, 250, 50));
     const attributes = { class: "sketch", viewBox: "0 0 1800 545", role: "img", "aria-label": say("welcome.figure") };
     return svg("svg", attributes, ...wires, ...computers, one(0, "alice", [1, 0]), one(5, "bob", [-1, 0.4]), offer);

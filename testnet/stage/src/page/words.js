@@ -23,11 +23,19 @@ const VALUE = /\{(\w+)(?:\|([^}]*))?\}/g;
 const COLOURED = /\[([^\]]*)\]\(([^)]*)\)/g;
 const MEMORY = "language";
 
-/** The language of the page: what the address asks for with `?language=de`, what the reader has chosen, or the first that the browser prefers and we have. */
-export const language = [asked(), memory()?.getItem(MEMORY), ...(globalThis.navigator?.languages ?? [])].map((one) => one?.slice(0, 2)).find((one) => one in LANGUAGES) ?? "en";
+/**
+ * The language of the page: what the address asks for with `?language=de`, what the reader has chosen, or the first
+ * that the browser prefers and we have.
+ */
+export const language =
+    [asked(), memory()?.getItem(MEMORY), ...(globalThis.navigator?.languages ?? [])]
+        .map((one) => one?.slice(0, 2))
+        .find((one) => one in LANGUAGES) ?? "en";
 
 const plurals = new Intl.PluralRules(language);
-const forms = FORMS.filter((form) => plurals.resolvedOptions().pluralCategories.includes(/** @type {Intl.LDMLPluralRule} */ (form)));
+const forms = FORMS.filter((form) =>
+    plurals.resolvedOptions().pluralCategories.includes(/** @type {Intl.LDMLPluralRule} */ (form)),
+);
 
 function asked() {
     return new URLSearchParams(globalThis.location?.search ?? "").get("language");
@@ -50,11 +58,14 @@ export const figure = (value, digits = 1) => value.toLocaleString(language, { ma
 export const percent = (part) => `${figure(100 * part, part > 0.99 && part < 1 ? 1 : 0)} %`;
 
 /** A number with exactly so many digits after the point, for numbers that change or are below each other. */
-export const fixed = (value, digits) => value.toLocaleString(language, { minimumFractionDigits: digits, maximumFractionDigits: digits });
+export const fixed = (value, digits) =>
+    value.toLocaleString(language, { minimumFractionDigits: digits, maximumFractionDigits: digits });
 
 function written(value) {
     if (value && typeof value === "object") return told("", value);
-    return typeof value === "number" ? value.toLocaleString(language, { useGrouping: false, maximumFractionDigits: 8 }) : String(value ?? "");
+    return typeof value === "number"
+        ? value.toLocaleString(language, { useGrouping: false, maximumFractionDigits: 8 })
+        : String(value ?? "");
 }
 
 function fill(text, values) {
@@ -114,7 +125,12 @@ export function refusal({ error, error_said: reason, hint, hint_said: help }) {
 const isKnown = (key) => key in en;
 
 /** The attributes that name the texts of an element, and where each text belongs. */
-const PLACES = { "data-say": null, "data-say-label": "aria-label", "data-say-title": "title", "data-say-hint": "placeholder" };
+const PLACES = {
+    "data-say": null,
+    "data-say-label": "aria-label",
+    "data-say-title": "title",
+    "data-say-hint": "placeholder",
+};
 
 /** Writes the texts of all elements below this one that name theirs. */
 export function translate(root) {

@@ -1,8 +1,10 @@
-//! How blocks and payments move through the network: which node had them first, and from which neighbour the others got them.
+//! How blocks and payments move through the network: which node had them first, and from which neighbour the others got
+//! them.
 //!
-//! The nodes do not report which neighbour a block or a payment came from, and their events reach us on separate connections, sometimes in the wrong order. So a pulse
-//! waits for a moment: until the block's miner is known, and until a linked neighbour is known to have the block. The neighbour that had it first is
-//! taken as the sender. In a simulated network the sender is known, so nothing has to wait.
+//! The nodes do not report which neighbour a block or a payment came from, and their events reach us on separate
+//! connections, sometimes in the wrong order. So a pulse waits for a moment: until the block's miner is known, and
+//! until a linked neighbour is known to have the block. The neighbour that had it first is taken as the sender. In a
+//! simulated network the sender is known, so nothing has to wait.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -63,7 +65,8 @@ impl Gossip {
         item.first_ms
     }
 
-    /// Call this when a node has it and the sender is known; `None` for the node where it started. The node itself may have told it just before.
+    /// Call this when a node has it and the sender is known; `None` for the node where it started. The node itself may
+    /// have told it just before.
     pub(super) fn relayed(&mut self, kind: PulseKind, id: &str, from: Option<usize>, to: usize, now_ms: u64) {
         let item = self.item(kind, id, now_ms);
         (item.has_origin, item.is_exact) = (true, true);
@@ -79,7 +82,8 @@ impl Gossip {
         }
     }
 
-    /// Call this when the node that mined the block is known, or is known to be none of ours. Events of other nodes that came earlier were only faster.
+    /// Call this when the node that mined the block is known, or is known to be none of ours. Events of other nodes
+    /// that came earlier were only faster.
     pub(super) fn began_at(&mut self, kind: PulseKind, id: &str, origin: Option<usize>) {
         let Some(item) = self.find(kind, id).map(|place| &mut self.items[place]).filter(|item| !item.has_origin) else {
             return;
@@ -150,8 +154,9 @@ impl Item {
         }
     }
 
-    /// Sends the pulses that are ready: first the node where it started, then nodes with a possible sender, and nodes that waited too long for one. Each
-    /// pulse may give others a sender, so this goes through the waiting nodes until nothing changes.
+    /// Sends the pulses that are ready: first the node where it started, then nodes with a possible sender, and nodes
+    /// that waited too long for one. Each pulse may give others a sender, so this goes through the waiting nodes until
+    /// nothing changes.
     fn pulses(&mut self, now_ms: u64, connections: &Connections, pulses: &mut Vec<Event>) {
         loop {
             let before = pulses.len();

@@ -1,5 +1,5 @@
-//! Missions: tasks for people who learn by doing. Each is a check on what the room knows, so it works in the same way for real nodes and for simulated ones.
-//! Only what happened since the room was opened counts.
+//! Missions: tasks for people who learn by doing. Each is a check on what the room knows, so it works in the same way
+//! for real nodes and for simulated ones. Only what happened since the room was opened counts.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -80,7 +80,8 @@ struct Facts<'a> {
     running: Vec<usize>,
     /// Running nodes between which a way without cut links leads.
     groups: Vec<Vec<usize>>,
-    /// The competing chains of the running nodes, each from its tip downwards. A node that is only late has none of its own.
+    /// The competing chains of the running nodes, each from its tip downwards. A node that is only late has none of its
+    /// own.
     chains: Vec<Vec<&'a TreeBlock>>,
     /// Whether all running nodes are on the same chain.
     is_agreed: bool,
@@ -323,7 +324,8 @@ impl Missions {
 }
 
 impl Room {
-    /// Checks the missions. [`Room::drain`] does it too, so this is only for networks that run for long between two calls of that.
+    /// Checks the missions. [`Room::drain`] does it too, so this is only for networks that run for long between two
+    /// calls of that.
     pub fn check_missions(&mut self, now_ms: u64) {
         // Those who only watch cannot do anything.
         if self.setup.network.watched || self.opened_ms == 0 {
@@ -344,7 +346,8 @@ impl Room {
         self.missions.since_ms = ms + 1;
     }
 
-    /// Lets people solve these missions again, such as after a lecture has solved them. What has happened so far counts for no mission any more.
+    /// Lets people solve these missions again, such as after a lecture has solved them. What has happened so far counts
+    /// for no mission any more.
     pub fn reopen_missions(&mut self, names: &[String], now_ms: u64) -> Result<(), Refusal> {
         if let Some(unknown) = names.iter().find(|name| find(name).is_none()) {
             return Err(Refusal::about("refusal.mission", unknown));
@@ -558,7 +561,8 @@ fn bob_loses(facts: &Facts, memory: &Memory) -> Outcome {
     let is_attacked = facts.verdict().is_some_and(|verdict| verdict["double_spent"] == true);
     let lost = facts.payments().any(|payment| {
         let is_bobs = payment.to.as_deref() == Some(BOB) && payment.from.as_deref() != Some(BOB);
-        // The nodes take a payment back whose block was dropped, unless its coin was spent elsewhere. After another block they have had the time for that.
+        // The nodes take a payment back whose block was dropped, unless its coin was spent elsewhere. After another
+        // block they have had the time for that.
         let is_over = memory.lost.get(&payment.txid).is_some_and(|height| facts.room.tree.height() > *height);
         is_bobs && is_over && payment.nodes.is_empty()
     });

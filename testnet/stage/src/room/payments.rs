@@ -33,7 +33,8 @@ pub(super) struct Payments {
 }
 
 impl Payments {
-    /// Call this when a node has a payment in its mempool. Returns whether the payment is new: then look for it in the blocks, too.
+    /// Call this when a node has a payment in its mempool. Returns whether the payment is new: then look for it in the
+    /// blocks, too.
     pub(super) fn accepted(&mut self, node: usize, txid: Txid, fee: Amount, size: u32, seen_ms: u64) -> bool {
         let is_new = self.find(&txid).is_none();
         if is_new {
@@ -56,7 +57,8 @@ impl Payments {
         is_new
     }
 
-    /// Call this when a node removes a payment. Reasons that have to do with blocks are ignored, because the blocks show them.
+    /// Call this when a node removes a payment. Reasons that have to do with blocks are ignored, because the blocks
+    /// show them.
     pub(super) fn removed(&mut self, node: usize, txid: &Txid, reason: Option<RemovalReason>) {
         let Some(payment) = self.find(txid) else {
             return;
@@ -110,7 +112,8 @@ impl Payments {
         amounts.fold(Amount::ZERO, |sum, amount| sum.checked_add(amount).unwrap_or(sum))
     }
 
-    /// Looks for the payments' blocks. The event of a payment may come later than that of its block, so call it for new payments too.
+    /// Looks for the payments' blocks. The event of a payment may come later than that of its block, so call it for new
+    /// payments too.
     pub(super) fn follow(&mut self, tree: &Tree) {
         let lowest = tree.best_chain().last().map_or(Height::GENESIS, |block| block.view.height);
         for payment in &mut self.list {
@@ -174,7 +177,8 @@ impl Room {
         self.count_mempool(node, -1);
     }
 
-    /// A payment whose payer and receiver this node should be asked for. The caller must ask: each payment is returned only once.
+    /// A payment whose payer and receiver this node should be asked for. The caller must ask: each payment is returned
+    /// only once.
     pub fn payment_to_name(&mut self, node: usize, now_ms: u64) -> Option<Txid> {
         let Payments { list, asked, asked_ms, .. } = &mut self.payments;
         if now_ms.saturating_sub(*asked_ms) < ASKING_MS {
@@ -230,7 +234,8 @@ impl Room {
         }
     }
 
-    /// Whether the payer or the receiver of a payment is unknown that came in the last minute. Later, nobody learns more.
+    /// Whether the payer or the receiver of a payment is unknown that came in the last minute. Later, nobody learns
+    /// more.
     pub fn has_strangers(&self, now_ms: u64) -> bool {
         let since_ms = now_ms.saturating_sub(STRANGE_MS);
         self.payments.list.iter().any(|payment| payment.seen_ms >= since_ms && has_stranger(&payment))
@@ -272,8 +277,9 @@ pub struct Decoded {
     pub pays: Vec<(Address, Amount)>,
 }
 
-/// Finds the payer and the receiver of a payment. The chain contains only addresses. The room knows the first address of each wallet and learns the
-/// others: the owner of one spent coin owns all of them, and outputs that do not go to the receiver are the payer's change.
+/// Finds the payer and the receiver of a payment. The chain contains only addresses. The room knows the first address
+/// of each wallet and learns the others: the owner of one spent coin owns all of them, and outputs that do not go to
+/// the receiver are the payer's change.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Owners {
     owners: BTreeMap<Address, String>,

@@ -22,7 +22,8 @@ pub struct PhoneReport {
 }
 
 impl Room {
-    /// Replaces what is known of the phones, and of their cables with whether each is cut. Phones are never fewer than before.
+    /// Replaces what is known of the phones, and of their cables with whether each is cut. Phones are never fewer than
+    /// before.
     pub fn set_phones(&mut self, phones: &[PhoneReport], cables: &[(Link, bool)]) {
         let own = self.own_nodes;
         self.setup.names.truncate(own);

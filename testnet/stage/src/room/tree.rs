@@ -1,5 +1,5 @@
-//! The tree of blocks, with forks and stale blocks, and what follows from it: the best chain, the time between blocks, the miners' shares. And the blocks
-//! that only an attacker has until they are published.
+//! The tree of blocks, with forks and stale blocks, and what follows from it: the best chain, the time between blocks,
+//! the miners' shares. And the blocks that only an attacker has until they are published.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -83,8 +83,8 @@ impl Tree {
         height.get() + HEIGHTS_KEPT > self.height()
     }
 
-    /// Goes down from a tip, and returns the first block that is missing or of which only the header is known. `None` if all blocks that the page shows
-    /// are complete.
+    /// Goes down from a tip, and returns the first block that is missing or of which only the header is known. `None`
+    /// if all blocks that the page shows are complete.
     pub(super) fn first_missing(&self, tip: BlockHash, height: Height) -> Option<(BlockHash, Height)> {
         let mut next = (tip, height);
         for _ in 0..HEIGHTS_SHOWN {
@@ -131,7 +131,8 @@ impl Tree {
         block.map(|block| block.view.miner = Some(miner.to_owned())).is_some()
     }
 
-    /// Chooses the best of the nodes' tips: the one with the most work, and among equals the one that was seen first. Returns whether it changed.
+    /// Chooses the best of the nodes' tips: the one with the most work, and among equals the one that was seen first.
+    /// Returns whether it changed.
     pub(super) fn follow(&mut self, tips: impl Iterator<Item = BlockHash>) -> bool {
         let first_seen = |block: &TreeBlock| std::cmp::Reverse((block.view.seen_ms, block.view.hash));
         let best =
@@ -174,8 +175,8 @@ impl Tree {
         shown.map(|block| block.view.clone()).collect()
     }
 
-    /// Seconds between the last blocks of the best chain, the oldest first. Two intervals do not count, because no miner worked on them: the one after
-    /// genesis, and the one during which the network was started again.
+    /// Seconds between the last blocks of the best chain, the oldest first. Two intervals do not count, because no
+    /// miner worked on them: the one after genesis, and the one during which the network was started again.
     pub(super) fn intervals(&self, opened_ms: u64) -> Vec<f64> {
         let chain = self.best_chain().take_while(|block| block.view.height > Height::GENESIS).take(BLOCKS_COUNTED + 1);
         let mut seen: Vec<(u64, f64)> = chain.map(|block| (block.view.seen_ms, block.rested_ms)).collect();
@@ -255,7 +256,8 @@ impl Room {
             }
             withheld.insert(view.hash, view);
         }
-        // Private blocks that the attacker dropped are gone for good. No event removes blocks, so the pages get the whole state.
+        // Private blocks that the attacker dropped are gone for good. No event removes blocks, so the pages get the
+        // whole state.
         let gone = |hash: &BlockHash| !withheld.contains_key(hash) && self.tree.get(hash).is_none();
         self.changes.all |= before.keys().any(gone);
         withheld

@@ -17,7 +17,12 @@ class Bench {
         this.posted = [];
         this.slices = [];
         const later = (work, ms) => this.timers.push({ work, at: this.time.ms + ms });
-        this.engine = new Engine(this.network.machine(), { clock: () => this.time.ms, later, post: (message) => this.posted.push(message), limit: options.limit ?? 16 * MEGABYTE });
+        this.engine = new Engine(this.network.machine(), {
+            clock: () => this.time.ms,
+            later,
+            post: (message) => this.posted.push(message),
+            limit: options.limit ?? 16 * MEGABYTE,
+        });
         this.dispatcher = new Dispatcher(this.engine);
         this.id = 0;
     }
@@ -212,7 +217,11 @@ test("without memory for snapshots the network goes on", () => {
         bench.play(30 * BLOCK_MS);
         assert.ok(tries > 0);
         assert.equal(bench.last.now_ms, 30 * BLOCK_MS);
-        assert.deepEqual(bench.posted.filter((message) => message.trouble), [], String(error));
+        assert.deepEqual(
+            bench.posted.filter((message) => message.trouble),
+            [],
+            String(error),
+        );
     }
 });
 

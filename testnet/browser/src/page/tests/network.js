@@ -1,5 +1,6 @@
-// A small network that answers as the module does, for tests in Node.js. All that it knows is in a WebAssembly memory, so a snapshot of the memory is a
-// snapshot of the network. Every virtual second there is a block, whose hash depends on everything before it.
+// A small network that answers as the module does, for tests in Node.js. All that it knows is in a WebAssembly memory,
+// so a snapshot of the memory is a snapshot of the network. Every virtual second there is a block, whose hash depends
+// on everything before it.
 
 import { Machine, PAGE_BYTES } from "../machine.js";
 
@@ -12,7 +13,10 @@ export const BLOCK_MS = 1000;
 const QUESTION_MS = 0.1;
 
 export class Network {
-    /** @param {{ clock?: { ms: number }, cost?: number, fails?: number }} [options] `cost`: milliseconds of a block. `fails`: when the network breaks down. */
+    /**
+     * @param {{ clock?: { ms: number }, cost?: number, fails?: number }} [options] `cost`: milliseconds of a block.
+     * `fails`: when the network breaks down.
+     */
     constructor({ clock = { ms: 0 }, cost = 0, fails = Infinity } = {}) {
         Object.assign(this, { clock, cost, fails });
     }
@@ -107,7 +111,10 @@ export class Network {
     }
 
     link(state) {
-        return { link: JSON.stringify({ settings: state.settings, done: state.done, look: state.now }), actions: inWords(state.done) };
+        return {
+            link: JSON.stringify({ settings: state.settings, done: state.done, look: state.now }),
+            actions: inWords(state.done),
+        };
     }
 
     hash(state) {
@@ -130,7 +137,8 @@ const mix = (hash, value) => (Math.imul(hash ^ value, 2_654_435_761) ^ (hash >>>
 /** Writes into the pages that change. */
 function touch(memory, value) {
     const words = new Int32Array(memory.buffer);
-    for (let page = 0; page < BUSY_PAGES; page += 1) words[((4 + page) * PAGE_BYTES) / 4 + ((value / BLOCK_MS) % 1000)] = value;
+    for (let page = 0; page < BUSY_PAGES; page += 1)
+        words[((4 + page) * PAGE_BYTES) / 4 + ((value / BLOCK_MS) % 1000)] = value;
 }
 
 function read(memory, at, length) {

@@ -37,7 +37,9 @@ test("a snapshot stores only what has changed", () => {
 
 test("a restored memory is the same to the byte", () => {
     const [store, machine] = [new Snapshots(), blank(4)];
-    bytes(machine).forEach((_, index, all) => { all[index] = (index * 31) >>> 3; });
+    bytes(machine).forEach((_, index, all) => {
+        all[index] = (index * 31) >>> 3;
+    });
     const before = bytes(machine).slice();
     const snapshot = take(store, machine, 0);
     bytes(machine)[5 * 1000] += 1;
@@ -86,5 +88,8 @@ test("thinning keeps the limit, both ends and the distant past", () => {
     assert.deepEqual([times[0], times.at(-1)], [0, 300_000]);
     assert.ok(times.length >= 15, `${times}`);
     assert.ok(times.filter((ms) => ms > 290_000).length >= 4, `most are near the end: ${times}`);
-    assert.ok(times.some((ms) => ms < 100_000), `some are old: ${times}`);
+    assert.ok(
+        times.some((ms) => ms < 100_000),
+        `some are old: ${times}`,
+    );
 });

@@ -1,4 +1,5 @@
-//! Each phone draws its place in the hall: its neighbours, and its side of a split. It hears of a change only if the change is about itself.
+//! Each phone draws its place in the hall: its neighbours, and its side of a split. It hears of a change only if the
+//! change is about itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! The cables between phones and nodes: which there should be, which the lecturer has cut or slowed, and what travels through them.
+//! The cables between phones and nodes: which there should be, which the lecturer has cut or slowed, and what travels
+//! through them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -147,8 +148,8 @@ impl Links {
         self.partitions.iter_mut().for_each(|side| _ = side.remove(&end));
     }
 
-    /// Removes the cables that a cut or a partition forbids, and adds those again that are allowed again. After a partition everybody has enough
-    /// peers, but only on one side.
+    /// Removes the cables that a cut or a partition forbids, and adds those again that are allowed again. After a
+    /// partition everybody has enough peers, but only on one side.
     pub(super) fn apply_cuts(&mut self, seats: &Seats, out: &mut Outbox) {
         let is_gone = |end: End| matches!(end, End::Seat(seat) if !seats.all[seat].is_node());
         for (a, b, cable) in Vec::from_iter(self.all()) {
@@ -212,7 +213,8 @@ fn meeting(cable: u32, seat: usize, other: End, seats: &Seats) -> Option<ToPhone
     Some(ToPhone::Meet { cable, identity, name: seats.all[other].name.clone() })
 }
 
-/// Where a node believes its peer to be. Each end has an address of its own, so that one who breaks a rule harms nobody else.
+/// Where a node believes its peer to be. Each end has an address of its own, so that one who breaks a rule harms nobody
+/// else.
 fn address_of(end: End) -> SocketAddr {
     const PORT: u16 = 9_740;
     let (network, number) = match end {

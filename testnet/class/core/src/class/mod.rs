@@ -1,4 +1,5 @@
-//! The class as a state machine, shaped like the node: the owner calls `handle_…` and [`Class::tick`], and carries out what [`Class::poll_output`] returns.
+//! The class as a state machine, shaped like the node: the owner calls `handle_…` and [`Class::tick`], and carries out
+//! what [`Class::poll_output`] returns.
 
 mod command;
 mod halves;
@@ -187,7 +188,8 @@ impl Class {
         self.version += 1;
     }
 
-    /// A phone's node sent something through a cable. What belongs to no cable of its own is dropped: the cable may have been cut just now.
+    /// A phone's node sent something through a cable. What belongs to no cable of its own is dropped: the cable may
+    /// have been cut just now.
     pub fn handle_frame(&mut self, now_ms: u64, id: ConnectionId, frame: &[u8]) {
         let Some((&seat, (cable, bytes))) = self.seats.by_connection.get(&id).zip(frames::split(frame)) else { return };
         // Its `here` may wait behind many frames, so these count in its place.

@@ -1,4 +1,5 @@
-//! Who sits where, and under which name. A phone that sleeps finds its seat again by its key, unless a newcomer to a full class has got it.
+//! Who sits where, and under which name. A phone that sleeps finds its seat again by its key, unless a newcomer to a
+//! full class has got it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -117,7 +118,8 @@ impl Seats {
         self.all.iter().position(|seat| seat.key == key)
     }
 
-    /// Finds a seat for a newcomer. In a full class, that is the seat of the phone that has slept longest. Its money stays in its wallet.
+    /// Finds a seat for a newcomer. In a full class, that is the seat of the phone that has slept longest. Its money
+    /// stays in its wallet.
     pub(super) fn assign(&mut self, key: String, limit: usize) -> Option<usize> {
         let new = Seat { key, ..Seat::default() };
         if self.all.len() < limit {

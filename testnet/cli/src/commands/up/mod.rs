@@ -68,14 +68,16 @@ pub struct UpArgs {
     /// [default: --hashrate, or 400k if that is 0]
     #[arg(long, value_name = "H", value_parser = parse_hash_rate, env = "TALLY_TESTNET_MADE_FOR")]
     pub made_for: Option<u64>,
-    /// Seconds between blocks of a new network, on average [default: 3]; `testnet reset --spacing` changes an existing one
+    /// Seconds between blocks of a new network, on average [default: 3]; `testnet reset --spacing` changes an existing
+    /// one
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..=3600))]
     pub spacing: Option<u32>,
-    /// Use fixed ports: node N listens for peers on PORT+2N-2 and for RPC on PORT+2N-1, and its explorer is on PORT+59+N [default: any free ports]
+    /// Use fixed ports: node N listens for peers on PORT+2N-2 and for RPC on PORT+2N-1, and its explorer is on
+    /// PORT+59+N [default: any free ports]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1024..=65_000))]
     pub base_port: Option<u16>,
-    /// Start this many nodes, the last ones, without the network's newest rules; `testnet upgrade NODE` replaces one while the network runs [default: as last
-    /// time, else 0]
+    /// Start this many nodes, the last ones, without the network's newest rules; `testnet upgrade NODE` replaces one
+    /// while the network runs [default: as last time, else 0]
     #[arg(long, value_name = "N")]
     pub old_rules: Option<u8>,
     /// Start one public node, and one behind each of these home routers: none, cone, address, port or symmetric, from
@@ -89,10 +91,12 @@ pub struct UpArgs {
     /// Let phones call this relay (`testnet relay`) instead of this machine, because the Wi-Fi keeps devices apart
     #[arg(long, value_name = "URL", requires = "class", value_parser = parse_url)]
     pub relay: Option<String>,
-    /// Let Stratum miners connect to the first node at this address, e.g. 127.0.0.1:3333; port 0 means any free port [default: no Stratum]
+    /// Let Stratum miners connect to the first node at this address, e.g. 127.0.0.1:3333; port 0 means any free port
+    /// [default: no Stratum]
     #[arg(long, value_name = "ADDR")]
     pub stratum_listen: Option<ListenAddress>,
-    /// Serve the control room at this address, port or both; port 0 means any free port [default: as last time, else a free port of 127.0.0.1]
+    /// Serve the control room at this address, port or both; port 0 means any free port [default: as last time, else a
+    /// free port of 127.0.0.1]
     #[arg(long, value_name = "ADDR")]
     pub web: Option<ListenAddress>,
     /// Open the control room in a browser
@@ -106,8 +110,8 @@ pub struct UpArgs {
     pub tls: bool,
     #[command(flatten)]
     pub certificate: CertificateArgs,
-    /// The whole address at which others open the control room, if a proxy is in front or this machine has a name, such as
-    /// `https://example.org/room/`
+    /// The whole address at which others open the control room, if a proxy is in front or this machine has a name, such
+    /// as `https://example.org/room/`
     #[arg(long, value_name = "URL", conflicts_with = "no_web")]
     pub public_url: Option<SiteUrl>,
     /// Run without the control room: no page and no controls
@@ -288,8 +292,8 @@ impl Run {
         Ok(())
     }
 
-    /// Opens the control room at its last address, so that a page that is still open finds it again. If another program uses that address now, takes
-    /// a free one, unless the user chose one.
+    /// Opens the control room at its last address, so that a page that is still open finds it again. If another program
+    /// uses that address now, takes a free one, unless the user chose one.
     fn open_room(&self, args: &UpArgs) -> Result<ControlRoom, Error> {
         let certificate = match args.certificate.files() {
             None if args.tls => {
@@ -319,7 +323,8 @@ impl Run {
         match ControlFile::last_address(&self.layout).map(open) {
             None => open(THIS_MACHINE),
             Some(Err(Error::Web { .. })) => {
-                // A page that is still open may have sent the token to that program. Without the file, there will be a new token.
+                // A page that is still open may have sent the token to that program. Without the file, there will be a
+                // new token.
                 tally_net::files::remove_if_there(&self.layout.room())?;
                 open(THIS_MACHINE)
             }

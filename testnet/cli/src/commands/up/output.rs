@@ -1,5 +1,5 @@
-//! The output of `up`: redrawn in place on a terminal, plain lines elsewhere, one JSON document with `--json`. A closed output does not stop the
-//! network.
+//! The output of `up`: redrawn in place on a terminal, plain lines elsewhere, one JSON document with `--json`. A closed
+//! output does not stop the network.
 
 use std::collections::VecDeque;
 use std::io::{self, Stdout, Write};
@@ -288,7 +288,8 @@ impl Suggestions<'_> {
     }
 }
 
-/// How much money the people have; `None` if no wallet answers. The miners' money changes with every block, and is not shown.
+/// How much money the people have; `None` if no wallet answers. The miners' money changes with every block, and is not
+/// shown.
 fn money(layout: &Layout, programs: &Programs, settings: &Settings, people: &[Person]) -> Option<String> {
     let others = people.iter().filter(|person| person.address != settings.miner);
     let names: Vec<String> = others.map(|person| person.name.clone()).collect();

@@ -113,7 +113,8 @@ fn another_format_names_its_version() {
     assert!(matches!(refuse_unless_empty(&layout), Err(Error::NotEmpty { found, .. }) if found == "essay"));
 }
 
-/// Only the files of a whole network, which the tests in `tests/network` have, are refused for another reason than their names.
+/// Only the files of a whole network, which the tests in `tests/network` have, are refused for another reason than
+/// their names.
 #[test]
 fn archives_that_people_packed_again_are_read() {
     let dir = tempfile::tempdir().expect("a directory");

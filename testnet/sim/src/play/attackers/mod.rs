@@ -154,7 +154,8 @@ impl Play {
         honest.iter().step_by(honest.len().div_ceil(CALLS).max(1)).copied().collect()
     }
 
-    /// Signs a payment to a merchant and one of the same coins to the attacker herself, with the coins that a node sees.
+    /// Signs a payment to a merchant and one of the same coins to the attacker herself, with the coins that a node
+    /// sees.
     fn sign_twice(&self, merchant: usize, node: usize) -> Result<DoubleSpend, Refusal> {
         let amount = Amount::from_tally(PRICE_TALLY).unwrap_or_default();
         let order = |to| Order { from: ATTACKER, to, amount, fee_rate: people::FEE_RATE };
@@ -233,8 +234,8 @@ fn counted(number: usize) -> u32 {
 /// The attacker's part of the whole hash rate. With less, the victim would notice how slow its blocks are.
 const SHARE_PERCENT: u32 = 30;
 
-/// The eclipse under way, or the last one: all peers of a node belong to the attacker, so the node sees the chain that the
-/// attacker shows.
+/// The eclipse under way, or the last one: all peers of a node belong to the attacker, so the node sees the chain that
+/// the attacker shows.
 ///
 /// How an attacker becomes all peers of a node is the question of the lab `eclipse`. Here it has
 /// happened. The attacker pays the merchant who asks this node, and pays the same coin back to herself where everybody

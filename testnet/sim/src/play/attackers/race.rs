@@ -1,4 +1,5 @@
-//! The 51 % attack on simulated nodes. [`Standing`] says what to do next, as it does for the real nodes of `testnet attack`.
+//! The 51 % attack on simulated nodes. [`Standing`] says what to do next, as it does for the real nodes of
+//! `testnet attack`.
 
 use serde_json::json;
 use tally_primitives::hash::BlockHash;
@@ -109,7 +110,8 @@ impl Play {
         }
     }
 
-    /// The attack begins when all honest nodes have the same tip. Otherwise some of them would not take part in the race.
+    /// The attack begins when all honest nodes have the same tip. Otherwise some of them would not take part in the
+    /// race.
     fn pay_when_calm(&mut self) {
         let tips: Vec<Option<BlockHash>> = self.honest().into_iter().map(|node| self.world.tip(node)).collect();
         let agree = tips.windows(2).all(|pair| pair[0] == pair[1]);

@@ -1,9 +1,9 @@
 //! A selfish pool: it publishes a block only when somebody else has found one of the same height, so the others waste
 //! work on a chain that loses (I. Eyal and E. G. Sirer, "Majority is not enough: Bitcoin mining is vulnerable", 2014).
 //!
-//! The pool has two nodes. One mines in private. The other one listens to the network and publishes. If the pool's block
-//! is only as good as the others' last one, no honest node would ask for it, so the pool sends it unasked. Nodes keep the
-//! block that they saw first, and some of them saw the pool's.
+//! The pool has two nodes. One mines in private. The other one listens to the network and publishes. If the pool's
+//! block is only as good as the others' last one, no honest node would ask for it, so the pool sends it unasked. Nodes
+//! keep the block that they saw first, and some of them saw the pool's.
 
 use std::sync::Arc;
 
@@ -155,7 +155,8 @@ impl Play {
         }
     }
 
-    /// The highest block that the pool has published, with a host that has it. The others know it too, but follow it only if it is better than theirs.
+    /// The highest block that the pool has published, with a host that has it. The others know it too, but follow it
+    /// only if it is better than theirs.
     pub fn published_by_pool(&self) -> Option<(usize, BlockHash, Height)> {
         let pool = self.selfish().filter(|pool| !pool.is_over)?;
         let tip = self.world.node(self.pool_host())?.chain().tip();

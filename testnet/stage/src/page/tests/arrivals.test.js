@@ -10,9 +10,20 @@ test("a node shows a block when its square has arrived", () => {
     const heights = (height, now) => [0, 1, 2].map((node) => arrivals.look(node, at(height), now).height);
     assert.deepEqual(heights(27, 0), [27, 27, 27]);
     assert.deepEqual(heights(28, 1000), [27, 27, 27], "its way is not known yet");
-    const starts = [[null, 0], [0, 1], [1, 2]].map(([from, to]) => arrivals.plan({ id: "a28", from, to }, 1100, 450));
+    const starts = [
+        [null, 0],
+        [0, 1],
+        [1, 2],
+    ].map(([from, to]) => arrivals.plan({ id: "a28", from, to }, 1100, 450));
     assert.deepEqual(starts, [1100, 1100, 1550]);
-    assert.deepEqual([1100, 1550, 2000].map((now) => heights(28, now)), [[28, 27, 27], [28, 28, 27], [28, 28, 28]]);
+    assert.deepEqual(
+        [1100, 1550, 2000].map((now) => heights(28, now)),
+        [
+            [28, 27, 27],
+            [28, 28, 27],
+            [28, 28, 28],
+        ],
+    );
 });
 
 test("no node waits forever", () => {

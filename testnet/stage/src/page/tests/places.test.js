@@ -4,16 +4,25 @@ import test from "node:test";
 import { room, state } from "./room.js";
 
 const { fromLeft, layout } = await import("../places.js");
-const SPACES = [{ width: 1124, height: 500 }, { width: 390, height: 290 }, { width: 2200, height: 420 }];
+const SPACES = [
+    { width: 1124, height: 500 },
+    { width: 390, height: 290 },
+    { width: 2200, height: 420 },
+];
 const REGIONS = ["North America", "Europe", "Japan"];
 
-const nodes = (count, region = () => undefined) => state({ nodes: count }).nodes.map((node) => ({ ...node, region: region(node.index) }));
+const nodes = (count, region = () => undefined) =>
+    state({ nodes: count }).nodes.map((node) => ({ ...node, region: region(node.index) }));
 
 function check(places, radius, { width, height }, what) {
     const all = [...places.values()];
     for (const [index, one] of all.entries()) {
-        assert.ok(one.x >= radius && one.x <= width - radius && one.y >= radius && one.y <= height - radius, `${what}: node ${index} is inside`);
-        for (const other of all.slice(index + 1)) assert.ok(Math.hypot(one.x - other.x, one.y - other.y) > 2 * radius, `${what}: no nodes overlap`);
+        assert.ok(
+            one.x >= radius && one.x <= width - radius && one.y >= radius && one.y <= height - radius,
+            `${what}: node ${index} is inside`,
+        );
+        for (const other of all.slice(index + 1))
+            assert.ok(Math.hypot(one.x - other.x, one.y - other.y) > 2 * radius, `${what}: no nodes overlap`);
     }
 }
 
@@ -39,8 +48,14 @@ test("a world is drawn from west to east", async () => {
     const known = await room(state({ nodes: 60 }));
     for (const node of known.room.nodes.values()) node.region = REGIONS[node.index % 3];
     const drawn = fromLeft(known.room);
-    assert.deepEqual([drawn[0], drawn[30], drawn[59]].map((node) => node.region), REGIONS);
-    assert.deepEqual(layout(drawn, SPACES[0]).names.map(({ text }) => text), ["Americas", "Europe", "Asia–Pacific"]);
+    assert.deepEqual(
+        [drawn[0], drawn[30], drawn[59]].map((node) => node.region),
+        REGIONS,
+    );
+    assert.deepEqual(
+        layout(drawn, SPACES[0]).names.map(({ text }) => text),
+        ["Americas", "Europe", "Asia–Pacific"],
+    );
 });
 
 test("the name of a narrow part fits", () => {
@@ -54,5 +69,8 @@ test("a few nodes are circles in their order", async () => {
     const known = await room(state({ nodes: 30 }));
     const { isCrowd, places } = layout(fromLeft(known.room), SPACES[0]);
     assert.equal(isCrowd, false);
-    assert.deepEqual([...places.keys()], Array.from({ length: 30 }, (_, index) => index));
+    assert.deepEqual(
+        [...places.keys()],
+        Array.from({ length: 30 }, (_, index) => index),
+    );
 });

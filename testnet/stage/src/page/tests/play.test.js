@@ -12,21 +12,28 @@ test("an attack may go on in another window", async () => {
     const card = /** @type {any} */ ({ tell() {}, answer() {}, offer() {} });
     const room = /** @type {any} */ ({ attack: { phase: "shipped", waits_for: "shipped" } });
     const play = new Play(card, room, source);
-    const end = scenesFor(source, () => true).find(({ id }) => id === "attack").play(play, true);
+    const end = scenesFor(source, () => true)
+        .find(({ id }) => id === "attack")
+        .play(play, true);
     room.attack = { phase: "done", waits_for: null };
     play.look();
     await end;
     assert.deepEqual(sent, []);
 });
 
-/** Lets a scene begin while the nodes have these tips. The nodes then agree on a7, which comes before their tips do. Returns how many blocks the scene mined. */
+/**
+ * Lets a scene begin while the nodes have these tips. The nodes then agree on a7, which comes before their tips do.
+ * Returns how many blocks the scene mined.
+ */
 async function blocksToCalm(blocks, tips) {
     const told = state({ height: 5 });
     told.blocks.push(...blocks);
     for (const [index, node] of told.nodes.entries()) node.tip = tips[index];
     const { room } = await roomOf(told);
     let mined = 0;
-    const source = /** @type {any} */ ({ control: async (action) => ({ ok: true, hash: action === "mine" ? `a${6 + ++mined}` : null }) });
+    const source = /** @type {any} */ ({
+        control: async (action) => ({ ok: true, hash: action === "mine" ? `a${6 + ++mined}` : null }),
+    });
     const play = new Play(/** @type {any} */ ({ offer() {} }), room, source);
     const take = async (...events) => {
         for (const event of events) room.apply(event);

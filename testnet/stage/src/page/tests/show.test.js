@@ -7,9 +7,20 @@ import { START, block, room, state } from "./room.js";
 
 const { show } = await import("../show.js");
 
-const WALLETS = [{ name: "alice", node: 0 }, { name: "bob", node: 2 }];
+const WALLETS = [
+    { name: "alice", node: 0 },
+    { name: "bob", node: 2 },
+];
 const PAYMENT = { txid: "t", seen_ms: START + 1500, from: "alice", to: "bob", nodes: [0, 1, 2, 3], blocks: [] };
-const attack = (phase, more = {}) => ({ started_ms: START, phase, attacker_blocks: 3, honest_blocks: 2, node: { name: "attacker" }, blocks: [], ...more });
+const attack = (phase, more = {}) => ({
+    started_ms: START,
+    phase,
+    attacker_blocks: 3,
+    honest_blocks: 2,
+    node: { name: "attacker" },
+    blocks: [],
+    ...more,
+});
 
 /** A page whose clocks the test sets. */
 async function page(first = state({ height: 1, wallets: WALLETS })) {
@@ -35,7 +46,9 @@ async function page(first = state({ height: 1, wallets: WALLETS })) {
             return show(known);
         },
         said() {
-            return this.shown().sentence.map(({ text }) => text).join("");
+            return this.shown()
+                .sentence.map(({ text }) => text)
+                .join("");
         },
     };
 }
@@ -70,11 +83,23 @@ test("a secret block is apart from the public history", async () => {
     const stage = await page();
     stage.apply({ type: "attack", attack: attack("mining", { blocks: [secret] }) });
     const { branches, places } = stage.shown();
-    assert.deepEqual(branches.map(({ tone, work, nodes, secret: isSecret }) => [tone, work, nodes.length, isSecret]), [["a", 0, 4, false], ["red", 1, 0, true]]);
+    assert.deepEqual(
+        branches.map(({ tone, work, nodes, secret: isSecret }) => [tone, work, nodes.length, isSecret]),
+        [
+            ["a", 0, 4, false],
+            ["red", 1, 0, true],
+        ],
+    );
     assert.deepEqual([places.get("a1")?.lane, places.get("s2")?.lane], [0, 1]);
     stage.known.apply({ type: "block", block: block(2) });
     for (let node = 0; node < 4; node += 1) stage.apply({ type: "tip", node, hash: "a2", height: 2, reorg_depth: 0 });
-    assert.deepEqual(stage.shown().branches.map(({ tone, work }) => [tone, work]), [["a", 1], ["red", 1]]);
+    assert.deepEqual(
+        stage.shown().branches.map(({ tone, work }) => [tone, work]),
+        [
+            ["a", 1],
+            ["red", 1],
+        ],
+    );
 });
 
 test("a stopped attacker shows nothing", async () => {
@@ -129,8 +154,20 @@ test("a phone's find is a short feast", async () => {
 
 test("a longer history is longer in a sketch, too", async () => {
     const { heightsShown } = await import("../sketch.js");
-    assert.deepEqual([heightsShown(10, 2, 4), heightsShown(10, 4, 4)], [[11, 12], [11, 12, 13, 14]]);
-    assert.deepEqual([heightsShown(10, 8, 9), heightsShown(10, 9, 9)], [[11, null, 18], [11, null, 18, 19]]);
+    assert.deepEqual(
+        [heightsShown(10, 2, 4), heightsShown(10, 4, 4)],
+        [
+            [11, 12],
+            [11, 12, 13, 14],
+        ],
+    );
+    assert.deepEqual(
+        [heightsShown(10, 8, 9), heightsShown(10, 9, 9)],
+        [
+            [11, null, 18],
+            [11, null, 18, 19],
+        ],
+    );
 });
 
 test("while the miners are paused, one can explain what has ended", async () => {
@@ -155,7 +192,8 @@ test("people read about a payment in their own time", async () => {
     stage.apply({ type: "payment", payment: PAYMENT });
     assert.match(stage.said(), /^Alice pays Bob/);
     stage.known.apply({ type: "block", block: block(2) });
-    for (let node = 0; node < 4; node += 1) stage.known.apply({ type: "tip", node, hash: "a2", height: 2, reorg_depth: 0 });
+    for (let node = 0; node < 4; node += 1)
+        stage.known.apply({ type: "tip", node, hash: "a2", height: 2, reorg_depth: 0 });
     // A fast network: minutes pass between two drawings.
     stage.source.ms += 600_000;
     stage.apply({ type: "payment", payment: { ...PAYMENT, nodes: [], blocks: ["a2"], height: 2 } });
@@ -180,7 +218,8 @@ test("with many blocks a second, the sentence stays", async () => {
     const said = new Set();
     for (let height = 2; height < 30; height += 1) {
         stage.known.apply({ type: "block", block: block(height) });
-        for (let node = 0; node < 4; node += 1) stage.known.apply({ type: "tip", node, hash: `a${height}`, height, reorg_depth: 0 });
+        for (let node = 0; node < 4; node += 1)
+            stage.known.apply({ type: "tip", node, hash: `a${height}`, height, reorg_depth: 0 });
         stage.apply({ type: "payment", payment: { ...PAYMENT, txid: `t${height}` } });
         stage.pass(200);
         if (height > 10) said.add(stage.said());
@@ -190,8 +229,22 @@ test("with many blocks a second, the sentence stays", async () => {
 
 test("the details give every branch a lane, and the most work the first one", async () => {
     const { sort } = await import("../branches.js");
-    const one = (hash, prev, height, work, more = {}) => ({ hash, prev, height, work: String(work).padStart(64, "0"), seen_ms: START, ...more });
-    const blocks = [one("g", "", 0, 1), one("a1", "g", 1, 2), one("a2", "a1", 2, 3), one("b1", "g", 1, 5), one("c1", "g", 1, 2), one("p3", "a2", 3, 0, { private: true })];
+    const one = (hash, prev, height, work, more = {}) => ({
+        hash,
+        prev,
+        height,
+        work: String(work).padStart(64, "0"),
+        seen_ms: START,
+        ...more,
+    });
+    const blocks = [
+        one("g", "", 0, 1),
+        one("a1", "g", 1, 2),
+        one("a2", "a1", 2, 3),
+        one("b1", "g", 1, 5),
+        one("c1", "g", 1, 2),
+        one("p3", "a2", 3, 0, { private: true }),
+    ];
     const first = state({ height: 0 });
     const nodes = first.nodes.map((node, index) => ({ ...node, tip: ["a2", "a1", "b1", "g"][index] }));
     const { room: known } = await room({ ...first, blocks, nodes });

@@ -25,25 +25,39 @@ test("news from the future are forgotten", async () => {
     known.tell("late");
     known.apply({ type: "pulse", kind: "block", id: "a1", to: 0, time_ms: START + 5000 });
     known.forgetAfter(START + 1000);
-    assert.deepEqual(known.news.map(({ text }) => text), ["early"]);
+    assert.deepEqual(
+        known.news.map(({ text }) => text),
+        ["early"],
+    );
     assert.equal(known.ways.size, 0);
 });
 
 test("a network of hundreds has one history", async () => {
     const { room: known } = await room(state({ nodes: 500, height: 20 }));
     known.apply({ type: "block", block: block(21) });
-    for (let node = 0; node < 200; node += 1) known.apply({ type: "tip", node, hash: "a21", height: 21, reorg_depth: 0 });
+    for (let node = 0; node < 200; node += 1)
+        known.apply({ type: "tip", node, hash: "a21", height: 21, reorg_depth: 0 });
     known.look();
     const { branches, groups } = known.picture;
-    assert.deepEqual(branches.map(({ tip, nodes }) => [tip, nodes.length]), [["a21", 500]]);
-    assert.deepEqual(groups.map((group) => group.length), [500]);
+    assert.deepEqual(
+        branches.map(({ tip, nodes }) => [tip, nodes.length]),
+        [["a21", 500]],
+    );
+    assert.deepEqual(
+        groups.map((group) => group.length),
+        [500],
+    );
 });
 
 test("payments of a scene outlive others", async () => {
     const { room: known } = await room();
     known.keep("p0");
-    for (let number = 0; number < 100; number += 1) known.apply({ type: "payment", payment: { txid: `p${number}`, seen_ms: START + number } });
-    assert.deepEqual([known.payments.size, known.payments.has("p0"), known.payments.has("p80"), known.payments.has("p81")], [20, true, false, true]);
+    for (let number = 0; number < 100; number += 1)
+        known.apply({ type: "payment", payment: { txid: `p${number}`, seen_ms: START + number } });
+    assert.deepEqual(
+        [known.payments.size, known.payments.has("p0"), known.payments.has("p80"), known.payments.has("p81")],
+        [20, true, false, true],
+    );
 });
 
 test("blocks from before the start are no intervals", async () => {

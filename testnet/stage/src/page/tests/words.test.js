@@ -13,7 +13,10 @@ test("the address chooses the language", () => {
 test("values, plurals and colours are filled in", () => {
     /** @type {any} */ (LANGUAGES.de)["test"] = "[{who}](red) hat {n|einen Block|# Blöcke}.";
     const key = /** @type {any} */ ("test");
-    assert.deepEqual(parts(key, { who: "Alice", n: 1 }), [{ text: "Alice", tone: "red" }, { text: " hat einen Block." }]);
+    assert.deepEqual(parts(key, { who: "Alice", n: 1 }), [
+        { text: "Alice", tone: "red" },
+        { text: " hat einen Block." },
+    ]);
     assert.equal(parts(key, { who: "Alice", n: 3 }).at(-1)?.text, " hat 3 Blöcke.");
 });
 

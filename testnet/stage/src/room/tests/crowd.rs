@@ -1,4 +1,5 @@
-//! A large simulated network: the sender of each block is known, and the work for an event must not grow with the network.
+//! A large simulated network: the sender of each block is known, and the work for an event must not grow with the
+//! network.
 
 use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, Height};
