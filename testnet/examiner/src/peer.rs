@@ -249,7 +249,7 @@ fn read(mut stream: TcpStream, magic: u32, shelf: &Mutex<Shelf>, tell: &SyncSend
             if let Message::Goodbye { rule, reason } = &message {
                 farewell = Some(format!("it hung up: {}", one_line(if reason.is_empty() { rule } else { reason })));
             }
-            let reply = reply_to(&message, &mut lock(&shelf));
+            let reply = reply_to(&message, &mut lock(shelf));
             for reply in reply {
                 let _ = stream.write_all(&frame_of(magic, &encode(&reply)));
             }

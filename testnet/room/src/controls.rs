@@ -74,6 +74,7 @@ pub struct MinerSpeed {
 
 impl Controls {
     /// Carries out a control. Those for nodes work on the phones of a class too, by their nicknames.
+    #[expect(clippy::too_many_lines, reason = "it has an arm for each control")]
     pub fn run(&self, action: &Action) -> Result<Answer, Error> {
         match action {
             Action::Mine { node, blocks } => match self.seat(node) {

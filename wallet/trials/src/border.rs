@@ -136,7 +136,7 @@ fn pass_on(client: &TcpStream, state: &Mutex<State>) -> io::Result<()> {
     loop {
         let request = read_message(&mut requests)?;
         let (node, fault) = {
-            let mut state = lock(&state);
+            let mut state = lock(state);
             (state.node, state.judge(&request))
         };
         match fault {
@@ -148,7 +148,7 @@ fn pass_on(client: &TcpStream, state: &Mutex<State>) -> io::Result<()> {
             Some(Break::Before) => return Ok(()),
             Some(Break::After) => return ask(node, &request).map(drop),
             Some(Break::Late(commands)) => {
-                lock(&state).late.push((request, commands));
+                lock(state).late.push((request, commands));
                 return Ok(());
             }
         }

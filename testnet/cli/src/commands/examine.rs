@@ -90,7 +90,7 @@ fn find(server: &ServerAddress) -> Result<SocketAddr, Error> {
 
 pub fn run(args: &ExamineArgs) -> Result<(), Error> {
     if let (Some(path), true) = (&args.network, args.write_network) {
-        return Ok(tally_examiner::write_network(path).map_err(Error::other)?);
+        return tally_examiner::write_network(path).map_err(Error::other);
     }
     if args.guard {
         return guard::run(&args.program);

@@ -8,7 +8,7 @@
 //! Sharing is also a test: two hosts must never store different data under the same hash.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 
 use tally_node_core::chain::store::{
     BlockStatus, BlockUndo, ChainStore, ChangeSet, CoinChanges, CoinStats, IndexRecord, StoreError,

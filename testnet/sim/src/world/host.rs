@@ -1,7 +1,6 @@
 //! A host: a node while it runs, a store that survives its crashes, a clock that may be wrong, and perhaps a hostile
 //! owner.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use tally_node_core::chain::ChainError;

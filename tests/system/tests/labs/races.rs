@@ -1,9 +1,10 @@
 //! The labs about races: their formulas against published tables, and the races against the formulas.
 
-use tally_labs::simulated::double_spend::{DoubleSpend, Race, Rule, nakamoto};
-use tally_labs::simulated::selfish::{Selfish, best_revenue, revenue, threshold};
-use tally_labs::statistics::{Share, Uncertain, usual_hits};
+use tally_labs::simulated::double_spend::{DoubleSpend, nakamoto};
+use tally_labs::simulated::selfish::{Selfish, best_revenue, threshold};
+use tally_labs::statistics::{Share, Uncertain};
 use tally_node_core::input::Random;
+use tally_testnet_core::attack::formula::{Race, Rule, revenue, usual_hits};
 
 use super::run_lab;
 

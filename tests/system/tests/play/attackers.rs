@@ -1,8 +1,8 @@
 //! Attackers succeed as often as theory says, with real blocks on real nodes.
 
-use tally_labs::simulated::selfish::revenue;
 use tally_sim::play::{Action, Delay, Play, Settings};
 use tally_sim::world::news::What;
+use tally_testnet_core::attack::formula::revenue;
 use tally_testnet_core::attack::{Phase, Standing};
 
 use super::{act, agree, heights, play, small, wait};
