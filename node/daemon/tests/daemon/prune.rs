@@ -49,12 +49,13 @@ fn a_pruned_node_reports_missing_blocks() {
         let from = prune_height(&pruned);
         assert!(from <= 340 - 288, "{from}");
         let is_there = |height| pruned.try_call("getblock", &[hash_at(&pruned, height)]).is_ok();
-        let found = [1, from - 1, from, 340].map(is_there);
+        // The block below may be there without its undo data, which are in files of their own.
+        let found = [1, from, 340].map(is_there);
         let (code, text) = pruned.refusal("getblock", &[hash_at(&pruned, 1)]);
         if prune_height(&pruned) != from {
             return None;
         }
-        assert_eq!(found, [false, false, true, true], "from {from}");
+        assert_eq!(found, [false, true, true], "from {from}");
         assert_eq!(code, -1);
         assert!(text.contains("pruned") && text.contains(&from.to_string()), "{text}");
         Some(())
