@@ -66,7 +66,12 @@ fn step_problem(step: &Step, terminal: &Terminal) -> Option<String> {
     let output = terminal.run(&step.command);
     let mut text = without_slow_build_notes(&output.stdout);
     text.push_str(&without_slow_build_notes(&output.stderr));
-    let printed: Vec<String> = text.lines().map(|line| line.trim_end().to_owned()).collect();
+    // Two miners may find a block at the same moment. The wallet then warns, until the next block.
+    let is_chance = |line: &&str| {
+        line.contains("they have different blocks at") && step.output.iter().all(|it| !it.contains("disagree"))
+    };
+    let printed: Vec<String> =
+        text.lines().filter(|line| !is_chance(line)).map(|line| line.trim_end().to_owned()).collect();
     if output.status.code() != Some(step.exit_code) {
         return Some(format!("ends with {}, the book says {}:\n{text}", output.status, step.exit_code));
     }
