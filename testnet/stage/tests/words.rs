@@ -69,13 +69,14 @@ fn texts_and_their_uses_agree() {
 const NOT_READ: [&str; 5] = ["class: ", "\"class\", ", "querySelector(", "querySelectorAll(", "closest("];
 
 /// Classes in other places, and errors that only a script sees.
-const ALSO_NOT_READ: [&str; 8] = [
+const ALSO_NOT_READ: [&str; 9] = [
     "allocation size overflow",
     "attacker hidden-chain",
     "fork b-B",
     "main b-A",
     "mission done",
     "next still",
+    "node t-",
     "out of memory",
     "the scene is over",
 ];
