@@ -128,14 +128,17 @@ pub fn same_token(given: &str, right: &str) -> bool {
 /// For a whole request. A block on demand may take two minutes.
 const LIMIT: Duration = Duration::from_secs(150);
 
+/// An attack reports again if this time passes. Until then it cannot react to Ctrl-C.
+const REPORT_LIMIT: Duration = Duration::from_secs(5);
+
 /// Sends a request to the `up` that uses the directory, and returns its answer or its refusal.
 pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
-    Client::of(layout)?.post("/api/control", action)
+    Client::of(layout)?.post("/api/control", action, LIMIT)
 }
 
 /// Makes the `up` that uses the directory save its network as [`Layout::saved`].
 pub fn save(layout: &Layout) -> Result<(), Error> {
-    Client::of(layout)?.post::<Value>("/api/save", &()).map(drop)
+    Client::of(layout)?.post::<Value>("/api/save", &(), LIMIT).map(drop)
 }
 
 /// Keeps its connection open between requests.
@@ -152,12 +155,13 @@ impl Client {
     }
 
     pub fn report_attack(&self, state: Option<&Standing>) -> Result<Pace, Error> {
-        self.post("/api/attack", &state)
+        self.post("/api/attack", &state, REPORT_LIMIT)
     }
 
-    fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T, Error> {
+    fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize, limit: Duration) -> Result<T, Error> {
         let url = format!("{}{path}", self.file.web);
         let request = self.agent.post(&url).header(TOKEN_HEADER, &self.file.token);
+        let request = request.config().timeout_global(Some(limit)).build();
         let mut response = request.send_json(body).map_err(|_| self.layout.not_running())?;
         let status = response.status();
         if status.is_success() {
