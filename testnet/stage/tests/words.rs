@@ -66,17 +66,16 @@ fn texts_and_their_uses_agree() {
 }
 
 /// Before strings with spaces that nobody reads: classes and selectors.
-const NOT_READ: [&str; 5] = ["class: ", "\"class\", ", "querySelector(", "querySelectorAll(", "closest("];
+const NOT_READ: [&str; 5] = ["class:", "\"class\",", "querySelector(", "querySelectorAll(", "closest("];
 
 /// Classes in other places, and errors that only a script sees.
-const ALSO_NOT_READ: [&str; 9] = [
+const ALSO_NOT_READ: [&str; 8] = [
     "allocation size overflow",
     "attacker hidden-chain",
     "fork b-B",
     "main b-A",
     "mission done",
     "next still",
-    "node t-",
     "out of memory",
     "the scene is over",
 ];
@@ -100,7 +99,9 @@ fn strings(script: &str) -> Vec<String> {
                     found.last_mut().expect("a string").push(one);
                 }
             }
-            (_, '"' | '`') => open.push((one, !NOT_READ.iter().any(|before| script[..at].ends_with(before)))),
+            (_, '"' | '`') => {
+                open.push((one, !NOT_READ.iter().any(|before| script[..at].trim_end().ends_with(before))))
+            }
             // The brace of a value was counted with its dollar sign.
             (_, '{') if script[..at].ends_with('$') => found.push(String::new()),
             (_, '{') => open.push((one, true)),
