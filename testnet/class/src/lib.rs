@@ -1,5 +1,5 @@
-//! The host of a class: people's phones and computers join a network. [`tally_class_core`] decides who is linked to
-//! whom; here are the connections. The phones' page is in the folder `page`.
+//! The host of a class: people's phones and computers join a network. [`tally_class_core`] chooses their peers, and
+//! this crate has the connections. The phones' page is in the folder `page`.
 //!
 //! **Forbids** to import the control room, which imports this crate.
 //!

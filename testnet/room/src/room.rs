@@ -62,6 +62,9 @@ impl ControlRoom {
         let dir = layout.clone();
         let hub = Hub::new(setup(layout, settings, &state, links)?, move |node| Auth::CookieFile(dir.cookie(node)));
         let bridge = class.map(|plan| ClassBridge::open(plan, hub.clock, layout)).transpose()?;
+        if let Some(bridge) = &bridge {
+            bridge.set_network(&state.nodes, &bridge.plan.people);
+        }
         let controls = Arc::new(Controls {
             layout: layout.clone(),
             programs: programs.clone(),
@@ -80,7 +83,6 @@ impl ControlRoom {
         let file = ControlFile { web: server.url().to_owned(), token, certificate: fingerprint, public };
         if let Some(bridge) = bridge {
             bridge.set_address(&file.for_others());
-            bridge.set_network(&state.nodes, &bridge.plan.people);
         }
         file.save(layout)?;
         let room = ControlRoom { controls, file, server: Some(server) };

@@ -76,7 +76,7 @@ pub fn run(args: &MissionArgs) -> Result<(), Error> {
         return list(&layout, language, args.common.json);
     };
     if args.wait && mission.is_simulated {
-        return Err(Error::Refused { message: language.say("mission.simulated", &Value::Null), hint: None, code: 1 });
+        return Err(Error::other(language.say("mission.simulated", &Value::Null)));
     }
     let mut report = Report::new(mission, &progress(&layout)?, language);
     if !args.common.json {

@@ -19,7 +19,7 @@ const MOST_TO_NODE: usize = 100;
 /// What may be on its way through a slow cable: several of the largest blocks.
 const MOST_DELAYED_BYTES: usize = 8 << 20;
 
-/// What travels through a slow cable.
+/// The data that waits in a slow cable.
 #[derive(Default)]
 pub(super) struct Delayed {
     /// With the time when each arrives, and its cost in bytes.

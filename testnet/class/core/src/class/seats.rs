@@ -19,7 +19,7 @@ pub struct Seat {
     pub(super) heard_ms: u64,
     /// When the class last told the phone that it is there.
     pub(super) answered_ms: u64,
-    /// When the phone last came or left.
+    /// When the phone last connected or disconnected.
     pub(super) seen_ms: u64,
     /// Whether its node runs. Some phones can only vote.
     pub has_node: bool,

@@ -27,7 +27,7 @@ impl Votes {
         self.question = Question { right, reason, is_over: true, votes: self.counts(), ..self.question.clone() };
     }
 
-    /// How many have chosen each answer.
+    /// The number of votes for each answer.
     pub fn counts(&self) -> Vec<usize> {
         let mut counts = vec![0; self.question.answers.len()];
         self.by_seat.values().for_each(|answer| counts[*answer] += 1);
