@@ -347,8 +347,7 @@ impl ClassBridge {
             let mut state = lock(&self.state);
             state.end_warnings(now_ms);
             let news = std::mem::take(&mut state.tips);
-            let is_due = state.shown != Some(state.class.version()) && now_ms >= state.shown_ms + SHOW_MS;
-            let report = is_due.then(|| {
+            let report = state.is_due(now_ms).then(|| {
                 (state.shown, state.shown_ms) = (Some(state.class.version()), now_ms);
                 (state.phones(&self.plan.params.address_prefix), state.cables(self.plan.nodes), state.describe())
             });
@@ -407,6 +406,12 @@ impl ClassBridge {
 }
 
 impl State {
+    /// Whether the stage needs a new report. The first one waits for the address, which is known only after the server
+    /// has started.
+    fn is_due(&self, now_ms: u64) -> bool {
+        !self.view.address.is_empty() && self.shown != Some(self.class.version()) && now_ms >= self.shown_ms + SHOW_MS
+    }
+
     fn send(&mut self, to: ConnectionId, packet: Relayed) {
         if self.lines.get(&to).is_some_and(|line| !line.send(packet)) {
             self.lines.remove(&to);

@@ -6,3 +6,11 @@ fn a_code_follows_from_its_secret() {
     assert_ne!(code_of("one"), code_of("two"));
     assert_eq!(code_of("one").len(), SIGNS_OF_CODE);
 }
+
+#[test]
+fn the_stage_shows_no_class_without_its_address() {
+    let mut state = State::default();
+    assert!(!state.is_due(SHOW_MS));
+    state.view.address = "http://127.0.0.1:8080/join".to_owned();
+    assert!(state.is_due(SHOW_MS));
+}
