@@ -24,11 +24,13 @@
 //! | [`batch`] | many signatures verified together |
 //! | [`spending`] | spending policies and witnesses |
 //! | [`transaction`] | outpoints, inputs, outputs, transactions, coins; txid, wtxid, signature hash |
+//! | [`flow`] | what a picture of a transaction says: which output is change, which coins are drawn |
 //! | [`block`] | the 80-byte header and the block |
 //! | [`miner_name`] | the name that a miner leaves in its block |
 //! | [`filter`] | compact block filters (BIP 158): which locks a block may concern |
 //! | [`filter_commitment`] | what a coinbase says about the filters below it |
 //! | [`address`] | bech32m addresses |
+//! | [`names`] | names that somebody has given to addresses |
 //! | [`deployment`] | changes of the rules, and how a network decides about them |
 //! | [`params`] | networks and network files |
 //! | [`twins`] | networks that are taken for each other |
@@ -44,11 +46,13 @@ pub mod encode;
 pub mod fields;
 pub mod filter;
 pub mod filter_commitment;
+pub mod flow;
 pub mod hash;
 pub mod keys;
 pub mod lattice_hash;
 pub mod merkle;
 pub mod miner_name;
+pub mod names;
 pub mod params;
 pub mod pow;
 pub mod printable;

@@ -55,6 +55,11 @@ impl Amount {
     pub fn checked_sum(amounts: impl IntoIterator<Item = Amount>) -> Option<Amount> {
         amounts.into_iter().try_fold(Amount::ZERO, Amount::checked_add)
     }
+
+    /// TALLY without the zeros at the end: `12.5`, `1000`.
+    pub fn short(self) -> String {
+        self.to_string().trim_end_matches('0').trim_end_matches('.').to_owned()
+    }
 }
 
 impl fmt::Display for Amount {

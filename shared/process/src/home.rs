@@ -1,9 +1,10 @@
-//! `~` in paths. A shell expands it only at the beginning of a word, and not in settings.
+//! Paths that people need not type in full.
 
 use std::env;
 use std::path::{Path, PathBuf};
 
-/// Replaces a `~` at the beginning of a path with the home directory. A file of this name is `./~`.
+/// Replaces a `~` at the beginning of a path with the home directory. A shell does that only at the beginning of a word,
+/// and not in settings. A file of this name is `./~`.
 pub fn expand(path: &Path) -> PathBuf {
     let home = env::home_dir().filter(|home| !home.as_os_str().is_empty());
     match (path.strip_prefix("~"), home) {
@@ -11,6 +12,15 @@ pub fn expand(path: &Path) -> PathBuf {
         (Ok(below), Some(home)) => home.join(below),
         _ => path.to_owned(),
     }
+}
+
+/// The variable that names the directory of the local testnet.
+pub const TESTNET_VARIABLE: &str = "TALLY_TESTNET_DIR";
+
+/// The directory of the local testnet, if nobody names one. In the repository it is the one of the script `testnet/up`.
+pub fn usual_testnet() -> PathBuf {
+    let of_the_script = PathBuf::from("testnet").join("data");
+    if of_the_script.is_dir() { of_the_script } else { PathBuf::from("testnet-data") }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@
 //! | module | what |
 //! |---|---|
 //! | [`shell`] | quotes words of commands that people copy |
-//! | [`home`] | `~` in paths |
+//! | [`home`] | `~` in paths, and the usual directory of a local testnet |
 //! | [`system`] | what Unix and Windows do differently: all code for a single system is here |
 //! | [`files`] | replaces files in one step, and locks them |
 //! | [`disks`] | remembers which directories are on another disk, and notices when that is missing |
@@ -20,6 +20,7 @@
 //! | `proxy` | SOCKS5 proxies, as people write them, and connections through them (feature `proxy`) |
 //! | [`tally`] | the program that contains all others, and how it shows commands |
 //! | [`arguments`] | the command line and the environment |
+//! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
 
 #![warn(missing_docs)]
@@ -36,6 +37,7 @@ pub mod server;
 pub mod shell;
 #[cfg(feature = "signals")]
 pub mod signals;
+pub mod signs;
 pub mod system;
 pub mod system_manager;
 pub mod tally;

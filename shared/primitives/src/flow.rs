@@ -1,0 +1,100 @@
+//! What a picture of a transaction says about its coins. The wallet, the explorer and the stage only draw it.
+
+use core::cmp::Reverse;
+
+use serde::{Deserialize, Serialize};
+
+use crate::hash::LockHash;
+use crate::transaction::{Output, Transaction};
+use crate::units::Amount;
+
+/// What has become of a coin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum CoinState {
+    /// A UTXO.
+    Unspent,
+    /// Another transaction has it as an input.
+    Spent,
+    /// No block has its transaction yet.
+    Waiting,
+    /// Its transaction has lost against a double spend, or has left the chain.
+    Lost,
+}
+
+/// What an output is for. The chain does not say it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Role {
+    /// Money for somebody else.
+    Payment,
+    /// It returns to the lock of an input.
+    Change,
+    /// Of two outputs, only the other one has a round amount.
+    GuessedChange,
+}
+
+/// People type amounts that are multiples of 0.001 TALLY. Change is what a fee leaves, and is seldom one.
+const ROUND_NOTCHES: u64 = 100_000;
+
+/// The role of each output.
+pub fn roles(transaction: &Transaction) -> Vec<Role> {
+    let mut spent: Vec<LockHash> = transaction.inputs.iter().map(|input| input.witness.policy.hash()).collect();
+    spent.sort_unstable();
+    let returns = |output: &Output| spent.binary_search(&output.lock).is_ok();
+    let is_round = |output: &Output| output.value.to_notches().is_multiple_of(ROUND_NOTCHES);
+    let may_guess = !transaction.is_coinbase()
+        && matches!(&transaction.outputs[..], [a, b] if is_round(a) != is_round(b) && !returns(a) && !returns(b));
+    let role = |output: &Output| match output {
+        _ if returns(output) => Role::Change,
+        _ if may_guess && !is_round(output) => Role::GuessedChange,
+        _ => Role::Payment,
+    };
+    transaction.outputs.iter().map(role).collect()
+}
+
+/// What a transaction pays: its outputs without the change. If all of them return to the payer, they all count.
+pub fn paid(transaction: &Transaction) -> Amount {
+    let roles = roles(transaction);
+    let pays_others = roles.contains(&Role::Payment);
+    let counted = transaction.outputs.iter().zip(roles).filter(|(_, role)| *role == Role::Payment || !pays_others);
+    sum(counted.map(|(output, _)| output.value))
+}
+
+/// A picture has room for this many inputs, and as many outputs.
+pub const MOST_DRAWN: usize = 4;
+
+/// Coins that are drawn as one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Pile {
+    /// At least two.
+    pub count: usize,
+    /// Their sum.
+    pub value: Amount,
+}
+
+/// The positions of the coins that are drawn, and a pile of the others. If there are too many, the largest are drawn.
+pub fn fold(values: &[Amount]) -> (Vec<usize>, Option<Pile>) {
+    let mut drawn: Vec<usize> = (0..values.len()).collect();
+    if values.len() <= MOST_DRAWN {
+        return (drawn, None);
+    }
+    drawn.sort_by_key(|position| Reverse(values[*position]));
+    let others = drawn.split_off(MOST_DRAWN - 1);
+    (drawn, Some(Pile { count: others.len(), value: sum(others.iter().map(|position| values[*position])) }))
+}
+
+/// The value that is written on a coin: whole TALLY, or three significant digits below 100.
+pub fn rounded(value: Amount) -> Amount {
+    let notches = value.to_notches();
+    let digits = notches.checked_ilog10().map_or(0, |log| log + 1);
+    let step = 10_u64.pow(digits.saturating_sub(3)).min(Amount::ONE_TALLY.to_notches());
+    Amount::from_notches(notches.saturating_add(step / 2) / step * step)
+}
+
+fn sum(values: impl Iterator<Item = Amount>) -> Amount {
+    Amount::checked_sum(values).unwrap_or(Amount::from_notches(u64::MAX))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,58 @@
+//! The signs with which programs draw coins, chains and bars on a terminal.
+
+use std::borrow::Cow;
+
+use tally_primitives::flow::CoinState;
+
+use crate::arguments::variable;
+
+/// Each sign, and the ASCII sign that takes its place. Both are one column wide.
+const ASCII: [(&str, char); 13] = [
+    ("●", '@'),
+    ("○", 'o'),
+    ("◌", '?'),
+    ("✗", 'X'),
+    ("×", 'x'),
+    ("┌├└┬", '+'),
+    ("─", '-'),
+    ("╌░…", '.'),
+    ("│", '|'),
+    ("►", '>'),
+    ("█■", '#'),
+    ("□", '='),
+    ("▏▎▍▌▋▊▉", ' '),
+];
+
+/// The sign of a coin. An unspent reward of a miner has its own.
+pub fn coin(state: CoinState, is_reward: bool) -> char {
+    match state {
+        CoinState::Unspent if is_reward => '*',
+        CoinState::Unspent => '●',
+        CoinState::Spent => '○',
+        CoinState::Waiting => '◌',
+        CoinState::Lost => '✗',
+    }
+}
+
+/// A bar that fills this share of so many columns, to an eighth of a column.
+pub fn bar(share: f64, columns: u8) -> String {
+    let filled =
+        (1..=8 * u16::from(columns)).filter(|eighth| f64::from(*eighth) - 0.5 < share * 8.0 * f64::from(columns));
+    let eighths = filled.count();
+    "█".repeat(eighths / 8) + ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"][eighths % 8]
+}
+
+/// A drawing as the terminal can show it: in ASCII, unless the locale has UTF-8.
+pub fn shown(drawing: &str) -> Cow<'_, str> {
+    let locale = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().find_map(variable).unwrap_or_default();
+    let has_unicode = cfg!(windows) || locale.to_string_lossy().to_ascii_lowercase().replace('-', "").contains("utf8");
+    if has_unicode { drawing.into() } else { in_ascii(drawing).into() }
+}
+
+fn in_ascii(drawing: &str) -> String {
+    let plain = |sign: char| ASCII.iter().find(|(signs, _)| signs.contains(sign)).map_or(sign, |(_, plain)| *plain);
+    drawing.chars().map(plain).collect()
+}
+
+#[cfg(test)]
+mod tests;
