@@ -1,17 +1,19 @@
 //! The other subcommands, and errors: each is one clear line with the right exit code.
 
-use crate::support::miner::command;
-use crate::support::{EASY, FakeNode, payout};
-use serde_json::Value;
 use std::fs;
 use std::io::Read;
 use std::net::TcpListener;
 use std::process::Stdio;
+
+use serde_json::Value;
 use tally_primitives::address::Address;
 use tally_primitives::block::Header;
 use tally_primitives::params::Params;
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
+
+use crate::support::miner::command;
+use crate::support::{EASY, FakeNode, payout};
 
 /// Exit code, output, errors.
 fn outcome(args: &[&str]) -> (Option<i32>, String, String) {
@@ -208,7 +210,9 @@ fn bench_of_one_kernel_is_one_row() {
         outcome(&["bench", "--kernel", "scalar", "--threads", "1", "--versions", "off", "--seconds", "0.1", "--json"]);
     assert_eq!(json_lines(&stdout)[0]["versions"], 1);
     let (_, table, _) = outcome(&["bench", "--kernel", "auto", "--threads", "1", "--seconds", "0.1"]);
-    assert_eq!(table.lines().count(), 3, "{table}");
+    let first = table.lines().next().unwrap_or_default();
+    assert!(first.contains(" hashes a second (") && first.ends_with(" on 1 thread"), "{table}");
+    assert_eq!(table.lines().count(), 8, "{table}");
 }
 
 #[test]
@@ -222,7 +226,7 @@ fn bench_says_how_exactly_a_limit_is_kept() {
     let (over, mhs) = (row["over_limit"].as_f64().expect("a number"), row["mhs"].as_f64().expect("a number"));
     assert!((over - (mhs * 1e6 / 2000.0 - 1.0)).abs() < 1e-9 && over < 1.0, "{row}");
     let (_, table, _) = outcome(&[&options[..], &["--limit", "2k"]].concat());
-    assert!(table.contains("scalar on 2 thread(s) under the limit: "), "{table}");
+    assert!(table.contains("scalar on 2 threads under the limit: "), "{table}");
     let (_, stdout, _) = outcome(&[&options[..], &["--json"]].concat());
     assert!(json_lines(&stdout)[0]["over_limit"].is_null());
 }

@@ -1,14 +1,17 @@
 //! The `avx2` kernel: eight nonces in each vector. AVX2 has no rotation, so each one takes three instructions.
 
-use crate::prepared::{Hit, Kernel, Prepared};
 use std::arch::x86_64::{
     _mm256_add_epi64, _mm256_and_si256, _mm256_castsi256_ps, _mm256_cmpeq_epi32, _mm256_movemask_ps, _mm256_set_epi32,
     _mm256_set_epi64x, _mm256_set1_epi64x, _mm256_setzero_si256, _mm256_shuffle_epi8,
 };
 use std::ops::RangeInclusive;
+
 use tally_lanes::avx2::{
     LANES, Word, add, big_sigma_0, big_sigma_1, choose, majority, small_sigma_0, small_sigma_1, splat, xor,
 };
+
+use crate::bound::{self, Processor};
+use crate::prepared::{Hit, Kernel, Prepared};
 
 pub struct Avx2;
 
@@ -27,6 +30,10 @@ impl Kernel for Avx2 {
 
     fn versions(&self) -> usize {
         16
+    }
+
+    fn cycles_at_least(&self, versions: usize) -> Option<f64> {
+        Some(bound::instructions(bound::AVX2, versions) / Processor::this()?.avx2 / LANES as f64)
     }
 
     fn scan(&self, prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {

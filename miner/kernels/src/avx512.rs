@@ -1,13 +1,16 @@
 //! The `avx512` kernel: sixteen nonces in each vector. A rotation takes one instruction, and so does any bitwise
 //! function of three words.
 
-use crate::prepared::{Hit, Kernel, Prepared};
 use std::arch::x86_64::{
     __m512i, _mm512_add_epi32, _mm512_ror_epi32, _mm512_set_epi32, _mm512_set1_epi32, _mm512_set4_epi32,
     _mm512_shuffle_epi8, _mm512_srli_epi32, _mm512_ternarylogic_epi32, _mm512_testn_epi32_mask, _mm512_xor_si512,
 };
 use std::ops::RangeInclusive;
+
 use tally_lanes::opaque;
+
+use crate::bound::{self, Processor};
+use crate::prepared::{Hit, Kernel, Prepared};
 
 pub struct Avx512;
 
@@ -28,12 +31,8 @@ impl Kernel for Avx512 {
         16
     }
 
-    /// Processors with 512-bit vectors up to Intel's Sapphire Rapids and AMD's Zen 4 do two operations on them in a
-    /// cycle. Only one of these can be a rotation or shift, but that is no limit here, because fewer than half of the
-    /// operations are.
     fn cycles_at_least(&self, versions: usize) -> Option<f64> {
-        let shared = f64::from(SCHEDULE_OPERATIONS) / versions.max(1) as f64;
-        Some((f64::from(HASH_OPERATIONS) + shared) / (2.0 * LANES as f64))
+        Some(bound::instructions(bound::AVX512, versions) / Processor::this()?.avx512 / LANES as f64)
     }
 
     fn scan(&self, prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {
@@ -42,12 +41,6 @@ impl Kernel for Avx512 {
         unsafe { scan(prepared, nonces, hits) }
     }
 }
-
-/// Operations on vectors of the second block's schedule, as counted by a test.
-pub(crate) const SCHEDULE_OPERATIONS: u32 = 461;
-
-/// Operations on vectors of the rest of a double hash, the comparison with the target included.
-pub(crate) const HASH_OPERATIONS: u32 = 2387;
 
 type Word = __m512i;
 const LANES: usize = 16;

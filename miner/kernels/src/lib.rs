@@ -12,6 +12,7 @@
 //! | [`work`] | what to hash: [`Work`], [`Job`], [`CoinbaseWork`] |
 //! | `start` | the part of the second block's compression that does not depend on the nonce |
 //! | `candidates` | finds the hits among a kernel's candidates |
+//! | `bound` | the fewest cycles that a hash can take on this processor |
 //! | `double_hash` | the double hash with every shortcut, as a macro over a kernel's operations |
 //! | [`scalar`] | the portable kernel, one nonce at a time |
 //! | [`sha2_crate`] | the sha2 crate's compression function, to compare our own kernels with |
@@ -35,6 +36,7 @@ pub mod aarch64;
 pub mod avx2;
 #[cfg(target_arch = "x86_64")]
 pub mod avx512;
+mod bound;
 mod candidates;
 pub mod engine;
 pub mod kernel;

@@ -1,7 +1,8 @@
 //! The part of a header's hash that is the same for all nonces.
 
-use crate::sha256;
 use std::ops::RangeInclusive;
+
+use crate::sha256;
 
 /// A header in one or several versions, and a target, with everything computed that does not depend on the nonce.
 ///
@@ -124,7 +125,7 @@ pub trait Kernel: Send + Sync {
     }
 
     /// The fewest cycles that a hash can take with this many versions together, found by counting operations. `None` if
-    /// processors differ too much.
+    /// the processor is unknown.
     fn cycles_at_least(&self, _versions: usize) -> Option<f64> {
         None
     }

@@ -1,9 +1,12 @@
 //! The `scalar` kernel: portable, on any processor.
 
+use std::ops::RangeInclusive;
+
+use tally_lanes::opaque;
+
+use crate::bound::{self, Processor};
 use crate::prepared::{Hit, Kernel, Prepared};
 use crate::sha256::{big_sigma_0, big_sigma_1, choose, small_sigma_0, small_sigma_1};
-use std::ops::RangeInclusive;
-use tally_lanes::opaque;
 
 pub struct Scalar;
 
@@ -22,6 +25,10 @@ impl Kernel for Scalar {
 
     fn versions(&self) -> usize {
         8
+    }
+
+    fn cycles_at_least(&self, versions: usize) -> Option<f64> {
+        Some(bound::instructions(bound::WORDS, versions) / Processor::this()?.words)
     }
 
     fn scan(&self, prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {

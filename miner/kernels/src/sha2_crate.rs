@@ -2,10 +2,13 @@
 //! there are any. The midstate is kept, so each nonce takes two compressions instead of three. Our own kernels are
 //! compared with this one.
 
+use std::ops::RangeInclusive;
+
+use sha2::block_api::compress256;
+
+use crate::bound::{self, Processor};
 use crate::prepared::{Hit, Kernel, Prepared};
 use crate::sha256::{INITIAL, digest, meets};
-use sha2::block_api::compress256;
-use std::ops::RangeInclusive;
 
 pub struct Sha2Crate;
 
@@ -20,6 +23,15 @@ impl Kernel for Sha2Crate {
 
     fn is_available(&self) -> bool {
         true
+    }
+
+    /// The crate uses the SHA instructions if the processor has them. It has the bound of the kernel that does the same.
+    fn cycles_at_least(&self, _versions: usize) -> Option<f64> {
+        #[cfg(target_arch = "x86_64")]
+        if is_x86_feature_detected!("sha") {
+            return Some(bound::SHA_INSTRUCTIONS / Processor::this()?.sha);
+        }
+        Some(bound::instructions(bound::WORDS, 1) / Processor::this()?.words)
     }
 
     fn scan(&self, prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {

@@ -5,16 +5,18 @@
 //! hashes are under way: four versions that read the same schedule, or two nonces that make their own, for which the
 //! sixteen registers just suffice.
 
-use crate::candidates;
-use crate::prepared::{Hit, Kernel, Prepared};
-use crate::sha256::{INITIAL, K};
-use crate::start::{self, DIGEST_BITS, HEADER_BITS, ONE_BIT};
 use std::arch::asm;
 use std::arch::x86_64::{
     __m128i, _mm_add_epi32, _mm_alignr_epi8, _mm_blend_epi16, _mm_cvtsi128_si32, _mm_set_epi32, _mm_setzero_si128,
     _mm_sha256msg1_epu32, _mm_sha256msg2_epu32, _mm_sha256rnds2_epu32, _mm_shuffle_epi32,
 };
 use std::ops::RangeInclusive;
+
+use crate::bound::{self, Processor};
+use crate::candidates;
+use crate::prepared::{Hit, Kernel, Prepared};
+use crate::sha256::{INITIAL, K};
+use crate::start::{self, DIGEST_BITS, HEADER_BITS, ONE_BIT};
 
 pub struct ShaNi;
 
@@ -33,6 +35,10 @@ impl Kernel for ShaNi {
 
     fn versions(&self) -> usize {
         16
+    }
+
+    fn cycles_at_least(&self, _versions: usize) -> Option<f64> {
+        Some(bound::SHA_INSTRUCTIONS / Processor::this()?.sha)
     }
 
     fn scan(&self, prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {

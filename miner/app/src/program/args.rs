@@ -35,7 +35,7 @@ pub enum Command {
         /// The 80-byte header in hex; its bits say how much work it needs
         header: String,
     },
-    /// Measure the kernels
+    /// Measure the hash rate of this processor with each kernel
     #[command(after_help = BENCH_EXAMPLES)]
     Bench(BenchArgs),
     /// List the kernels that run on this processor, and the one that would be chosen
@@ -147,9 +147,9 @@ Examples:
   miner bench --versions off
   miner bench --limit 25k --threads 2
 
-Other programs change the absolute rates. The kernels are measured in turns, so compare their ratios.
+Other programs change the absolute hash rates. The kernels are measured in turns, so compare their ratios.
 The same run measures the processor's clock by a chain of dependent operations. Clock and CPU time give the
-cycles per hash. The last column compares a kernel with the fastest that the processor could do, where that is known.
+cycles per hash. `of bound` compares a kernel with the best that its instructions allow, if the processor is known.
 With --json each line is an object: kernel, threads, versions, hashes, seconds, mhs, mhs_per_core, cpu_seconds,
 mhs_per_cpu_second, ratio_to_scalar (to scalar on as many threads in this run, by CPU time; null without it), clock_ghz,
 cycles_per_hash, share_of_bound, limit, over_limit (a fraction; both null without --limit).";
@@ -171,9 +171,9 @@ pub struct BenchArgs {
     /// Maximum hash rate of all threads together in H/s, such as 25k, to test how exactly the miner keeps it
     #[arg(long, value_name = "H/s", value_parser = parse_rate)]
     pub limit: Option<f64>,
-    /// Time for each kernel with each number of threads, in seconds
-    #[arg(long, default_value = "3", value_parser = parse_seconds)]
-    pub seconds: Duration,
+    /// Time for each kernel with each number of threads, in seconds [default: ten seconds for all together]
+    #[arg(long, value_parser = parse_seconds)]
+    pub seconds: Option<Duration>,
     /// Print JSON, one object per line, instead of a table
     #[arg(long)]
     pub json: bool,

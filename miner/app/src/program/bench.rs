@@ -1,12 +1,13 @@
 //! `miner bench`: measures the kernels, each with each number of threads. They run in short turns, so that other programs
 //! slow down all of them alike. Both wall time and CPU time are measured, because only CPU time is fair on a busy machine.
 
-use std::fmt::Write;
+use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tally_kernels::{BIP_320_MASK, CoinbaseWork, Engine, EngineConfig, Job, Kernel, Report, kernel};
+use tally_process::{lines, signs};
 
 use super::args::BenchArgs;
 use super::print;
@@ -14,8 +15,15 @@ use crate::error::MinerError;
 use crate::report::rate;
 
 pub(super) fn bench(args: &BenchArgs) -> Result<(), MinerError> {
-    let run = measure(args)?;
-    print(&if args.json { json_lines(&run, args.limit) } else { table(&run, args.limit) })
+    let is_watched = lines::is_capable(&io::stderr());
+    let show = |line: &str| {
+        if is_watched {
+            lines::draw(&format!("\r\x1b[K{}", signs::shown(line)));
+        }
+    };
+    let run = measure(args, show)?;
+    show("");
+    print(&if args.json { json_lines(&run, args.limit) } else { signs::shown(&report(&run, args.limit)).into_owned() })
 }
 
 fn chosen_kernels(args: &BenchArgs) -> Result<Vec<&'static dyn Kernel>, MinerError> {
@@ -44,6 +52,9 @@ fn thread_counts(args: &BenchArgs) -> Vec<usize> {
     counts
 }
 
+/// The time for all kernels together, unless the user names a time for each.
+const USUAL_TIME: Duration = Duration::from_secs(8);
+
 /// Each kernel gets this many turns, if there is no limit.
 const TURNS: u32 = 10;
 
@@ -53,7 +64,7 @@ const WARM_UP: Duration = Duration::from_millis(50);
 /// The beginning of each turn, in which the last contender's threads stop and the next ones start. It is not measured.
 const LEAD: Duration = Duration::from_millis(5);
 
-fn measure(args: &BenchArgs) -> Result<Run, MinerError> {
+fn measure(args: &BenchArgs, show_progress: impl Fn(&str)) -> Result<Run, MinerError> {
     let kernels = chosen_kernels(args)?;
     let mut contenders = Vec::new();
     for threads in thread_counts(args) {
@@ -67,12 +78,18 @@ fn measure(args: &BenchArgs) -> Result<Run, MinerError> {
     }
     // The engine keeps a limit over seconds, so with one there is a single long turn.
     let turns = if args.limit.is_some() { 1 } else { TURNS };
+    let count = u32::try_from(contenders.len()).unwrap_or(u32::MAX);
+    let (turn, all) = (args.seconds.unwrap_or(USUAL_TIME / count) / turns, count * turns);
     let mut clocks = Vec::new();
-    for _ in 0..turns {
-        for contender in &mut contenders {
-            clocks.push(clock());
-            contender.take_turn(args.seconds / turns);
-        }
+    for (done, contender) in (0..all).zip((0..contenders.len()).cycle()) {
+        let (share, left) = (f64::from(done) / f64::from(all), (turn + 2 * LEAD) * (all - done));
+        show_progress(&format!(
+            "Measuring the hash rate  {:░<24}  {} s left",
+            signs::bar(share, 24),
+            left.as_secs() + 1
+        ));
+        clocks.push(clock());
+        contenders[contender].take_turn(turn);
     }
     clocks.sort_by(f64::total_cmp);
     let clock = clocks.get(clocks.len() / 2).copied().unwrap_or(f64::NAN);
@@ -244,37 +261,70 @@ fn json_lines(run: &Run, limit: Option<f64>) -> String {
     text
 }
 
-const HEADING: &str =
-    "kernel   threads versions       hashes seconds      MH/s MH/s/core MH/CPU-second × scalar cycles/hash of bound";
+/// The best hash rate, a bar for each kernel with that many threads, and all figures.
+fn report(run: &Run, limit: Option<f64>) -> String {
+    let mut rows: Vec<&Measured> = run.rows.iter().collect();
+    rows.sort_by(|a, b| b.threads.cmp(&a.threads).then(b.mhs().total_cmp(&a.mhs())));
+    let Some(best) = rows.iter().max_by(|a, b| a.mhs().total_cmp(&b.mhs())) else { return String::new() };
+    let figure = match best.mhs() {
+        mhs if mhs >= 1.0 => format!("{mhs:.1} million hashes a second (MH/s)"),
+        mhs => format!("{:.0} hashes a second (H/s)", mhs * 1e6),
+    };
+    let mut lines = vec![format!("{figure}, with {} on {}", best.kernel, threads(best.threads)), String::new()];
+    let rivals: Vec<_> = rows.iter().filter(|row| row.threads == best.threads).collect();
+    if rivals.len() > 1 && limit.is_none() {
+        let bar = |row: &Measured| signs::bar(row.mhs() / best.mhs(), 40);
+        lines.extend(rivals.iter().map(|row| format!("  {:<7} {:>6.1}  {}", row.kernel, row.mhs(), bar(row))));
+        lines.push(String::new());
+    }
+    lines.extend(table(run, &rows));
+    lines.push(String::new());
+    for (row, limit) in rows.iter().filter_map(|row| Some((row, limit?))) {
+        let (rate, over) = (rate(row.mhs() * 1e6), 100.0 * row.over_limit(limit));
+        lines.push(format!("{} on {} under the limit: {rate}, {over:+.2} %", row.kernel, threads(row.threads)));
+    }
+    lines.push(format!("Clock: {:.2} GHz, by a chain of dependent operations\n", run.clock / 1e9));
+    lines.join("\n")
+}
 
-fn table(run: &Run, limit: Option<f64>) -> String {
-    let mut text = format!("{HEADING}\n");
-    for row in &run.rows {
-        let or_dash = |value: Option<f64>, digits: usize| {
-            value.map_or_else(|| "-".to_owned(), |value| format!("{value:.digits$}"))
+fn threads(count: usize) -> String {
+    format!("{count} thread{}", if count == 1 { "" } else { "s" })
+}
+
+/// A line for each row, below the number of its threads. A column without any value is left out.
+fn table(run: &Run, rows: &[&Measured]) -> Vec<String> {
+    let digits = |value: Option<f64>, digits: usize| value.map(|value| format!("{value:.digits$}"));
+    let column = |title: [&str; 2], cell: &dyn Fn(&Measured) -> Option<String>| {
+        let has_values = rows.iter().any(|row| cell(row).is_some());
+        let cells = rows.iter().map(|row| cell(row).unwrap_or_else(|| "-".to_owned()));
+        has_values.then(|| title.map(str::to_owned).into_iter().chain(cells).collect::<Vec<_>>())
+    };
+    let columns = [
+        column(["", "MH/s"], &|row| digits(Some(row.mhs()), 3)),
+        column(["MH/s", "/core"], &|row| digits(Some(row.mhs_per_core()), 3)),
+        column(["MH/CPU-", "second"], &|row| digits(row.mhs_per_cpu_second(), 3)),
+        column(["×", "scalar"], &|row| digits(ratio_to_scalar(row, &run.rows), 3)),
+        column(["cycles", "/hash"], &|row| digits(row.cycles_per_hash(run.clock), 1)),
+        column(["of", "bound"], &|row| row.share_of_bound(run.clock).map(|share| format!("{:.0} %", 100.0 * share))),
+        column(["", "versions"], &|row| Some(row.versions.to_string())),
+        column(["", "hashes"], &|row| Some(row.hashes.to_string())),
+        column(["", "seconds"], &|row| digits(Some(row.seconds), 2)),
+    ];
+    let line = |name: &str, index: usize| {
+        let cell = |cells: &Vec<String>| {
+            let width = cells.iter().map(|cell| cell.chars().count()).max().unwrap_or(0);
+            format!(" {:>width$}", cells[index])
         };
-        let share =
-            row.share_of_bound(run.clock).map_or_else(|| "-".to_owned(), |share| format!("{:.0} %", 100.0 * share));
-        let Measured { kernel, threads, versions, hashes, seconds, .. } = row;
-        // Writing to a string cannot fail.
-        let _ = writeln!(
-            text,
-            "{kernel:<8} {threads:>7} {versions:>8} {hashes:>12} {seconds:>7.2} {:>9.3} {:>9.3} {:>13} {:>8} {:>11} {share:>8}",
-            row.mhs(),
-            row.mhs_per_core(),
-            or_dash(row.mhs_per_cpu_second(), 3),
-            or_dash(ratio_to_scalar(row, &run.rows), 3),
-            or_dash(row.cycles_per_hash(run.clock), 1),
-        );
-    }
-    if let Some(limit) = limit {
-        for row in &run.rows {
-            let (rate, over) = (rate(row.hashes as f64 / row.seconds), 100.0 * row.over_limit(limit));
-            let _ = writeln!(text, "{} on {} thread(s) under the limit: {rate}, {over:+.2} %", row.kernel, row.threads);
+        format!("  {name:<7}{}", columns.iter().flatten().map(cell).collect::<String>()).trim_end().to_owned()
+    };
+    let mut lines = vec![line("", 0), line("", 1)];
+    for (index, row) in rows.iter().enumerate() {
+        if index == 0 || rows[index - 1].threads != row.threads {
+            lines.push(threads(row.threads));
         }
+        lines.push(line(row.kernel, index + 2));
     }
-    let _ = writeln!(text, "clock {:.2} GHz, by a chain of dependent operations", run.clock / 1e9);
-    text
+    lines
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use tally_kernels::{BIP_320_MASK, kernel};
 
-use super::{Measured, clock, measure, ratio_to_scalar, together};
+use super::{Measured, Run, clock, measure, ratio_to_scalar, report, together};
 use crate::program::args::BenchArgs;
 
 fn row(kernel: &'static str, threads: usize, hashes: u64, seconds: f64, cpu_seconds: Option<f64>) -> Measured {
@@ -55,9 +55,9 @@ fn a_clock_runs() {
 #[test]
 fn the_kernels_are_measured_in_one_run() {
     let kernels: Vec<_> = kernel::all().iter().copied().filter(|kernel| kernel.is_available()).collect();
-    let (threads, seconds) = (vec![1, 2], Duration::from_millis(50));
+    let (threads, seconds) = (vec![1, 2], Some(Duration::from_millis(50)));
     let args = BenchArgs { kernel: Vec::new(), threads, versions: None, pin: false, limit: None, seconds, json: false };
-    let rows = measure(&args).unwrap().rows;
+    let rows = measure(&args, |_| {}).unwrap().rows;
     let names: Vec<(&str, usize)> = rows.iter().map(|row| (row.kernel, row.threads)).collect();
     let expected: Vec<(&str, usize)> =
         [1, 2].into_iter().flat_map(|threads| kernels.iter().map(move |kernel| (kernel.name(), threads))).collect();
@@ -70,4 +70,24 @@ fn over_limit_is_a_fraction_of_the_limit() {
     let row = row("scalar", 1, 3_060, 3.0, None);
     assert!((row.over_limit(1_000.0) - 0.02).abs() < 1e-12);
     assert!((row.over_limit(2_040.0) + 0.5).abs() < 1e-12);
+}
+
+#[test]
+fn the_first_line_has_the_best_hash_rate() {
+    let rows = vec![
+        row("scalar", 1, 1_000_000, 1.0, None),
+        row("scalar", 2, 2_000_000, 1.0, None),
+        row("fast", 2, 8_000_000, 1.0, None),
+    ];
+    let expected = "\
+8.0 million hashes a second (MH/s), with fast on 2 threads
+
+  fast       8.0  ████████████████████████████████████████
+  scalar     2.0  ██████████
+";
+    let text = report(&Run { rows: rows.clone(), clock: 3e9 }, None);
+    assert!(text.starts_with(expected) && !text.contains("bound"), "{text}");
+    let known = Measured { cycles_at_least: Some(300.0), cpu_seconds: Some(1.0), ..rows[2].clone() };
+    let text = report(&Run { rows: vec![known], clock: 3e9 }, None);
+    assert!(text.contains("bound") && text.contains(" 80 % "), "{text}");
 }
