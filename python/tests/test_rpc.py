@@ -118,6 +118,7 @@ def test_answers_have_their_types(net: Network) -> None:
         ("savemempool", ()),
         ("testmempoolaccept", ([coin.hex],)),
         ("decoderawtransaction", (coin.hex,)),
+        ("getlosttransaction", (txid,)),
         ("sendrawtransaction", (coin.hex,)),
         ("getnetworkinfo", ()),
         ("getpeerinfo", ()),

@@ -192,6 +192,12 @@ class TransactionInfo(TypedDict):
     blocktime: NotRequired[int]
 
 
+class LostTransaction(TransactionInfo):
+    """A transaction that is neither in the active chain nor in the mempool."""
+
+    replaced_by: NotRequired[str]
+
+
 # A name with a hyphen does not fit into a class.
 _Reason = TypedDict("_Reason", {"reject-reason": str}, total=False)
 
@@ -748,6 +754,10 @@ class Rpc:
     def decoderawtransaction(self, hexstring: str) -> TransactionInfo:
         """The fields of an encoded transaction."""
         return self("decoderawtransaction", hexstring)
+
+    def getlosttransaction(self, txid: str) -> LostTransaction | None:
+        """A transaction that has lately left the chain or was replaced, with the winner of the double spend."""
+        return self("getlosttransaction", txid)
 
     @overload
     def getrawtransaction(self, txid: str, verbosity: Literal[0] = 0, blockhash: str | None = None) -> str: ...

@@ -160,6 +160,7 @@ methods! {
     }
     RawTransactions {
         Read "decoderawtransaction" [required("hexstring")] "The fields of an encoded transaction."
+        Read "getlosttransaction" [required("txid")] "A transaction that has lately left the chain or was replaced, with the winner of the double spend; null if there is none."
         Read "getrawtransaction" [required("txid"), optional("verbosity"), optional("blockhash")] "A transaction: 0 (default) hex, 1 fields, 2 with fee and spent coins."
         Wallet "sendrawtransaction" [required("hexstring"), optional("maxfeerate")] "Adds a transaction to the mempool, relays it, and returns its id."
     }

@@ -34,6 +34,17 @@ pub struct TransactionInfo {
     pub place: Option<TransactionPlace>,
 }
 
+/// `getlosttransaction`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct LostTransaction {
+    /// With its block, if it was in one.
+    #[serde(flatten)]
+    pub transaction: TransactionInfo,
+    /// The transaction that spends one of its coins instead (a double spend), if it is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_by: Option<Txid>,
+}
+
 /// The block of a confirmed transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TransactionPlace {

@@ -176,18 +176,25 @@ impl View<'_> {
     }
 
     /// Transactions that spent coins of a lock, from a place on, oldest first: at most `max`, among the next
-    /// `rows_read` rows.
-    pub fn spending_from(&self, lock: &LockHash, from: TransactionPlace, max: usize, rows_read: usize) -> Result<Rows> {
+    /// `rows_read` rows. If a limit has ended the search, also returns the place of the last row.
+    pub fn spending_from(
+        &self,
+        lock: &LockHash,
+        from: TransactionPlace,
+        max: usize,
+        rows_read: usize,
+    ) -> Result<(Rows, Option<TransactionPlace>)> {
         let (from, to) = (records::history_key(lock, from), end_of(lock.as_bytes()));
-        let (mut rows, mut left) = (Vec::new(), rows_read);
+        let (mut rows, mut left, mut stopped_at) = (Vec::new(), rows_read, None);
         self.walk_history(Range { from: &from, to: to.as_deref(), backwards: false }, |place, row| {
             if row.spent > Amount::ZERO {
                 rows.push((place, row));
             }
             left = left.saturating_sub(1);
-            left > 0 && rows.len() < max
+            stopped_at = (left == 0 || rows.len() >= max).then_some(place);
+            stopped_at.is_none()
         })?;
-        Ok(rows)
+        Ok((rows, stopped_at))
     }
 
     fn walk_history(

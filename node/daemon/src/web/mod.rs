@@ -4,11 +4,13 @@
 //! begin with `tally_`, or with `process_` for what Prometheus expects of every process. `/health` says whether the node
 //! is synchronised, for load balancers and scripts.
 
+mod flow;
 mod pages;
 mod parts;
 
 use std::fmt::{Display, Write};
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use axum::extract::State;
@@ -68,13 +70,14 @@ pub async fn serve(
     hosts: AllowedHosts,
     guard: Option<Arc<Guard>>,
     encryption: Option<Encryption>,
+    names: Option<PathBuf>,
 ) -> io::Result<()> {
     let mut router = Router::new()
         .route("/metrics", get(metrics))
         .with_state(Arc::clone(&context))
         .route("/style.css", get(stylesheet))
         .route(EXPLORER_STYLE, get(async || css(include_str!("explorer.css"))))
-        .fallback_service(pages::explorer(Arc::clone(&context)));
+        .fallback_service(pages::explorer(Arc::clone(&context), names));
     if let Some(guard) = guard {
         let site = format!("Tallystick {}", context.params.name);
         router = Door::new(&site, UsersAndTokens(guard)).close(router);

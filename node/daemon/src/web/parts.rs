@@ -9,6 +9,7 @@ use serde_json::json;
 use tally_node_core::chain::store::StoreError;
 use tally_primitives::address::Address;
 use tally_primitives::date;
+use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::printable::is_misleading;
@@ -17,7 +18,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, RpcError};
 use tally_web::page::{Frame, Link};
 
-use super::EXPLORER_STYLE;
+use super::{EXPLORER_STYLE, flow};
 use crate::driver::Stopped;
 use crate::machine::clock;
 use crate::machine::task::ThreadEnded;
@@ -195,13 +196,24 @@ const HASH_END: usize = 6;
 /// The same for an address, which begins with the name of its network.
 const ADDRESS_BEGINNING: usize = 14;
 
-/// A link with a shortened hash. The title has the whole hash.
-fn short_link(href: &str, text: &str, beginning: usize) -> Markup {
-    let short = match (text.get(..beginning), text.get(text.len().saturating_sub(HASH_END)..)) {
+fn shortened(text: &str, beginning: usize) -> String {
+    match (text.get(..beginning), text.get(text.len().saturating_sub(HASH_END)..)) {
         (Some(beginning), Some(end)) if text.len() > beginning.len() + HASH_END => format!("{beginning}…{end}"),
         _ => text.to_owned(),
-    };
-    html! { a.hash href=(href) title=(text) { (short) } }
+    }
+}
+
+pub(super) fn short_id(txid: &Txid) -> String {
+    shortened(&txid.to_string(), HASH_BEGINNING)
+}
+
+pub(super) fn short_address(address: &Address) -> String {
+    shortened(&address.to_string(), ADDRESS_BEGINNING)
+}
+
+/// A link with a shortened hash. The title has the whole hash.
+fn short_link(href: &str, text: &str, beginning: usize) -> Markup {
+    html! { a.hash href=(href) title=(text) { (shortened(text, beginning)) } }
 }
 
 pub(super) fn block(hash: &BlockHash) -> Markup {
@@ -430,16 +442,39 @@ pub(super) struct Piece {
     pub(super) txid: Txid,
     pub(super) size: usize,
     pub(super) rate: Option<FeeRate>,
+    /// Without the change.
+    pub(super) paid: Amount,
 }
 
-/// Draws transactions as tiles (a squarified treemap). The area of a tile is the transaction's size, and its colour shows
-/// the fee rate. Each is a link to its transaction. `block` is needed if that is not in the active chain.
-pub(super) fn drawing(Pieces { first: pieces, rest }: &Pieces, block: Option<&BlockHash>, label: &str) -> Markup {
+/// Up to this many transactions are drawn as coins. A single tile would be a blank rectangle.
+const MAX_COINS: usize = 8;
+
+/// Draws a few transactions as the coins that they pay, and many as tiles. Each is a link to its transaction. `block`
+/// is needed if that is not in the active chain.
+pub(super) fn drawing(pieces: &Pieces, state: CoinState, block: Option<&BlockHash>) -> Markup {
+    html! {
+        @if pieces.first.len() > MAX_COINS {
+            (mosaic(pieces, block))
+            p.faint { "Each tile is a payment, and its area is the payment's size. The stronger the colour, the higher the fee rate." }
+        } @else {
+            p.payments {
+                @for piece in &pieces.first {
+                    a href=(transaction_path(&piece.txid, block)) title=(about(piece)) {
+                        (flow::coin(piece.paid, state, false)) span { "a payment of " (piece.paid.short()) " TALLY" }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// A squarified treemap. The area of a tile is the transaction's size, and its colour shows the fee rate.
+fn mosaic(Pieces { first: pieces, rest }: &Pieces, block: Option<&BlockHash>) -> Markup {
     let mut sizes: Vec<usize> = pieces.iter().map(|piece| piece.size).collect();
     sizes.extend(Some(*rest).filter(|rest| *rest > 0));
     let tiles = tiles(&sizes, Tile { x: 0.0, y: 0.0, width: WIDTH, height: HEIGHT });
     html! {
-        svg.mosaic viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } role="img" aria-label=(label) {
+        svg.mosaic viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } role="img" aria-label="The payments, by size" {
             @for (index, tile) in tiles.iter().enumerate() {
                 @match pieces.get(index) {
                     Some(piece) => {

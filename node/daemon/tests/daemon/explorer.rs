@@ -1,8 +1,7 @@
 //! The explorer: every page as HTML and JSON, a payment followed through them, and requests that must be refused.
 
 use serde_json::{Value, json};
-use tally_node_core::testing::params;
-use tally_node_core::testing::{self, allocations, key, lock_of, outputs_of, rich_key};
+use tally_node_core::testing::{self, allocations, key, lock_of, outputs_of, params, rich_key};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::Txid;
@@ -13,6 +12,7 @@ use tally_testing::node::{Place, TestNode, somebody, wait_for};
 
 use super::http::exchange;
 
+mod coins;
 mod finding;
 
 const FEE: u64 = 5000;

@@ -23,7 +23,7 @@ fn links_lead_from_an_address_to_a_block() {
         (room.browser.count(&transaction) > 0).then_some(())
     });
     room.click(&transaction);
-    room.sees("the payment's page", || room.browser.texts("h1") == ["Transaction"]);
+    room.sees("the payment's page", || room.browser.texts("h1") == ["alice pays bob 12.5 TALLY"]);
     assert_eq!(
         room.browser.texts("main .warn"),
         ["Unconfirmed: this transaction is in the mempool, but not in a block yet."]
@@ -52,8 +52,8 @@ fn links_lead_from_an_address_to_a_block() {
     assert!(room.browser.texts("dd.hash").contains(&hash.to_owned()));
     let listed = format!("td a[href='/tx/{txid}']");
     assert_eq!(room.browser.count(&listed), 1, "the block lists the payment");
-    assert_eq!(room.browser.count(".mosaic a"), 1, "and draws it");
+    assert_eq!(room.browser.count(".payments a"), 1, "and draws it");
     room.click(&listed);
-    room.sees("and back", || room.browser.texts("h1") == ["Transaction"]);
+    room.sees("and back", || room.browser.texts("h1") == ["alice pays bob 12.5 TALLY"]);
     room.browser.no_complaints();
 }

@@ -67,6 +67,8 @@ pub struct PeerInfo {
     pub start_height: Height,
     /// The highest header of its chain that it has shown to us.
     pub best_known: Option<(BlockHash, Height)>,
+    /// The last header that we sent to it. A peer does not announce a block to the node that it got it from.
+    pub sent_height: Option<Height>,
     pub time_offset_millis: i64,
     pub connected_at: Timestamp,
     /// When it last brought the block that became the tip.

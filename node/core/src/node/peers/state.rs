@@ -293,6 +293,7 @@ impl Node {
             user_agent: version.map_or_else(String::new, |version| version.user_agent.clone()),
             start_height: version.map_or(Height::GENESIS, |version| version.height),
             best_known: peer.headers.best.map(|best| (index.get(best).hash, index.get(best).height)),
+            sent_height: peer.headers.told.map(|told| index.get(told).height),
             time_offset_millis: peer.clock_offset(clock),
             connected_at: clock.date(peer.connected_at),
             last_block_at: peer.last_block_at.map(|at| clock.date(at)),

@@ -36,7 +36,9 @@ impl ConfigFile {
         let mut settings = parse(path, &text)?;
         let directory = path.parent().unwrap_or(Path::new("."));
         let location = &mut settings.location;
-        for path in [&mut location.data_dir, &mut settings.tls_certificate, &mut settings.tls_key] {
+        for path in
+            [&mut location.data_dir, &mut settings.tls_certificate, &mut settings.tls_key, &mut settings.web_names]
+        {
             *path = path.take().map(|path| directory.join(expand(&path)));
         }
         if let Some(network) = &mut location.network
@@ -67,7 +69,7 @@ impl ConfigFile {
 }
 
 /// Each key, what it takes, and an example.
-const FORMS: [(&str, &str, &str); 51] = [
+const FORMS: [(&str, &str, &str); 52] = [
     ("network", "the name of a network, or a network file", "'testnet'"),
     ("data-dir", "a directory", "'~/chain'"),
     ("index-engine", "fjall, sled or redb", "'fjall'"),
@@ -78,6 +80,7 @@ const FORMS: [(&str, &str, &str); 51] = [
     ("rpc-listen", "an address, a port or both", "'127.0.0.1:9741'"),
     ("web-listen", "an address, a port or both", "'127.0.0.1:9742'"),
     ("web-closed", "true or false", "true"),
+    ("web-names", "a file", "'names.toml'"),
     ("public-url", "the whole address that people open", "'https://node.example.org/tally/'"),
     ("stratum-listen", "an address, a port or both", "'0.0.0.0:3333'"),
     ("payout", "an address of this network", "'ADDRESS'"),

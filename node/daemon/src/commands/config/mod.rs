@@ -70,6 +70,7 @@ pub struct Config {
     pub web_listen: Option<SocketAddr>,
     /// Only users and holders of tokens see the explorer.
     pub web_closed: bool,
+    pub web_names: Option<PathBuf>,
     pub stratum_listen: Option<SocketAddr>,
     /// Address that is paid for blocks of miners that name none: by Stratum, or with the coinbase of
     /// `getblocktemplate`.
@@ -145,6 +146,7 @@ impl Config {
             meeting_point: settings.peers.meeting_point,
             rpc: rpc(&given, here(params.rpc_port))?,
             web_closed: settings.web_closed.unwrap_or(false),
+            web_names: settings.web_names.clone(),
             web_listen: settings.web_listen.map(|address| address.or(here(params.web_port))),
             stratum_listen: settings.stratum_listen.map(|address| address.or(here(stratum::USUAL_PORT))),
             payout: payout(&given, params)?.or(mine.as_ref().map(|mine| mine.address.clone())),

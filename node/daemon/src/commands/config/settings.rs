@@ -54,6 +54,9 @@ pub struct Settings {
     /// Show the explorer and /metrics only to users of RPC, and to visitors with a token: `node token` makes one
     #[arg(long, value_name = "BOOL", env = "TALLY_WEB_CLOSED", num_args = 0..=1, default_missing_value = "true")]
     pub web_closed: Option<bool>,
+    /// File with names that the explorer shows for addresses, in lines such as bob = "ADDRESS"; it is read for each page
+    #[arg(long, value_name = "FILE", env = "TALLY_WEB_NAMES")]
+    pub web_names: Option<PathBuf>,
     /// The whole address at which people open the explorer, if a proxy is in front or the address has a name, such as
     /// `https://node.example.org/tally/`. The explorer's links lead there, and RPC accepts its host name, too
     #[arg(long, value_name = "URL", env = "TALLY_PUBLIC_URL")]

@@ -411,7 +411,14 @@ fn start_servers(process: &Process, context: &Arc<Context>, sockets: &Sockets, t
         let guard = process.config.web_closed.then(|| Arc::clone(&process.guard));
         // An open explorer has no use for certificates of visitors.
         let encryption = process.encryption(guard.as_ref().is_some_and(|guard| guard.knows_certificates()));
-        let serving = web::serve(web, Arc::clone(context), hosts(&process.config), guard, encryption);
+        let serving = web::serve(
+            web,
+            Arc::clone(context),
+            hosts(&process.config),
+            guard,
+            encryption,
+            process.config.web_names.clone(),
+        );
         tasks.spawn(boxed(log_failure("web", serving)));
     }
     let web_address = sockets.web.as_ref().map(|(_, address)| *address);

@@ -5,6 +5,7 @@ mod address;
 pub(crate) mod chain;
 pub(crate) mod mining;
 pub(crate) mod network;
+pub(crate) mod spenders;
 pub(crate) mod transactions;
 
 use serde::Serialize;
@@ -49,6 +50,7 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "savemempool" => transactions::savemempool(c).await,
         "testmempoolaccept" => transactions::testmempoolaccept(c, a).await,
         "decoderawtransaction" => transactions::decoderawtransaction(c, a),
+        "getlosttransaction" => spenders::getlosttransaction(c, a).await,
         "getrawtransaction" => transactions::getrawtransaction(c, a).await,
         "sendrawtransaction" => transactions::sendrawtransaction(c, a).await,
         "addnode" => network::addnode(c, a).await,

@@ -95,7 +95,7 @@ async fn in_block(context: &Context, txid: Txid, hash: BlockHash) -> Result<Opti
     Ok(found.map(|(position, transaction)| Located { transaction: transaction.clone(), block: Some((hash, position)) }))
 }
 
-async fn place_of(context: &Context, hash: BlockHash) -> Result<TransactionPlace> {
+pub(super) async fn place_of(context: &Context, hash: BlockHash) -> Result<TransactionPlace> {
     let place = context.ask(move |chain| {
         let header = chain.header(&hash)?;
         let confirmations = chain.confirmations(&hash);

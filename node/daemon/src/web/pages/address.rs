@@ -87,12 +87,12 @@ pub(super) async fn read(app: &App, text: &str, asked: &Asked) -> Result<Address
 }
 
 /// Parses a place in the links between pages.
-fn place_of(text: &str) -> Result<TransactionPlace> {
+pub(super) fn place_of(text: &str) -> Result<TransactionPlace> {
     let parse = || {
         let (height, position) = text.split_once('-')?;
         Some(TransactionPlace { height: Height::new(height.parse().ok()?), position: position.parse().ok()? })
     };
-    parse().ok_or_else(|| Failure::bad("before must be a place in the chain: HEIGHT-POSITION."))
+    parse().ok_or_else(|| Failure::bad("before and after must be a place in the chain: HEIGHT-POSITION."))
 }
 
 struct Reading<'a> {

@@ -7,6 +7,7 @@ use serde::Serialize;
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::store::BlockUndo;
 use tally_primitives::block::Block;
+use tally_primitives::flow::{self, CoinState};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::transaction::{Coin, Transaction};
@@ -63,7 +64,10 @@ struct Row {
     size: usize,
     inputs: usize,
     outputs: usize,
+    /// Of all outputs.
     value: Amount,
+    /// Without the change, which may be a guess.
+    paid: Amount,
     fee: Option<Amount>,
 }
 
@@ -121,12 +125,18 @@ impl Body {
             inputs: transaction.inputs.len(),
             outputs: transaction.outputs.len(),
             value: value(transaction),
+            paid: flow::paid(transaction),
             fee: fee_of(position, transaction),
         };
         let coinbase = block.transactions.first();
         let piece = |(position, transaction): (usize, &Transaction)| {
             let (txid, size) = (transaction.txid(), transaction.encoded_size());
-            Piece { txid, size, rate: fee_of(position, transaction).map(|fee| FeeRate::of(fee, size)) }
+            Piece {
+                txid,
+                size,
+                rate: fee_of(position, transaction).map(|fee| FeeRate::of(fee, size)),
+                paid: flow::paid(transaction),
+            }
         };
         let rest = payments().skip(MAX_TILES).map(|(_, transaction)| transaction.encoded_size()).sum();
         Self {
@@ -152,7 +162,8 @@ impl Page for BlockPage {
             (self.around())
             (self.verdict())
             @if let Some(body) = self.body.as_ref().filter(|body| !body.pieces.first.is_empty()) {
-                (parts::drawing(&body.pieces, self.elsewhere_in(), "The block's payments, by size"))
+                @let state = if self.fate == ChainStatus::Active { CoinState::Unspent } else { CoinState::Lost };
+                (parts::drawing(&body.pieces, state, self.elsewhere_in()))
             }
             (self.fields())
             @match &self.body {
@@ -231,7 +242,7 @@ impl BlockPage {
     }
     fn list(&self, body: &Body) -> Markup {
         let headings = html! {
-            th.number { "No." } th { "Transaction" } th.number { "Inputs" } th.number { "Outputs" } th.number { "Value (TALLY)" }
+            th.number { "No." } th { "Transaction" } th.number { "Inputs" } th.number { "Outputs" } th.number title="The outputs without the change, which may be a guess" { "Pays (TALLY)" }
             th.number { "Fee (notches)" } th.number { "Bytes" }
         };
         let rows = html! {
@@ -241,7 +252,7 @@ impl BlockPage {
                     td { (parts::transaction(&row.txid, self.elsewhere_in())) @if row.position == 0 { " " span.faint { "coinbase" } } }
                     td.number { (row.inputs) }
                     td.number { (row.outputs) }
-                    td.number { (row.value) }
+                    td.number { (row.paid) }
                     td.number { @if row.position == 0 { "–" } @else if let Some(fee) = row.fee { (parts::grouped(fee.to_notches())) } @else { "unknown" } }
                     td.number { (parts::grouped(row.size as u64)) }
                 }

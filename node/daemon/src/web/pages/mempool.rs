@@ -7,6 +7,7 @@ use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::mempool::Entry;
 use tally_primitives::block::MAX_BLOCK_SIZE;
+use tally_primitives::flow::{self, CoinState};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tokio::sync::Mutex;
@@ -77,7 +78,12 @@ impl MempoolPage {
             rate: entry.rate(),
             time: entry.time.as_seconds(),
         };
-        let piece = |entry: &&Entry| Piece { txid: entry.txid, size: entry.size, rate: Some(entry.rate()) };
+        let piece = |entry: &&Entry| Piece {
+            txid: entry.txid,
+            size: entry.size,
+            rate: Some(entry.rate()),
+            paid: flow::paid(&entry.transaction),
+        };
         let rest = order.iter().skip(MAX_TILES).map(|entry| entry.size).sum();
         Self {
             pieces: Pieces { first: order.iter().take(MAX_TILES).map(piece).collect(), rest },
@@ -131,8 +137,7 @@ impl Page for MempoolPage {
     fn content(&self) -> Markup {
         html! {
             @if !self.pieces.first.is_empty() {
-                (drawing(&self.pieces, None, "The transactions by size, highest fee rates first"))
-                p.faint { "Each tile is a payment, and its area is the payment's size. The stronger the colour, the higher the fee rate, and the sooner it is mined." }
+                (drawing(&self.pieces, CoinState::Waiting, None))
             }
             div.panel {
                 dl {

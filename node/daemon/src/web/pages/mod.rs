@@ -6,13 +6,19 @@
 
 mod address;
 mod block;
+mod bytes;
+mod fate;
 mod mempool;
 mod overview;
+mod story;
 mod transaction;
 mod witness;
 
 use std::collections::BTreeSet;
+use std::fs::File;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
@@ -23,14 +29,17 @@ use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::names::{self, Names};
+use tally_primitives::text;
 use tally_primitives::units::Height;
 use tokio::sync::Semaphore;
 
 use super::parts::{self, Failure, Format, FoundDamage, Page, Result, refuse, respond};
+use crate::machine::task::blocking;
 use crate::rpc::Context;
+use crate::rpc::methods::spenders::find_lost;
 use crate::rpc::methods::transactions::find;
 use mempool::Pool;
-use transaction::find_replaced;
 
 /// Maximum number of pages that are made at the same time. There are more threads that read the disk, so RPC always
 /// gets one.
@@ -40,11 +49,35 @@ struct App {
     context: Arc<Context>,
     pool: Pool,
     turns: Semaphore,
+    /// The file of `--web-names`.
+    names: Option<PathBuf>,
+    /// False after a warning about that file, so that visitors cannot fill the log.
+    has_names: AtomicBool,
 }
 
-pub(super) fn explorer(context: Arc<Context>) -> MethodRouter {
+impl App {
+    /// The names as they are now. Without them, pages show addresses.
+    async fn names(&self) -> Result<Names> {
+        let Some(path) = self.names.clone() else { return Ok(Names::default()) };
+        let names = blocking(move || read_names(&path).map_err(|why| format!("{}: {why}", path.display()))).await?;
+        let had_names = self.has_names.swap(names.is_ok(), Ordering::Relaxed);
+        if let Some(why) = names.as_ref().err().filter(|_| had_names) {
+            tracing::warn!("the explorer shows no names: {why}");
+        }
+        Ok(names.unwrap_or_default())
+    }
+}
+
+fn read_names(path: &Path) -> Result<Names, String> {
+    let mut bytes = Vec::new();
+    let read = File::open(path).and_then(|file| text::read_limited(file, names::MAX_FILE_BYTES, &mut bytes));
+    read.map_err(|error| error.to_string())?;
+    Names::from_toml(&text::decode(&bytes).map_err(|error| error.to_string())?)
+}
+
+pub(super) fn explorer(context: Arc<Context>, names: Option<PathBuf>) -> MethodRouter {
     let pool = Pool::new(context.node.clone());
-    let app = App { context, pool, turns: Semaphore::new(PAGES_AT_A_TIME) };
+    let app = App { context, pool, turns: Semaphore::new(PAGES_AT_A_TIME), names, has_names: AtomicBool::new(true) };
     get(explore).fallback(refuse_method).with_state(Arc::new(app))
 }
 
@@ -57,6 +90,8 @@ pub(super) struct Asked {
     pub(super) page: Option<usize>,
     /// Where a list with the newest entries first continues.
     pub(super) before: Option<String>,
+    /// Where the search for a spender continues.
+    pub(super) after: Option<String>,
     /// The block of a transaction that is not in the active chain.
     pub(super) block: Option<String>,
 }
@@ -83,6 +118,9 @@ async fn explore(
         ["" | "index"] => respond(network, format, overview::read_tip(&app, &asked).await),
         ["block", id] => respond(network, format, block::read(&app, id, &asked).await),
         ["tx", txid] => respond(network, format, transaction::read(&app, txid, &asked).await),
+        ["spender", txid, index] => {
+            respond(network, format, fate::read_spender(&app.context, txid, index, asked.after.as_deref()).await)
+        }
         ["address", address] => respond(network, format, address::read(&app, address, &asked).await),
         ["mempool"] => respond(network, format, mempool::read(&app).await),
         ["peers"] => respond(network, format, overview::read_peers(&app).await),
@@ -137,7 +175,7 @@ async fn read_search(app: &App, asked: &str) -> Result<SearchPage> {
             return Ok(SearchPage { kind: ItemKind::Block, path: format!("/block/{hash}") });
         }
         let txid = Txid::from_bytes(hash.to_bytes());
-        if find(&app.context, txid, None).await?.is_some() || find_replaced(&app.context, txid).await?.is_some() {
+        if find(&app.context, txid, None).await?.is_some() || find_lost(&app.context, txid).await?.is_some() {
             return Ok(SearchPage { kind: ItemKind::Transaction, path: format!("/tx/{txid}") });
         }
         return Err(Failure::unknown(format!("This node knows no block and no transaction {hash}.")));

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::chain::Chain;
+use tally_node_core::node::peers::peer::PeerInfo;
 use tally_primitives::address::Address;
 use tally_primitives::block::Block;
 use tally_primitives::deployment::DeploymentState;
@@ -281,7 +282,7 @@ fn drawing(blocks: &[BlockRow], waiting: usize) -> Markup {
                         strong { (block.height) }
                         span class={ "band " (parts::miner_class(miner)) } {}
                         span { @if let Some(miner) = miner { bdi { (miner) } } @else { "no name" } }
-                        span { @if paying > 0 { i.coin {} (parts::count(paying, "payment")) } @else { (parts::ago(block.time)) } }
+                        span { @if paying > 0 { i.dot.gold {} (parts::count(paying, "payment")) } @else { (parts::ago(block.time)) } }
                     }
                 }
             }
@@ -398,13 +399,22 @@ const MAX_PEERS: usize = 500;
 
 #[derive(Serialize)]
 pub(super) struct PeersPage {
-    peers: Vec<ConnectedPeer>,
+    peers: Vec<PeerRow>,
+}
+
+#[derive(Serialize)]
+struct PeerRow {
+    #[serde(flatten)]
+    peer: ConnectedPeer,
+    /// The highest block that it has announced, or that we have sent to it.
+    height: Option<Height>,
 }
 
 pub(super) async fn read_peers(app: &App) -> Result<PeersPage> {
     let peers = app.context.node.call(|core, now| {
         let ready = core.node.peers(now).filter(|peer| peer.ready).take(MAX_PEERS);
-        ready.map(|peer| describe(core, &peer)).collect()
+        let height = |peer: &PeerInfo| peer.best_known.map(|(_, height)| height).max(peer.sent_height);
+        ready.map(|peer| PeerRow { height: height(&peer), peer: describe(core, &peer) }).collect()
     });
     Ok(PeersPage { peers: peers.await? })
 }
@@ -439,18 +449,18 @@ impl Page for PeersPage {
     }
 }
 
-fn row(ConnectedPeer { info: peer, route }: &ConnectedPeer) -> Markup {
+fn row(PeerRow { peer: ConnectedPeer { info: peer, route }, height }: &PeerRow) -> Markup {
     html! {
         tr {
             td { (peer.addr) }
-            td { bdi { (peer.subver) } @if let Some(id) = &peer.node_id { br; span.hash.faint { (id) } } }
+            td { bdi { (peer.subver) } @if let Some(id) = &peer.node_id { br; code.faint { (id) } } }
             td {
                 (kind(peer.connection_type))
                 @if peer.transport_protocol_type == "v1" { ", " span.warn { "not encrypted" } }
                 br; span.faint { (route) }
             }
             td.number { @if let Some(ping) = peer.pingtime { (format!("{:.1} ms", ping * 1000.0)) } @else { "–" } }
-            td.number { @if peer.synced_headers < 0 { "–" } @else { (peer.synced_headers) } }
+            td.number { @if let Some(height) = height { (height) } @else { "–" } }
             td.number { (parts::grouped(peer.bytesrecv)) }
             td.number { (parts::grouped(peer.bytessent)) }
             (parts::time_cell(peer.conntime))

@@ -1,0 +1,184 @@
+//! Who has spent a coin, and what has become of a transaction that lost against a double spend. The store has no index
+//! for either, so both are searches with limits.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde_json::Value;
+use tally_node_core::chain::Chain;
+use tally_node_core::chain::store::{ChainStore, StoreError};
+use tally_primitives::hash::{BlockHash, LockHash, Txid};
+use tally_primitives::transaction::{Coin, OutPoint, Transaction};
+use tally_primitives::units::Height;
+use tally_rpc::arguments::Arguments;
+use tally_rpc::chain::ChainTipStatus;
+use tally_rpc::transaction::LostTransaction;
+
+use super::chain::body;
+use super::json_of;
+use super::transactions::{Details, Located, find, place_of, spent_coins, transaction_info};
+use crate::rpc::{Context, Result, store_error};
+use crate::store::Store;
+use crate::store::records::TransactionPlace;
+
+/// Maximum number of history rows in the search for a spender.
+const ROWS_READ: usize = 2000;
+
+/// Maximum number of transactions in the search for one output's spender.
+const CANDIDATES: usize = 25;
+
+/// Maximum number of transactions in all searches for one request.
+const ALL_CANDIDATES: usize = 60;
+
+/// Number of inputs for which a double spend is searched.
+const INPUTS_SEARCHED: usize = 20;
+
+/// Number of blocks outside the active chain in which a transaction is searched. The highest come first.
+const STALE_BLOCKS: usize = 50;
+
+/// Searches the transactions that spent outputs. A spender is also in the history of the coin's lock, so this reads the
+/// next transactions there that spent something.
+pub(crate) struct Search<'a> {
+    store: &'a Store,
+    left: usize,
+    seen: BTreeMap<TransactionPlace, Vec<OutPoint>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Spender {
+    Found(Txid, Height),
+    /// A limit was reached. Another search can continue after this place.
+    After(TransactionPlace),
+    Nobody,
+}
+
+impl Search<'_> {
+    pub(crate) fn new(store: &Store) -> Search<'_> {
+        Search { store, left: ALL_CANDIDATES, seen: BTreeMap::new() }
+    }
+
+    pub(crate) fn spender(
+        &mut self,
+        outpoint: &OutPoint,
+        lock: &LockHash,
+        mut after: TransactionPlace,
+    ) -> Result<Spender, StoreError> {
+        let next = TransactionPlace { height: after.height, position: after.position.saturating_add(1) };
+        let (candidates, stopped_at) = self.store.view().spending_from(lock, next, CANDIDATES, ROWS_READ)?;
+        for (place, row) in candidates {
+            if !self.seen.contains_key(&place) {
+                if self.left == 0 {
+                    return Ok(Spender::After(after));
+                }
+                self.left -= 1;
+                let spends = self.inputs_at(place)?;
+                self.seen.insert(place, spends);
+            }
+            if self.seen.get(&place).is_some_and(|spends| spends.contains(outpoint)) {
+                return Ok(Spender::Found(row.txid, place.height));
+            }
+            after = place;
+        }
+        Ok(stopped_at.map_or(Spender::Nobody, Spender::After))
+    }
+
+    fn inputs_at(&self, place: TransactionPlace) -> Result<Vec<OutPoint>, StoreError> {
+        let hash = self.store.view().active(place.height)?;
+        let block = hash.map(|hash| self.store.block(&hash)).transpose()?.flatten();
+        let position = usize::try_from(place.position).unwrap_or(usize::MAX);
+        let transaction = block.as_ref().and_then(|block| block.transactions.get(position));
+        Ok(transaction.map(|found| found.inputs.iter().map(|input| input.outpoint).collect()).unwrap_or_default())
+    }
+}
+
+pub(super) async fn getlosttransaction(context: &Context, arguments: &Arguments) -> Result<Value> {
+    let txid: Txid = arguments.required("txid")?;
+    let is_current = find(context, txid, None).await?.is_some();
+    let Some((located, replaced_by)) = (if is_current { None } else { find_lost(context, txid).await? }) else {
+        return Ok(Value::Null);
+    };
+    let place = match located.block {
+        Some((hash, _)) => Some(place_of(context, hash).await?),
+        None => None,
+    };
+    let spent = coins_of(context, &located).await?;
+    let details = Details { spent: spent.as_deref(), hex: true, place };
+    json_of(&LostTransaction {
+        transaction: transaction_info(&located.transaction, &context.params, details),
+        replaced_by,
+    })
+}
+
+/// Another transaction that spends a coin of this one: the winner of a double spend.
+pub(crate) async fn rival_of(context: &Context, transaction: &Transaction) -> Result<Option<Txid>> {
+    let (txid, inputs) = (transaction.txid(), transaction.inputs.iter().take(INPUTS_SEARCHED));
+    let wanted: Vec<_> = inputs.map(|input| (input.outpoint, input.witness.policy.hash())).collect();
+    let coins: Vec<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
+    let waiting = context.node.call(move |core, _| coins.iter().find_map(|coin| core.node.mempool().spender(coin)));
+    if let Some(spender) = waiting.await? {
+        return Ok(Some(spender).filter(|spender| *spender != txid));
+    }
+    let confirmed = context.read(move |store| {
+        let mut search = Search::new(store);
+        for (outpoint, lock) in &wanted {
+            if let Some(made) = store.view().transaction(&outpoint.txid)?
+                && let Spender::Found(spender, _) = search.spender(outpoint, lock, made)?
+            {
+                return Ok(Some(spender).filter(|spender| *spender != txid));
+            }
+        }
+        Ok(None)
+    });
+    confirmed.await?.map_err(store_error)
+}
+
+/// Finds a transaction that is neither in the mempool nor in the active chain, with its rival. It is in a stale block,
+/// or it was replaced: the node remembers for a while what has left its mempool.
+pub(crate) async fn find_lost(context: &Context, txid: Txid) -> Result<Option<(Located, Option<Txid>)>> {
+    for hash in context.ask(stale_blocks).await? {
+        let Some(block) = body(context, hash).await? else { continue };
+        if let Some(position) = block.transactions.iter().position(|transaction| transaction.txid() == txid) {
+            let transaction = block.transactions[position].clone();
+            let rival = rival_of(context, &transaction).await?;
+            return Ok(Some((Located { transaction, block: Some((hash, position)) }, rival)));
+        }
+    }
+    let removed = context.node.call(move |core, _| {
+        let mut removed = core.node.mempool().removed().map(|(_, transaction)| transaction);
+        removed.find(|transaction| transaction.txid() == txid).map(Arc::clone)
+    });
+    let Some(transaction) = removed.await? else { return Ok(None) };
+    let rival = rival_of(context, &transaction).await?;
+    Ok(rival.map(|rival| (Located { transaction: Transaction::clone(&transaction), block: None }, Some(rival))))
+}
+
+fn stale_blocks(chain: &Chain) -> Vec<BlockHash> {
+    let (index, mut tips) = (chain.index(), chain.tips());
+    tips.retain(|tip| {
+        matches!(tip.status, ChainTipStatus::ValidFork | ChainTipStatus::ValidHeaders) || tip.connectedlen > 0
+    });
+    tips.sort_by_key(|tip| Reverse(tip.height));
+    let branches =
+        tips.iter().filter_map(|tip| Some(index.ancestry(index.find(&tip.hash)?).take(tip.branchlen as usize)));
+    branches.flatten().take(STALE_BLOCKS).map(|id| index.get(id).hash).collect()
+}
+
+/// [`spent_coins`] for a transaction that may be lost. Its coins may be gone, but its parents still have them as outputs.
+pub(crate) async fn coins_of(context: &Context, located: &Located) -> Result<Option<Vec<Coin>>> {
+    let known = spent_coins(context, located).await?;
+    if known.is_some() || located.transaction.inputs.len() > INPUTS_SEARCHED {
+        return Ok(known);
+    }
+    let mut coins = Vec::new();
+    for OutPoint { txid, index } in located.transaction.inputs.iter().map(|input| input.outpoint) {
+        // A pruned node may lack the parent.
+        let Ok(Some(Located { transaction: parent, block: Some((hash, _)) })) = find(context, txid, None).await else {
+            return Ok(None);
+        };
+        let height = context.ask(move |chain| chain.height_of(&hash)).await?;
+        let Some((output, height)) = parent.outputs.get(index as usize).copied().zip(height) else { return Ok(None) };
+        coins.push(Coin { output, height, coinbase: parent.is_coinbase() });
+    }
+    Ok(Some(coins))
+}

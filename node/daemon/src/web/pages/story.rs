@@ -1,0 +1,223 @@
+//! The top of a transaction's page: who pays whom, and the coins with their links. A name is one that the node's
+//! operator has given to the address.
+
+use std::collections::BTreeMap;
+
+use maud::{Markup, html};
+use tally_primitives::address::Address;
+use tally_primitives::flow::{self, CoinState, Pile, Role};
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::miner_name::MinerName;
+use tally_primitives::names::{Name, Names};
+use tally_primitives::params::Params;
+use tally_primitives::transaction::{Coin, Transaction};
+use tally_primitives::units::{Amount, Height};
+
+use super::fate::{SpendStatus, Status};
+use crate::store::records::fee;
+use crate::web::flow::{self as drawing, Row, Side};
+use crate::web::parts::{self, count};
+
+pub(super) struct Story<'a> {
+    pub transaction: &'a Transaction,
+    pub spent: Option<&'a [Coin]>,
+    pub place: Status,
+    /// At least of the outputs that are drawn.
+    pub fates: &'a BTreeMap<usize, SpendStatus>,
+    pub names: &'a Names,
+    pub params: &'a Params,
+}
+
+/// The outputs that are drawn, and the pile of the others. A commitment is not a coin.
+pub(super) fn drawn_outputs(transaction: &Transaction) -> (Vec<usize>, Option<Pile>) {
+    let (mut drawn, pile) = flow::fold(&transaction.outputs.iter().map(|output| output.value).collect::<Vec<_>>());
+    drawn.retain(|index| !super::fate::is_commitment(transaction, *index));
+    (drawn, pile)
+}
+
+impl Story<'_> {
+    pub fn headline(&self) -> String {
+        if self.transaction.is_coinbase() {
+            return match self.place.height() {
+                Height::GENESIS => "The first coins of the network".to_owned(),
+                height => format!("The reward of block {height}"),
+            };
+        }
+        let outputs = self.transaction.outputs.iter().zip(flow::roles(self.transaction));
+        let payees: Vec<LockHash> =
+            outputs.filter(|(_, role)| *role == Role::Payment).map(|(output, _)| output.lock).collect();
+        let payer = self.only_name(self.transaction.inputs.iter().map(|input| input.witness.policy.hash()));
+        let (payee, amount) = (self.only_name(payees.iter().copied()), flow::paid(self.transaction).short());
+        match (self.place.is_lost(), payer, payee) {
+            // Another block or the mempool may have it.
+            (true, ..) if self.place.rival().is_none() => format!("A payment of {amount} TALLY in a dropped block"),
+            (true, Some(payer), Some(payee)) => format!("{payer}’s payment to {payee} is undone"),
+            (true, None, Some(payee)) => format!("A payment to {payee} is undone"),
+            (true, ..) => format!("A payment of {amount} TALLY is undone"),
+            (_, Some(payer), Some(payee)) => format!("{payer} pays {payee} {amount} TALLY"),
+            (_, None, Some(payee)) => format!("{payee} gets {amount} TALLY"),
+            (_, Some(payer), None) if payees.is_empty() => format!("{amount} TALLY return to {payer}"),
+            (_, Some(payer), None) => format!("{payer} pays {amount} TALLY"),
+            (_, None, None) => format!("A payment of {amount} TALLY"),
+        }
+    }
+
+    /// The name of these locks, if they are all the same.
+    fn only_name(&self, mut locks: impl Iterator<Item = LockHash>) -> Option<&Name> {
+        let first = locks.next()?;
+        self.names.of(&first).filter(|_| locks.all(|lock| lock == first))
+    }
+
+    pub fn markup(&self) -> Markup {
+        let roles = flow::roles(self.transaction);
+        let winner = self.place.rival().map(winner);
+        html! {
+            (drawing::flow(&self.inputs(), &self.outputs(&roles), winner.as_ref()))
+            p.terms {
+                @if winner.is_some() { b { "Double spend:" } " two transactions with the same input. A chain can hold only one." }
+                @else if self.transaction.is_coinbase() { b { "Coinbase:" } " a block’s first transaction. It makes new coins (the subsidy) and collects the fees." }
+                @else { b { "UTXO:" } " unspent transaction output." }
+                @if roles.contains(&Role::Change) { br; b { "Change:" } " what returns to the payer. Here it goes to the address of an input." }
+                @if roles.contains(&Role::GuessedChange) { br; b { "Change:" } " what returns to the payer. Here a guess, because the other amount is round." }
+            }
+        }
+    }
+
+    fn address(&self, lock: LockHash) -> Address {
+        Address::new(self.params.address_prefix.clone(), lock)
+    }
+
+    fn owner(&self, lock: LockHash) -> Markup {
+        html! {
+            @if let Some(name) = self.names.of(&lock) { (name) }
+            @else { span.hash { (parts::short_address(&self.address(lock))) } }
+        }
+    }
+
+    fn inputs(&self) -> Side {
+        let inputs = &self.transaction.inputs;
+        if self.transaction.is_coinbase() {
+            let (height, value) = (self.place.height(), flow::paid(self.transaction));
+            let row = Row {
+                picture: Some(drawing::cube("block", &height.to_string())),
+                value,
+                is_lost: self.place.is_lost(),
+                lines: [html! { "New money and fees" }, html! { (value) }, html! { "of block " (height) }],
+                link: self.place.block().map(|block| format!("/block/{block}")),
+            };
+            return Side { title: "No inputs".to_owned(), remark: "no coin is spent".to_owned(), rows: vec![row] };
+        }
+        let coin = |index: usize| self.spent.and_then(|spent| spent.get(index));
+        let value = |index: usize| coin(index).map_or(Amount::ONE_TALLY, |coin| coin.output.value);
+        let (drawn, pile) = flow::fold(&(0..inputs.len()).map(value).collect::<Vec<_>>());
+        let row = |index: usize| {
+            let (picture, amount, origin) = match coin(index) {
+                Some(Coin { output, height, coinbase }) => {
+                    let is_reward = *coinbase && *height > Height::GENESIS;
+                    let origin = match height {
+                        _ if self.place.block().is_none() && *height == self.place.height() => {
+                            "made in the mempool".to_owned()
+                        }
+                        _ if is_reward => format!("reward of block {height}"),
+                        _ => format!("made in block {height}"),
+                    };
+                    (drawing::coin(output.value, CoinState::Spent, is_reward), output.value.to_string(), origin)
+                }
+                None => (drawing::cube("coin", "?"), "an unknown value".to_owned(), "its transaction".to_owned()),
+            };
+            let lines = [self.owner(inputs[index].witness.policy.hash()), html! { (amount) }, html! { (origin) }];
+            let link = Some(parts::transaction_path(&inputs[index].outpoint.txid, None));
+            Row { picture: Some(picture), value: value(index), is_lost: false, lines, link }
+        };
+        let pile = pile.map(|pile| piled(pile, self.spent.is_some(), CoinState::Spent, "#inputs"));
+        let remark = match inputs.len() {
+            1 => "a coin that is spent, whole",
+            _ if pile.is_some() => "the largest first",
+            _ => "coins that are spent, whole",
+        };
+        let rows = drawn.into_iter().map(row).chain(pile).collect();
+        Side { title: count(inputs.len(), "input"), remark: remark.to_owned(), rows }
+    }
+
+    fn outputs(&self, roles: &[Role]) -> Side {
+        let (drawn, pile) = drawn_outputs(self.transaction);
+        let (is_lost, height) = (self.place.is_lost(), self.place.height());
+        let is_reward = self.transaction.is_coinbase() && height > Height::GENESIS;
+        let (state, remark) = match self.place {
+            _ if is_lost => (CoinState::Lost, "lost: nobody can spend them".to_owned()),
+            Status::Waiting { .. } => (CoinState::Waiting, "waiting for a block".to_owned()),
+            _ if is_reward => (
+                CoinState::Unspent,
+                format!("spendable from block {}", height.saturating_add(self.params.coinbase_maturity)),
+            ),
+            _ => (CoinState::Unspent, "the new coins".to_owned()),
+        };
+        let mut rows: Vec<Row> =
+            drawn.into_iter().map(|index| self.output(index, roles[index], state, is_reward)).collect();
+        rows.extend(pile.map(|pile| piled(pile, true, state, "#outputs")));
+        rows.extend(self.spent.map(|spent| {
+            let value = fee(self.transaction, spent);
+            let text = if is_lost { "not paid" } else { "the rest, for the miner" };
+            let link = self.place.block().filter(|_| !is_lost).map(|block| format!("/block/{block}"));
+            Row { picture: None, value, is_lost, lines: [html! { "Fee" }, html! { (value) }, html! { (text) }], link }
+        }));
+        Side { title: count(self.transaction.outputs.len(), "output"), remark, rows }
+    }
+
+    /// An output links to its spender, or else to its address. `unspent` is its state until it has one.
+    fn output(&self, index: usize, role: Role, unspent: CoinState, is_reward: bool) -> Row {
+        let output = self.transaction.outputs[index];
+        let spent = |text: String, link: String| (CoinState::Spent, text, link);
+        let (state, text, link) = match self.fates.get(&index) {
+            Some(SpendStatus::Spent { spent_by, spent_at }) => {
+                spent(format!("spent in block {spent_at}"), parts::transaction_path(spent_by, None))
+            }
+            Some(SpendStatus::SpenderWaits { spent_by }) => {
+                spent("spent in the mempool".to_owned(), parts::transaction_path(spent_by, None))
+            }
+            Some(SpendStatus::SpentSomewhere) => {
+                spent("spent: search where".to_owned(), format!("/spender/{}/{index}", self.transaction.txid()))
+            }
+            _ => {
+                let text = match unspent {
+                    CoinState::Lost => "lost",
+                    CoinState::Waiting => "unconfirmed",
+                    _ => "unspent: a UTXO",
+                };
+                (unspent, text.to_owned(), format!("/address/{}", self.address(output.lock)))
+            }
+        };
+        let miner = MinerName::of_coinbase(self.transaction).filter(|_| is_reward);
+        let who = html! {
+            @match (role, miner) {
+                (_, Some(miner)) => { bdi { (miner) } " " small { "a claim" } }
+                (Role::GuessedChange, _) if self.names.of(&output.lock).is_none() => { "Change? " small { "a guess" } }
+                (Role::Change, _) => { (self.owner(output.lock)) " " small { "change" } }
+                _ => (self.owner(output.lock)),
+            }
+        };
+        Row {
+            picture: Some(drawing::coin(output.value, state, is_reward)),
+            value: output.value,
+            is_lost: state == CoinState::Lost,
+            lines: [who, html! { (output.value) }, html! { (text) }],
+            link: Some(link),
+        }
+    }
+}
+
+fn piled(Pile { count: coins, value }: Pile, is_known: bool, state: CoinState, list: &str) -> Row {
+    let lines = [html! { (count(coins, "more coin")) }, html! { @if is_known { (value) } }, html! { "list them" }];
+    let is_lost = state == CoinState::Lost;
+    Row { picture: Some(drawing::pile(coins, state)), value, is_lost, lines, link: Some(list.to_owned()) }
+}
+
+fn winner(txid: Txid) -> Row {
+    Row {
+        picture: Some(drawing::cube("other", "tx")),
+        value: Amount::ZERO,
+        is_lost: false,
+        lines: [html! { "The winner" }, html! { "spends the same coin" }, html! { (parts::short_id(&txid)) }],
+        link: Some(parts::transaction_path(&txid, None)),
+    }
+}
