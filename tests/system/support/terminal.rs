@@ -3,11 +3,10 @@
 //! Its folder is also its `HOME`, so a block may write `~/demo.wallet`. The folder looks like the root of a clone, as far as the book reads files
 //! there, and is deleted afterwards.
 
-use std::env;
-use std::fs;
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
 use std::process::{Child, Command, Output, Stdio};
+use std::{env, fs};
 
 use serde_json::Value;
 use tally_docs::workspace;
@@ -79,7 +78,7 @@ impl Terminal {
         path.push(env::var_os("PATH").unwrap_or_default());
         let mut command = Command::new("sh");
         command.args(["-c", script]).current_dir(self.home.path()).env("PATH", path).env("HOME", self.home.path());
-        command.env("NO_COLOR", "1").env("COLUMNS", "100").env("no_proxy", "127.0.0.1");
+        command.env("NO_COLOR", "1").env("LC_ALL", "C.UTF-8").env("COLUMNS", "100").env("no_proxy", "127.0.0.1");
         command
     }
 }

@@ -11,7 +11,8 @@ use tally_process::proxy::ProxyAddress;
 use tally_wire::peer_address::PeerAddress;
 
 use super::commands::{
-    addresses, channel, coins, create, history, messages, orders, partial, policy, replacing, send, swap, sweep,
+    addresses, channel, coins, create, history, messages, names, orders, partial, policy, replacing, send, swap, sweep,
+    transaction,
 };
 use crate::ledger::GAP_LIMIT;
 use crate::payments::fees::{DEFAULT_BLOCKS, FeeChoice, parse_rate};
@@ -33,6 +34,7 @@ Examples:
   wallet receive
   wallet balance
   wallet send ttally1… 12.5
+  wallet --wallet alice send bob 12.5
   wallet --wallet alice.wallet --rpc http://127.0.0.1:19741 --cookie node/.cookie history
 
 Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not enough funds, 4 refused by the node, 5 no node reachable (a payment may have
@@ -41,7 +43,7 @@ been sent: repeating its `wallet send` is safe).";
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Options of every command")]
 pub struct Global {
-    /// Wallet file [default: ~/.tallystick/wallet]
+    /// Wallet file, or a person of the local testnet, such as alice [default: ~/.tallystick/wallet]
     #[arg(long, global = true, value_name = "FILE", env = "TALLY_WALLET", hide_env_values = true)]
     pub wallet: Option<PathBuf>,
     /// Node to ask, as URL, host or port; of several the first that answers is used [default: those in FILE.toml, else this machine's]
@@ -102,6 +104,8 @@ pub enum Command {
     /// Export all labels for another wallet, or import them from one
     #[command(subcommand)]
     Labels(addresses::LabelsCommand),
+    /// Give an address a name that `wallet send` accepts in its place, or list the names
+    Name(names::NameArgs),
     /// Show the balance
     Balance,
     /// Pay one recipient or several
@@ -118,8 +122,8 @@ pub enum Command {
     Sweep(sweep::Sweep),
     /// List all payments, newest first
     History(history::HistoryArgs),
-    /// Show the inputs, recipients and fee of a transaction
-    Transaction(history::TransactionArgs),
+    /// Show the coins that a transaction spends and makes, and its fee
+    Transaction(transaction::TransactionArgs),
     /// List the coins, freeze some, or merge small ones
     Coins(coins::CoinsArgs),
     /// Print all payments for accounting

@@ -7,10 +7,11 @@ use std::{env, fs, io};
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::address::{Address, AddressError};
+use tally_primitives::names::{self, Name, Names};
 use tally_primitives::params::Params;
 use tally_primitives::text::BYTE_ORDER_MARK;
 use tally_process::files::{beside, create_directory};
-use tally_process::home::expand;
+use tally_process::home::{TESTNET_VARIABLE, expand, usual_testnet};
 use tally_process::proxy::ProxyAddress;
 use tally_process::server::rpc_url;
 use tally_process::{arguments, shell};
@@ -23,9 +24,9 @@ use super::ProgramError;
 use super::args::{Consent, Global};
 use super::formats::{self, first_line};
 use super::prompt::PassphraseSource;
-use crate::files::network;
 use crate::files::replace::{folder_of, is_same_file, read_text, write_atomically};
 use crate::files::wallet_file::{Closed, FileError, Mark};
+use crate::files::{network, notice};
 use crate::payments::{OnlineWallet, Wallet};
 use crate::sources::light::LightClient;
 use crate::sources::{Endpoint, Nodes, RpcNodes};
@@ -193,6 +194,32 @@ impl Context {
         better.map_or(error, ProgramError::from)
     }
 
+    /// The file with the names that the owner has given to addresses.
+    pub fn own_names(&self) -> PathBuf {
+        beside(&self.wallet, ".names")
+    }
+
+    /// The owner's names, and those of the file in the settings.
+    pub fn names(&self) -> Result<Names, ConfigError> {
+        let mut names = read_names(&self.own_names())?;
+        if let Some(path) = &self.config.names {
+            names.0.extend(read_names(path)?.0);
+        }
+        Ok(names)
+    }
+
+    pub fn address_named(&self, name: &Name) -> Result<Address, ProgramError> {
+        let problem = match self.names()?.addresses_of(name)[..] {
+            [address] => return Ok(address.clone()),
+            [] => match name.to_string().parse::<Address>() {
+                Ok(address) => return Ok(address),
+                Err(error) => format!("{}; no address has this name either", self.with_own_prefix(error.into())),
+            },
+            [one, other, ..] => format!("{name} is the name of both {one} and {other}"),
+        };
+        Err(ProgramError::Name { problem })
+    }
+
     /// The nodes of the network, or its peers in light mode. Connects to nobody yet.
     pub fn nodes(&self, params: &Params) -> Result<Nodes, ContextError> {
         if !self.config.light.is_empty() {
@@ -205,6 +232,32 @@ impl Context {
         let endpoints = entries.iter().map(|entry| endpoint(entry, params)).collect::<Result<_, _>>()?;
         Ok(Nodes::Rpc(Box::new(RpcNodes::new(endpoints, params))))
     }
+}
+
+/// Without a file there are no names.
+pub fn read_names(path: &Path) -> Result<Names, ConfigError> {
+    let path = path.to_owned();
+    match read_text(&path, names::MAX_FILE_BYTES) {
+        Ok(text) => Names::from_toml(&text).map_err(|problem| ConfigError::Names { path, problem }),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Names::default()),
+        Err(source) => Err(ConfigError::Unreadable { path, source }),
+    }
+}
+
+/// `--wallet alice` means the wallet of that person in the local testnet, unless there is a file of this name. The
+/// owner may have meant a wallet in another directory, so this says what it has chosen.
+pub fn wallet_of_testnet(typed: PathBuf) -> PathBuf {
+    let is_missing = typed.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
+    let Some(name) = typed.to_str().and_then(|text| text.parse::<Name>().ok()).filter(|_| is_missing) else {
+        return typed;
+    };
+    let testnet = arguments::variable(TESTNET_VARIABLE).map_or_else(usual_testnet, |path| expand(Path::new(&path)));
+    let wallet = testnet.join(format!("{name}.wallet"));
+    if !wallet.is_file() {
+        return typed;
+    }
+    notice::note(format_args!("{name} is {}, of the local testnet", wallet.display()));
+    wallet
 }
 
 /// The wallet file, if this command line names it. The environment names one for all commands.
@@ -381,6 +434,8 @@ pub enum ConfigError {
     Unreadable { path: PathBuf, source: io::Error },
     #[error("{} is not a wallet's configuration: {problem}", path.display())]
     Invalid { path: PathBuf, problem: String },
+    #[error("{} is not a file of names: {problem}", path.display())]
+    Names { path: PathBuf, problem: String },
     #[error(transparent)]
     Unwritable(#[from] FileError),
 }
@@ -389,6 +444,7 @@ pub enum ConfigError {
 ///
 /// ```toml
 /// network = "network.toml"          # or mainnet, testnet, devnet; files relative to this one
+/// names = "names.toml"              # more names of addresses than those of `wallet name`
 ///
 /// light = ["192.0.2.7:9740"]         # peers for light mode, instead of nodes
 /// proxy = "127.0.0.1:9050"           # a SOCKS5 proxy on the way to these peers
@@ -403,6 +459,8 @@ pub enum ConfigError {
 pub struct Config {
     /// A network's name, or a network file.
     pub network: Option<String>,
+    /// A file with more names of addresses. A local testnet lists its people there.
+    pub names: Option<PathBuf>,
     /// Peers for light mode. If there are any, no node is asked.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub light: Vec<PeerAddress>,
@@ -497,6 +555,7 @@ impl Config {
             .flat_map(|entry| {
                 [&mut entry.cookie, &mut entry.password_file, &mut entry.token_file, &mut entry.certificate]
             })
+            .chain([&mut self.names])
             .flatten()
     }
 }

@@ -7,6 +7,7 @@
 pub mod args;
 pub mod commands;
 mod context;
+mod flow;
 pub mod formats;
 pub mod prompt;
 mod spreadsheet;
@@ -15,10 +16,7 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use args::Arguments;
 use clap::error::ErrorKind;
-use commands::{Printed, SweepError};
-use prompt::PromptError;
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::encode::DecodeError;
 use tally_primitives::printable::one_line;
@@ -43,6 +41,9 @@ use crate::payments::selection::SelectionError;
 use crate::policies::PolicyUseError;
 use crate::sources::light::LightError;
 use crate::sources::{NodesError, TOO_CONNECTED};
+use args::Arguments;
+use commands::{Printed, SweepError};
+use prompt::PromptError;
 
 pub use context::{ConfigError, Context, ContextError, command_for};
 
@@ -169,6 +170,9 @@ pub enum ProgramError {
     /// The command line is wrong in a way that its parser does not see.
     #[error("{problem}")]
     Usage { problem: String },
+    /// The name of an address is unknown, taken or ambiguous.
+    #[error("{problem}")]
+    Name { problem: String },
     #[error("{address} is not an address of this wallet")]
     NotOurs { address: Address },
     #[error("this is not a transaction: {source}")]
@@ -200,7 +204,9 @@ impl ProgramError {
             ProgramError::Wallet(error) => exit_code_of(error),
             ProgramError::Repeatable(_) => Code::Unreachable,
             ProgramError::Context(_)
-            | ProgramError::Config(ConfigError::Invalid { .. } | ConfigError::Unreadable { .. })
+            | ProgramError::Config(
+                ConfigError::Invalid { .. } | ConfigError::Names { .. } | ConfigError::Unreadable { .. },
+            )
             | ProgramError::Address(_)
             | ProgramError::AccountKey(_)
             | ProgramError::NotOurs { .. }
@@ -214,6 +220,7 @@ impl ProgramError {
             )
             | ProgramError::Prompt(PromptError::NoTerminal { .. })
             | ProgramError::Usage { .. }
+            | ProgramError::Name { .. }
             | ProgramError::Sweep(SweepError::NoKeys | SweepError::NotAKey { .. } | SweepError::SameWallet) => {
                 Code::Usage
             }
@@ -244,6 +251,9 @@ impl ProgramError {
             }
             ProgramError::Contract(ContractError::WalletGone { .. }) => {
                 "if it is lost, restore it from its words with `wallet restore`; then name it with --wallet FILE"
+            }
+            ProgramError::Name { .. } => {
+                "`wallet name` lists the names, `wallet name NAME ADDRESS` adds one, and `wallet name NAME --remove` removes one"
             }
             ProgramError::NotOurs { .. } => "`wallet addresses` lists them",
             ProgramError::Transaction { .. } => "give it in hex, or name a file that holds it",

@@ -71,7 +71,10 @@ fn a_payment_whose_parent_is_lost_is_reported() {
     assert_eq!(received["ended"], json!({"reason": "lost", "net": 10 * TALLY}));
     assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
     let shown = home.run(&["--wallet", "alice", "transaction", &sent]).stdout;
-    assert!(shown.contains("none: -6.00000000 lost with a coin that it spent") && shown.contains(&bob), "{shown}");
+    assert!(
+        shown.contains("No confirmations: -6.00000000 lost with a coin that it spent") && shown.contains(&bob),
+        "{shown}"
+    );
 }
 
 #[test]

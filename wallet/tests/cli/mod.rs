@@ -10,6 +10,7 @@ mod http;
 mod keys;
 mod labels;
 mod mempool;
+mod names;
 mod neighbours;
 mod node;
 mod nodes;

@@ -278,7 +278,7 @@ fn people_read_tally_with_eight_decimals() {
     assert_eq!(text(&["balance"]), balance);
     assert_eq!(text(&["address"]).trim_end(), run(&home, "alice", &["address"])["address"]);
     let planned = text(&["send", &bob, "1", "--dry-run"]);
-    for part in ["1.00000000 TALLY", "0.00000260 TALLY  (260 bytes at 1.000 notch/byte", "11.49999741 TALLY", &bob] {
+    for part in [" 1.00000000  to", " 0.00000260  fee", "260 bytes at 1.000 notch/byte", "11.49999741  change", &bob] {
         assert!(planned.contains(part), "{part}: {planned}");
     }
     let history = text(&["history"]);

@@ -109,7 +109,13 @@ fn a_transaction_shows_whose_its_parts_are() {
     assert_eq!((&to_bob["ours"], &to_bob["label"]), (&json!(false), &json!("Bob")));
     assert_eq!(outputs.iter().filter(|output| output["ours"] == json!(true)).count(), 1);
     let text = home.run(&["--wallet", "alice", "transaction", &txid]).stdout;
-    for part in ["Confirmations  2 (block 101, ", "Memo           rent", "spends", "ours", "Bob"] {
+    for part in [
+        "1 TALLY from you\n2 confirmations: block 101 (",
+        "Memo: rent",
+        "yours, from block 40",
+        "your change, unspent",
+        "Bob",
+    ] {
         assert!(text.contains(part), "{part}: {text}");
     }
     home.run(&["--wallet", "alice", "transaction", &"0".repeat(64)]).fails_with(4, "no such transaction");

@@ -54,9 +54,14 @@ impl Home {
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_wallet"));
         command.args(arguments).current_dir(self.directory.path()).env("HOME", self.directory.path());
-        for variable in
-            ["TALLY_WALLET", "TALLY_PASSPHRASE", "TALLY_NEW_PASSPHRASE", "TALLY_RPC_PASSWORD", "TALLY_RPC_TOKEN"]
-        {
+        for variable in [
+            "TALLY_WALLET",
+            "TALLY_TESTNET_DIR",
+            "TALLY_PASSPHRASE",
+            "TALLY_NEW_PASSPHRASE",
+            "TALLY_RPC_PASSWORD",
+            "TALLY_RPC_TOKEN",
+        ] {
             command.env_remove(variable);
         }
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());

@@ -172,7 +172,7 @@ fn frozen_coins_are_not_spent() {
     let held = run(&["balance"]).stdout;
     assert!(held.contains("spendable         2.00000000 TALLY\nfrozen           10.00000000 TALLY"), "{held}");
     let all = ["send", &alice, "max", "--dry-run"];
-    assert!(run(&all).stdout.contains("Left          10.00000000 TALLY  (frozen)"));
+    assert!(run(&all).stdout.contains("10.00000000 TALLY stay in the wallet: frozen."));
     let planned = run(&[&["--json"], &all[..]].concat()).json();
     assert_eq!((&planned["size"], &planned["left"]), (&json!(28 + 152 + 40), &json!(10 * TALLY)));
     run(&["coins", "freeze", &format!("{}:9", "0".repeat(64))]).fails_with(2, "this wallet has no coin");

@@ -30,7 +30,7 @@ fn savings_can_be_spent_after_their_lock() {
     let planned = alice.json(&[&pay[..], &["--dry-run"]].concat());
     assert!(planned["hex"].is_string(), "{planned}");
     let asked = alice.error(2, &pay);
-    assert!(asked.contains("From    savings: me and after") && asked.contains("no terminal"), "{asked}");
+    assert!(asked.contains("From savings: me and after") && asked.contains("no terminal"), "{asked}");
     let dear = alice.error(1, &[&pay[..], &["--fee-rate", "2000", "--yes"]].concat());
     assert!(dear.contains("fee rate would be") && dear.contains("--max-fee"), "{dear}");
     let coin = alice.json(&["policy", "coins"])[0]["coin"].clone();

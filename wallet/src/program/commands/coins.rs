@@ -111,6 +111,7 @@ struct ShownCoin {
     height: Option<Height>,
     confirmations: u32,
     status: &'static str,
+    coinbase: bool,
     frozen: bool,
     /// Whether a payment may use it now.
     spendable: bool,
@@ -192,6 +193,7 @@ fn show(
         height: coin.height,
         confirmations: confirmations(coin.height, snapshot.height),
         status,
+        coinbase: coin.coinbase,
         frozen: wallet.file.state().frozen.contains(&coin.outpoint),
         spendable: spendable.contains(&coin.outpoint),
         matures_at,

@@ -1,4 +1,4 @@
-//! `wallet history` lists all payments, newest first. `wallet transaction` shows the inputs, recipients and fee of one. `wallet dump` prints all
+//! `wallet history` lists all payments, newest first. `wallet dump` prints all
 //! confirmed payments for accounting, oldest first, with the balance after each.
 
 use std::cmp::Reverse;
@@ -9,33 +9,21 @@ use serde::Serialize;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
 use tally_primitives::text::BYTE_ORDER_MARK;
-use tally_primitives::transaction::OutPoint;
-use tally_primitives::units::{Amount, FeeRate, Height};
-use tally_rpc::transaction::{InputInfo, OutputInfo, TransactionInfo};
+use tally_primitives::units::{Amount, Height};
 
 use super::{Printed, look, to_json};
-use crate::ledger::{Ending, Entry, Label, Net, OwnedCoin, Snapshot, readable};
-use crate::orders::Status;
-use crate::payments::fees::WaitingError;
-use crate::payments::{OnlineWallet, Wallet, few};
+use crate::ledger::{Entry, Net};
+use crate::payments::{OnlineWallet, few};
 use crate::policies::UnixTime;
-use crate::program::args::pasted;
 use crate::program::formats::{render, text_or};
 use crate::program::{Context, Result};
-use crate::sources::{Nodes, NodesError, Scope, describe};
+use crate::sources::{NodesError, Scope};
 
 #[derive(Debug, Args)]
 pub struct HistoryArgs {
     /// List only the newest N payments
     #[arg(long, value_name = "COUNT")]
     pub limit: Option<usize>,
-}
-
-#[derive(Debug, Args)]
-pub struct TransactionArgs {
-    /// The transaction's id
-    #[arg(value_parser = pasted::<Txid>)]
-    pub txid: Txid,
 }
 
 #[derive(Debug, Args)]
@@ -101,170 +89,6 @@ pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
         if shown.iter().any(|shown| shown.entry.ended.is_some() || shown.entry.is_unsent) { "note" } else { "" },
     ];
     Ok(Printed::new(context, &shown, render(heading, shown.iter().map(row))))
-}
-
-#[derive(Serialize)]
-struct ShownTransaction {
-    txid: Txid,
-    label: Option<Label>,
-    /// The status of its order, until that is finished.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    status: Option<Status>,
-    /// Both as in the history, if no node has the transaction.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    ended: Option<Ending>,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    unsent: bool,
-    /// `None` while it is unconfirmed.
-    height: Option<Height>,
-    time: Option<UnixTime>,
-    confirmations: u32,
-    size: u64,
-    /// `None` for a coinbase, which pays none.
-    fee: Option<Amount>,
-    memo: Memo,
-    inputs: Vec<Part>,
-    outputs: Vec<Part>,
-}
-
-#[derive(Serialize)]
-struct Part {
-    /// The coin that an input spends.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    coin: Option<String>,
-    address: Address,
-    value: Amount,
-    ours: bool,
-    label: Option<Label>,
-    /// The name of its policy, if the wallet remembers it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    policy: Option<String>,
-}
-
-/// `text` only if a terminal can show it.
-#[derive(Serialize)]
-struct Memo {
-    hex: String,
-    text: Option<String>,
-}
-
-pub(super) fn show_transaction(context: &Context, options: &TransactionArgs) -> Result<Printed> {
-    // A look first: it tells which addresses are the wallet's.
-    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
-    let txid = options.txid;
-    let entry = snapshot.history.iter().find(|entry| entry.txid == txid);
-    let (ended, unsent) = entry.map_or((None, false), |entry| (entry.ended.clone(), entry.is_unsent));
-    let status =
-        wallet.book.order_with(&txid).map(|place| wallet.book.review(&wallet.view).status(&wallet.book.orders[place]));
-    let info = match (describe_absent(&wallet, &mut nodes, &snapshot, &txid), &ended) {
-        (Some(info), _) => info,
-        (None, Some(ending)) => return Err(WaitingError::Ended { txid, by: ending.by }.into()),
-        (None, None) => nodes.describe(&txid)?,
-    };
-    let place = info.place.as_ref().filter(|place| place.in_active_chain);
-    let mut inputs = Vec::new();
-    for input in &info.vin {
-        if let InputInfo::Spend(spend) = input
-            && let Some(output) = &spend.prevout
-        {
-            let coin = OutPoint { txid: spend.txid, index: spend.vout };
-            inputs.push(Part { coin: Some(coin.to_string()), ..part(&mut wallet, output, coin)? });
-        }
-    }
-    let paid = info.vout.iter().map(|output| part(&mut wallet, output, OutPoint { txid, index: output.n }));
-    let outputs = paid.collect::<Result<_, _>>()?;
-    let shown = ShownTransaction {
-        txid,
-        label: wallet.file.state().transaction_labels.get(&txid).cloned(),
-        status,
-        ended,
-        unsent,
-        height: place.map(|place| Height::new((snapshot.height.get() + 1).saturating_sub(place.confirmations))),
-        time: place.map(|place| UnixTime(place.time)),
-        confirmations: place.map_or(0, |place| place.confirmations),
-        size: info.size,
-        fee: info.fee.filter(|_| !inputs.is_empty() || status.is_some()),
-        memo: Memo::new(info.memo),
-        inputs,
-        outputs,
-    };
-    Ok(Printed::new(context, &shown, shown.text()))
-}
-
-/// A transaction that the wallet has stored, and that the node does not have.
-fn describe_absent(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot, txid: &Txid) -> Option<TransactionInfo> {
-    let transaction = wallet.book.graph.get(txid).filter(|_| !wallet.view.has(txid))?;
-    let spent = |coin: &OutPoint| {
-        let own = snapshot.coins.iter().find(|own| own.outpoint == *coin).map(OwnedCoin::output);
-        own.or_else(|| {
-            let parent =
-                wallet.book.graph.get(&coin.txid).cloned().or_else(|| nodes.raw_transaction(&coin.txid).ok())?;
-            parent.outputs.get(usize::try_from(coin.index).ok()?).copied()
-        })
-    };
-    let fee = wallet.book.attempts().find(|attempt| attempt.txid == *txid).map(|attempt| attempt.fee);
-    Some(TransactionInfo {
-        fee: fee.filter(|fee| *fee > Amount::ZERO),
-        ..describe(transaction, &wallet.params.address_prefix, spent)
-    })
-}
-
-/// Describes the output that created `coin`.
-fn part(wallet: &mut Wallet, output: &OutputInfo, coin: OutPoint) -> Result<Part> {
-    let ours = wallet.path_of(&output.lock)?.is_some();
-    let state = wallet.file.state();
-    Ok(Part {
-        coin: None,
-        address: output.address.clone(),
-        value: output.value,
-        ours,
-        label: state.label_of_output(&coin, &output.lock).cloned(),
-        policy: state.policies.get(&output.lock).map(|known| known.name.clone()),
-    })
-}
-
-impl Memo {
-    fn new(hex: String) -> Memo {
-        let text = hex::decode(&hex).ok().and_then(|bytes| readable(&bytes).map(str::to_owned));
-        Memo { hex, text }
-    }
-}
-
-impl ShownTransaction {
-    fn text(&self) -> String {
-        let mut lines = vec![format!("Transaction    {}", self.txid)];
-        lines.extend(self.label.iter().map(|label| format!("Label          {label}")));
-        lines.push(match (self.height, self.time) {
-            (Some(height), Some(time)) => {
-                format!("Confirmations  {} (block {height}, {time} UTC)", self.confirmations)
-            }
-            _ if self.unsent => "Confirmations  none: not sent yet; the wallet tries again".to_owned(),
-            _ => format!(
-                "Confirmations  none{}",
-                self.ended.as_ref().map_or(" yet".to_owned(), |ended| format!(": {ended}"))
-            ),
-        });
-        lines.extend(self.status.map(|status| format!("Its order      {status}")));
-        if let Some(fee) = self.fee {
-            let rate = FeeRate::of(fee, usize::try_from(self.size).unwrap_or(usize::MAX));
-            lines.push(format!("Fee            {fee} TALLY  ({} bytes at {rate})", self.size));
-        }
-        match (&self.memo.text, self.memo.hex.as_str()) {
-            (_, "") => {}
-            (Some(text), _) => lines.push(format!("Memo           {text}")),
-            (None, hex) => lines.push(format!("Memo           0x{hex}")),
-        }
-        let heading = ["", ">TALLY", "address", "whose"];
-        let row = |name: &str, part: &Part| {
-            let owner = if part.ours { Some("ours") } else { part.policy.as_deref() };
-            let whose: Vec<&str> = owner.into_iter().chain(part.label.as_ref().map(Label::as_str)).collect();
-            [name.to_owned(), part.value.to_string(), part.address.to_string(), whose.join(": ")]
-        };
-        let inputs = self.inputs.iter().map(|part| row("spends", part));
-        let rows = inputs.chain(self.outputs.iter().map(|part| row("pays", part)));
-        lines.extend([String::new(), render(heading, rows)]);
-        lines.join("\n")
-    }
 }
 
 /// The most addresses in one cell. Excel cuts a cell after 32,767 characters, and shifts the rest of the table.

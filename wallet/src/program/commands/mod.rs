@@ -16,6 +16,7 @@ mod contract;
 pub mod create;
 pub mod history;
 pub mod messages;
+pub mod names;
 pub mod orders;
 pub mod partial;
 mod paying;
@@ -24,6 +25,7 @@ pub mod replacing;
 pub mod send;
 pub mod swap;
 pub mod sweep;
+pub mod transaction;
 
 use clap::CommandFactory;
 use clap_complete::Shell;
@@ -33,7 +35,7 @@ use tally_primitives::printable;
 use tally_process::arguments;
 
 use super::args::{Arguments, Command};
-use super::context::{Context, command_for};
+use super::context::{Context, command_for, wallet_of_testnet};
 use super::{ProgramError, Result};
 use crate::files::notice;
 use crate::files::replace::FileLock;
@@ -110,7 +112,10 @@ fn look(context: &Context, scope: Scope) -> Result<(OnlineWallet, Snapshot)> {
     Ok((online, snapshot))
 }
 
-pub fn run(arguments: Arguments) -> Result<Printed> {
+pub fn run(mut arguments: Arguments) -> Result<Printed> {
+    if !matches!(arguments.command, Command::Create(_) | Command::Restore(_)) {
+        arguments.global.wallet = arguments.global.wallet.map(wallet_of_testnet);
+    }
     let context = Context::resolve(arguments.global)?;
     match arguments.command {
         Command::Create(options) => create::create(&context, &options),
@@ -120,6 +125,7 @@ pub fn run(arguments: Arguments) -> Result<Printed> {
         Command::Addresses(options) => addresses::list_addresses(&context, &options),
         Command::Label(options) => addresses::set_label(&context, &options),
         Command::Labels(command) => addresses::move_labels(&context, &command),
+        Command::Name(options) => names::run(&context, &options),
         Command::Balance => coins::show_balance(&context),
         Command::Send(options) => send::run(&context, &options),
         Command::Orders(options) => orders::run(&context, &options),
@@ -128,7 +134,7 @@ pub fn run(arguments: Arguments) -> Result<Printed> {
         Command::Cancel(options) => replacing::cancel(&context, &options),
         Command::Sweep(options) => sweep::run(&context, &options),
         Command::History(options) => history::show_history(&context, &options),
-        Command::Transaction(options) => history::show_transaction(&context, &options),
+        Command::Transaction(options) => transaction::run(&context, &options),
         Command::Coins(options) => coins::show_or_change_coins(&context, &options),
         Command::Dump(options) => history::dump(&context, &options),
         Command::Broadcast(options) => partial::broadcast(&context, &options),

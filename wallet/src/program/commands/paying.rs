@@ -3,14 +3,16 @@
 use serde::Serialize;
 use tally_primitives::address::Address;
 use tally_primitives::encode;
+use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
+use tally_primitives::names::Names;
 use tally_primitives::units::Amount;
 use tally_process::tally::typed;
 
 use super::{Printed, sent_in};
 use crate::files::notice;
 use crate::files::replace::FileLock;
-use crate::ledger::{ChangeSet, Label, Record, Snapshot, saturating_sum};
+use crate::ledger::{ChangeSet, Label, OwnedCoin, Record, Snapshot, saturating_sum};
 use crate::orders::{Attempt, Receipt, Stage, Status};
 use crate::payments::fees::ChosenRate;
 use crate::payments::partial::PartialTransaction;
@@ -18,6 +20,7 @@ use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::{OnlineWallet, Outgoing, REPEAT, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::program::args::Consent;
+use crate::program::flow::{Flow, Row};
 use crate::program::{Context, ProgramError, Result, prompt};
 use crate::sources::NodesError;
 
@@ -187,18 +190,30 @@ pub(super) fn send(online: &mut OnlineWallet, lock: &FileLock, outgoing: Outgoin
     }
 }
 
-pub(super) fn describe(payment: &Payment, recipients: &[Address], rate: &ChosenRate) -> Vec<String> {
-    let mut lines = Vec::new();
-    for (address, amount) in recipients.iter().zip(&payment.amounts) {
-        lines.push(format!("Send    {amount:>17} TALLY"));
-        lines.push(format!("to      {address}"));
-    }
-    lines.push(fee_line(payment, rate));
-    if let Some(change) = payment.change {
-        lines.push(format!("Change  {change:>17} TALLY"));
-    } else {
-        lines.push("Change               none".to_owned());
-    }
+/// The coins that a payment will spend and make, between empty lines.
+pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Names), rate: &ChosenRate) -> Vec<String> {
+    let input = |coin: &OwnedCoin| Row {
+        state: Some(if coin.height.is_some() { CoinState::Unspent } else { CoinState::Waiting }),
+        is_reward: coin.coinbase,
+        value: coin.value,
+        text: coin.height.map_or_else(|| "unconfirmed".to_owned(), |height| format!("from block {height}")),
+        address: None,
+    };
+    let new = |value, text, address| Row { state: Some(CoinState::Waiting), is_reward: false, value, text, address };
+    let paid = recipients.iter().zip(&payment.amounts).map(|(address, amount)| {
+        let name = names.of(&address.lock).map_or_else(|| "to the address".to_owned(), ToString::to_string);
+        new(*amount, name, Some(address.clone()))
+    });
+    let change = payment.change.map(|change| new(change, "change: back to you".to_owned(), None));
+    let outputs: Vec<Row> = paid.chain(change).collect();
+    let remarks = [
+        if payment.spent.len() == 1 { ": a coin of yours, spent whole" } else { ": coins of yours, spent whole" },
+        if payment.change.is_some() { ": the new coins" } else { ", and no change" },
+    ];
+    let how = format!("{} bytes at {}: {}", payment.size, payment.rate(), rate.source);
+    let fee = Some((payment.fee, vec!["fee: the rest, for the miner".to_owned(), how]));
+    let flow = Flow { inputs: payment.spent.iter().map(input).collect(), outputs, remarks, fee };
+    let mut lines = [vec![String::new()], flow.lines(), vec![String::new()]].concat();
     if payment.fee.to_notches() > payment.amount().to_notches() / 10 {
         lines.push("Warning: the fee is more than a tenth of the amount.".to_owned());
     }

@@ -17,8 +17,7 @@ use crate::files::replace::FileLock;
 use crate::keys::Keychain;
 use crate::ledger::{ChangeSet, OwnedCoin, Snapshot, spends};
 use crate::orders::{Attempt, Stage, Status, Terms};
-use crate::payments::fees::{self, ChosenRate, RateSource};
-use crate::payments::fees::{WaitingError, WaitingPayment};
+use crate::payments::fees::{self, ChosenRate, RateSource, WaitingError, WaitingPayment};
 use crate::payments::plan::{self, Payment, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
 use crate::payments::selection::SelectionError;
 use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
@@ -177,7 +176,7 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let addresses: Vec<Address> =
         request.recipients.iter().map(|recipient| old.online.wallet.address_to(recipient.to)).collect();
     let mut summary = vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now", old.to_beat.rate)];
-    summary.extend(describe(&payment, &addresses, &rate));
+    summary.extend(describe(&payment, (&addresses, &context.names().unwrap_or_default()), &rate));
     payment.max_to = payment.max_to.or(max_to);
     let is_cancellation = old.attempt().is_some_and(|attempt| attempt.is_cancellation);
     let draft = Draft::new(old.order, payment, summary.join("\n"), "Replace it?");

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::names::Names;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
@@ -13,7 +14,7 @@ use tally_primitives::units::Amount;
 use super::Printed;
 use super::paying::{Draft, Sent, describe, settle};
 use crate::files::notice;
-use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, sum};
+use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
 use crate::orders::{OrderError, Receipt, Repeat, Stage, Terms, Wish};
 use crate::payments::addresses::PaymentRequest;
 use crate::payments::fees::{self, ChosenRate};
@@ -28,6 +29,7 @@ use crate::sources::{Parents, Scope};
 #[command(after_help = "\
 Examples:
   wallet send ttally1… 12.5
+  wallet send bob 12.5
   wallet send ttally1… 1250000000notch --fee-rate 2.5
   wallet send ttally1… 12.5 ttally1… 3 ttally1… max
   wallet send \"tallystick:ttally1…?amount=12.5\"
@@ -37,8 +39,8 @@ Examples:
   wallet send ttally1… max --confirm-within 2 --yes --json
   wallet send ttally1… max --from savings")]
 pub struct Send {
-    /// Recipient address and amount: TALLY as 12.5, notches as 1250000000notch, or max (everything that is left). A link from
-    /// `wallet receive` can take the place of an address, and may include the amount. Several recipients are paid in one transaction
+    /// Recipient address and amount: TALLY as 12.5, notches as 1250000000notch, or max (everything that is left). A name from `wallet name`
+    /// can take the place of an address, and so can a link from `wallet receive`, which may include the amount. Several recipients are paid in one transaction
     #[arg(value_name = "ADDRESS AMOUNT|max", required_unless_present = "from_csv")]
     pub recipients: Vec<String>,
     /// Pay everybody in a spreadsheet table with the columns address, amount and (optional) label for the address. With
@@ -70,14 +72,17 @@ pub struct Send {
 
 impl Send {
     /// The recipients on the command line. An amount that was typed overrides the one in a link.
-    pub fn payments(&self) -> Result<Vec<(Address, SendAmount)>> {
+    fn payments(&self, context: &Context) -> Result<Vec<(Address, SendAmount)>> {
         let mut payments = Vec::new();
         let mut words = self.recipients.iter().peekable();
         while let Some(to) = words.next() {
-            let request: PaymentRequest = to.parse().map_err(|error| match parse_send_amount(to) {
-                Ok(_) => ProgramError::Usage { problem: format!("no recipient: write an address before {to}") },
-                Err(_) => ProgramError::from(error),
-            })?;
+            let request: PaymentRequest = match to.parse() {
+                Ok(name) => PaymentRequest { address: context.address_named(&name)?, amount: None },
+                Err(_) => to.parse().map_err(|error| match parse_send_amount(to) {
+                    Ok(_) => ProgramError::Usage { problem: format!("no recipient: write an address before {to}") },
+                    Err(_) => ProgramError::from(error),
+                })?,
+            };
             // After a link with an amount the next word may be the next recipient.
             let typed = words.next_if(|word| match request.amount {
                 Some(_) => parse_send_amount(word).is_ok(),
@@ -109,7 +114,7 @@ const NOT_THERE: &str = "it is not under this policy, or still locked (see `wall
 
 pub(super) fn run(context: &Context, options: &Send) -> Result<Printed> {
     // Before the passphrase: nobody should type it for a command line with a mistake.
-    let typed = options.payments().map_err(|error| context.with_own_prefix(error))?;
+    let typed = options.payments(context).map_err(|error| context.with_own_prefix(error))?;
     let mut online = context.paying(options.paying.consent)?;
     let payees = match &options.from_csv {
         Some(path) => spreadsheet::read(path, &online.wallet.params)?,
@@ -146,7 +151,9 @@ pub(super) fn run(context: &Context, options: &Send) -> Result<Printed> {
     let order = &mut online.wallet.book.orders[place];
     order.change_terms(terms);
     (order.is_in_doubt, order.is_again) = (true, options.again);
-    let (draft, left) = draft(&mut online, &snapshot, options, (place, &payees))?;
+    // A damaged file of names must not prevent a payment to an address.
+    let names = context.names().unwrap_or_default();
+    let (draft, left) = draft(&mut online, &snapshot, options, (place, &payees), &names)?;
     let mut sent = settle(&mut online, (&lock, &snapshot), draft, options.paying.consent)?;
     sent.left = left;
     Ok(sent.report(context, (online.wallet, lock), options.paying.consent))
@@ -158,6 +165,7 @@ fn draft(
     snapshot: &Snapshot,
     options: &Send,
     (place, payees): (usize, &[Payee]),
+    names: &Names,
 ) -> Result<(Draft, Option<Amount>)> {
     let fee = &options.paying.fee;
     let rate = fees::choose(fee.choice(), &mut online.nodes)?;
@@ -167,12 +175,12 @@ fn draft(
         Some(name) => online.wallet.spendable_under(&mut online.nodes, name, &earlier)?,
         None => online.wallet.own_spendable(snapshot)?,
     };
-    let names = Vec::from_iter(options.coins.iter().copied().collect::<BTreeSet<OutPoint>>());
-    let must_spend = spendable.named_coins(&names, |outpoint| match &spendable.signer {
+    let named = Vec::from_iter(options.coins.iter().copied().collect::<BTreeSet<OutPoint>>());
+    let must_spend = spendable.named_coins(&named, |outpoint| match &spendable.signer {
         None => online.wallet.why_not(snapshot, outpoint),
         Some(_) => CoinError { outpoint, reason: NOT_THERE.to_owned() }.into(),
     })?;
-    if !names.is_empty() {
+    if !named.is_empty() {
         // The owner named the coins, and knows that others stay.
         (spendable.coins, spendable.withheld) = Default::default();
     }
@@ -188,9 +196,9 @@ fn draft(
     };
     let payment = plan_attempt(online, (snapshot, place), request, &spendable.coins);
     let payment = payment.map_err(|error| error.with_frozen(spendable.withheld.frozen))?;
-    let left = payment.max_to.filter(|_| names.is_empty()).map(|_| left_by(&payment, &spendable));
-    let mut summary = summary(options, &payment, payees, &rate, &spendable);
-    summary.extend(left.iter().flatten().map(|(left, reason)| format!("Left    {left:>17} TALLY  ({reason})")));
+    let left = payment.max_to.filter(|_| named.is_empty()).map(|_| left_by(&payment, &spendable));
+    let mut summary = summary(&payment, (payees, names), &rate, &spendable);
+    summary.extend(left.iter().flatten().map(|(left, reason)| format!("{left} TALLY stay in the wallet: {reason}.")));
     if payment.change.is_some() && spendable.signer.is_some() && !spendable.keeps_change() {
         summary.push("The change goes to this wallet: under the policy it would have to wait again.".to_owned());
     }
@@ -235,18 +243,21 @@ fn change_of_draft(wallet: &Wallet, place: usize) -> Option<LockHash> {
 
 /// What the owner sees before they agree.
 fn summary(
-    options: &Send,
     payment: &Payment,
-    payees: &[Payee],
+    (payees, names): (&[Payee], &Names),
     rate: &ChosenRate,
     spendable: &SpendableCoins,
 ) -> Vec<String> {
-    let mut lines: Vec<String> = spendable.title.iter().map(|title| format!("From    {title}")).collect();
+    let amount = payment.amount().short();
+    let mut lines = vec![match (payees, payees.first().and_then(|payee| names.of(&payee.address.lock))) {
+        ([_], Some(name)) => format!("Pay {name} {amount} TALLY"),
+        ([_], None) => format!("Pay {amount} TALLY"),
+        _ => format!("Pay {amount} TALLY to {} recipients", payees.len()),
+    }];
+    lines.extend(spendable.title.iter().map(|title| format!("From {title}")));
     let addresses: Vec<Address> = payees.iter().map(|payee| payee.address.clone()).collect();
-    lines.extend(describe(payment, &addresses, rate));
-    if options.from_csv.is_some() {
-        lines.push(format!("Total   {:>17} TALLY  to {} recipients", payment.amount(), payees.len()));
-    }
+    lines.extend(describe(payment, (&addresses, names), rate));
+    lines.push(format!("You pay {} TALLY in all.", saturating_sum([payment.amount(), payment.fee])));
     lines
 }
 

@@ -15,6 +15,7 @@ fn paths_below_the_wallets_directory_are_stored_relative() {
     let wallet = directory.path().join("alice.wallet");
     let config = Config {
         network: Some(directory.path().join("network.toml").display().to_string()),
+        names: Some(directory.path().join("names.toml")),
         rpc: vec![
             RpcEntry {
                 url: "http://127.0.0.1:1".to_owned(),

@@ -1,0 +1,307 @@
+//! `wallet transaction` shows the coins that one transaction spends and makes, also if it is unsent or lost.
+
+use clap::Args;
+use serde::Serialize;
+use serde_json::{Value, json};
+use tally_primitives::address::Address;
+use tally_primitives::flow::CoinState;
+use tally_primitives::hash::Txid;
+use tally_primitives::names::{Name, Names};
+use tally_primitives::transaction::OutPoint;
+use tally_primitives::units::{Amount, FeeRate, Height};
+use tally_rpc::transaction::{InputInfo, LostTransaction, OutputInfo, TransactionInfo};
+
+use super::{Printed, look};
+use crate::ledger::{Ending, Label, OwnedCoin, Snapshot, readable, saturating_sum};
+use crate::orders::Status;
+use crate::payments::fees::WaitingError;
+use crate::payments::{OnlineWallet, Wallet};
+use crate::policies::UnixTime;
+use crate::program::args::pasted;
+use crate::program::flow::{Flow, Row, counted};
+use crate::program::{Context, Result};
+use crate::sources::{Nodes, Scope, describe};
+
+/// The node is asked about this many outputs of other people, one by one.
+const MAX_ASKED: u32 = 20;
+
+#[derive(Debug, Args)]
+pub struct TransactionArgs {
+    /// The transaction's id
+    #[arg(value_parser = pasted::<Txid>)]
+    pub txid: Txid,
+}
+
+#[derive(Serialize)]
+struct ShownTransaction {
+    txid: Txid,
+    label: Option<Label>,
+    /// The status of its order, until that is finished.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    status: Option<Status>,
+    /// Both as in the history, if no node has the transaction.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ended: Option<Ending>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    unsent: bool,
+    /// Whether its outputs are lost, and the transaction that has spent its coins instead.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    lost: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    replaced_by: Option<Txid>,
+    #[serde(skip)]
+    is_coinbase: bool,
+    /// `None` while it is unconfirmed.
+    height: Option<Height>,
+    time: Option<UnixTime>,
+    confirmations: u32,
+    size: u64,
+    /// `None` for a coinbase, which pays none.
+    fee: Option<Amount>,
+    memo: Memo,
+    inputs: Vec<Part>,
+    outputs: Vec<Part>,
+}
+
+#[derive(Serialize)]
+struct Part {
+    /// The coin that an input spends.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    coin: Option<String>,
+    address: Address,
+    value: Amount,
+    ours: bool,
+    label: Option<Label>,
+    /// The name of its policy, if the wallet remembers it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    policy: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<Name>,
+    /// Whether its address is one of the wallet's for change.
+    change: bool,
+    /// Of an output, if the wallet can tell.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    state: Option<CoinState>,
+    /// The block that made the coin of an input, if the wallet's history has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    height: Option<Height>,
+}
+
+/// `text` only if a terminal can show it.
+#[derive(Serialize)]
+struct Memo {
+    hex: String,
+    text: Option<String>,
+}
+
+pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printed> {
+    // A look first: it tells which addresses are the wallet's.
+    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
+    let txid = options.txid;
+    let entry = snapshot.history.iter().find(|entry| entry.txid == txid);
+    let (ended, unsent) = entry.map_or((None, false), |entry| (entry.ended.clone(), entry.is_unsent));
+    let status =
+        wallet.book.order_with(&txid).map(|place| wallet.book.review(&wallet.view).status(&wallet.book.orders[place]));
+    let (mut lost, mut replaced_by) = (ended.is_some(), ended.as_ref().and_then(|ending| ending.by));
+    let info = match describe_absent(&wallet, &mut nodes, &snapshot, &txid).map_or_else(|| nodes.describe(&txid), Ok) {
+        Ok(info) => info,
+        Err(unknown) => match nodes.ask(|node| node.call("getlosttransaction", vec![json!(txid)])) {
+            Ok(Some(LostTransaction { transaction, replaced_by: winner })) => {
+                (lost, replaced_by) = (true, replaced_by.or(winner));
+                transaction
+            }
+            _ if lost => return Err(WaitingError::Ended { txid, by: replaced_by }.into()),
+            _ => return Err(unknown.into()),
+        },
+    };
+    let place = info.place.as_ref().filter(|place| place.in_active_chain);
+    let names = context.names().unwrap_or_default();
+    let inputs = inputs_of(&mut wallet, &names, &snapshot, &info)?;
+    let mut outputs = Vec::new();
+    for output in &info.vout {
+        let coin = OutPoint { txid, index: output.n };
+        let part = part(&mut wallet, &names, output, coin)?;
+        let state = match place {
+            _ if lost => Some(CoinState::Lost),
+            None => Some(CoinState::Waiting),
+            Some(_) => is_unspent(&mut nodes, &snapshot, coin, part.ours)
+                .map(|is_unspent| if is_unspent { CoinState::Unspent } else { CoinState::Spent }),
+        };
+        outputs.push(Part { state, ..part });
+    }
+    let shown = ShownTransaction {
+        txid,
+        label: wallet.file.state().transaction_labels.get(&txid).cloned(),
+        status,
+        ended,
+        unsent,
+        lost,
+        replaced_by,
+        is_coinbase: matches!(info.vin[..], [InputInfo::Coinbase { .. }]),
+        height: place.map(|place| Height::new((snapshot.height.get() + 1).saturating_sub(place.confirmations))),
+        time: place.map(|place| UnixTime(place.time)),
+        confirmations: place.map_or(0, |place| place.confirmations),
+        size: info.size,
+        fee: info.fee.filter(|_| !inputs.is_empty() || status.is_some()),
+        memo: Memo::new(info.memo),
+        inputs,
+        outputs,
+    };
+    Ok(Printed::new(context, &shown, shown.text()))
+}
+
+/// A transaction that the wallet has stored, and that the node does not have.
+fn describe_absent(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot, txid: &Txid) -> Option<TransactionInfo> {
+    let transaction = wallet.book.graph.get(txid).filter(|_| !wallet.view.has(txid))?;
+    let spent = |coin: &OutPoint| {
+        let own = snapshot.coins.iter().find(|own| own.outpoint == *coin).map(OwnedCoin::output);
+        own.or_else(|| {
+            let parent =
+                wallet.book.graph.get(&coin.txid).cloned().or_else(|| nodes.raw_transaction(&coin.txid).ok())?;
+            parent.outputs.get(usize::try_from(coin.index).ok()?).copied()
+        })
+    };
+    let fee = wallet.book.attempts().find(|attempt| attempt.txid == *txid).map(|attempt| attempt.fee);
+    Some(TransactionInfo {
+        fee: fee.filter(|fee| *fee > Amount::ZERO),
+        ..describe(transaction, &wallet.params.address_prefix, spent)
+    })
+}
+
+/// The inputs whose coins are known.
+fn inputs_of(wallet: &mut Wallet, names: &Names, snapshot: &Snapshot, info: &TransactionInfo) -> Result<Vec<Part>> {
+    let mut inputs = Vec::new();
+    for input in &info.vin {
+        if let InputInfo::Spend(spend) = input
+            && let Some(output) = &spend.prevout
+        {
+            let coin = OutPoint { txid: spend.txid, index: spend.vout };
+            let height = snapshot.history.iter().find(|entry| entry.txid == coin.txid).and_then(|entry| entry.height);
+            inputs.push(Part { coin: Some(coin.to_string()), height, ..part(wallet, names, output, coin)? });
+        }
+    }
+    Ok(inputs)
+}
+
+/// Whether a confirmed coin is unspent. Light mode knows that only of the wallet's own.
+fn is_unspent(nodes: &mut Nodes, snapshot: &Snapshot, coin: OutPoint, is_ours: bool) -> Option<bool> {
+    if is_ours {
+        return Some(snapshot.coins.iter().any(|own| own.outpoint == coin && own.spent_by.is_none()));
+    }
+    let ask = || nodes.ask(|node| node.call::<Value>("gettxout", vec![json!(coin.txid), json!(coin.index)])).ok();
+    (coin.index < MAX_ASKED).then(ask)?.map(|found| !found.is_null())
+}
+
+/// Describes the output that created `coin`.
+fn part(wallet: &mut Wallet, names: &Names, output: &OutputInfo, coin: OutPoint) -> Result<Part> {
+    let ours = wallet.path_of(&output.lock)?.is_some();
+    let state = wallet.file.state();
+    Ok(Part {
+        coin: None,
+        address: output.address.clone(),
+        value: output.value,
+        ours,
+        label: state.label_of_output(&coin, &output.lock).cloned(),
+        policy: state.policies.get(&output.lock).map(|known| known.name.clone()),
+        name: names.of(&output.lock).cloned(),
+        change: wallet.is_change(&output.lock),
+        state: None,
+        height: None,
+    })
+}
+
+impl Memo {
+    fn new(hex: String) -> Memo {
+        let text = hex::decode(&hex).ok().and_then(|bytes| readable(&bytes).map(str::to_owned));
+        Memo { hex, text }
+    }
+}
+
+impl ShownTransaction {
+    fn text(&self) -> String {
+        let mut lines = vec![self.headline(), self.standing()];
+        lines.extend(self.label.iter().map(|label| format!("Label: {label}")));
+        lines.extend(self.status.map(|status| format!("Its order: {status}")));
+        match (&self.memo.text, self.memo.hex.as_str()) {
+            (_, "") => {}
+            (Some(text), _) => lines.push(format!("Memo: {text}")),
+            (None, hex) => lines.push(format!("Memo: 0x{hex}")),
+        }
+        lines.push(String::new());
+        lines.extend(self.flow().lines());
+        lines.push(format!("\nTransaction {}", self.txid));
+        lines.join("\n")
+    }
+
+    fn is_paid_by_us(&self) -> bool {
+        self.status.is_some() || self.inputs.iter().any(|input| input.ours)
+    }
+
+    fn headline(&self) -> String {
+        let (own, others): (Vec<&Part>, Vec<&Part>) = self.outputs.iter().partition(|output| output.ours);
+        let amount = |parts: &[&Part]| saturating_sum(parts.iter().map(|part| part.value)).short();
+        match (self.is_paid_by_us(), &own[..], &others[..]) {
+            (true, _, []) => format!("{} TALLY from you to yourself", amount(&own)),
+            (true, _, [Part { name: Some(name), .. }]) => format!("{} TALLY from you to {name}", amount(&others)),
+            (true, ..) => format!("{} TALLY from you", amount(&others)),
+            (false, [], _) => "A transaction without an address of yours".to_owned(),
+            (false, ..) => format!("{} TALLY to you", amount(&own)),
+        }
+    }
+
+    fn standing(&self) -> String {
+        match (self.height.zip(self.time), &self.ended, self.replaced_by) {
+            (Some((height, time)), ..) => {
+                let count = counted(self.confirmations as usize, "confirmation");
+                let later = self.confirmations.saturating_sub(1);
+                let later = if later == 0 { String::new() } else { format!(" and the {later} after it") };
+                format!("{count}: block {height} ({time} UTC){later}")
+            }
+            _ if self.unsent => "No confirmations: not sent yet; the wallet tries again".to_owned(),
+            (_, Some(ended @ Ending { by: Some(_), .. }), _) | (_, Some(ended), None) => {
+                format!("No confirmations: {ended}")
+            }
+            (.., Some(winner)) => format!("Lost against a double spend: {winner} spends the same coin"),
+            _ if self.lost => "Lost: its block is not in the chain any more".to_owned(),
+            _ => "No confirmations yet".to_owned(),
+        }
+    }
+
+    fn flow(&self) -> Flow {
+        let row = |part: &Part, state, is_reward, more: Option<String>| {
+            let owner = match part.ours {
+                true if part.change && part.coin.is_none() => Some("your change".to_owned()),
+                true => Some("yours".to_owned()),
+                false => part.policy.clone().or_else(|| part.name.as_ref().map(Name::to_string)),
+            };
+            let words: Vec<String> =
+                owner.into_iter().chain(part.label.as_ref().map(Label::to_string)).chain(more).collect();
+            Row { state, is_reward, value: part.value, text: words.join(", "), address: Some(part.address.clone()) }
+        };
+        // A double spend has spent one of the inputs, but perhaps not all.
+        let spent =
+            Some(CoinState::Spent).filter(|_| !self.lost || (self.replaced_by.is_some() && self.inputs.len() == 1));
+        let input = |part: &Part| row(part, spent, false, part.height.map(|height| format!("from block {height}")));
+        let output = |part: &Part| {
+            let word = part.state.map(|state| match state {
+                CoinState::Unspent => "unspent (a UTXO)",
+                CoinState::Spent => "spent",
+                CoinState::Waiting => "unconfirmed",
+                CoinState::Lost => "lost",
+            });
+            row(part, part.state, self.is_coinbase, word.map(str::to_owned))
+        };
+        let rate = |fee| FeeRate::of(fee, usize::try_from(self.size).unwrap_or(usize::MAX));
+        let origin = match self.inputs[..] {
+            [] if self.is_coinbase => "No inputs: a coinbase makes new money",
+            [] => "The inputs are unknown",
+            _ => "",
+        };
+        Flow {
+            inputs: self.inputs.iter().map(input).collect(),
+            outputs: self.outputs.iter().map(output).collect(),
+            remarks: [origin, ""],
+            fee: self.fee.map(|fee| (fee, vec![format!("fee: {} bytes at {}", self.size, rate(fee))])),
+        }
+    }
+}
