@@ -125,16 +125,18 @@ def attack() -> bool:
         page.press("The 51 % attack", "Start", "Alice pays Bob")
         page.read("in secret")
         race = page.film("Bob hands over the goods")
-        labels = page.browser.find_element("css selector", ".labels").get_attribute("textContent") or ""
-        if not re.match("2 blocks.*[345] blocks.*secret", labels) or len(race) < 3 * RATE:
+        labels = page.browser.find_element("css selector", "#double-spend").get_attribute("textContent") or ""
+        if not re.search("2 blockspublic.*[345] blockssecret", labels) or len(race) < 3 * RATE:
             return False
         save_still(race[-1], "control-room-attack.png")
         page.press("Bob hands over the goods")
         page.read("What if she shows it?")
         page.press("Alice shows her history")
-        page.read("Everybody follows")
+        pause = page.film("Ask the nodes")
+        page.press("Ask the nodes")
+        page.read("never forge one")
         result = page.film("Show the answer")
-        save_film("attack.webp", (race, 4), (race[-1:], 3), (result, 1.5), (result[-1:], 4))
+        save_film("attack.webp", (race, 4), (race[-1:], 3), (pause[-1:], 3), (result, 1.5), (result[-1:], 5))
         return True
 
 

@@ -53,8 +53,7 @@ fn the_four_uses_work_with_real_processes() {
     let report: Value = serde_json::from_str(&report).expect("the network starts");
     assert_eq!(report["nodes"].as_array().map(Vec::len), Some(2), "{report}");
 
-    let address = bob("address")["address"].as_str().expect("an address").to_owned();
-    let sent = ask(&format!("wallet --wallet testnet-data/alice.wallet send {address} 12.5 --yes"));
+    let sent = ask("wallet --wallet alice send bob 12.5 --yes");
     wait_for("Bob has 12.5 TALLY more", || (bob("balance")["confirmed"] == 101_250_000_000_u64).then_some(()));
     wait_for("the payment is in a block", || is_confirmed(&sent["txid"]).then_some(()));
 
@@ -62,6 +61,8 @@ fn the_four_uses_work_with_real_processes() {
     let attack = ask("testnet attack --dir testnet-data --share 0.95 --confirmations 1");
     assert!(attack["shipped"] == true && attack["double_spent"] == true, "{attack}");
     assert!(!is_confirmed(&attack["payment"]), "Bob still has the payment: {attack}");
+    let lost = bob(&format!("transaction {}", attack["payment"].as_str().expect("an id")));
+    assert!(lost["lost"] == true && lost["replaced_by"] == attack["conflict"], "{lost}");
     assert!(up.wait().expect("it ends").success());
 
     let bench = ask("miner bench --kernel auto --threads 1 --seconds 0.2");

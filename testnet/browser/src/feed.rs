@@ -74,8 +74,8 @@ impl Stage {
 
     fn read_wallets(&mut self, play: &Play) {
         for (index, person) in play.people().iter().enumerate() {
-            if let Some(funds) = play.funds(index) {
-                self.room.balance(person.name, funds);
+            if let Some(coins) = play.coins(index) {
+                self.room.set_coins(person.name, &coins);
             }
         }
     }
@@ -117,7 +117,7 @@ impl Stage {
             What::Paid { txid, from, to, amount, node, by_chance } => {
                 let name = |person: usize| play.people().get(person).map(|person: &Person| person.name.to_owned());
                 self.arrived(Item::Payment(txid), None, node, now_ms);
-                self.room.paid(txid, Parties { from: name(from), to: name(to), amount: Some(amount) });
+                self.room.paid(txid, Parties { from: name(from), to: name(to), more: 0, amount: Some(amount) });
                 if by_chance {
                     self.room.paid_by_chance(&txid);
                 } else {
@@ -250,11 +250,8 @@ impl Stage {
 fn setup(play: &Play) -> Setup {
     let settings = play.settings();
     let params = play.world().params();
-    let wallet = |person: &Person| WalletView {
-        name: person.name.to_owned(),
-        address: Address::new(params.address_prefix.clone(), person.lock),
-        node: person.home,
-        balance: None,
+    let wallet = |person: &Person| {
+        WalletView::new(person.name.to_owned(), Address::new(params.address_prefix.clone(), person.lock), person.home)
     };
     Setup {
         network: NetworkView {

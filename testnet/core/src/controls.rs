@@ -24,7 +24,7 @@ use tally_primitives::units::Amount;
 use crate::answer::{Answer, Obstacles};
 use crate::languages::Said;
 use crate::refusal::Refusal;
-use crate::words::{short, short_amount};
+use crate::words::short;
 
 /// A control. `Who` stands for a node, a phone or a person: a name such as `node-1` or `alice`, or in a simulated
 /// network a number, counted from 0.
@@ -277,7 +277,7 @@ fn figure(number: f64) -> Value {
 
 /// The amount as the user typed it, but shorter and with its unit. `max` stays.
 fn in_tally(typed: &str) -> String {
-    read_amount(typed).map_or_else(|_| typed.trim().to_owned(), |amount| format!("{} TALLY", short_amount(amount)))
+    read_amount(typed).map_or_else(|_| typed.trim().to_owned(), |amount| format!("{} TALLY", amount.short()))
 }
 
 /// Reads the `amount` of a control.

@@ -9,6 +9,7 @@
 //! |---|---|
 //! | [`topology`] | which nodes are linked |
 //! | [`words`] | counts, amounts and hashes for people |
+//! | [`coins`] | a person's coins, as real and simulated wallets report them |
 //! | [`languages`] | all sentences, in each language |
 //! | [`refusal`] | why a request is refused |
 //! | [`answer`] | what a network answers to a control |
@@ -17,6 +18,7 @@
 
 pub mod answer;
 pub mod attack;
+pub mod coins;
 pub mod controls;
 pub mod languages;
 pub mod refusal;

@@ -1,20 +1,12 @@
-//! Counts, amounts and hashes for people.
+//! Counts and hashes for people.
 
 use std::fmt::Display;
-
-use tally_primitives::units::Amount;
 
 /// "1 node", "3 nodes".
 pub fn counted(count: impl Display, noun: &str) -> String {
     let count = count.to_string();
     let plural = if count == "1" { "" } else { "s" };
     format!("{count} {noun}{plural}")
-}
-
-/// An amount without the zeros at its end: `12.5`, `1000`.
-pub fn short_amount(amount: Amount) -> String {
-    let text = amount.to_string();
-    text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
 /// A short form of a hash. The zeros at its start show the work, and its end distinguishes it from others.

@@ -113,6 +113,7 @@ pub fn delete(layout: &Layout) -> Result<(), Error> {
         layout.network_file(),
         layout.old_network_file(),
         layout.settings(),
+        layout.people_names(),
         layout.attack_log(),
         layout.room(),
         layout.token_key(),

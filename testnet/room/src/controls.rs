@@ -567,7 +567,7 @@ impl Controls {
         let sent = wallet.send(&address, amount)?;
         if let Ok(txid) = sent.txid.parse::<Txid>() {
             let to = receiver.map(|person| person.name.clone());
-            let parties = Parties { from: Some(from.to_owned()), to, amount: amount.parse().ok() };
+            let parties = Parties { from: Some(from.to_owned()), to, more: 0, amount: amount.parse().ok() };
             self.hub.with(|room, _| room.paid(txid, parties));
         }
         Ok(Answer::Paid(Payment { obstacles: self.obstacles(), ..sent }))

@@ -1,6 +1,6 @@
 //! Feeds the room. A thread for each node listens to the node's events, and asks by RPC for what they leave out. When
 //! the node ends, the thread waits until the supervisor has started it again. Another thread asks the wallets for their
-//! balances.
+//! coins.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -10,7 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use tally_net::files::{self, Layout, MINER};
+use tally_net::files::{self, Layout};
 use tally_net::network::{Addresses, Program, Wallet};
 use tally_net::nodes::client_with;
 use tally_primitives::hash::{BlockHash, Txid};
@@ -387,7 +387,7 @@ fn event(text: &str) -> Option<Event> {
     serde_json::from_value(message["params"].take()).ok()
 }
 
-/// Asks the wallets for their balances until the room closes. Each asks its owner's own node, as it does for the owner,
+/// Asks the wallets for their coins until the room closes. Each asks its owner's own node, as it does for the owner,
 /// but only after money moved and while a page is open.
 pub fn ask_wallets(hub: &Hub, layout: &Layout, program: &Program) {
     const LOOK: Duration = Duration::from_millis(100);
@@ -396,18 +396,12 @@ pub fn ask_wallets(hub: &Hub, layout: &Layout, program: &Program) {
         for WalletView { name, node, .. } in due {
             let wallet = Wallet::of(program, layout, &name).by_way_of(&hub.nodes(), node);
             // If the wallet is in use or the node is down, the next movement of money makes us ask again.
-            if let Ok(balance) = wallet.balance()
-                && let Some(total) = balance.confirmed.checked_add(balance.pending)
-            {
-                hub.with(|room, _| room.balance(&name, total));
-            }
-            // The miner's wallet gets a coin with each block, and its owner pays nobody.
-            if name != MINER
-                && hub.with(|room, now_ms| room.has_strangers(now_ms))
-                && let Ok(addresses) = wallet.coin_addresses()
-            {
-                hub.with(|room, _| room.learn_addresses(&name, &addresses));
-            }
+            let Ok(coins) = wallet.coins() else { continue };
+            let (coins, addresses): (Vec<_>, Vec<_>) = coins.into_iter().unzip();
+            hub.with(|room, _| {
+                room.set_coins(&name, &coins);
+                room.learn_addresses(&name, &addresses);
+            });
         }
         thread::sleep(LOOK);
     }

@@ -165,11 +165,8 @@ fn setup(layout: &Layout, settings: &Settings, state: &State, links: Vec<Link>) 
 
 /// The people, each with their home node. The balances are asked for later.
 fn wallet_views(people: &[Person], nodes: usize) -> Vec<WalletView> {
-    let view = |(index, person): (usize, &Person)| WalletView {
-        name: person.name.clone(),
-        address: person.address.clone(),
-        node: topology::home(index, nodes),
-        balance: None,
+    let view = |(index, person): (usize, &Person)| {
+        WalletView::new(person.name.clone(), person.address.clone(), topology::home(index, nodes))
     };
     people.iter().enumerate().map(view).collect()
 }

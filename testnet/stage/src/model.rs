@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use tally_primitives::address::Address;
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
+use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::merkle::MerkleProof;
 use tally_primitives::pow::Work;
@@ -240,6 +241,9 @@ pub struct PaymentView {
     pub from: Option<String>,
     /// The receiver, if it is one of the network's wallets.
     pub to: Option<String>,
+    /// The number of other people that it pays. `amount` is for all of them.
+    #[serde(default)]
+    pub more: usize,
     pub amount: Option<Amount>,
     /// Why a node removed it from its mempool, unless a block contains it.
     pub gone: Option<RemovalReason>,
@@ -273,6 +277,28 @@ pub struct WalletView {
     pub node: usize,
     /// According to that node, without payments that wait for their first block; null until the wallet was asked.
     pub balance: Option<Amount>,
+    /// Rewards that must wait for more blocks. They are not in `balance`.
+    #[serde(default)]
+    pub immature: Amount,
+    #[serde(default)]
+    pub coins: Vec<PileView>,
+}
+
+impl WalletView {
+    /// A wallet that was not asked yet.
+    pub fn new(name: String, address: Address, node: usize) -> WalletView {
+        WalletView { name, address, node, balance: None, immature: Amount::ZERO, coins: Vec::new() }
+    }
+}
+
+/// Coins that are drawn as one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PileView {
+    /// Of each coin, rounded; null if they differ.
+    pub value: Option<Amount>,
+    pub count: usize,
+    pub state: CoinState,
+    pub is_reward: bool,
 }
 
 /// A task for people who try things out, see [`crate::room::missions`].

@@ -24,7 +24,7 @@ macro_rules! scripts {
     };
 }
 
-pub const SCRIPTS: [(&str, &str); 63] = scripts![
+pub const SCRIPTS: [(&str, &str); 65] = scripts![
     // Receives events and redraws what they change; switches between the views; the first screen.
     "page.js" "views.js" "welcome.js"
     // What the page knows; what the audience must have time to read; from the state to what is shown.
@@ -33,6 +33,8 @@ pub const SCRIPTS: [(&str, &str); 63] = scripts![
     "histories.js" "sentence.js" "money.js"
     // The stage: blocks and nodes; where the nodes are, hundreds of them, a chosen one, cutting links, the attacker.
     "chain.js" "network.js" "places.js" "dots.js" "chosen.js" "knife.js" "attacker.js"
+    // Coins, and the one that an attacker spends twice.
+    "coins.js" "doublespend.js"
     // What moves between nodes, and when it arrives; people in the network, and their money.
     "pulses.js" "arrivals.js" "people.js" "story.js"
     // Guided scenes, those that need a simulated network, two figures; buttons, a block's content.

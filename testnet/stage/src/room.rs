@@ -1,6 +1,7 @@
 //! What the page shows, as state without clocks and connections. It learns from the observers of the nodes, and
 //! produces snapshots and events. Times are arguments, in milliseconds since the Unix epoch.
 
+mod coins;
 mod gossip;
 pub mod missions;
 mod payments;
@@ -357,8 +358,9 @@ impl Room {
     /// Replaces the list of wallets. Known balances stay.
     pub fn set_wallets(&mut self, mut wallets: Vec<WalletView>) {
         for wallet in &mut wallets {
-            let known = self.setup.wallets.iter().find(|known| known.name == wallet.name);
-            wallet.balance = known.and_then(|known| known.balance);
+            if let Some(known) = self.setup.wallets.iter().find(|known| known.name == wallet.name) {
+                (wallet.balance, wallet.immature, wallet.coins) = (known.balance, known.immature, known.coins.clone());
+            }
             self.owners.learn(&wallet.address, &wallet.name);
         }
         if self.setup.wallets != wallets {
@@ -383,7 +385,8 @@ impl Room {
     }
 
     pub fn drain(&mut self, now_ms: u64) -> Vec<Event> {
-        self.money_moved |= self.changes.chain || !self.payments.changed.is_empty();
+        // A person's node may move to the best chain without changing which one that is.
+        self.money_moved |= self.changes.chain || !self.changes.tips.is_empty() || !self.payments.changed.is_empty();
         self.check_missions(now_ms);
         let mut events = std::mem::take(&mut self.changes.events);
         let tips = std::mem::take(&mut self.changes.tips).into_iter();

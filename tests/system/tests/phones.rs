@@ -282,7 +282,11 @@ fn split_and_heal(class: &Class, tabs: &[Tab; 5]) {
     ["Ada", "node-4", wolfgang.name].into_iter().for_each(|miner| mine(class, blue, miner));
     wolfgang.sees("found", "", "gefunden!");
     class.control(&json!({ "action": "heal" }));
-    mia.sees("healed", "Your orange history is gone.The blue side has mined more.Your block", "");
+    mia.sees(
+        "healed",
+        "Your orange history is gone.The blue side has done more work: more blocks, or harder ones.Your block",
+        "",
+    );
     ben.sees("healed", "", "1 Münze für MiaWartet wieder auf einen Block");
     blue.iter().for_each(|tab| tab.sees("healed", "Your blue history stays.", "Deine blaue Geschichte bleibt."));
     assert_eq!(mia.rest(), ada.rest());

@@ -121,6 +121,10 @@ export class Simulation {
         return answer;
     }
 
+    paysByChance() {
+        return this.settings.payments_a_minute > 0;
+    }
+
     /** @param {string} link The text of a link, without the # */
     async open(link) {
         const answer = await this.begin({ open: link });

@@ -540,7 +540,10 @@ impl Phone {
     fn block(&self, height: u32) -> Option<BlockView> {
         let (chain, height) = (self.node.chain(), Height::new(height));
         let block = chain.block(&chain.block_at(height)?).ok()??;
-        Some(describe(&self.wallet, &block, height))
+        let view = describe(&self.wallet, &block, height);
+        // An attacker's blocks have no name, but their rewards have an owner.
+        let owner = || self.people.owner(block.transactions.first()?.outputs.first()?.lock).map(str::to_owned);
+        Some(BlockView { miner: view.miner.or_else(owner), ..view })
     }
 
     /// What is in no block comes first, and then the newest.

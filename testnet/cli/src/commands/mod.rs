@@ -319,7 +319,7 @@ pub struct CommonArgs {
 #[derive(Clone, Debug, ClapArgs)]
 pub struct DirArgs {
     /// Directory of the network [default: testnet/data where it exists, else testnet-data]
-    #[arg(long, value_name = "DIR", env = "TALLY_TESTNET_DIR")]
+    #[arg(long, value_name = "DIR", env = tally_process::home::TESTNET_VARIABLE)]
     pub dir: Option<PathBuf>,
 }
 

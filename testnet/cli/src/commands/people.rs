@@ -13,7 +13,6 @@ use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 use tally_process::lines::say;
 use tally_process::shell;
-use tally_testnet_core::words::short_amount;
 
 use super::CommonArgs;
 
@@ -63,7 +62,8 @@ pub fn add_person(args: &PersonArgs) -> Result<(), Error> {
         None => introduce(&programs, &layout, &args.name)?,
     };
     person.save(&layout, &args.name)?;
-    // `up` will do this too, but only at its next look, and the wallet needs its nodes now.
+    // `up` will do this too, but only at its next look, and the next command may need the name and the nodes.
+    people::publish_names(&layout, &people::all(&layout, &Settings::of_existing(&layout)?)?)?;
     wallets::configure(&layout, &[&args.name], &wallets::endpoints(&layout, &state))?;
     if is_new && wallets::has_own_settings(&layout, &args.name) {
         let settings = layout.wallet_config(&args.name);
@@ -129,7 +129,7 @@ fn give(programs: &Programs, layout: &Layout, to: &Address, amount: Amount) -> R
 
 fn in_words(introduced: &Introduced, is_new: bool) -> String {
     let Introduced { name, amount, .. } = introduced;
-    let amount = short_amount(*amount);
+    let amount = amount.short();
     match (is_new, introduced.from) {
         (true, None) => format!("{name} has a wallet without money"),
         (false, None) => format!("{name} has a wallet already"),

@@ -12,9 +12,11 @@ pub mod formula;
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
+use tally_primitives::flow::rounded;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::pow::Work;
-use tally_primitives::units::Height;
+use tally_primitives::transaction::Transaction;
+use tally_primitives::units::{Amount, Height};
 
 use crate::languages::Said;
 use crate::words::short;
@@ -36,6 +38,7 @@ pub struct Standing {
     pub payment: Option<Txid>,
     /// The payment of the same coin to the attacker.
     pub conflict: Option<Txid>,
+    pub coins: Option<Coins>,
     /// The most confirmations that the merchant has seen.
     pub confirmations_seen: u32,
     pub honest_blocks: u32,
@@ -54,6 +57,33 @@ pub struct Standing {
     pub chains: Chains,
     /// The last phase that may begin without a question to the lecturer.
     pub allowed: Phase,
+}
+
+/// The coins of the double spend, rounded, and without the fees.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Coins {
+    /// The number of coins that the payment spends, and their sum.
+    pub inputs: usize,
+    pub spent: Amount,
+    /// The outputs of the payment.
+    pub price: Amount,
+    pub change: Option<Amount>,
+    /// The outputs of the other transaction.
+    pub back: Vec<Amount>,
+}
+
+impl Coins {
+    fn of(payment: &Transaction, conflict: &Transaction) -> Coins {
+        let price = Amount::from_tally(PRICE_TALLY).unwrap_or_default();
+        let spent = Amount::checked_sum(payment.outputs.iter().map(|output| output.value)).unwrap_or_default();
+        Coins {
+            inputs: payment.inputs.len(),
+            spent: rounded(spent),
+            price,
+            change: spent.checked_sub(price).filter(|change| *change > Amount::ZERO).map(rounded),
+            back: conflict.outputs.iter().map(|output| rounded(output.value)).collect(),
+        }
+    }
 }
 
 /// Programs read `story`, a list of strings. Pages say the sentences in `story_said` in their own language.
@@ -232,7 +262,9 @@ impl Standing {
     }
 
     /// The honest nodes have the payment, and the attacker mines.
-    pub fn paid(&mut self, payment: Txid, conflict: Txid) {
+    pub fn paid(&mut self, payment: &Transaction, conflict: &Transaction) {
+        self.coins = Some(Coins::of(payment, conflict));
+        let (payment, conflict) = (payment.txid(), conflict.txid());
         (self.payment, self.conflict) = (Some(payment), Some(conflict));
         let ids = json!({
             "price": PRICE_TALLY,

@@ -1,8 +1,9 @@
-use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::pow::Work;
-use tally_primitives::units::Height;
+use tally_primitives::transaction::{Output, Transaction};
+use tally_primitives::units::{Amount, Height};
 
-use super::{Chains, Phase, PrivateBlock, Standing, Step, Terms};
+use super::{Chains, Coins, Phase, PrivateBlock, Standing, Step, Terms};
 
 const FORK: u32 = 10;
 
@@ -22,7 +23,7 @@ fn paid(allowed: Phase) -> Standing {
     let mut attack = Standing::new(terms, 0.9, 0);
     attack.allow(allowed);
     attack.start_at(Height::new(FORK), hash(10));
-    attack.paid(Txid::from_bytes([1; 32]), Txid::from_bytes([2; 32]));
+    attack.paid(&paying(&["49.9999974", "50"]), &paying(&["99.9999978"]));
     attack
 }
 
@@ -105,4 +106,17 @@ fn the_race_begins_with_the_payment_in_a_block() {
     assert!(!attack.has_begun());
     attack.start_at(Height::new(FORK + 1), hash(50));
     assert!(attack.has_begun() && attack.honest_blocks == 0);
+}
+
+fn paying(values: &[&str]) -> Transaction {
+    let output = |value: &&str| Output { value: value.parse().unwrap(), lock: LockHash::from_bytes([1; 32]) };
+    Transaction::coinbase(Height::GENESIS, b"", values.iter().map(output).collect())
+}
+
+#[test]
+fn the_coins_are_shown_without_their_fees() {
+    let coins = Coins::of(&paying(&["47.4999948", "50"]), &paying(&["50", "47.4999948"]));
+    let values = [coins.spent, coins.price, coins.change.unwrap(), coins.back[0], coins.back[1]];
+    assert_eq!(values.map(Amount::short), ["97.5", "50", "47.5", "50", "47.5"]);
+    assert_eq!(Coins::of(&paying(&["50"]), &paying(&["50"])).change, None);
 }

@@ -9,7 +9,6 @@ use tally_sim::play::{Action, Play, Story};
 use tally_testnet_core::attack::Phase;
 use tally_testnet_core::attack::formula::{probability, terms};
 use tally_testnet_core::languages::Language;
-use tally_testnet_core::words::short_amount;
 
 use super::drawing;
 use super::moment::{Moment, Payment};
@@ -132,7 +131,7 @@ impl Asker {
         let heading: Vec<String> = heading.into_iter().map(|key| self.heading(key)).collect();
         let rows = payments.iter().enumerate().map(|(place, payment)| {
             let Payment { from, to, amount, coin, .. } = payment;
-            let mut row = vec![drawing::sign(place), Self::name(from), Self::name(to), short_amount(*amount)];
+            let mut row = vec![drawing::sign(place), Self::name(from), Self::name(to), amount.short()];
             row.extend(coin.filter(|_| with_coins).map(|coin| format!("{:.4}-{}", coin.txid.to_string(), coin.index)));
             row
         });

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint, Transaction};
+use tally_primitives::transaction::{MAX_ENCODED_SIZE, Transaction};
 use tally_rpc::client::Client;
 use tally_testnet_core::attack::{AttackersNode, PRICE_TALLY, Phase, Step, Terms};
 use tally_testnet_core::languages::Said;
@@ -175,7 +175,7 @@ impl<'a, 'r> Race<'a, 'r> {
         self.mines = true;
         self.mine()?;
         self.record.now.start_at(fork.height, fork.hash);
-        self.record.now.paid(self.payments.payment.txid, self.payments.conflict.txid);
+        self.record.now.paid(&self.payments.payment.transaction, &self.payments.conflict.transaction);
         Ok(())
     }
 
@@ -385,7 +385,7 @@ fn no_agreement(layout: &Layout, waited: Duration) -> Error {
 struct Signed {
     txid: Txid,
     hex: String,
-    spends: Vec<OutPoint>,
+    transaction: Transaction,
 }
 
 /// Two payments that spend the same coin. A chain can contain only one of them.
@@ -421,12 +421,12 @@ impl Signed {
         let hex = answer["hex"].as_str().unwrap_or_default().to_owned();
         let transaction: Transaction = encode::decode_hex(&hex, MAX_ENCODED_SIZE)
             .map_err(|error| dry_run_failed(format!("cannot read its transaction: {error}")))?;
-        let spends = transaction.inputs.iter().map(|input| input.outpoint).collect();
-        Ok(Signed { txid: transaction.txid(), hex, spends })
+        Ok(Signed { txid: transaction.txid(), hex, transaction })
     }
 
     fn conflicts_with(&self, other: &Signed) -> bool {
-        self.txid != other.txid && self.spends.iter().any(|coin| other.spends.contains(coin))
+        let spends = |coin| other.transaction.inputs.iter().any(|input| input.outpoint == coin);
+        self.txid != other.txid && self.transaction.inputs.iter().any(|input| spends(input.outpoint))
     }
 }
 

@@ -5,9 +5,13 @@ use std::io::{self, BufRead, IsTerminal, Stdout};
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::Instant;
 
+use tally_primitives::flow::CoinState;
+use tally_primitives::hash::Txid;
+use tally_primitives::units::Amount;
 use tally_process::lines::{is_capable, say};
-use tally_testnet_core::attack::{Phase, Standing};
-use tally_testnet_core::words::counted;
+use tally_process::signs;
+use tally_testnet_core::attack::{Coins, Phase, Standing};
+use tally_testnet_core::words::{counted, short};
 
 use crate::files::Error;
 use crate::terminal::{Colours, Screen, Size, clock, tell_line, written};
@@ -80,7 +84,11 @@ impl AttackScreen {
         if now.fork_height.is_none() || self.race.as_ref() == Some(now) {
             return Ok(());
         }
+        let is_result = now.verdict.is_some() && self.race.as_ref().is_none_or(|before| before.verdict.is_none());
         self.race = Some(now.clone());
+        if is_result && matches!(self.mode, Mode::Plain) {
+            tell_line(&signs::shown(&format!("\n{}", draw_chains(now, self.colours, PLAIN_COLUMNS).join("\n"))))?;
+        }
         self.draw()
     }
 
@@ -136,7 +144,9 @@ impl AttackScreen {
         let size = Size::of_stdout();
         let mut lines = vec![String::new()];
         if let Some(now) = &self.race {
-            lines.extend(draw_chains(now, self.colours, size.columns));
+            lines.extend(
+                draw_chains(now, self.colours, size.columns).iter().map(|line| signs::shown(line).into_owned()),
+            );
         }
         if let Some(prompt) = &self.prompt {
             lines.extend([String::new(), self.colours.strong(prompt)]);
@@ -177,28 +187,72 @@ fn listen() -> Receiver<()> {
 }
 
 /// Room for the text to the right of a chain.
-const REMARK_COLUMNS: usize = 48;
+const REMARK_COLUMNS: usize = 56;
 
-/// Both chains, one above the other, from the last block that both contain; and what the merchant and the attacker
-/// have.
+const PLAIN_COLUMNS: usize = 80;
+
+/// Both chains, one above the other, from the last block that both contain; the coin that is spent twice; and what the
+/// merchant and the attacker have.
 pub(super) fn draw_chains(now: &Standing, colours: Colours, columns: usize) -> Vec<String> {
     let root = format!("  #{} ", now.fork_height.unwrap_or_default());
     let indent = " ".repeat(root.chars().count());
     let room = columns.saturating_sub(indent.len() + REMARK_COLUMNS).max(16);
-    let honest_chain = chain(now.honest_blocks, "pay─", "■", room);
-    let private_chain = chain(now.attacker_blocks, "back", "□", room);
-    let width = honest_chain.chars().count().max(private_chain.chars().count());
-    let percent = |share: f64| format!("{:.0} %", 100.0 * share);
-    let beside = |chain: &str, who: &str, blocks: u32, share: f64| {
-        format!("{chain:<width$}   {who} {} ({})", counted(blocks, "block"), percent(share))
+    let has_won = now.verdict.as_ref().map(|verdict| verdict.double_spent);
+    let (honest, hers) = match has_won {
+        Some(true) => (("✗", ", dropped"), ("■", ", published")),
+        Some(false) => (("■", ""), ("✗", ", dropped")),
+        None if now.phase == Phase::Publishing => (("■", ""), ("■", ", published")),
+        None => (("■", ""), ("□", ", in private")),
     };
-    let private = if now.phase >= Phase::Publishing { "attacker, published:" } else { "attacker, in private:" };
-    vec![
-        format!("{root}┬{}", beside(&honest_chain, "honest:", now.honest_blocks, 1.0 - now.terms.share)),
-        colours.bad(&format!("{indent}└{}", beside(&private_chain, private, now.attacker_blocks, now.terms.share))),
+    let honest_chain = chain(now.honest_blocks, "pay─", honest.0, room);
+    let private_chain = chain(now.attacker_blocks, "back", hers.0, room);
+    let width = honest_chain.chars().count().max(private_chain.chars().count());
+    let beside = |chain: &str, who: &str, blocks: u32, fate: &str, share: f64| {
+        let remark = format!("{who}: {}{fate}", counted(blocks, "block"));
+        format!("{chain:<width$}   {remark:<32} {:>3.0} % {}", 100.0 * share, signs::bar(share, 10))
+    };
+    let mut lines = vec![
+        format!("{indent}{:width$}{:38}hash rate", "", ""),
+        format!("{root}┬{}", beside(&honest_chain, "honest", now.honest_blocks, honest.1, 1.0 - now.terms.share)),
+        colours.bad(&format!(
+            "{indent}└{}",
+            beside(&private_chain, "attacker", now.attacker_blocks, hers.1, now.terms.share)
+        )),
         String::new(),
-        format!("  Bob, the merchant     {}", merchant(now)),
-        format!("  Alice, the attacker   {}", attacker(now)),
+    ];
+    lines.extend(now.coins.iter().flat_map(|coins| draw_coins(now, coins, has_won)));
+    lines.push(format!("  Bob, the merchant     {}", merchant(now)));
+    lines.push(format!("  Alice, the attacker   {}", attacker(now)));
+    if has_won == Some(true) {
+        lines.push(format!("{:24}and her coin back, and the rewards of her blocks: * ×{}", "", now.attacker_blocks));
+    }
+    lines.extend(has_won.map(|_| [String::new(), LESSON.to_owned()]).into_iter().flatten());
+    lines
+}
+
+const LESSON: &str = "Work can undo a payment, but never forge one: that needs the owner's key.";
+
+/// One coin with two arrows.
+fn draw_coins(now: &Standing, coins: &Coins, has_won: Option<bool>) -> [String; 4] {
+    let (payment, conflict) = match has_won {
+        Some(true) => (CoinState::Lost, CoinState::Unspent),
+        Some(false) => (CoinState::Unspent, CoinState::Lost),
+        None if now.chains.confirmations > 0 => (CoinState::Unspent, CoinState::Waiting),
+        None => (CoinState::Waiting, CoinState::Waiting),
+    };
+    let coin = |state, value: &Amount| format!("{} {}", signs::coin(state, false), value.short());
+    let change = coins.change.map(|change| format!(", {} change", coin(payment, &change))).unwrap_or_default();
+    let back: Vec<String> = coins.back.iter().map(|value| coin(conflict, value)).collect();
+    let arrow = |corner: char, state, outputs: String, txid: Option<Txid>| {
+        let line = if state == CoinState::Lost { '╌' } else { '─' };
+        format!("  {corner}{line}►{outputs:<34} {}", short(&txid.unwrap_or_default().to_string()))
+    };
+    let inputs = if coins.inputs == 1 { "one coin".to_owned() } else { counted(coins.inputs, "coin") };
+    [
+        format!("  ┌──{}, {inputs} of Alice, spent twice", coin(CoinState::Spent, &coins.spent)),
+        arrow('├', payment, format!("{} to Bob{change}", coin(payment, &coins.price)), now.payment),
+        arrow('└', conflict, format!("{} back to Alice", back.join(" ")), now.conflict),
+        String::new(),
     ]
 }
 

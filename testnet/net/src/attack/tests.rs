@@ -2,10 +2,10 @@ use std::cell::RefCell;
 
 use serde_json::json;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::units::Height;
+use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 use tally_testnet_core::attack::formula::{probability, terms};
-use tally_testnet_core::attack::{Phase, Standing, Terms, Verdict};
+use tally_testnet_core::attack::{Coins, Phase, Standing, Terms, Verdict};
 
 use super::nodes::longest_disconnected;
 use super::{Outcome, Pace, Record, Series, screen};
@@ -135,23 +135,47 @@ fn race(phase: Phase, honest_blocks: u32, attacker_blocks: u32) -> Standing {
 #[test]
 fn both_chains_begin_at_the_fork() {
     let lines = drawn(&race(Phase::Mining, 2, 3), 80);
-    assert_eq!(lines[0], "  #12 ┬─pay──■     honest: 2 blocks (40 %)");
-    assert_eq!(lines[1], "      └─back─□─□   attacker, in private: 3 blocks (60 %)");
-    assert_eq!(lines[3], "  Bob, the merchant     sees 2 of 3 confirmations; keeps the goods");
-    assert_eq!(lines[4], "  Alice, the attacker   1 block ahead");
-    let mut undone = race(Phase::Done, 2, 3);
-    undone.chains.confirmations = 0;
-    let lines = drawn(&undone, 80);
-    assert!(lines[1].contains("attacker, published: 3 blocks"), "{lines:?}");
-    assert_eq!(lines[3], "  Bob, the merchant     has shipped the goods, and the payment is gone");
+    assert_eq!(lines[1], "  #12 ┬─pay──■     honest: 2 blocks                  40 % ████");
+    assert_eq!(lines[2], "      └─back─□─□   attacker: 3 blocks, in private    60 % ██████");
+    assert_eq!(lines[4], "  Bob, the merchant     sees 2 of 3 confirmations; keeps the goods");
+    assert_eq!(lines[5], "  Alice, the attacker   1 block ahead");
     let behind = drawn(&race(Phase::Shipped, 5, 3), 80);
-    assert_eq!(behind[4], "  Alice, the attacker   2 blocks behind (gives up 10 behind); has the goods");
+    assert_eq!(behind[5], "  Alice, the attacker   2 blocks behind (gives up 10 behind); has the goods");
+}
+
+#[test]
+fn the_end_shows_who_has_the_coin() {
+    let ended = |replaced| {
+        let mut now = race(Phase::Publishing, 2, 3);
+        let [spent, price] = [100, 50].map(|tally| Amount::from_tally(tally).unwrap());
+        now.coins = Some(Coins { inputs: 1, spent, price, change: Some(price), back: vec![price; 2] });
+        now.chains.confirmations = 2 - Option::unwrap_or(replaced, 0);
+        now.conclude("node-1", replaced, 1.0);
+        drawn(&now, 80).join("\n")
+    };
+    let (won, failed) = (ended(Some(2)), ended(None));
+    for part in [
+        "─pay──✗     honest: 2 blocks, dropped",
+        "attacker: 3 blocks, published",
+        "┌──○ 100, one coin of Alice, spent twice",
+        "├╌►✗ 50 to Bob, ✗ 50 change",
+        "└─►● 50 ● 50 back to Alice",
+        "has shipped the goods, and the payment is gone",
+        "* ×3",
+        "never forge one",
+    ] {
+        assert!(won.contains(part), "{part}:\n{won}");
+    }
+    for part in ["─back─✗─✗", "├─►● 50 to Bob", "└╌►✗ 50 ✗ 50 back to Alice", "never forge one"]
+    {
+        assert!(failed.contains(part), "{part}:\n{failed}");
+    }
 }
 
 #[test]
 fn a_long_chain_fits_the_window() {
     let lines = drawn(&race(Phase::Mining, 500, 0), 80);
     assert!(lines.iter().all(|line| line.chars().count() <= 80), "{lines:?}");
-    assert!(lines[0].starts_with("  #12 ┬─pay──…─■"), "{lines:?}");
-    assert!(lines[0].contains("honest: 500 blocks"), "{lines:?}");
+    assert!(lines[1].starts_with("  #12 ┬─pay──…─■"), "{lines:?}");
+    assert!(lines[1].contains("honest: 500 blocks"), "{lines:?}");
 }

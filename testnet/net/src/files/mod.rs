@@ -15,6 +15,7 @@ use tally_primitives::printable::one_line;
 use tally_primitives::text;
 use tally_process::disks;
 use tally_process::files::{self, FileLock, LockError, Readers, is_lock_file, open_lock_file};
+use tally_process::home::usual_testnet;
 use tally_process::system::DirBuilderExt;
 use tally_rpc::token::TOKEN_KEY_FILE;
 
@@ -44,7 +45,7 @@ pub struct Layout {
 impl Layout {
     /// This directory, or the usual one. Makes it if there is none.
     pub fn create(dir: Option<&Path>) -> Result<Layout, Error> {
-        let dir = dir.map_or_else(usual_dir, Path::to_owned);
+        let dir = dir.map_or_else(usual_testnet, Path::to_owned);
         // It will hold wallets and cookies.
         make_private_directory(&dir)?;
         let layout = Layout::absolute(&dir)?;
@@ -58,7 +59,7 @@ impl Layout {
 
     /// This directory, or the usual one. Fails if there is none.
     pub fn open(dir: Option<&Path>) -> Result<Layout, Error> {
-        let dir = dir.map_or_else(usual_dir, Path::to_owned);
+        let dir = dir.map_or_else(usual_testnet, Path::to_owned);
         if !dir.is_dir() {
             return Err(Error::NotRunning { dir });
         }
@@ -169,6 +170,11 @@ impl Layout {
         self.dir.join(format!("{person}.wallet.toml"))
     }
 
+    /// The addresses of the network's people, for their wallets and the explorers.
+    pub fn people_names(&self) -> PathBuf {
+        self.dir.join("names.toml")
+    }
+
     pub fn node_dir(&self, name: &str) -> PathBuf {
         self.dir.join(name)
     }
@@ -252,12 +258,6 @@ impl Layout {
     pub fn attack_log(&self) -> PathBuf {
         self.dir.join("attack.log")
     }
-}
-
-/// The directory that commands use without `--dir`. In the repository it is the one of the script `testnet/up`.
-pub fn usual_dir() -> PathBuf {
-    let of_the_script = PathBuf::from("testnet").join("data");
-    if of_the_script.is_dir() { of_the_script } else { PathBuf::from("testnet-data") }
 }
 
 /// Enough for the last lines of a log.

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::address::Address;
+use tally_primitives::names::Names;
 use tally_primitives::units::Amount;
 
 use super::Settings;
@@ -98,6 +99,12 @@ pub fn all(layout: &Layout, settings: &Settings) -> Result<Vec<Person>, Error> {
     let made = made.map(|(name, address)| Person { name: name.to_owned(), address: address.clone() });
     let others = added(layout)?.into_iter().map(|(name, added)| Person { name, address: added.address });
     Ok(made.into_iter().chain(others).collect())
+}
+
+/// Tells the wallets and the explorers the names of these people.
+pub fn publish_names(layout: &Layout, people: &[Person]) -> Result<(), Error> {
+    let named = people.iter().filter_map(|person| Some((person.name.parse().ok()?, person.address.clone())));
+    files::replace(&layout.people_names(), &Names(named.collect()).to_toml())
 }
 
 #[cfg(test)]

@@ -11,10 +11,11 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tally_primitives::address::Address;
-use tally_primitives::units::Amount;
+use tally_primitives::units::{Amount, Height};
 use tally_process::files::{beside, sync_name};
 use tally_process::system::replace_file;
 use tally_testnet_core::answer::Payment;
+use tally_testnet_core::coins::{Coin, Maturity};
 use tally_testnet_core::topology::home;
 
 use super::people::Added;
@@ -51,7 +52,18 @@ pub fn balances(wallet: &Program, layout: &Layout, names: &[String]) -> Vec<Opti
     })
 }
 
-/// The part that we need of `create --json`, `address --json`, and each coin of `coins --json`.
+/// The part that we need of each coin of `coins --json`.
+#[derive(Deserialize)]
+struct ListedCoin {
+    value: Amount,
+    address: Address,
+    height: Option<Height>,
+    status: String,
+    coinbase: bool,
+    spendable: bool,
+}
+
+/// The part that we need of `create --json` and `address --json`.
 #[derive(Deserialize)]
 struct WithAddress {
     address: Address,
@@ -101,9 +113,19 @@ impl<'a> Wallet<'a> {
         self.ask(&["balance", "--json"])
     }
 
-    pub fn coin_addresses(&self) -> Result<Vec<Address>, Error> {
-        let coins: Vec<WithAddress> = self.ask(&["coins", "--json"])?;
-        Ok(coins.into_iter().map(|coin| coin.address).collect())
+    /// Its unspent coins, each with its address.
+    pub fn coins(&self) -> Result<Vec<(Coin, Address)>, Error> {
+        let coin = |listed: ListedCoin| {
+            let maturity = match listed.status.as_str() {
+                "spent" => return None,
+                "immature" => Maturity::Immature,
+                "pending" if !listed.spendable => Maturity::Incoming,
+                _ => Maturity::Spendable,
+            };
+            let is_reward = listed.coinbase && listed.height > Some(Height::GENESIS);
+            Some((Coin { value: listed.value, maturity, is_reward }, listed.address))
+        };
+        Ok(self.ask::<Vec<ListedCoin>>(&["coins", "--json"])?.into_iter().filter_map(coin).collect())
     }
 
     /// What the wallet has to tell its owner: warnings and notes, some of which it gives only once. So call this only
@@ -271,7 +293,7 @@ impl WalletState {
 }
 
 /// The endings of a wallet's own files, after `NAME.wallet`. A copy that the user made has another ending.
-pub const ENDINGS: [&str; 7] = ["", ".toml", ".cache", ".lock", ".headers", ".light", RECEIPTS];
+pub const ENDINGS: [&str; 8] = ["", ".toml", ".names", ".cache", ".lock", ".headers", ".light", RECEIPTS];
 
 /// The finished purposes of a busy wallet. Unlike the caches, they cannot be found again.
 pub const RECEIPTS: &str = ".receipts";
@@ -297,6 +319,7 @@ pub fn remove(layout: &Layout, person: &str, endings: &[&str]) -> Result<(), Err
 #[derive(Serialize)]
 struct Config<'a> {
     network: &'a Path,
+    names: &'a Path,
     rpc: &'a [RpcEndpoint],
 }
 
@@ -345,11 +368,11 @@ pub fn configure(layout: &Layout, people: &[&str], endpoints: &[RpcEndpoint]) ->
     for endpoint in &mut endpoints {
         endpoint.cookie = relative(layout, &endpoint.cookie);
     }
-    let network = relative(layout, &layout.network_file());
+    let (network, names) = (relative(layout, &layout.network_file()), relative(layout, &layout.people_names()));
     for (index, person) in people.iter().enumerate().filter(|(_, person)| !has_own_settings(layout, person)) {
         let mut own = endpoints.clone();
         own.rotate_left(home(index, endpoints.len()));
-        let config = Config { network: &network, rpc: &own };
+        let config = Config { network: &network, names: &names, rpc: &own };
         let text = toml::to_string(&config).map_err(Error::system("write TOML"))?;
         files::replace(&layout.wallet_config(person), &format!("{NOTE}{text}"))?;
     }

@@ -145,6 +145,7 @@ impl Plan {
         add("--listen", listen.to_string());
         add("--rpc-listen", rpc.to_string());
         add("--web-listen", web.to_string());
+        add("--web-names", path(layout.people_names()));
         if self.closed {
             add("--web-closed", "true".to_owned());
         }

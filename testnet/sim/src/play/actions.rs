@@ -9,7 +9,6 @@ use tally_primitives::units::{Amount, Height};
 use tally_testnet_core::controls::{self, read_amount};
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::topology::node_name;
-use tally_testnet_core::words::short_amount;
 
 use crate::network::Link;
 use crate::play::mining::memo_of;
@@ -114,7 +113,7 @@ impl Play {
             Ok(match field {
                 Node | MaybeNode | Nodes => json!(self.node_called(text)?),
                 Person => json!(self.person_called(text)?),
-                Money => json!(short_amount(read_amount(text)?)),
+                Money => json!(read_amount(text)?.short()),
                 Percent(what) if !(0.0..=1.0).contains(&part) => return Err(outside(what, 0, 1)),
                 Percent(_) => json!(f64::from(percent(part)) / 100.0),
                 Number(_) | Flag => value.clone(),

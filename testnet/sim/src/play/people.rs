@@ -10,7 +10,8 @@ use tally_node_core::testing;
 use tally_primitives::hash::LockHash;
 use tally_primitives::keys::SecretKey;
 use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Output, Transaction};
-use tally_primitives::units::{Amount, FeeRate};
+use tally_primitives::units::{Amount, FeeRate, Height};
+use tally_testnet_core::coins::{Coin, Maturity};
 use tally_testnet_core::topology::{home, node_name};
 
 use crate::play::actions::node_down;
@@ -192,11 +193,28 @@ impl Play {
         Amount::checked_sum(coins.iter().map(|(_, coin)| coin.output.value))
     }
 
-    /// What a person can spend, with what is left of payments that wait for a block. `None` if the home node is down.
-    pub fn funds(&self, person: usize) -> Option<Amount> {
-        let person = self.people.get(person)?;
-        let coins = self.spendable(person.lock, person.home).ok()?;
-        Amount::checked_sum(coins.iter().map(|(_, output)| output.value))
+    /// A person's unspent coins, as the home node sees them with its mempool. `None` if that is down.
+    pub fn coins(&self, person: usize) -> Option<Vec<Coin>> {
+        let Person { home, lock, .. } = self.people.get(person)?;
+        let (node, mut coins) = (self.world.node(*home)?, Vec::new());
+        let next = node.chain().tip().height.next();
+        for (outpoint, coin) in self.world.hosts()[*home].disk().coins_of(lock) {
+            let is_reward = coin.coinbase && coin.height > Height::GENESIS;
+            let is_young = is_reward && next < coin.height.saturating_add(self.world.params().coinbase_maturity);
+            let maturity = if is_young { Maturity::Immature } else { Maturity::Spendable };
+            coins.push((outpoint, Coin { value: coin.output.value, maturity, is_reward }));
+        }
+        for entry in node.mempool().entries() {
+            let is_own = || entry.transaction.inputs.iter().any(|input| input.witness.policy.hash() == *lock);
+            for (outpoint, output) in
+                testing::outputs_of(&entry.transaction).into_iter().filter(|(_, paid)| paid.lock == *lock)
+            {
+                let maturity = if is_own() { Maturity::Spendable } else { Maturity::Incoming };
+                coins.push((outpoint, Coin { value: output.value, maturity, is_reward: false }));
+            }
+        }
+        let unspent = coins.into_iter().filter(|(outpoint, _)| node.mempool().spender(outpoint).is_none());
+        Some(unspent.map(|(_, coin)| coin).collect())
     }
 
     pub(super) fn running(&self, node: usize) -> Result<&Node, Refusal> {

@@ -14,7 +14,6 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tally_primitives::units::Amount;
 use tally_testnet_core::controls::read_amount;
-use tally_testnet_core::words::short_amount;
 
 use crate::events::LogHash;
 use crate::play::actions::{FORMS, Field, Form, fill_form, find_form, percent};
@@ -269,7 +268,7 @@ fn write_action(action: &Action, people: usize) -> String {
             Field::Node | Field::MaybeNode | Field::Nodes => parts.extend(write_side(&places(value))),
             Field::Flag => parts.extend((*value == true).then(|| (*name).to_owned())),
             Field::Person => parts.extend(places(value).into_iter().map(person).map(str::to_owned)),
-            Field::Money => parts.push(short_amount(amount_in(value))),
+            Field::Money => parts.push(amount_in(value).short()),
             Field::Percent(_) => parts.push(percent_in(value).to_string()),
             Field::Number(_) => parts.push(value.to_string()),
         }
@@ -380,7 +379,7 @@ fn read_action(text: &str, people: usize) -> Result<(u64, Action), Refusal> {
                 json!(known.ok_or_else(|| damaged(part, "there is no such person"))?)
             }
             Field::Money => {
-                json!(short_amount(part.parse::<Amount>().map_err(|error| damaged(part, &error.to_string()))?))
+                json!(part.parse::<Amount>().map_err(|error| damaged(part, &error.to_string()))?.short())
             }
             Field::Percent(_) => json!(f64::from(number::<u32>(part)?) / 100.0),
             Field::Number(_) => json!(number::<u32>(part)?),
@@ -575,7 +574,7 @@ fn unpack_field(reader: &mut Reader<'_>, settings: &Settings, field: Field) -> O
         }
         Field::Flag => json!(reader.bit()?),
         Field::Person => json!(reader.fixed(bits_below(settings.people + 1))?),
-        Field::Money => json!(short_amount(unpack_amount(reader)?)),
+        Field::Money => json!(unpack_amount(reader)?.short()),
         Field::Percent(_) => json!(f64::from(reader.small(PERCENT)?) / 100.0),
         Field::Number(order) => json!(reader.small(order)?),
     })

@@ -27,10 +27,10 @@ export const MERCHANT = "bob";
  * @param {import("./state.js").Room} room
  * @returns {Enemy | null}
  */
-export function attackerOf({ attack, selfish, moments }) {
+export function attackerOf({ attack, selfish, moments, isPublished }) {
     if (attack && attack.phase !== "done")
         return {
-            ...stateOf(attack),
+            ...stateOf(attack, isPublished),
             sign: "!",
             owner: THIEF,
             goods: ["shipped", "publishing"].includes(attack.phase) ? THIEF : MERCHANT,
@@ -130,10 +130,10 @@ export class Attacker {
  * At first the attacker's node copies the chain of the others, like every node. It has no links until it publishes its
  * own.
  */
-function stateOf(attack) {
+function stateOf(attack, isPublished) {
     const isCopying = attack.phase === "preparing" && !attack.waits_for && attack.allowed !== "paying";
     if (isCopying) return { isOpen: true, text: say("attacker.copies") };
-    if (attack.phase === "publishing") return { isOpen: true, text: say("attacker.shown") };
+    if (isPublished) return { isOpen: true, text: say("attacker.shown") };
     const count = attack.attacker_blocks ?? 0;
     return { isOpen: false, text: count === 0 ? say("attacker.cut") : say("attacker.secret", { n: count }) };
 }

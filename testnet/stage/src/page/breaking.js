@@ -255,6 +255,9 @@ export class Breaking {
             const isByAll = refused.length === answer.verdicts.length;
             return { text: isByAll ? say("break.allRefuse", values) : say("break.someRefuse", values), isBad: true };
         }
+        // Nodes check signatures and rewards only when they follow a history.
+        const forged = this.changed.map(withWorkAgain).find((fault) => fault !== say("break.mended"));
+        if (forged) return { text: say("break.forged", { fault: forged }), isBad: true };
         const ahead = Math.max(...[...this.room.nodes.values()].map((node) => node.height ?? 0)) - drafts.at(-1).height;
         return { text: ahead > 0 ? say("break.longer", { ahead }) : say("break.first"), isBad: false };
     }

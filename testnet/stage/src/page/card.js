@@ -134,7 +134,8 @@ export class Card {
         this.enter(scene);
         this.title.focus({ preventScroll: true });
         const problem = await play.run(async () => {
-            if (scene.world) await this.move(scene.world, play);
+            const isNoisy = scene.isAboutMoney && !isJoined && this.source.paysByChance?.();
+            if (scene.world || isNoisy) await this.move(scene.world ?? { payments_a_minute: 0 }, play);
             if (!isJoined) await repair(this.room, this.source);
             play.check();
             this.room.setScene(true, isJoined);

@@ -23,8 +23,11 @@ export const amount = (notches) =>
               maximumFractionDigits: notches % 1_000_000 && notches < NOTCHES ? 8 : 2,
           });
 
-/** "Alice → Bob". */
-export const title = (payment) => `${person(payment.from)} → ${person(payment.to, say("payment.address"))}`;
+/** "Alice → Bob", or "Alice → Bob and 2 more". */
+export function title({ from, to, more }) {
+    const receiver = person(to, say("payment.address"));
+    return `${person(from)} → ${more > 0 ? say("payment.more", { who: receiver, n: more }) : receiver}`;
+}
 
 /** "Alice → Bob 2.50", if the amount is known. */
 export const titleWithAmount = (payment) => `${title(payment)} ${payment.amount ? amount(payment.amount) : ""}`;

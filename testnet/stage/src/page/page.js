@@ -9,6 +9,7 @@ import { Chain } from "./chain.js";
 import { ClassView } from "./class.js";
 import { Controls } from "./controls.js";
 import { Desk } from "./desk.js";
+import { DoubleSpend } from "./doublespend.js";
 import { Foot } from "./foot.js";
 import { Hashing } from "./hashing.js";
 import { drawHead, drawNews } from "./head.js";
@@ -51,6 +52,7 @@ import { language, parts, say, translate } from "./words.js";
  * it. Scenes use it.
  * @property {(settings: object) => Promise<Answer>} [world] Starts another network. Scenes use it, if they show nothing
  * in the present one. What the settings leave out stays as it is. Resolves when `Page.take` has the new state.
+ * @property {() => boolean} [paysByChance] Whether people pay each other without being told.
  * @property {() => Promise<void>} [keep] Called before the page is loaded again in another language. A network that
  * lives in the page writes itself into the address.
  * @property {() => boolean} [forward] Lets a network that waits for the audience go on. Returns false if it does not
@@ -163,6 +165,7 @@ export class Page {
             ? (name) => source.inside(name)
             : (_, index) => (index === null ? this.opened.close() : this.opened.open("node", index));
         this.chain = new Chain(room, (hash) => this.opened.open("block", hash));
+        this.doubleSpend = new DoubleSpend();
         this.story = new Story(room, (txid) => this.opened.open("payment", txid));
         this.question = new Question(room, source);
         this.card = new Card(room, this.question, this.controls.can, () => this.pulses.moving.length === 0);
@@ -388,6 +391,7 @@ export class Page {
 
     drawStage(is) {
         if (is("shape", "blocks", "links", "attack", "speed", "nodes")) this.chain.draw(this.shown);
+        if (is("shape", "blocks", "attack")) this.doubleSpend.draw(this.shown);
         if (is("payments", "blocks", "wallets", "nodes", "attack")) this.story.draw(this.shown);
         if (is("links", "speed")) this.bar.draw();
         this.opened.draw();

@@ -101,13 +101,16 @@ export class Play {
         waiting?.go();
     }
 
-    /** Lets the audience look at what has happened before the answer covers it. No miner changes it in the meantime. */
-    async linger() {
+    /**
+     * Lets the audience look at what has happened before the answer covers it. No miner changes it in the meantime.
+     * @param {string} [text] In place of the question.
+     */
+    async linger(text) {
         if (!this.card.isAsking) return;
         this.pace(1);
         await this.hold(true);
         await this.arrival();
-        this.tell(this.card.question.asked.question);
+        this.tell(text ?? this.card.question.asked.question);
         await this.next(say("question.reveal"));
     }
 

@@ -15,6 +15,7 @@ import { percent, say } from "./words.js";
  * @property {string} title
  * @property {string[]} needs The controls that it uses.
  * @property {object} [world] The settings of the network in which it plays. Without them: the present one.
+ * @property {boolean} [isAboutMoney] Then nobody may pay in the background.
  * @property {(play: import("./play.js").Play, isJoined: boolean) => Promise<any>} play
  */
 
@@ -79,6 +80,7 @@ const payment = {
     id: "payment",
     title: say("scene.payment"),
     needs: ["pay", "speed"],
+    isAboutMoney: true,
     play: async (play) => {
         const { room } = play;
         await play.calm();
@@ -182,6 +184,7 @@ const split = {
     id: "split",
     title: say("scene.split"),
     needs: ["partition", "pay", "heal", "speed"],
+    isAboutMoney: true,
     play: async (play) => {
         await play.calm();
         play.tell(say("scene.split.begin"));
@@ -248,12 +251,38 @@ function raceSketch({ attack: { verdict, fork_height: base, payment: txid }, pay
     );
 }
 
+/** Waits for the lecturer, and lets the next phase of the attack begin. */
+async function beginPhase(play, phase) {
+    const { room } = play;
+    // Somebody else may go on, in another window.
+    const isOver = () => room.attack?.waits_for !== phase;
+    const ask = (text, button) => {
+        play.tell(text);
+        return play.next(button, isOver);
+    };
+    // A block that was on its way may still arrive, so the texts follow the attack.
+    const now = () => room.attack ?? {};
+    if (phase === "paying") await ask(say("scene.attack.paying"), say("scene.attack.paying.go"));
+    if (phase === "shipped")
+        await ask(() => say("scene.attack.ship", { n: now().confirmations_seen }), say("scene.attack.ship.go"));
+    if (phase === "publishing") {
+        const counts = () => say("scene.attack.publish", { n: now().attacker_blocks, others: now().honest_blocks });
+        await ask(counts, say("scene.attack.publish.go"));
+        // The nodes would decide within milliseconds, so they hear of her blocks only after a pause.
+        room.published = room.attack?.started_ms ?? null;
+        room.touch("attack");
+        await ask(say("scene.attack.valid"), say("break.ask"));
+    }
+    if (!isOver()) await play.control("go_on");
+}
+
 /**
  * The attack against a merchant who waits for some confirmations.
- * @returns {Pick<Scene, "needs" | "play">}
+ * @returns {Pick<Scene, "needs" | "isAboutMoney" | "play">}
  */
 const attackWith = (share, confirmations) => ({
     needs: ["attack", "go_on"],
+    isAboutMoney: true,
     play: async (play, isJoined) => {
         const { room } = play;
         if (!isJoined) {
@@ -274,23 +303,7 @@ const attackWith = (share, confirmations) => ({
         while (room.attack && room.attack.phase !== "done") {
             const step = room.attack.waits_for;
             play.pace(1);
-            if (step === "paying") play.tell(say("scene.attack.paying"));
-            if (step === "shipped") play.tell(say("scene.attack.ship", { n: room.attack.confirmations_seen }));
-            if (step === "publishing")
-                play.tell(
-                    say("scene.attack.publish", { n: room.attack.attacker_blocks, others: room.attack.honest_blocks }),
-                );
-            if (step) {
-                const button = {
-                    paying: say("scene.attack.paying.go"),
-                    shipped: say("scene.attack.ship.go"),
-                    publishing: say("scene.attack.publish.go"),
-                }[step];
-                // Somebody else may go on, in another window.
-                const waits = () => room.attack?.waits_for === step;
-                await play.next(button ?? say("scene.next"), () => !waits());
-                if (waits()) await play.control("go_on");
-            }
+            if (step) await beginPhase(play, step);
             // The more confirmations, the longer the race.
             play.pace(confirmations);
             play.tell(() => {
@@ -313,12 +326,14 @@ const attackWith = (share, confirmations) => ({
             : say("scene.attack.lost");
         const theory = verdict.probability_by_theory;
         const figure = raceSketch(room);
-        await play.linger();
-        return play.result(
-            theory >= USUALLY ? 2 : 1,
-            `${what} ${say("scene.attack.theory", { share: percent(theory) })}`,
-            { figure },
-        );
+        const lesson = verdict.double_spent ? say("scene.attack.safe") : say("scene.attack.kept");
+        if (!play.asks) {
+            await play.hold(true);
+            return play.result(null, lesson);
+        }
+        await play.linger(lesson);
+        const reason = `${what} ${say("scene.attack.theory", { share: percent(theory) })}`;
+        return play.result(theory >= USUALLY ? 2 : 1, reason, { figure });
     },
 });
 

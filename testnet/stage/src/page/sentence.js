@@ -19,7 +19,8 @@ const LOST = 2;
  */
 export function sentence(room, picture) {
     const { attack, moments } = room;
-    if (attack && attack.phase !== "done") return duringAttack(attack);
+    if (attack && attack.phase !== "done")
+        return room.isPublished ? parts("sentence.attack.shows") : duringAttack(attack);
     if (moments.attack) return afterAttack(moments.attack.attack);
     if (room.eclipse) return eclipsed(room);
     if (picture.groups.length > 1) return parted(room, picture);
@@ -49,13 +50,10 @@ function duringAttack(attack) {
         // The lecturer has let her pay, but not all nodes have heard of it.
         case "preparing":
             return attack.allowed === "paying" ? parts("sentence.attack.pays") : parts("sentence.attack.prepares");
-        case "paying":
-        case "mining":
-            return parts("sentence.attack.mines");
         case "shipped":
             return parts("sentence.attack.shipped");
         default:
-            return parts("sentence.attack.shows");
+            return parts("sentence.attack.mines");
     }
 }
 

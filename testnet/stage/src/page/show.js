@@ -2,6 +2,7 @@
 // else.
 
 import { attackerOf } from "./attacker.js";
+import { lanesOf } from "./doublespend.js";
 import { sentence } from "./sentence.js";
 
 /** There is space for this many payments. */
@@ -11,6 +12,7 @@ const PAYMENTS = 2;
  * @typedef {import("./histories.js").Picture & {
  *     sentence: { text: string, tone?: string }[],
  *     attacker: import("./attacker.js").Enemy | null,
+ *     doubleSpend: { attack: any, lanes: import("./doublespend.js").Lane[] } | null,
  *     found: import("./moments.js").Find | null,
  *     payments: any[],
  *     tints: Map<string, string>,
@@ -26,10 +28,13 @@ export function show(room) {
     const { picture, moments } = room;
     const told = [...room.payments.values()].filter((payment) => !room.isScene || room.isOurs(payment));
     const hers = moments.attack?.attack.verdict?.double_spent ? [...room.attackers] : [];
+    const ended = moments.attack?.attack.verdict ? moments.attack.attack : null;
+    const attack = room.attack && room.attack.phase !== "done" ? room.attack : ended;
     return {
         ...picture,
         sentence: sentence(room, picture),
         attacker: attackerOf(room),
+        doubleSpend: attack?.coins ? { attack, lanes: lanesOf(attack, room.isPublished) } : null,
         found: moments.found,
         payments: told.slice(-PAYMENTS).reverse(),
         tints: new Map([...(moments.joined?.tints ?? []), ...hers.map((hash) => /** @type {const} */ ([hash, "red"]))]),

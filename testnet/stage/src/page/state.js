@@ -48,6 +48,8 @@ export class Room {
         this.isScene = false;
         /** When the attack began that was there before. The present scene is not about it. */
         this.oldAttack = null;
+        /** When the attack began whose history a scene has published, before the nodes hear of it. */
+        this.published = null;
         /** Whether a scene cuts links only to bring something about, which is no part of its story. */
         this.hidesCuts = false;
         /** What the scene asks the audience, or its title. */
@@ -179,6 +181,11 @@ export class Room {
     /** The links as the stage draws them. */
     get linksShown() {
         return [...this.links.values()].map((link) => (this.hidesCuts ? { ...link, state: "up" } : link));
+    }
+
+    /** Whether the audience has seen the attacker publish her history. */
+    get isPublished() {
+        return this.attack?.phase === "publishing" || this.published === this.attack?.started_ms;
     }
 
     /** The name in the attacker's blocks. */

@@ -1,5 +1,7 @@
 // The people with their money, and the latest payments.
 
+import { MERCHANT } from "./attacker.js";
+import { pileInLine } from "./coins.js";
 import { arrange, byId, html, keepRows, setAttribute, setText, svg } from "./dom.js";
 import { NOTCHES, amount, person, title, whereIs } from "./money.js";
 import { figureOf } from "./people.js";
@@ -44,16 +46,18 @@ export class Story {
             );
             const node = html("span", { class: "note" });
             const sum = html("span", { class: "sum" });
+            const coins = html("span", { class: "coins" });
             const root = html(
                 "li",
                 { "data-person": wallet.name },
                 face,
                 html("span", { class: "name" }, person(wallet.name), node),
                 sum,
+                coins,
             );
             // A mark that ended would begin again whenever the people are shown again.
             sum.addEventListener("animationend", () => setAttribute(sum, "class", "sum"));
-            row = { root, node, sum };
+            row = { root, node, sum, coins };
             this.rows.set(wallet.name, row);
         }
         const asks = this.room.nodes.get(wallet.node);
@@ -61,17 +65,22 @@ export class Story {
         const tone = `t-${picture.tones.get(wallet.node) ?? "plain"}`;
         setAttribute(row.node, "class", `note ${tone}`);
         setAttribute(row.root, "class", tone);
-        if (row.balance === wallet.balance) return;
+        // The coin that an attacker has taken back stays in sight for a while.
+        const attack = picture.doubleSpend?.attack;
+        const isRobbed = wallet.name === MERCHANT && attack?.verdict?.double_spent;
+        const piles = [...(wallet.coins ?? []), ...(isRobbed ? [{ value: attack.coins.price, state: "lost" }] : [])];
+        const key = JSON.stringify(piles);
+        if (key !== row.key) row.coins.replaceChildren(...piles.map(pileInLine));
+        row.key = key;
+        // A reward counts from its block on, so that nobody gets richer without a cause when it matures.
+        const money = typeof wallet.balance === "number" ? wallet.balance + (wallet.immature ?? 0) : null;
+        if (row.money === money) return;
         // An amount that changed is marked for a moment.
-        const moved = Math.abs((wallet.balance ?? 0) - (row.balance ?? wallet.balance ?? 0)) >= NOTCHES / 100;
-        setAttribute(row.sum, "class", `sum${moved ? (wallet.balance > row.balance ? " up" : " down") : ""}`);
-        setAttribute(
-            row.sum,
-            "title",
-            wallet.balance === null || wallet.balance === undefined ? null : `${wallet.balance / NOTCHES} TALLY`,
-        );
-        row.balance = wallet.balance;
-        setText(row.sum, amount(wallet.balance));
+        const moved = Math.abs((money ?? 0) - (row.money ?? money ?? 0)) >= NOTCHES / 100;
+        setAttribute(row.sum, "class", `sum${moved ? (money > row.money ? " up" : " down") : ""}`);
+        setAttribute(row.sum, "title", money === null ? null : `${money / NOTCHES} TALLY`);
+        row.money = money;
+        setText(row.sum, amount(money));
     }
 
     drawPayments(picture) {

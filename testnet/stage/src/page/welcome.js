@@ -1,4 +1,4 @@
-// The first screen says what this is, and has one button. The screen behind it leads to everything else.
+// The first screen says what this is, and leads to a payment and to the attack. The screen behind it leads to everything else.
 
 import { byId, html, setAttribute, setText, svg } from "./dom.js";
 import { person } from "./money.js";
@@ -54,6 +54,8 @@ export class Welcome {
         this.card = card;
         this.button = /** @type {HTMLButtonElement} */ (byId("see-how"));
         this.button.addEventListener("click", () => this.forward());
+        this.attack = /** @type {HTMLButtonElement} */ (byId("see-attack"));
+        this.attack.addEventListener("click", () => this.forward("attack"));
         byId("welcome-figure").append(picture());
         byId("more-scenes").append(...card.scenes.map(({ id, title }) => html("a", { href: `#scene=${id}` }, title)));
         for (const button of byId("more-languages").querySelectorAll("button")) {
@@ -66,17 +68,18 @@ export class Welcome {
     draw() {
         const { class: own, source } = this.room;
         this.button.disabled = !source.allowed;
+        this.attack.disabled = !source.allowed;
         setAttribute(byId("to-class"), "href", own ? "#class" : null);
         setText(byId("about-class"), own ? say("more.class.about") : say("more.class.start"));
     }
 
-    /** Shows a payment, without a question about it. */
-    forward() {
+    /** Shows a scene, without a question about it. */
+    forward(scene = "payment") {
         if (this.button.disabled) return false;
         location.hash = "";
         // A playground may be paused.
         this.room.source.pace?.(1);
-        this.card.start("payment", "showing");
+        this.card.start(scene, "showing");
         return true;
     }
 }

@@ -21,6 +21,7 @@ pub fn views() -> Markup {
             div #welcome-figure {}
             div.foot {
                 a.quiet href="#more" data-say="welcome.more" {}
+                button #see-attack .quiet type="button" data-say="welcome.attack" disabled {}
                 button #see-how .go type="button" data-say="welcome.go" disabled {}
             }
         }

@@ -8,7 +8,6 @@ use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Amount;
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::refusal::Refusal;
-use tally_testnet_core::words::short_amount;
 
 use super::Room;
 use super::tree::{Tree, TreeBlock};
@@ -390,7 +389,7 @@ fn person(name: &str) -> String {
 }
 
 fn tally(amount: Amount) -> Value {
-    short_amount(amount).parse::<f64>().map_or(Value::Null, |amount| json!(amount))
+    amount.short().parse::<f64>().map_or(Value::Null, |amount| json!(amount))
 }
 
 fn pay(facts: &Facts, _: &Memory) -> Outcome {

@@ -9,7 +9,7 @@ use tally_rpc::events::RemovalReason;
 
 use super::Room;
 use super::tree::Tree;
-use crate::model::{Event, PaymentView, PulseKind, WalletView};
+use crate::model::{PaymentView, PulseKind};
 
 const SHOWN: usize = 20;
 
@@ -83,7 +83,9 @@ impl Payments {
         let Some(payment) = self.find(txid) else {
             return;
         };
-        let known = Parties { from: payment.from.take(), to: payment.to.take(), amount: payment.amount };
+        let known =
+            Parties { from: payment.from.take(), to: payment.to.take(), more: payment.more, amount: payment.amount };
+        payment.more = parties.more;
         (payment.from, payment.to, payment.amount) = (parties.from.clone(), parties.to.clone(), parties.amount);
         if known != *parties {
             self.changed.insert(*txid);
@@ -100,16 +102,6 @@ impl Payments {
         for payment in self.list.iter().filter(has_stranger) {
             self.asked.remove(&payment.txid);
         }
-    }
-
-    /// The sum of payments to this person that wait for their first block, at this node.
-    pub(super) fn coming_to(&self, person: &str, node: usize) -> Amount {
-        let waits = |payment: &&PaymentView| {
-            let is_for_person = payment.to.as_deref() == Some(person) && payment.from.as_deref() != Some(person);
-            is_for_person && payment.nodes.contains(&node)
-        };
-        let amounts = self.list.iter().filter(waits).filter_map(|payment| payment.amount);
-        amounts.fold(Amount::ZERO, |sum, amount| sum.checked_add(amount).unwrap_or(sum))
     }
 
     /// Looks for the payments' blocks. The event of a payment may come later than that of its block, so call it for new
@@ -142,12 +134,6 @@ impl Payments {
 fn has_stranger(payment: &&PaymentView) -> bool {
     payment.from.is_none() || payment.to.is_none()
 }
-
-/// The shortest time between two questions to the wallets.
-const BALANCES_MS: u64 = 1_000;
-
-/// For how long somebody may still find out whose address was paid.
-const STRANGE_MS: u64 = 60_000;
 
 impl Room {
     pub fn accepted(&mut self, node: usize, txid: Txid, fee: Amount, size: u32, now_ms: u64) {
@@ -211,36 +197,6 @@ impl Room {
         kept.push_back(txid);
     }
 
-    /// The wallets whose balances may have changed since the last call. The caller must ask them.
-    pub fn wallets_to_ask(&mut self, now_ms: u64) -> Vec<WalletView> {
-        if !self.money_moved || now_ms.saturating_sub(self.balances_asked_ms) < BALANCES_MS {
-            return Vec::new();
-        }
-        (self.money_moved, self.balances_asked_ms) = (false, now_ms);
-        self.setup.wallets.clone()
-    }
-
-    /// Takes over a wallet's balance, which includes payments that wait for a block.
-    pub fn balance(&mut self, name: &str, total: Amount) {
-        let Some(index) = self.setup.wallets.iter().position(|wallet| wallet.name == name) else {
-            return;
-        };
-        let wallet = &self.setup.wallets[index];
-        let balance = total.checked_sub(self.payments.coming_to(name, wallet.node));
-        if balance.is_some() && balance != wallet.balance {
-            self.setup.wallets[index].balance = balance;
-            let wallets = self.setup.wallets.clone();
-            self.tell(Event::Wallets { wallets });
-        }
-    }
-
-    /// Whether the payer or the receiver of a payment is unknown that came in the last minute. Later, nobody learns
-    /// more.
-    pub fn has_strangers(&self, now_ms: u64) -> bool {
-        let since_ms = now_ms.saturating_sub(STRANGE_MS);
-        self.payments.list.iter().any(|payment| payment.seen_ms >= since_ms && has_stranger(&payment))
-    }
-
     /// Call this with more addresses of a wallet. Payments to and from them get their names.
     pub fn learn_addresses(&mut self, owner: &str, addresses: &[Address]) {
         let known = self.owners.owners.len();
@@ -265,6 +221,8 @@ const ADDRESSES_KEPT: usize = 10_000;
 pub struct Parties {
     pub from: Option<String>,
     pub to: Option<String>,
+    /// The number of other receivers.
+    pub more: usize,
     /// Without the change.
     pub amount: Option<Amount>,
 }
@@ -328,18 +286,20 @@ impl Owners {
         let others = |(address, _): &&(Address, Amount)| self.owners.get(address).is_some_and(|who| *who != from);
         let Some((address, _)) = payment.pays.iter().find(others) else {
             let amount = if let [(_, only)] = payment.pays[..] { Some(only) } else { None };
-            return Parties { from: Some(from), to: None, amount };
+            return Parties { from: Some(from), to: None, more: 0, amount };
         };
         let to = self.owners.get(address).cloned().unwrap_or_default();
-        let amount = self.paid_to(payment, &to);
+        let paid = || payment.pays.iter().filter(others);
+        let receivers: BTreeSet<&String> = paid().filter_map(|(address, _)| self.owners.get(address)).collect();
+        let (more, amount) = (receivers.len() - 1, Amount::checked_sum(paid().map(|(_, amount)| *amount)));
         self.learn_change(payment, &from, &to);
-        Parties { from: Some(from), to: Some(to), amount }
+        Parties { from: Some(from), to: Some(to), more, amount }
     }
 
     fn paid_by_a_stranger(&self, payment: &Decoded) -> Parties {
         let to = payment.pays.iter().find_map(|(address, _)| self.owners.get(address).cloned());
         let amount = to.as_ref().and_then(|to| self.paid_to(payment, to));
-        Parties { from: None, to, amount }
+        Parties { from: None, to, more: 0, amount }
     }
 
     fn paid_to(&self, payment: &Decoded, to: &str) -> Option<Amount> {

@@ -29,7 +29,7 @@ fn address(byte: u8) -> Address {
 }
 
 fn wallet(name: &str, byte: u8, node: usize) -> WalletView {
-    WalletView { name: name.to_owned(), address: address(byte), node, balance: None }
+    WalletView::new(name.to_owned(), address(byte), node)
 }
 
 /// Four running nodes with the usual links: only 1 and 3 (counted from 0) are not linked.

@@ -175,7 +175,8 @@ fn a_changed_payment_breaks_the_chain() {
     room.click("#go");
     assert!(text(&room, "#break-guess .say").starts_with("3 blocks, from 2 to 4: each contains"));
     room.click("#offer");
-    room.sees("the nodes keep theirs", || verdict().starts_with("The work is valid, but no node follows this history"));
+    let forged = "Enough zeros, but Alice has not signed this amount. No amount of work can make a node accept that.";
+    room.sees("the nodes keep theirs", || verdict() == forged);
     assert_eq!(room.net.client(0).block_count().expect("a height").get(), 4);
     room.browser.no_complaints();
 }

@@ -16,8 +16,43 @@ fn play(room: &RoomPage, scene: &str) {
 /// Waits until the scene's button has this text, and clicks it.
 fn go(room: &RoomPage, text: &str) {
     room.offers(text);
+    money_is_right(room);
     everything_is_in_sight(&room.browser, &[(1280, 720), (390, 844)], text);
     room.click("#go");
+}
+
+/// Each sum on the screen equals that person's wallet, and consists of the coins beside it. If it has changed since the
+/// last step, the page shows why: a payment of that person, a double spend, or a reward.
+fn money_is_right(room: &RoomPage) {
+    let shown = "[...document.querySelectorAll('.people li')].map((one) => [one.dataset.person, \
+        Math.round(1e8 * parseFloat(one.querySelector('.sum').title)), one.querySelectorAll('.coins .unspent').length])";
+    room.sees("each sum equals the wallet", || {
+        let shown: Vec<(String, Option<u64>, usize)> =
+            serde_json::from_value(room.browser.eval(shown)).expect("people");
+        shown.into_iter().all(|(name, sum, piles)| {
+            let balance = room.net.wallet(&name, &["balance", "--background"]);
+            let money = ["spendable", "immature"].map(|part| balance[part].as_u64().expect("an amount")).iter().sum();
+            sum == Some(money) && (money == 0) == (piles == 0)
+        })
+    });
+    let unexplained = "(() => { \
+        const [before, now] = [window.sums?.scene === document.body.dataset.scene ? window.sums : {}, {}]; \
+        const causes = document.getElementById('transfers').textContent.toLowerCase(); \
+        const people = [...document.querySelectorAll('.people li')].filter((one) => { \
+            const name = one.dataset.person; \
+            now[name] = one.querySelector('.sum').textContent; \
+            const hasCause = causes.includes(name) || one.querySelector('[data-reward]') || document.querySelector('.attacked'); \
+            return name in before && before[name] !== now[name] && !hasCause; \
+        }); \
+        window.sums = { ...now, scene: document.body.dataset.scene }; \
+        return people.map((one) => one.dataset.person); \
+    })()";
+    assert_eq!(room.browser.eval(unexplained), json!([]), "these sums have changed without a visible cause");
+}
+
+/// The states of the coins in the two histories of a double spend.
+fn double_spend(room: &RoomPage) -> Value {
+    room.browser.eval("[...document.querySelectorAll('.attacked [data-lane]')].map((one) => one.dataset.state)")
 }
 
 /// Waits for the answer to a scene's question, and returns it with its reason.
@@ -208,7 +243,9 @@ fn the_attack_step_by_step() {
     room.leave_mining_to_the_attacker();
     go(&room, "Alice pays Bob");
     room.sees("the payment", || payment(&room) == "waits");
+    room.sees("both payments wait", || double_spend(&room) == json!(["waiting", "waiting"]));
     room.confirm_twice();
+    room.sees("Bob has a coin", || double_spend(&room) == json!(["unspent", "waiting"]));
     assert_eq!(room.browser.count("#network [data-person='alice']"), 1, "Alice is in two places");
     assert_eq!(room.browser.count(".goods[data-holder='bob']"), 1);
     go(&room, "Bob hands over the goods");
@@ -217,9 +254,17 @@ fn the_attack_step_by_step() {
     // The news of the attack stays as long as the miners are paused. The page cannot tell this pause from that of the attack, but the answer can.
     room.control(&json!({ "action": "speed", "factor": 0 }));
     go(&room, "Alice shows her history");
+    room.sees("a pause after she has published", || {
+        sentence(&room).ends_with("Only one of the two payments can stay.")
+    });
+    go(&room, "Ask the nodes");
     room.offers("Show the answer");
-    let lost = "Everybody follows Alice's history: the payment is gone, and so are Bob's goods.";
+    let lost = "Bob's payment is gone. Work can undo a payment, but never forge one.";
     room.sees("the sentence", || sentence(&room) == lost);
+    assert_eq!(double_spend(&room), json!(["lost", "unspent"]));
+    assert_eq!(room.browser.texts("#double-spend .coin.spent"), ["100"]);
+    assert_eq!(room.browser.texts("[data-person='bob'] .coin.lost"), ["50"]);
+    room.sees("her rewards", || room.browser.count("[data-person='alice'] [data-reward]") > 0);
     room.sees("the payment is lost", || payment(&room) == "lost");
     let why = "another payment by Alice spent the same coin";
     room.sees("and why", || room.browser.texts("#transfers .note")[0].ends_with(why));
@@ -236,5 +281,14 @@ fn the_attack_step_by_step() {
     go(&room, "Show the answer");
     let said = result(&room);
     assert!(said.starts_with(&format!("✓ Usually. This time she did: her {} secret blocks", hers.len())), "{said}");
+    room.browser.no_complaints();
+}
+
+#[test]
+fn the_attack_is_one_click_from_the_start() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "20k", "--spacing", "1"]);
+    room.show("start");
+    room.click("#see-attack");
+    room.offers("Alice pays Bob");
     room.browser.no_complaints();
 }

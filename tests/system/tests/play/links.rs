@@ -4,7 +4,6 @@ use tally_node_core::input::Random;
 use tally_primitives::units::Amount;
 use tally_sim::play::story::MAX_LINK_LENGTH;
 use tally_sim::play::{Action, Delay, Play, Settings, Story};
-use tally_testnet_core::words::short_amount;
 
 /// Draws an action that a world of ten nodes and four people could have.
 fn random_action(random: &mut Random) -> Action {
@@ -17,7 +16,7 @@ fn random_action(random: &mut Random) -> Action {
         1 => Action::Pay {
             from: random.index(5),
             to: random.index(5),
-            amount: short_amount(Amount::from_notches(random.between(1, most))),
+            amount: Amount::from_notches(random.between(1, most)).short(),
             node: random.chance(1, 2).then_some(node),
         },
         2 => Action::Share { node, share: 10 * percent },

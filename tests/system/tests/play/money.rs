@@ -3,7 +3,6 @@
 use tally_primitives::units::Amount;
 use tally_sim::play::{Action, Done, Play, Settings};
 use tally_sim::world::news::What;
-use tally_testnet_core::words::short_amount;
 
 use super::{act, agree, play, settle, small, wait};
 
@@ -41,8 +40,7 @@ fn a_payment_arrives_with_a_block() {
     act(&mut play, Action::Speed { factor: 0.0 });
     let before = balances(&play);
     let amount = Amount::from_tally(150).expect("it fits");
-    let Ok(Done::Paid { txid, fee }) =
-        play.act(Action::Pay { from: 0, to: 1, amount: short_amount(amount), node: None })
+    let Ok(Done::Paid { txid, fee }) = play.act(Action::Pay { from: 0, to: 1, amount: amount.short(), node: None })
     else {
         panic!("Alice has 1,000 TALLY");
     };
@@ -65,7 +63,7 @@ fn change_can_be_spent_at_once() {
     // Each payment needs the change of the one before.
     for _ in 0..9 {
         let amount = Amount::from_tally(105).expect("it fits");
-        act(&mut play, Action::Pay { from: 0, to: 1, amount: short_amount(amount), node: None });
+        act(&mut play, Action::Pay { from: 0, to: 1, amount: amount.short(), node: None });
     }
     let refusal = play.act(Action::Pay { from: 0, to: 1, amount: "105".into(), node: None });
     let refusal = refusal.expect_err("she has less").to_string();
@@ -78,10 +76,9 @@ fn nobody_pays_by_a_node_that_is_down() {
     let home = play.people()[1].home;
     act(&mut play, Action::Kill { node: home });
     let amount = Amount::ONE_TALLY;
-    let refusal = play
-        .act(Action::Pay { from: 1, to: 0, amount: short_amount(amount), node: None })
-        .expect_err("the home is down");
+    let refusal =
+        play.act(Action::Pay { from: 1, to: 0, amount: amount.short(), node: None }).expect_err("the home is down");
     assert_eq!(refusal.to_string(), format!("node-{} is down", home + 1));
     assert_eq!(play.balance(1), None);
-    act(&mut play, Action::Pay { from: 1, to: 0, amount: short_amount(amount), node: Some(0) });
+    act(&mut play, Action::Pay { from: 1, to: 0, amount: amount.short(), node: Some(0) });
 }

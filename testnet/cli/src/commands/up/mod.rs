@@ -442,6 +442,7 @@ impl Run {
             room.network_changed(&state, &self.people);
         }
         state.save(&self.layout)?;
+        people::publish_names(&self.layout, &self.people)?;
         let others = wallets::unconfigured(&self.layout)?;
         let mut names: Vec<&str> = self.people.iter().map(|person| person.name.as_str()).collect();
         names.extend(

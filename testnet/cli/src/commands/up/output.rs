@@ -8,17 +8,18 @@ use std::time::{Duration, Instant};
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use serde_json::json;
-use tally_net::files::{Error, Layout, usual_dir};
+use tally_net::files::{Error, Layout, PEOPLE};
 use tally_net::network::wallets::balances;
 use tally_net::network::{NodeState, Person, Programs, Settings};
 use tally_net::nodes::Notice;
 use tally_net::terminal::{Colours, Screen, Size, clock, to_json};
 use tally_primitives::hash::BlockHash;
+use tally_process::home::usual_testnet;
 use tally_process::lines::{self, Lossy, is_capable};
 use tally_process::shell;
 use tally_process::tally::{commands_in, typed};
 use tally_testnet_core::languages::Said;
-use tally_testnet_core::words::{short, short_amount};
+use tally_testnet_core::words::short;
 
 use crate::commands::status::{self, Report, common_tip};
 
@@ -238,7 +239,7 @@ pub(super) fn first_words(
 ) -> Vec<String> {
     let mut lines: Vec<String> = money(layout, programs, settings, people).into_iter().collect();
     let is_usual = Layout::open(None).is_ok_and(|usual| usual == *layout);
-    let dir = if is_usual { shell::word(usual_dir()) } else { shell::word(layout.dir()) };
+    let dir = if is_usual { shell::word(usual_testnet()) } else { shell::word(layout.dir()) };
     let (nodes, has_miners) = (report.nodes.len(), settings.hashrate > 0);
     let suggestions = Suggestions { dir: &dir, is_usual, nodes, has_miners, has_room };
     let testnet = programs.testnet.typed();
@@ -248,6 +249,8 @@ pub(super) fn first_words(
         ));
     }
     lines.extend([String::new(), "Try in another terminal:".to_owned()]);
+    let alice = if is_usual { PEOPLE[0].to_owned() } else { shell::word(layout.wallet(PEOPLE[0])) };
+    lines.push(format!("  {} --wallet {alice} send {} 12.5", programs.wallet.typed(), PEOPLE[1]));
     lines.extend(suggestions.commands(&testnet));
     let stratum = report.nodes.iter().filter_map(|node| node.stratum.as_ref());
     lines.extend(stratum.map(|url| format!("  minerd -a sha256d -o {url} -u {} -p x", settings.miner)));
@@ -295,7 +298,7 @@ fn money(layout: &Layout, programs: &Programs, settings: &Settings, people: &[Pe
     let names: Vec<String> = others.map(|person| person.name.clone()).collect();
     let named = &names[..names.len().min(MAX_NAMES)];
     let balances = balances(&programs.wallet, layout, named);
-    let known = named.iter().zip(balances).filter_map(|(name, balance)| Some((name, short_amount(balance?))));
+    let known = named.iter().zip(balances).filter_map(|(name, balance)| Some((name, balance?.short())));
     let mut parts: Vec<String> = known.map(|(name, amount)| format!("{name} {amount} TALLY")).collect();
     if parts.is_empty() {
         return None;

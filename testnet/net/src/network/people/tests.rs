@@ -4,7 +4,6 @@ use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
 use tally_primitives::units::Amount;
-use tally_testnet_core::words::short_amount;
 
 use super::{Added, added, all, parse_name};
 use crate::files::Layout;
@@ -55,6 +54,6 @@ fn only_simple_names_are_allowed() {
 #[test]
 fn short_amounts_have_no_zeros_at_the_end() {
     for (notches, text) in [(0, "0"), (1, "0.00000001"), (1_250_000_000, "12.5"), (100_000_000_000, "1000")] {
-        assert_eq!(short_amount(Amount::from_notches(notches)), text);
+        assert_eq!(Amount::from_notches(notches).short(), text);
     }
 }

@@ -40,7 +40,7 @@ fn a_plan_becomes_a_command_line() {
     assert_eq!(
         line(&plan, None, &[]),
         format!(
-            "{common} --listen 127.0.0.1:0 --rpc-listen 127.0.0.1:0 --web-listen 127.0.0.1:0 --payout {address} --max-outbound 0 --mine-name node-1 {mining}"
+            "{common} --listen 127.0.0.1:0 --rpc-listen 127.0.0.1:0 --web-listen 127.0.0.1:0 --web-names D/names.toml --payout {address} --max-outbound 0 --mine-name node-1 {mining}"
         )
     );
     let at = |port: u16| format!("127.0.0.1:{port}").parse().expect("an address");
@@ -49,7 +49,7 @@ fn a_plan_becomes_a_command_line() {
     assert_eq!(
         line(&plan, usual, &[at(7).to_string(), at(8).to_string()]),
         format!(
-            "{common} --listen 127.0.0.1:5 --rpc-listen 127.0.0.1:6 --web-listen 127.0.0.1:4 --payout {address} --max-outbound 0 --connect 127.0.0.1:7 --connect 127.0.0.1:8 --mine-name node-1"
+            "{common} --listen 127.0.0.1:5 --rpc-listen 127.0.0.1:6 --web-listen 127.0.0.1:4 --web-names D/names.toml --payout {address} --max-outbound 0 --connect 127.0.0.1:7 --connect 127.0.0.1:8 --mine-name node-1"
         )
     );
     plan.ports = Some(Ports { peers: 9, rpc: 10, explorer: 11 });
@@ -57,11 +57,11 @@ fn a_plan_becomes_a_command_line() {
     assert_eq!(
         line(&plan, None, &[]),
         format!(
-            "{common} --listen 127.0.0.1:9 --rpc-listen 127.0.0.1:10 --web-listen 127.0.0.1:11 --payout {address} --stratum-listen 127.0.0.1:0 --max-outbound 0 --mine-name node-1"
+            "{common} --listen 127.0.0.1:9 --rpc-listen 127.0.0.1:10 --web-listen 127.0.0.1:11 --web-names D/names.toml --payout {address} --stratum-listen 127.0.0.1:0 --max-outbound 0 --mine-name node-1"
         )
     );
     plan.closed = true;
-    assert!(line(&plan, None, &[]).contains(" --web-listen 127.0.0.1:11 --web-closed true "));
+    assert!(line(&plan, None, &[]).contains(" --web-listen 127.0.0.1:11 --web-names D/names.toml --web-closed true "));
     // Miners keep trying the old address.
     assert!(line(&plan, usual, &[]).contains(" --stratum-listen 127.0.0.1:3 "));
 }

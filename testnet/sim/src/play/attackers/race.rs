@@ -146,7 +146,7 @@ impl Play {
         if let Some(race) = self.attacker.attack.as_mut() {
             race.paid_at = now;
             race.shown.start_at(fork.height, fork.hash);
-            race.shown.paid(both.payment.txid(), both.conflict.txid());
+            race.shown.paid(&both.payment, &both.conflict);
             self.mining.attacker = Some((attacker, race.share_percent));
         }
         self.mining.change(&mut self.world);

@@ -57,7 +57,7 @@ test("an attacker who has won leaves when the audience has read it", async () =>
     const stage = await page();
     stage.apply({ type: "attack", attack: attack("publishing") });
     stage.apply({ type: "attack", attack: attack("done", { verdict: { double_spent: true } }) });
-    assert.match(stage.said(), /^Everybody follows Alice's history/);
+    assert.match(stage.said(), /^Bob's payment is gone/);
     assert.equal(stage.shown().attacker?.isOpen, true);
     stage.pass(20_000);
     assert.equal(stage.shown().attacker, null);

@@ -1,13 +1,15 @@
 //! Payments and wallets.
 
+use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::events::RemovalReason;
+use tally_testnet_core::coins::{Coin, Maturity};
 
 use super::{START_MS, address, described, hash, pulses, room, spread, wallet};
-use crate::model::Event;
+use crate::model::{Event, PileView};
 use crate::room::Room;
-use crate::room::payments::{Decoded, Parties};
+use crate::room::payments::Decoded;
 use crate::room::tree::Described;
 
 /// Alice pays Bob from one of her addresses, with change.
@@ -34,20 +36,56 @@ fn change_reveals_the_owner_of_an_address() {
     assert_eq!(room.payment_to_name(0, START_MS * 2), None, "each payment is asked about once");
 }
 
+fn coin(value: &str, maturity: Maturity) -> Coin {
+    Coin { value: value.parse().expect("an amount"), maturity, is_reward: maturity == Maturity::Immature }
+}
+
 #[test]
-fn the_receiver_has_the_money_after_a_block() {
+fn equal_coins_pile_up_and_incoming_ones_wait() {
     let mut room = room();
-    let txid = Txid::from_bytes([50; 32]);
-    room.accepted(2, txid, Amount::ZERO, 1, START_MS);
-    let parties =
-        Parties { from: Some("alice".to_owned()), to: Some("bob".to_owned()), amount: Some(Amount::from_notches(10)) };
-    room.paid(txid, parties);
-    let bob = |room: &Room| room.snapshot(START_MS).wallets[1].balance;
-    room.balance("bob", Amount::from_notches(110));
-    assert_eq!(bob(&room), Some(Amount::from_notches(100)));
-    room.removed(2, &txid, RemovalReason::Confirmed);
-    room.balance("bob", Amount::from_notches(110));
-    assert_eq!(bob(&room), Some(Amount::from_notches(110)));
+    let mut coins = ["100", "1", "99.9999974", "2", "3", "30"].map(|value| coin(value, Maturity::Spendable)).to_vec();
+    coins.extend([coin("50", Maturity::Immature), coin("2.5", Maturity::Incoming)]);
+    room.set_coins("bob", &coins);
+    let bob = room.snapshot(START_MS).wallets.remove(1);
+    assert_eq!(
+        (bob.balance.map(Amount::short), bob.immature.short()),
+        (Some("235.9999974".to_owned()), "50".to_owned())
+    );
+    let drawn = |pile: &PileView| {
+        let sign = if pile.is_reward {
+            "*"
+        } else if pile.state == CoinState::Waiting {
+            "?"
+        } else {
+            ""
+        };
+        format!("{sign}{}x{}", pile.value.map(Amount::short).unwrap_or_default(), pile.count)
+    };
+    assert_eq!(bob.coins.iter().map(drawn).collect::<Vec<_>>(), ["100x2", "30x1", "*50x1", "x3", "?2.5x1"]);
+}
+
+#[test]
+fn wallets_are_asked_when_their_node_catches_up() {
+    let mut room = room();
+    let block = described(1, Some(0), 1, Some(0));
+    spread(&mut room, &block, &[0], START_MS);
+    room.drain(START_MS);
+    assert!(!room.wallets_to_ask(START_MS).is_empty());
+    room.tip(2, block.hash, block.height, 1);
+    room.drain(START_MS + 5_000);
+    assert!(!room.wallets_to_ask(START_MS + 5_000).is_empty());
+}
+
+#[test]
+fn a_payment_to_several_people_shows_their_sum() {
+    let mut room = room();
+    room.set_wallets(vec![wallet("alice", 1, 0), wallet("bob", 2, 2), wallet("carol", 9, 1)]);
+    let pays = [(2, 2), (9, 2), (7, 96)].map(|(to, value)| (address(to), Amount::from_notches(value))).to_vec();
+    let paid = Decoded { pays, ..payment(50, 1, 7) };
+    room.accepted(0, paid.txid, Amount::ZERO, 1, START_MS);
+    room.decoded(&paid);
+    let shown = room.snapshot(START_MS).payments.remove(0);
+    assert_eq!((shown.to.as_deref(), shown.more, shown.amount), (Some("bob"), 1, Some(Amount::from_notches(4))));
 }
 
 #[test]
@@ -72,7 +110,7 @@ fn earlier_payments_to_a_new_person_are_named() {
     let paid =
         Decoded { pays: vec![(address(9), Amount::from_notches(10)), (address(7), Amount::from_notches(90))], ..paid };
     room.accepted(0, paid.txid, Amount::ZERO, 1, START_MS);
-    room.balance("bob", Amount::from_notches(100));
+    room.set_coins("bob", &[coin("0.000001", Maturity::Spendable)]);
     for (time_ms, to) in [(START_MS + 100, None), (START_MS + 200, Some("carol"))] {
         if to.is_some() {
             room.set_wallets(vec![wallet("alice", 1, 0), wallet("bob", 2, 2), wallet("carol", 9, 1)]);
@@ -96,7 +134,6 @@ fn payments_to_new_addresses_are_named() {
     room.accepted(0, paid.txid, Amount::ZERO, 1, START_MS);
     assert_eq!(room.payment_to_name(0, START_MS + 100), Some(paid.txid));
     room.decoded(&paid);
-    assert!(room.has_strangers(START_MS + 59_000) && !room.has_strangers(START_MS + 61_000));
     room.learn_addresses("bob", &[address(2)]);
     assert_eq!(room.payment_to_name(0, START_MS + 200), None, "nothing new is known");
     room.learn_addresses("bob", &[address(9)]);
@@ -104,7 +141,6 @@ fn payments_to_new_addresses_are_named() {
     room.decoded(&paid);
     let shown = room.snapshot(START_MS).payments.pop().expect("it is shown");
     assert_eq!((shown.to.as_deref(), shown.amount), (Some("bob"), Some(amount(10))));
-    assert!(!room.has_strangers(START_MS));
 }
 
 #[test]

@@ -1,0 +1,21 @@
+//! A coin of a person, as a real wallet or a simulated one reports it.
+
+use tally_primitives::units::Amount;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Coin {
+    pub value: Amount,
+    pub maturity: Maturity,
+    /// Whether its owner has mined it.
+    pub is_reward: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Maturity {
+    /// In a block, or the change of the owner's own payment.
+    Spendable,
+    /// A reward that must wait for more blocks.
+    Immature,
+    /// A payment from somebody else that waits for its block.
+    Incoming,
+}

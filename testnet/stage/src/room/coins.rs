@@ -1,0 +1,64 @@
+//! The money of the network's people, as the stage draws it: piles of equal coins, and their sum.
+
+use std::collections::BTreeMap;
+
+use tally_primitives::flow::{self, CoinState};
+use tally_primitives::units::Amount;
+use tally_testnet_core::coins::{Coin, Maturity};
+
+use super::Room;
+use crate::model::{Event, PileView, WalletView};
+
+/// The shortest time between two questions to the wallets.
+const ASKING_MS: u64 = 1_000;
+
+impl Room {
+    /// The wallets whose coins may have changed since the last call. The caller must ask them.
+    pub fn wallets_to_ask(&mut self, now_ms: u64) -> Vec<WalletView> {
+        if !self.money_moved || now_ms.saturating_sub(self.balances_asked_ms) < ASKING_MS {
+            return Vec::new();
+        }
+        (self.money_moved, self.balances_asked_ms) = (false, now_ms);
+        self.setup.wallets.clone()
+    }
+
+    /// Takes over all unspent coins of a wallet.
+    pub fn set_coins(&mut self, name: &str, coins: &[Coin]) {
+        let Some(wallet) = self.setup.wallets.iter_mut().find(|wallet| wallet.name == name) else {
+            return;
+        };
+        let sum =
+            |wanted| Amount::checked_sum(coins.iter().filter(|coin| coin.maturity == wanted).map(|coin| coin.value));
+        let immature = sum(Maturity::Immature).unwrap_or_default();
+        let fresh = WalletView { balance: sum(Maturity::Spendable), immature, coins: piles(coins), ..wallet.clone() };
+        if *wallet != fresh {
+            *wallet = fresh;
+            let wallets = self.setup.wallets.clone();
+            self.tell(Event::Wallets { wallets });
+        }
+    }
+}
+
+/// Equal coins are one pile. The largest piles come first, and the coins that wait for a block last.
+fn piles(coins: &[Coin]) -> Vec<PileView> {
+    let mut equal: BTreeMap<(CoinState, bool, Amount), usize> = BTreeMap::new();
+    for coin in coins {
+        let state = if coin.maturity == Maturity::Incoming { CoinState::Waiting } else { CoinState::Unspent };
+        *equal.entry((state, coin.is_reward, flow::rounded(coin.value))).or_default() += 1;
+    }
+    let pile = |((state, is_reward, value), count)| PileView { value: Some(value), count, state, is_reward };
+    let (mut piles, waiting): (Vec<_>, Vec<_>) =
+        equal.into_iter().map(pile).partition(|pile| pile.state == CoinState::Unspent);
+    piles.sort_by_key(|pile| (pile.is_reward, std::cmp::Reverse(pile.value)));
+    let worth = |pile: &PileView| pile.value.and_then(|value| value.checked_mul(pile.count as u64)).unwrap_or_default();
+    let (drawn, _) = flow::fold(&piles.iter().map(worth).collect::<Vec<_>>());
+    let (drawn, others): (Vec<_>, Vec<_>) = piles.into_iter().enumerate().partition(|(place, _)| drawn.contains(place));
+    let others: Vec<PileView> = others.into_iter().map(|(_, pile)| pile).collect();
+    drawn.into_iter().map(|(_, pile)| pile).chain(merged(&others)).chain(merged(&waiting)).collect()
+}
+
+/// Several piles as one. Its coins have different values.
+fn merged(piles: &[PileView]) -> Option<PileView> {
+    let (first, count) = (*piles.first()?, piles.iter().map(|pile| pile.count).sum());
+    Some(if piles.len() == 1 { first } else { PileView { value: None, count, is_reward: false, ..first } })
+}
