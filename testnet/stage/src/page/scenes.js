@@ -327,7 +327,7 @@ const attackWith = (share, confirmations) => ({
         const theory = verdict.probability_by_theory;
         const figure = raceSketch(room);
         const lesson = verdict.double_spent ? say("scene.attack.safe") : say("scene.attack.kept");
-        if (!play.asks) {
+        if (!play.card.isAsking) {
             await play.hold(true);
             return play.result(null, lesson);
         }

@@ -67,7 +67,7 @@ fn one_button_begins() {
     room.arrive(&format!("{}/#token={}", room.web, room.token));
     assert_eq!(
         room.browser.texts("#view-start:not([hidden]) :is(h1, button)"),
-        ["Alice pays Bob. There is no bank.", "See how"]
+        ["Alice pays Bob. There is no bank.", "Watch a 51 % attack", "See how"]
     );
     is_in_sight("the first screen");
     room.click("#view-start a");
