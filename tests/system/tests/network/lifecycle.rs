@@ -138,12 +138,14 @@ fn plain_output_is_a_table_and_commands_that_work() {
     assert!(lines.contains(&"Wallets: alice 1000 TALLY, bob 1000 TALLY."), "{stdout}");
     let title = lines.iter().position(|line| *line == "Try in another terminal:").expect("commands");
     let commands: Vec<&str> = lines[title + 1..].iter().map_while(|line| line.strip_prefix("  ")).collect();
-    assert_eq!(commands.len(), 2, "{stdout}");
+    assert_eq!(commands.len(), 3, "{stdout}");
     let page = lines.iter().rfind(|line| line.starts_with("  ")).expect("an address");
     assert!(page.starts_with("  http://127.0.0.1:"), "{stdout}");
-    // Runs the first command in a shell, after the network is started again.
+    // Runs the two payments in a shell, after the network is started again.
     let net = Net::up(dir.path(), &[]);
-    let (code, stdout, stderr) = outcome(Command::new("sh").args(["-c", commands[0]]));
+    let (code, stdout, stderr) = outcome(Command::new("sh").args(["-c", &format!("{} --yes", commands[0])]));
+    assert!(code == 0 && stdout.contains("12.50000000  bob"), "{stdout}{stderr}");
+    let (code, stdout, stderr) = outcome(Command::new("sh").args(["-c", commands[1]]));
     assert!(code == 0 && stdout.starts_with("alice paid 2.5 TALLY to bob "), "{stdout}{stderr}");
     assert!(stderr.starts_with("note: no miner works, so the payment waits"), "{stderr}");
     // The control room has its old address and token, so an open page finds it again.
