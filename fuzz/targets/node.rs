@@ -115,7 +115,7 @@ impl Story {
                 }
                 Output::Disconnect { peer, .. } => self.peers.retain(|other| *other != peer),
                 Output::Commit(changes) => self.store.apply(*changes).expect("change sets fit"),
-                Output::Dial { address } => self.dialled.push(address),
+                Output::Dial { target } => self.dialled.extend(target.ip()),
                 Output::Halt { reason, .. } => panic!("the node halts: {reason}"),
                 Output::ResolveSeeds { .. } | Output::KeepAddresses { .. } | Output::Emit(_) => {}
             }

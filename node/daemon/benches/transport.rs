@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tally_node::network::dial::Hints;
 use tally_node::network::{
     AcceptPlaintext, Link, NodeKey, PeerEvent, Pins, Transport, TransportConfig, bind, dial, listen,
 };
@@ -18,6 +19,7 @@ use tokio::runtime::{Builder, Handle};
 use tokio::sync::mpsc;
 
 /// Blocks sent in one round.
+const TCP: Hints = Hints { may_speak_quic: false, is_rumour: false };
 const BLOCKS: usize = 300;
 
 /// Connections opened in one round.
@@ -96,7 +98,7 @@ fn listening(encrypted: bool) -> (SocketAddr, Inbox) {
 async fn throughput(encrypted: bool, block: &Arc<Block>) -> (Duration, Duration) {
     let (address, mut theirs) = listening(encrypted);
     let (caller, mut ours) = transport(key(encrypted));
-    tokio::spawn(dial(caller, address, false));
+    tokio::spawn(dial(caller, address.into(), TCP));
     let (near, far) = (link(&mut ours).await, link(&mut theirs).await);
     send(&near, Message::VersionAck);
     send(&far, Message::VersionAck);
@@ -122,7 +124,7 @@ async fn latency(encrypted: bool) -> Duration {
     for nonce in 0..CONNECTIONS {
         let nonce = u64::from(nonce);
         let begun = Instant::now();
-        tokio::spawn(dial(caller.clone(), address, false));
+        tokio::spawn(dial(caller.clone(), address.into(), TCP));
         let near = link(&mut ours).await;
         send(&near, Message::Ping { nonce });
         let far = link(&mut theirs).await;

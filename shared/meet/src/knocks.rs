@@ -7,7 +7,7 @@ use tally_primitives::encode;
 use tally_primitives::hash::sha256;
 use tally_primitives::units::Timestamp;
 
-use crate::limits::{KNOCK_PATIENCE_MS, MEETING_KNOCKS, PUBLIC_KNOCKS};
+use crate::limits::{KNOCK_PATIENCE_MS, LOW_TTL_KNOCKS, MEETING_KNOCKS, PUBLIC_KNOCKS};
 use crate::message::Knock;
 use crate::output::Output;
 
@@ -136,7 +136,14 @@ impl Knocks {
             if series.left > 0 && series.next_at <= now {
                 let challenge = self.secret.number("knock", &series.address);
                 let knock = Knock::Ask { token: series.purpose.token(), challenge };
-                outputs.push_back(Output::Knock { to: series.address, knock });
+                let (to, (count, ttl)) = (series.address, LOW_TTL_KNOCKS);
+                let is_early =
+                    matches!(series.purpose, Purpose::Expect { .. }) && series.left + count > MEETING_KNOCKS.0;
+                outputs.push_back(if is_early {
+                    Output::LowTtlKnock { to, knock, ttl }
+                } else {
+                    Output::Knock { to, knock }
+                });
                 series.left -= 1;
                 series.next_at = now.saturating_add_millis(series.pause_ms);
             }

@@ -8,6 +8,9 @@
 //! How does the caller know the meeting point? A node waits at its own public peers, and at the public nodes whose
 //! identities are closest to its own. A Kademlia look-up finds the latter from anywhere.
 //!
+//! A node is *public* only after a packet has reached it that it did not open the way for. Having no NAT is not enough:
+//! with IPv6, most homes have none, but they have a firewall.
+//!
 //! This crate **forbids** sockets, clocks, and any knowledge of the node's peers and address book. An attacker can buy the
 //! places around an identity, so nothing that is found here may decide which peers a node chooses.
 //!
@@ -22,12 +25,14 @@
 //! | [`output`] | what the owner of the socket must do |
 //! | `knocks` | the first packets to an address |
 //! | `talks` | the open connections |
+//! | `anchors` | the public nodes that the owner has named |
 //! | `meeting_point` | introduces two nodes to each other |
 //! | `search` | the way to one identity: look up, ask for a meeting, knock |
 //! | [`finder`] | [`Finder`], the state machine around all this |
 
 #![warn(missing_docs)]
 
+mod anchors;
 pub mod finder;
 mod knocks;
 pub mod limits;

@@ -1,6 +1,6 @@
 //! Sizes, times and limits.
 
-/// Contacts in a bucket, and in an answer: Kademlia's *k*.
+/// Contacts in a bucket, and in an answer: Kademlia's *k*. IPv4 and IPv6 are counted apart.
 pub const BUCKET_SIZE: usize = 8;
 
 /// Contacts of one network in a bucket, and among the closest of a look-up. Identities cost only computing, but addresses
@@ -25,6 +25,10 @@ pub const PUBLIC_KNOCKS: (u32, u64) = (2, 750);
 
 /// Knocks of a meeting, and the pause between them. The first ones are lost while the other router is still closed.
 pub const MEETING_KNOCKS: (u32, u64) = (12, 250);
+
+/// How many of them the waiting side sends with a low TTL, and that TTL. These knocks open its own routers and die on the way.
+/// A plain Linux router remembers a packet that it did not expect, and would then give the caller another port.
+pub const LOW_TTL_KNOCKS: (u32, u8) = (3, 4);
 
 /// How long a node waits for an answer after its first knock.
 pub const KNOCK_PATIENCE_MS: u64 = 3_250;
@@ -59,13 +63,17 @@ pub const MAX_MEETINGS: usize = 4;
 /// A connection that nobody waits on ends after this long without a message.
 pub const IDLE_MS: u64 = 20_000;
 
-/// Public peers at which a node waits, and which it asks first.
+/// Public peers at which a node waits, and which it asks first, in each address family.
 pub const MAX_ANCHORS: usize = 3;
 
 /// The first and the longest pause before a node knocks at such a peer again.
 pub const ANCHOR_PAUSE_MS: (u64, u64) = (1_000, 60_000);
 
-/// A node also waits at this many public nodes that are closest to its identity.
+/// How often a node tries the second address that an anchor has named, until it answers. All these knocks together are
+/// fewer bytes than the message.
+pub const SECOND_ADDRESS_TRIES: u32 = 4;
+
+/// In each address family, a node also waits at this many public nodes that are closest to its identity.
 pub const CLOSEST_MEETING_POINTS: usize = 3;
 
 /// The first and the longest pause before it looks for closer ones.

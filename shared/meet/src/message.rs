@@ -38,6 +38,15 @@ pub enum Message {
     Call { token: u64, called: Contact },
     /// Tells the caller that there is no meeting: the target has left, or too many ask for it.
     NoMeeting { target: Id },
+    /// Asks for a knock with this token at this port of the sender's IP address. It must come from a port that the sender
+    /// has never sent to: if it arrives, no NAT or firewall keeps strangers out. libp2p calls this AutoNAT.
+    Check { token: u64, port: u16 },
+    /// Like `Public`, but at a forwarded port, and not at the one that the sender's packets come from.
+    PublicAt { port: u16 },
+    /// The sender's address in the other family, IPv4 or IPv6.
+    AlsoAt { address: SocketAddr },
+    /// Tells a caller that the sender sees it at an address of a LAN, and the target outside of that.
+    SeenInLan { target: Id },
 }
 
 impl Message {

@@ -15,6 +15,10 @@ pub struct TalkId(pub u64);
 pub enum Output {
     /// Send this packet.
     Knock { to: SocketAddr, knock: Knock },
+    /// The same, with this TTL (hop limit) in its IP header.
+    LowTtlKnock { to: SocketAddr, knock: Knock, ttl: u8 },
+    /// The same, from a new port that nobody has ever sent to.
+    KnockFromNewPort { to: SocketAddr, knock: Knock },
     /// Open a talk, and answer with `Finder::handle_opened` or `Finder::handle_open_failed`.
     Open { address: SocketAddr },
     /// Send a message on a talk.
@@ -36,21 +40,46 @@ pub struct Way {
     pub meeting_point: Option<SocketAddr>,
 }
 
-/// Why a node cannot be called by its identity.
+/// Why a node cannot be called by its identity. A message names a cause only if the finder has seen evidence of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[allow(missing_docs, reason = "each message names its fields")]
 pub enum NoWay {
-    #[error(
-        "no public node of this network answers over UDP, so nobody can be asked for it: a firewall may block UDP, or the nodes have an older version"
-    )]
+    #[error("none of the known public nodes answers over UDP, so nobody can be asked for it")]
     NobodyToAsk,
     #[error("none of the public nodes that were asked ({asked}) knows it: it may be offline, or have another identity")]
     Unknown { asked: usize },
     #[error("it waits at {meeting_point}, but has not agreed to a call: it may have just left, or too many call it")]
     NotAgreed { meeting_point: SocketAddr },
     #[error(
-        "it waits at {meeting_point} and has agreed, but the routers let no packet through to {address}: {} gives each destination another port (symmetric NAT), and the other one admits only the port that it has called. Forwarding a UDP port on one of them helps",
-        if *is_own_symmetric { "the router here" } else { "probably one of them" }
+        "it waits at {meeting_point} and has agreed, but the routers let no packet through to {address}{}. Forwarding a UDP port on one of them helps, if --external-address names it",
+        if *is_own_symmetric { ": the router here gives each destination another port (symmetric NAT)" } else { "" }
     )]
     Routers { meeting_point: SocketAddr, address: SocketAddr, is_own_symmetric: bool },
+    #[error("no public node is known, so nobody can be asked for it: name one with --connect or --seed")]
+    NoPublicNode,
+    #[error(
+        "the UDP port here has {}, so no packet can leave for the public node {to}: check --listen and the network connection",
+        if *is_loopback { "only a loopback address" } else if to.is_ipv6() { "no IPv6 address" } else { "no IPv4 address" }
+    )]
+    NoRoute { to: SocketAddr, is_loopback: bool },
+    #[error(
+        "it waits at {meeting_point} from {address}, and this node asks there from the other address family: both need IPv4, or both IPv6"
+    )]
+    OtherFamily { meeting_point: SocketAddr, address: SocketAddr },
+    #[error(
+        "it is behind the same router as this node, and that router passes no packets back inside to {address} (no hairpinning): use --discover-lan on both, or connect to its address in the LAN"
+    )]
+    SameRouter { address: SocketAddr },
+    #[error(
+        "the rendezvous node {meeting_point} is in the same LAN as {}, and does not see the address that others need: both must also connect to a public node outside",
+        if *is_own { "this node" } else { "that node" }
+    )]
+    RendezvousInLan { meeting_point: SocketAddr, is_own: bool },
+}
+
+impl NoWay {
+    /// Whether no public node has answered, so that naming others may help.
+    pub fn is_nobody_asked(self) -> bool {
+        matches!(self, NoWay::NobodyToAsk | NoWay::NoPublicNode | NoWay::NoRoute { .. })
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 
 use tally_primitives::units::Timestamp;
-use tally_wire::groups::Scope;
+use tally_wire::groups::{Scope, scope};
 
 use crate::knocks::{Knocks, Purpose};
 use crate::limits::{ANSWER_PATIENCE_MS, MAX_MEETINGS, SEARCH_PATIENCE_MS};
@@ -20,6 +20,8 @@ pub(crate) struct Means {
     pub table: Table,
     pub talks: Talks,
     pub knocks: Knocks,
+    /// See `FinderConfig::own_addresses`.
+    pub own_addresses: Vec<SocketAddr>,
 }
 
 #[derive(Debug)]
@@ -32,6 +34,8 @@ pub(crate) struct Search {
     /// Where the target waits, and no meeting was tried yet.
     meeting_points: VecDeque<(TalkId, SocketAddr)>,
     meeting: Option<Meeting>,
+    /// The rendezvous node of this meeting sees us in its LAN.
+    is_seen_in_lan: bool,
     meetings_left: usize,
     /// Why the most promising meeting has failed.
     failure: Option<NoWay>,
@@ -48,7 +52,7 @@ struct Question {
 #[derive(Clone, Copy, Debug)]
 enum Meeting {
     Asked { talk: TalkId, meeting_point: SocketAddr, until: Timestamp },
-    Knocking { token: u64, meeting_point: SocketAddr, address: SocketAddr },
+    Knocking { talk: TalkId, token: u64, meeting_point: SocketAddr, address: SocketAddr },
 }
 
 impl Search {
@@ -60,6 +64,7 @@ impl Search {
             questions: Vec::new(),
             meeting_points: VecDeque::new(),
             meeting: None,
+            is_seen_in_lan: false,
             meetings_left: MAX_MEETINGS,
             failure: None,
             until: now.saturating_add_millis(SEARCH_PATIENCE_MS),
@@ -119,9 +124,14 @@ impl Search {
     fn meet(&mut self, now: Timestamp, means: &mut Means) {
         match self.meeting {
             Some(Meeting::Asked { talk, until, .. }) if until <= now => self.on_no_meeting(talk),
-            Some(Meeting::Knocking { token, meeting_point, address }) if !means.knocks.has_meeting(token) => {
-                let is_own_symmetric = means.talks.is_symmetric();
-                self.failure = Some(NoWay::Routers { meeting_point, address, is_own_symmetric });
+            Some(Meeting::Knocking { talk, token, meeting_point, address }) if !means.knocks.has_meeting(token) => {
+                let failure = self.explain(talk, meeting_point, address, means);
+                // A meeting in the right address family says more.
+                if !matches!(failure, NoWay::OtherFamily { .. })
+                    || matches!(self.failure, None | Some(NoWay::NotAgreed { .. }))
+                {
+                    self.failure = Some(failure);
+                }
                 self.meeting = None;
             }
             _ => {}
@@ -130,10 +140,25 @@ impl Search {
             && self.meetings_left > 0
             && let Some((talk, meeting_point)) = self.meeting_points.pop_front()
         {
-            self.meetings_left -= 1;
+            (self.meetings_left, self.is_seen_in_lan) = (self.meetings_left - 1, false);
             means.talks.send(now, talk, Message::Meet { target: self.target });
             let until = now.saturating_add_millis(ANSWER_PATIENCE_MS);
             self.meeting = Some(Meeting::Asked { talk, meeting_point, until });
+        }
+    }
+
+    /// Why nobody has answered the knocks at `address`.
+    fn explain(&self, talk: TalkId, meeting_point: SocketAddr, address: SocketAddr, means: &Means) -> NoWay {
+        let seen = means.talks.open.get(&talk).and_then(|talk| talk.sees).map(|seen| seen.ip());
+        let router = seen.filter(|ip| means.own_addresses.iter().all(|own| own.ip() != *ip));
+        if address.is_ipv6() != meeting_point.is_ipv6() {
+            NoWay::OtherFamily { meeting_point, address }
+        } else if router == Some(address.ip()) {
+            NoWay::SameRouter { address }
+        } else if self.is_seen_in_lan || router == Some(meeting_point.ip()) {
+            NoWay::RendezvousInLan { meeting_point, is_own: true }
+        } else {
+            NoWay::Routers { meeting_point, address, is_own_symmetric: means.talks.is_symmetric() }
         }
     }
 
@@ -147,22 +172,36 @@ impl Search {
         }
     }
 
-    pub fn on_call(&mut self, now: Timestamp, from: TalkId, token: u64, address: SocketAddr, knocks: &mut Knocks) {
-        if let Some(Meeting::Asked { talk, meeting_point, .. }) = self.meeting
-            && talk == from
-        {
-            knocks.begin(now, address, Purpose::Call { token, meeting_point });
-            self.meeting = Some(Meeting::Knocking { token, meeting_point, address });
+    /// The rendezvous node, if the search waits for its answer on this talk.
+    fn asked_at(&self, from: TalkId) -> Option<SocketAddr> {
+        let Some(Meeting::Asked { talk, meeting_point, .. }) = self.meeting else { return None };
+        (talk == from).then_some(meeting_point)
+    }
+
+    pub fn on_call(&mut self, now: Timestamp, talk: TalkId, token: u64, address: SocketAddr, means: &mut Means) {
+        let Some(meeting_point) = self.asked_at(talk) else { return };
+        if means.talks.open.get(&talk).is_some_and(|talk| talk.may_name(address)) {
+            means.knocks.begin(now, address, Purpose::Call { token, meeting_point });
+            self.meeting = Some(Meeting::Knocking { talk, token, meeting_point, address });
+            return;
         }
+        if scope(address.ip()) < scope(meeting_point.ip()) {
+            self.failure.get_or_insert(NoWay::RendezvousInLan { meeting_point, is_own: false });
+        }
+        self.on_no_meeting(talk);
+    }
+
+    pub fn on_seen_in_lan(&mut self, from: TalkId) {
+        self.is_seen_in_lan |= self.asked_at(from).is_some();
     }
 
     pub fn on_no_meeting(&mut self, from: TalkId) {
-        if let Some(Meeting::Asked { talk, meeting_point, .. }) = self.meeting
-            && talk == from
-        {
-            self.failure.get_or_insert(NoWay::NotAgreed { meeting_point });
-            self.meeting = None;
-        }
+        let Some(meeting_point) = self.asked_at(from) else { return };
+        self.failure.get_or_insert(match self.is_seen_in_lan {
+            true => NoWay::RendezvousInLan { meeting_point, is_own: true },
+            false => NoWay::NotAgreed { meeting_point },
+        });
+        self.meeting = None;
     }
 
     pub fn next_timeout(&self) -> Timestamp {

@@ -3,6 +3,8 @@
 //! The distance between two identities is their XOR, read as a number. A *bucket* has contacts whose identities begin with
 //! the same number of bits as our own. Half of all nodes belong into the first bucket, a quarter into the second, and
 //! so on. Each keeps only a few. So a node knows about log₂ n buckets, and for any identity somebody who is closer to it.
+//!
+//! IPv4 and IPv6 are two networks that share the table: a node may be in it once for each, and neither takes the other's places.
 
 use std::net::SocketAddr;
 
@@ -55,9 +57,10 @@ impl Table {
 
     /// Adds a contact if its bucket has room. Old contacts stay as long as they answer, so a flood drives nobody out.
     pub fn insert(&mut self, new: Contact) {
-        self.contacts.retain(|old| old.id != new.id && old.address != new.address);
+        let is_same_family = |old: &Contact| old.address.is_ipv6() == new.address.is_ipv6();
+        self.contacts.retain(|old| !is_same_family(old) || (old.id != new.id && old.address != new.address));
         let (bits, group) = (self.own.common_bits(new.id), self.groups.group(new.address));
-        let bucket = || self.contacts.iter().filter(|old| self.own.common_bits(old.id) == bits);
+        let bucket = || self.contacts.iter().filter(|old| is_same_family(old) && self.own.common_bits(old.id) == bits);
         let of_its_group = bucket().filter(|old| self.groups.group(old.address) == group).count();
         if new.id != self.own && bucket().count() < BUCKET_SIZE && of_its_group < MAX_PER_GROUP {
             self.contacts.push(new);
@@ -83,16 +86,15 @@ impl Table {
     }
 }
 
-/// The first [`BUCKET_SIZE`] contacts, without those whose network has its share already.
+/// The first [`BUCKET_SIZE`] contacts of each address family, without those whose network has its share already.
 pub(crate) fn first_of_many_groups(contacts: impl IntoIterator<Item = Contact>, groups: AddressGroups) -> Vec<Contact> {
-    let mut chosen: Vec<Contact> = Vec::new();
+    let (mut chosen, mut counts) = (Vec::<Contact>::new(), [0, 0]);
     for contact in contacts {
-        let group = groups.group(contact.address);
-        if chosen.iter().filter(|other| groups.group(other.address) == group).count() < MAX_PER_GROUP {
+        let count = &mut counts[usize::from(contact.address.is_ipv6())];
+        let is_of_its_group = |other: &&Contact| groups.group(other.address) == groups.group(contact.address);
+        if *count < BUCKET_SIZE && chosen.iter().filter(is_of_its_group).count() < MAX_PER_GROUP {
             chosen.push(contact);
-        }
-        if chosen.len() == BUCKET_SIZE {
-            break;
+            *count += 1;
         }
     }
     chosen

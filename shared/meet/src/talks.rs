@@ -25,6 +25,10 @@ pub(crate) struct Talk {
     pub waits_here: bool,
     pub we_wait: bool,
     pub knows_we_are_public: bool,
+    /// The token of the `Check` that we have sent.
+    pub check: Option<u64>,
+    /// The port at which the other side can be called, if that is a forwarded one.
+    pub forwarded_port: Option<u16>,
     pub messages: RateLimit,
     pub offers: RateLimit,
     pub used_at: Timestamp,
@@ -42,11 +46,19 @@ impl Talk {
             waits_here: false,
             we_wait: false,
             knows_we_are_public: false,
+            check: None,
+            forwarded_port: None,
             messages: RateLimit::new(MESSAGES.0, MESSAGES.1),
             offers: RateLimit::new(OFFERS.0, OFFERS.1),
             used_at: now,
             is_kept: false,
         }
+    }
+
+    /// What to tell others about the other side.
+    pub fn contact(&self) -> Contact {
+        let port = self.forwarded_port.unwrap_or(self.other.address.port());
+        Contact { address: SocketAddr::new(self.other.address.ip(), port), ..self.other }
     }
 
     /// Whether the other side may send us to this address. A node on the internet must not name our LAN or our machine.
@@ -102,8 +114,16 @@ impl Talks {
         self.open.iter().rev().find(|(_, talk)| is_wanted(talk)).map(|(id, talk)| (*id, talk))
     }
 
-    pub fn waiting(&self, id: Id) -> Option<TalkId> {
-        self.find(|talk| talk.waits_here && talk.other.id == id).map(|(id, _)| id)
+    /// The talk that we have opened to this address.
+    pub fn ours_with(&self, address: SocketAddr) -> Option<&Talk> {
+        self.find(|talk| talk.is_ours && talk.other.address == address).map(|(_, talk)| talk)
+    }
+
+    /// The talk on which a node waits here. If it has one in each address family, the one that fits the caller.
+    pub fn waiting(&self, id: Id, caller: SocketAddr) -> Option<TalkId> {
+        let waits = |talk: &Talk| talk.waits_here && talk.other.id == id;
+        let fits = |talk: &Talk| waits(talk) && talk.other.address.is_ipv6() == caller.is_ipv6();
+        self.find(fits).or_else(|| self.find(waits)).map(|(id, _)| id)
     }
 
     /// Whether two nodes see us at one IP address and different ports, as behind a symmetric router.

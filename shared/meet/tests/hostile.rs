@@ -10,10 +10,10 @@ use tally_meet::output::{NoWay, Output, TalkId};
 use tally_meet::table::{Contact, Id, Table};
 use tally_primitives::hash::sha256;
 use tally_primitives::units::Timestamp;
-use tally_wire::groups::{AddressGroups, Scope};
+use tally_wire::groups::{AddressGroups, Scope, scope};
 
 use crate::finding::public_nodes;
-use crate::net::{Net, address, contact, finder};
+use crate::net::{Net, address, contact, finder, six};
 
 const START: Timestamp = Timestamp::from_millis(0);
 
@@ -97,6 +97,16 @@ fn a_liar_sends_more_than_its_victim_gets() {
 }
 
 #[test]
+fn a_false_second_address_is_given_up() {
+    let mut net = Net::default();
+    net.add_with(contact(100), vec![six(address(100))], false, Some(address(66)));
+    let liar = net.open_as(contact(66), address(100), true);
+    net.say(liar, Message::AlsoAt { address: six(address(200)) });
+    net.run(3_600_000);
+    assert!((1..MESSAGE_BYTES).contains(&net.knocked[&six(address(200))]));
+}
+
+#[test]
 fn the_internet_cannot_name_our_lan() {
     let (mut net, liar) = home_at_a_liar();
     let target = contact(101).id;
@@ -106,7 +116,12 @@ fn the_internet_cannot_name_our_lan() {
         net.begin_search(address(100), target);
         net.say(liar, Message::Closest { target, is_here: true, contacts: vec![victim] });
         net.say(liar, Message::Call { token: 8, called: victim });
-        assert_eq!(net.end_search(), Err(NoWay::NotAgreed { meeting_point: address(66) }));
+        net.say(liar, Message::AlsoAt { address: victim.address });
+        let reason = match scope(victim.address.ip()) {
+            Scope::Public => NoWay::NotAgreed { meeting_point: address(66) },
+            _ => NoWay::RendezvousInLan { meeting_point: address(66), is_own: false },
+        };
+        assert_eq!(net.end_search(), Err(reason));
         assert_eq!(net.knocked.get(&victim.address), None, "{place}");
     }
 }

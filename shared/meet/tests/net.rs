@@ -1,7 +1,9 @@
-//! Finders on a network without delay. Some are behind a router that admits only addresses that they have sent to.
+//! Finders on a network without delay. Some are behind a router or firewall that admits only addresses that they have sent to.
+//!
+//! A host with both address families has the IPv6 address [`six`] of its IPv4 address.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use tally_meet::message::{Knock, Message};
 use tally_meet::output::{NoWay, Output, TalkId, Way};
@@ -15,6 +17,12 @@ use tally_wire::groups::AddressGroups;
 pub fn address(number: u16) -> SocketAddr {
     let [high, low] = number.to_be_bytes();
     SocketAddr::from(([11 + high, low, 0, 1], 9740))
+}
+
+/// The IPv6 address of the host with this IPv4 address.
+pub fn six(address: SocketAddr) -> SocketAddr {
+    let IpAddr::V4(ip) = address.ip() else { return address };
+    SocketAddr::new(Ipv6Addr::from(u128::from(ip.to_bits()) << 96 | 0x3fff).into(), address.port())
 }
 
 pub fn contact(number: u16) -> Contact {
@@ -34,6 +42,7 @@ struct Host {
     finder: Finder,
     /// What its router admits; `None` without a router.
     called: Option<BTreeSet<SocketAddr>>,
+    has_six: bool,
 }
 
 #[derive(Default)]
@@ -54,10 +63,29 @@ impl Net {
     }
 
     pub fn add(&mut self, contact: Contact, is_public: bool, anchor: Option<SocketAddr>) {
-        let mut finder = finder(contact, is_public);
+        let own = if is_public { vec![contact.address] } else { Vec::new() };
+        self.add_with(contact, own, is_public, anchor);
+    }
+
+    /// `own` are the addresses that its finder knows. It has both families if the IPv6 address is among them.
+    pub fn add_with(&mut self, contact: Contact, own: Vec<SocketAddr>, is_open: bool, anchor: Option<SocketAddr>) {
+        let (mut finder, has_six) = (finder(contact, false), own.contains(&six(contact.address)));
+        finder.set_own_addresses(own);
         anchor.inspect(|anchor| finder.add_anchor(self.now(), *anchor));
-        self.hosts.insert(contact.address, Host { id: contact.id, finder, called: (!is_public).then(BTreeSet::new) });
+        let called = (!is_open).then(BTreeSet::new);
+        self.hosts.insert(contact.address, Host { id: contact.id, finder, called, has_six });
         self.run(0);
+    }
+
+    fn host(&mut self, address: SocketAddr) -> Option<&mut Host> {
+        let is_there =
+            |(own, host): &(&SocketAddr, &mut Host)| **own == address || (host.has_six && six(**own) == address);
+        self.hosts.iter_mut().find(is_there).map(|(_, host)| host)
+    }
+
+    /// The address from which a host sends to this one, if it has one in that family.
+    fn source(&self, host: SocketAddr, to: SocketAddr) -> Option<SocketAddr> {
+        if host.is_ipv6() == to.is_ipv6() { Some(host) } else { self.hosts[&host].has_six.then(|| six(host)) }
     }
 
     /// Switches a host off. Its talks end.
@@ -72,7 +100,7 @@ impl Net {
     }
 
     pub fn with<T>(&mut self, address: SocketAddr, act: impl FnOnce(&mut Finder) -> T) -> Option<T> {
-        self.hosts.get_mut(&address).map(|host| act(&mut host.finder))
+        self.host(address).map(|host| act(&mut host.finder))
     }
 
     /// Opens a talk between a finder and somebody that the test plays.
@@ -131,14 +159,21 @@ impl Net {
 
     fn carry_out(&mut self, from: SocketAddr, output: Output) {
         let now = self.now();
-        let other = |talk: TalkId| self.talks[usize::try_from(talk.0).unwrap()].into_iter().find(|end| *end != from);
+        let is_other = |end: &SocketAddr| six(*end) != six(from);
+        let other = |talk: TalkId| self.talks[usize::try_from(talk.0).unwrap()].into_iter().find(is_other);
         match output {
-            Output::Knock { to, knock } => self.knock(from, to, knock),
+            Output::Knock { to, knock } => {
+                self.source(from, to).into_iter().for_each(|from| self.knock(from, to, knock))
+            }
+            Output::LowTtlKnock { to, knock, .. } => self.leave(from, to, knock),
+            Output::KnockFromNewPort { to, knock } => {
+                self.knock(SocketAddr::new(self.source(from, to).unwrap().ip(), 1), to, knock);
+            }
             Output::Open { address } => {
-                let talk = TalkId(self.talks.len() as u64);
+                let (talk, from) = (TalkId(self.talks.len() as u64), self.source(from, address).unwrap());
                 self.talks.push([from, address]);
                 for (here, there) in [(from, address), (address, from)] {
-                    let other = Contact { id: self.hosts[&there].id, address: there };
+                    let other = Contact { id: self.host(there).unwrap().id, address: there };
                     self.with(here, |finder| finder.handle_opened(now, talk, other, here == from));
                 }
             }
@@ -154,14 +189,19 @@ impl Net {
         }
     }
 
-    fn knock(&mut self, from: SocketAddr, to: SocketAddr, knock: Knock) {
-        let (now, bytes) = (self.now(), knock.to_bytes());
-        *self.knocked.entry(to).or_default() += 48 + bytes.len();
-        if let Some(called) = self.hosts.get_mut(&from).and_then(|host| host.called.as_mut()) {
+    /// A knock passes the sender's own router.
+    fn leave(&mut self, from: SocketAddr, to: SocketAddr, knock: Knock) {
+        *self.knocked.entry(to).or_default() += 48 + knock.to_bytes().len();
+        if let Some(called) = self.host(from).and_then(|host| host.called.as_mut()) {
             called.insert(to);
         }
+    }
+
+    fn knock(&mut self, from: SocketAddr, to: SocketAddr, knock: Knock) {
+        let (now, bytes) = (self.now(), knock.to_bytes());
+        self.leave(from, to, knock);
         let admits = |host: &&mut Host| host.called.as_ref().is_none_or(|called| called.contains(&from));
-        let Some(host) = self.hosts.get_mut(&to).filter(admits) else { return };
+        let Some(host) = self.host(to).filter(admits) else { return };
         if let Some(answer) = host.finder.handle_knock(now, from, Knock::from_bytes(&bytes).unwrap()) {
             self.knock(to, from, answer);
         }

@@ -1,7 +1,7 @@
 //! What all programs have in common as processes: they read arguments, print lines about themselves, and stop when they
 //! are asked to.
 //!
-//! **Forbids** that a program ends because nobody reads its lines, and that it prints text from the network without
+//! **Forbids** that a program ends or stops because nobody reads its lines, and that it prints text from the network without
 //! making it safe. This crate knows nothing about chains, wallets and nodes except the names of their programs.
 //!
 //! The modules, lowest first. Each imports only from those listed before it.
@@ -22,6 +22,7 @@
 //! | [`arguments`] | the command line and the environment |
 //! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
+//! | [`log`] | an output that never makes a running program wait for its reader |
 
 #![warn(missing_docs)]
 
@@ -31,6 +32,7 @@ pub mod files;
 pub mod home;
 pub mod lines;
 pub mod listen;
+pub mod log;
 #[cfg(feature = "proxy")]
 pub mod proxy;
 pub mod server;

@@ -49,9 +49,7 @@ impl Quic {
         let QuicConfig { key, genesis, callers, external_address, groups } = config;
         let mut secret = [0; 32];
         getrandom::fill(&mut secret).map_err(|error| io::Error::other(error.to_string()))?;
-        let mut own_addresses = addresses_of(socket.local_addr()?);
-        own_addresses.extend(external_address.map(canonical));
-        let is_callable = callers.is_some();
+        let (is_callable, own_addresses) = (callers.is_some(), Vec::new());
         let finder = FinderConfig { id: Id(key.id().to_bytes()), secret, is_callable, own_addresses, groups };
 
         let (port, knocks) = Port::new(socket)?;
@@ -59,7 +57,8 @@ impl Quic {
         let (shared, runtime) = (Arc::clone(&port), Arc::new(TokioRuntime));
         let endpoint = Endpoint::new_with_abstract_socket(EndpointConfig::default(), server, shared, runtime)?;
         let sessions = Sessions { endpoint, key, genesis };
-        let quic = Quic { finding: Finding::start(finder, (port, knocks), sessions.clone()), sessions };
+        let finding = Finding::start(finder, (port, knocks), external_address.map(canonical), sessions.clone());
+        let quic = Quic { finding, sessions };
         if let Some(callers) = callers {
             tokio::spawn(quic.clone().accept(callers, groups));
         }
@@ -146,15 +145,6 @@ impl Quic {
         }
         Ok(())
     }
-}
-
-/// The addresses at which a socket can be reached without a router.
-fn addresses_of(bound: SocketAddr) -> Vec<SocketAddr> {
-    if !bound.ip().is_unspecified() {
-        return vec![canonical(bound)];
-    }
-    let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    interfaces.iter().map(|interface| SocketAddr::new(interface.ip(), bound.port())).collect()
 }
 
 #[cfg(test)]

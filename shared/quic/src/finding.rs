@@ -22,6 +22,9 @@ const INPUTS_WAITING: usize = 64;
 /// The longest sleep if nothing is due.
 const REST_MS: u64 = 60_000;
 
+/// A computer gets new addresses when it changes its network, and with IPv6 also every day.
+const ADDRESSES_PAUSE: Duration = Duration::from_secs(5);
+
 pub(crate) enum Input {
     Anchor(SocketAddr),
     Probe(SocketAddr, oneshot::Sender<bool>),
@@ -37,6 +40,9 @@ pub(crate) struct Finding {
     finder: Finder,
     started: Instant,
     port: Arc<Port>,
+    external_address: Option<SocketAddr>,
+    /// When the finder last got the addresses of this computer.
+    addresses_read_at: Option<Instant>,
     sessions: Sessions,
     inputs: mpsc::Sender<Input>,
     /// Dropping a sender ends its talk.
@@ -51,6 +57,7 @@ impl Finding {
     pub fn start(
         config: FinderConfig,
         (port, knocks): (Arc<Port>, mpsc::Receiver<Knocked>),
+        external_address: Option<SocketAddr>,
         sessions: Sessions,
     ) -> mpsc::Sender<Input> {
         let (inputs, received) = mpsc::channel(INPUTS_WAITING);
@@ -58,6 +65,8 @@ impl Finding {
             finder: Finder::new(Timestamp::from_millis(0), config),
             started: Instant::now(),
             port,
+            external_address,
+            addresses_read_at: None,
             sessions,
             inputs: inputs.clone(),
             talks: BTreeMap::new(),
@@ -80,7 +89,7 @@ impl Finding {
                 Some(input) = inputs.recv() => self.handle(input),
                 Some(Knocked { from, to, knock }) = knocks.recv() => {
                     if let Some(answer) = self.finder.handle_knock(self.now(), from, knock) {
-                        self.port.knock(from, to, answer).await;
+                        self.port.knock(from, to, answer);
                     }
                 }
                 () = sleep(Duration::from_millis(pause_ms)) => {}
@@ -90,12 +99,16 @@ impl Finding {
                 self.finder.tick(self.now());
             }
             while let Some(output) = self.finder.poll_output() {
-                self.carry_out(output).await;
+                self.carry_out(output);
             }
         }
     }
 
     fn handle(&mut self, input: Input) {
+        if self.addresses_read_at.is_none_or(|at| at.elapsed() >= ADDRESSES_PAUSE) {
+            self.addresses_read_at = Some(Instant::now());
+            self.finder.set_own_addresses(self.port.addresses().into_iter().chain(self.external_address).collect());
+        }
         let now = self.now();
         match input {
             Input::Anchor(address) => self.finder.add_anchor(now, address),
@@ -130,9 +143,11 @@ impl Finding {
         self.finder.handle_closed(self.now(), talk);
     }
 
-    async fn carry_out(&mut self, output: Output) {
+    fn carry_out(&mut self, output: Output) {
         match output {
-            Output::Knock { to, knock } => self.port.knock(to, None, knock).await,
+            Output::Knock { to, knock } => self.port.knock(to, None, knock),
+            Output::LowTtlKnock { to, knock, ttl } => self.port.knock_with_ttl(to, knock, ttl),
+            Output::KnockFromNewPort { to, knock } => self.port.knock_from_new_port(to, knock),
             Output::Open { address } => {
                 let (sessions, inputs) = (self.sessions.clone(), self.inputs.clone());
                 tokio::spawn(async move {

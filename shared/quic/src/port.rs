@@ -1,21 +1,23 @@
 //! The UDP socket. Knocks must use the same port as QUIC, because a router opens for one port only.
 
-use std::future::poll_fn;
 use std::io::{self, IoSliceMut};
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 use std::task::{Context, Poll, ready};
 
-use quinn::udp::{RecvMeta, Transmit};
+use quinn::udp::{RecvMeta, Transmit, UdpSocketState};
 use quinn::{AsyncUdpSocket, Runtime, TokioRuntime, UdpPoller};
-use socket2::{Domain, Socket, Type};
+use socket2::{Domain, SockRef, Socket, Type};
 use tally_meet::message::Knock;
 use tally_wire::groups::canonical;
 use tokio::sync::mpsc;
 
 /// Knocks that may wait for the finder. More are dropped, as a full line would do.
 const KNOCKS_WAITING: usize = 256;
+
+/// Windows fails the next read with this error (`WSAENETRESET`) when a router reports that a packet's TTL has run out.
+const TTL_EXPIRED: i32 = 10_052;
 
 /// Opens a UDP socket. `[::]` also takes packets of IPv4.
 pub fn bind(address: SocketAddr) -> io::Result<UdpSocket> {
@@ -39,27 +41,64 @@ pub(crate) struct Knocked {
 #[derive(Debug)]
 pub(crate) struct Port {
     socket: Arc<dyn AsyncUdpSocket>,
-    is_ipv6: bool,
+    /// The same socket, to send without quinn's wrapper: that hides the TTL, and logs a warning for each unreachable address.
+    sender: (UdpSocket, UdpSocketState),
+    /// Held for writing while the TTL is low, so that no other packet leaves with it.
+    ttl: RwLock<()>,
+    bound: SocketAddr,
     knocks: mpsc::Sender<Knocked>,
 }
 
 impl Port {
     pub fn new(socket: UdpSocket) -> io::Result<(Arc<Port>, mpsc::Receiver<Knocked>)> {
-        let is_ipv6 = socket.local_addr()?.is_ipv6();
+        let (bound, sender) = (socket.local_addr()?, (socket.try_clone()?, UdpSocketState::new((&socket).into())?));
         let (knocks, knocked) = mpsc::channel(KNOCKS_WAITING);
-        Ok((Arc::new(Port { socket: TokioRuntime.wrap_udp_socket(socket)?, is_ipv6, knocks }), knocked))
+        let port =
+            Port { socket: TokioRuntime.wrap_udp_socket(socket)?, sender, ttl: RwLock::default(), bound, knocks };
+        Ok((Arc::new(port), knocked))
     }
 
     /// A knock that cannot leave counts as lost.
-    pub async fn knock(&self, to: SocketAddr, from: Option<IpAddr>, knock: Knock) {
-        let destination = match to.ip() {
-            IpAddr::V4(ip) if self.is_ipv6 => SocketAddr::new(ip.to_ipv6_mapped().into(), to.port()),
-            _ => to,
+    pub fn knock(&self, to: SocketAddr, from: Option<IpAddr>, knock: Knock) {
+        let (destination, contents) = (self.destination(to), &knock.to_bytes());
+        let _ = self.try_send(&Transmit { destination, ecn: None, contents, segment_size: None, src_ip: from });
+    }
+
+    pub fn knock_with_ttl(&self, to: SocketAddr, knock: Knock, ttl: u8) {
+        let (_alone, socket) = (self.ttl.write().unwrap_or_else(PoisonError::into_inner), &self.sender.0);
+        let options = SockRef::from(socket);
+        // A socket has one of the two options, or both.
+        let set = |four: Option<u32>, six: Option<u32>| {
+            let _ = (four.map(|ttl| socket.set_ttl(ttl)), six.map(|hops| options.set_unicast_hops_v6(hops)));
         };
-        let mut poller = Arc::clone(&self.socket).create_io_poller();
-        let _ = poll_fn(|context| poller.as_mut().poll_writable(context)).await;
-        let contents = &knock.to_bytes();
-        let _ = self.socket.try_send(&Transmit { destination, ecn: None, contents, segment_size: None, src_ip: from });
+        let (four, six) = (socket.ttl().ok(), options.unicast_hops_v6().ok());
+        set(four.map(|_| ttl.into()), six.map(|_| ttl.into()));
+        let _ = socket.send_to(&knock.to_bytes(), self.destination(to));
+        set(four, six);
+    }
+
+    /// It is sent twice, because nobody asks again if it gets lost.
+    pub fn knock_from_new_port(&self, to: SocketAddr, knock: Knock) {
+        let Ok(socket) = bind(SocketAddr::new(self.bound.ip(), 0)) else { return };
+        for _ in 0..2 {
+            let _ = socket.send_to(&knock.to_bytes(), self.destination(to));
+        }
+    }
+
+    fn destination(&self, to: SocketAddr) -> SocketAddr {
+        match to.ip() {
+            IpAddr::V4(ip) if self.bound.is_ipv6() => SocketAddr::new(ip.to_ipv6_mapped().into(), to.port()),
+            _ => to,
+        }
+    }
+
+    /// The addresses at which the socket can be reached without a router.
+    pub fn addresses(&self) -> Vec<SocketAddr> {
+        if !self.bound.ip().is_unspecified() {
+            return vec![canonical(self.bound)];
+        }
+        let ips = if_addrs::get_if_addrs().unwrap_or_default().into_iter().map(|interface| interface.ip());
+        ips.filter(|ip| self.bound.is_ipv6() || ip.is_ipv4()).map(|ip| SocketAddr::new(ip, self.bound.port())).collect()
     }
 }
 
@@ -70,7 +109,10 @@ impl AsyncUdpSocket for Port {
         buffers: &mut [IoSliceMut<'_>],
         metas: &mut [RecvMeta],
     ) -> Poll<io::Result<usize>> {
-        let count = ready!(self.socket.poll_recv(context, buffers, metas))?;
+        let count = match ready!(self.socket.poll_recv(context, buffers, metas)) {
+            Err(error) if error.raw_os_error() == Some(TTL_EXPIRED) => 0,
+            received => received?,
+        };
         // The system may join packets of one size in a buffer: `stride` is that size.
         for (buffer, meta) in buffers.iter().zip(&mut metas[..count]) {
             if (1..=Knock::MAX_BYTES).contains(&meta.stride) {
@@ -88,7 +130,18 @@ impl AsyncUdpSocket for Port {
     }
 
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        self.socket.try_send(transmit)
+        // The system would refuse it with an error that quinn takes for a fault of the network card.
+        if self.bound.ip().is_loopback() && !transmit.destination.ip().to_canonical().is_loopback() {
+            return Ok(());
+        }
+        let (_usual, (socket, state)) = (self.ttl.read().unwrap_or_else(PoisonError::into_inner), &self.sender);
+        match state.try_send(socket.into(), transmit) {
+            // The wrapper makes the runtime wait for room.
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return self.socket.try_send(transmit),
+            Err(error) => tracing::debug!(to = %transmit.destination, %error, "a packet cannot leave"),
+            Ok(()) => {}
+        }
+        Ok(())
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
@@ -96,7 +149,7 @@ impl AsyncUdpSocket for Port {
     }
 
     fn max_transmit_segments(&self) -> usize {
-        self.socket.max_transmit_segments()
+        self.sender.1.max_gso_segments()
     }
 
     fn max_receive_segments(&self) -> usize {

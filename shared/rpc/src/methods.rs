@@ -156,7 +156,7 @@ methods! {
         Read "getmempoolinfo" [] "Size of the mempool, its limit and least fee rate."
         Read "getrawmempool" [optional("verbose")] "Ids of all waiting transactions, or their entries."
         Operator "savemempool" [] "Saves the mempool and the fee estimator's record for the next start."
-        Wallet "testmempoolaccept" [required("rawtxs"), optional("maxfeerate")] "Checks whether the mempool would accept transactions, without adding them."
+        Wallet "testmempoolaccept" [required("rawtxs"), optional("maxfeerate")] "Checks whether the mempool would accept these transactions together, parents first, without adding them."
     }
     RawTransactions {
         Read "decoderawtransaction" [required("hexstring")] "The fields of an encoded transaction."
@@ -165,7 +165,7 @@ methods! {
         Wallet "sendrawtransaction" [required("hexstring"), optional("maxfeerate")] "Adds a transaction to the mempool, relays it, and returns its id."
     }
     Network {
-        Operator "addnode" [required("node"), required("command")] "command: add (keep connected), remove, or onetry; node is ip:port."
+        Operator "addnode" [required("node"), required("command")] "command: add (keep connected), remove, or onetry; node is host:port, or an identity."
         Operator "disconnectnode" [optional("address"), optional("nodeid")] "Ends the connection to ip:port, or to a peer by its id."
         Read "getconnectioncount" [] "How many peers are connected."
         Read "getnetworkinfo" [] "Version, connections, relay fees."

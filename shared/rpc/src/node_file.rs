@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -41,7 +41,16 @@ impl NodeFile {
     /// The URL of JSON-RPC.
     pub fn rpc_url(&self) -> String {
         let scheme = if self.certificate.is_some() { "https" } else { "http" };
-        format!("{scheme}://{}", self.rpc)
+        format!("{scheme}://{}", self.rpc_to_call())
+    }
+
+    /// Where a program of this machine calls JSON-RPC. Windows refuses to connect to `0.0.0.0`.
+    pub fn rpc_to_call(&self) -> SocketAddr {
+        match self.rpc.ip() {
+            IpAddr::V4(Ipv4Addr::UNSPECIFIED) => (Ipv4Addr::LOCALHOST, self.rpc.port()).into(),
+            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => (Ipv6Addr::LOCALHOST, self.rpc.port()).into(),
+            _ => self.rpc,
+        }
     }
 }
 

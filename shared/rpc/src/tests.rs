@@ -32,3 +32,13 @@ fn address() -> String {
     let prefix = tally_primitives::params::Params::devnet().address_prefix;
     tally_primitives::address::Address::new(prefix, lock).to_string()
 }
+
+#[test]
+fn a_node_on_all_addresses_is_called_on_loopback() {
+    for (rpc, url) in
+        [("0.0.0.0:7", "http://127.0.0.1:7"), ("[::]:7", "http://[::1]:7"), ("10.0.0.1:7", "http://10.0.0.1:7")]
+    {
+        let file = serde_json::json!({ "pid": 1, "listen": rpc, "rpc": rpc, "web": null });
+        assert_eq!(serde_json::from_value::<crate::node_file::NodeFile>(file).unwrap().rpc_url(), url);
+    }
+}

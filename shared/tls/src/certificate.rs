@@ -17,6 +17,7 @@ use rustls::{CertificateError as Refusal, Error};
 use tally_primitives::hash::{Fingerprint, sha256};
 use tally_primitives::text;
 use tally_process::files::{self, Readers};
+use webpki::EndEntityCert;
 
 #[cfg(test)]
 mod tests;
@@ -93,21 +94,31 @@ impl CertificateFiles {
             write(&files.certificate, &new.certificate, Readers::Everybody)?;
             return Ok(files);
         }
-        let content = files.read()?;
-        let known = files.chain(&content.certificate)?;
-        let is_name = |host: &str| matches!(ServerName::try_from(host), Ok(ServerName::DnsName(_)));
-        let is_missing = |host: &&str| is_name(host) && !known.iter().any(|one| is_for(one, host));
-        let missing: BTreeSet<&str> = hosts.into_iter().filter(is_missing).collect();
-        if !missing.is_empty() {
-            let key = KeyPair::from_pem(&String::from_utf8_lossy(&content.key))?;
-            let more = make(subject, missing, key)?.certificate;
-            write(
-                &files.certificate,
-                &(String::from_utf8_lossy(&content.certificate) + "\n" + &*more),
-                Readers::Everybody,
-            )?;
-        }
+        files.add_names(subject, hosts)?;
         Ok(files)
+    }
+
+    /// Each further certificate has a subject of its own. Browsers refuse two with the same issuer and serial number (RFC
+    /// 5280, 4.1.2.2), and OpenSSL looks only at the first of two with the same subject. Those that share both are replaced.
+    fn add_names(&self, subject: &str, hosts: BTreeSet<&str>) -> Result<(), CertificateError> {
+        let content = self.read()?;
+        let known = self.chain(&content.certificate)?;
+        let parsed: Vec<_> = known.iter().map(|one| EndEntityCert::try_from(one).ok()).collect();
+        let number = |place: usize| parsed[place].as_ref().map(|one| (one.issuer(), one.serial()));
+        let is_twin = |place: &usize| *place > 0 && number(*place).is_some() && number(*place) == number(0);
+        let (twins, kept): (Vec<usize>, Vec<usize>) = (0..known.len()).partition(is_twin);
+        let names_of_twins = twins.iter().flat_map(|place| &parsed[*place]).flat_map(|twin| twin.valid_dns_names());
+        let is_name = |host: &str| matches!(ServerName::try_from(host), Ok(ServerName::DnsName(_)));
+        let is_missing = |host: &&str| is_name(host) && !kept.iter().any(|place| is_for(&known[*place], host));
+        let missing: BTreeSet<&str> = hosts.into_iter().chain(names_of_twins).filter(is_missing).collect();
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let key = KeyPair::from_pem(&String::from_utf8_lossy(&content.key))?;
+        let more = make(&format!("{subject} {}", kept.len() + 1), missing, key)?.certificate;
+        let in_pem =
+            |place: &usize| pem::encode(&pem::Pem::new("CERTIFICATE", known[*place].to_vec())).replace('\r', "");
+        write(&self.certificate, &(kept.iter().map(in_pem).collect::<String>() + &more), Readers::Everybody)
     }
 
     /// A new certificate for a user, with its key in the same file, which only its owner can read.

@@ -167,15 +167,16 @@ fn is_signed(
 fn authorities() -> Result<Vec<CertificateDer<'static>>, NoAuthorities> {
     const FILE: &str = "SSL_CERT_FILE";
     const DIRECTORY: &str = "SSL_CERT_DIR";
-    let loaded = rustls_native_certs::load_native_certs();
-    let mut found = loaded.certs;
+    let loaded = tally_process::system::authorities::find();
+    let mut found: Vec<_> = loaded.certificates.into_iter().map(CertificateDer::from).collect();
+    found.extend(loaded.files.iter().flat_map(|path| certificate::read_authorities(path)).flatten());
     if let Some(path) = env::var_os(FILE) {
         // The library passes over certificates that are indented or follow a byte order mark.
         let named = certificate::read_authorities(Path::new(&path));
         found.extend(named.map_err(|error| NoAuthorities { variable: FILE, reason: error.to_string() })?);
     }
     if found.is_empty() && env::var_os(DIRECTORY).is_some() {
-        let reason = loaded.errors.first().map_or_else(|| "it has no certificates".to_owned(), ToString::to_string);
+        let reason = loaded.error.unwrap_or_else(|| "it has no certificates".to_owned());
         return Err(NoAuthorities { variable: DIRECTORY, reason });
     }
     Ok(found)

@@ -11,7 +11,7 @@
 //! | [`limits`] | how long each kind of message may be, and why |
 //! | [`inventory`] | [`InventoryItem`]: how blocks and transactions are announced and asked for |
 //! | [`version`] | [`Version`], the first message on every connection |
-//! | [`stand_in`] | addresses for peers that only a proxy finds |
+//! | [`stand_in`] | the key in an address book for peers that only a proxy finds |
 //! | [`groups`] | which addresses one owner gets easily, and which are valid only nearby |
 //! | [`address`] | [`AddressRecord`]: where another node listens |
 //! | [`onion`] | the same for hidden services of Tor |
@@ -19,8 +19,8 @@
 //! | [`message`] | the table of all messages: [`Message`] and [`MessageKind`]; add a new one there |
 //! | [`frame`] | magic, length, checksum: [`encode_frame`], [`FrameError`] |
 //! | [`decoder`] | [`Decoder`]: from a stream of bytes to messages, each limit checked before anything is allocated |
-//! | `identity` | who a peer is (feature `noise`) |
-//! | `peer_address` | how the address and identity of a peer are written (feature `noise`) |
+//! | [`identity`] | who a peer is; its key needs the feature `noise` |
+//! | [`peer_address`] | how people write a peer, and what a node dials: an IP address, a name, an onion service or an identity |
 //! | `noise` | encryption between peers (feature `noise`) |
 //! | `connection` | one end of a connection: handshake, encryption and messages together (feature `noise`) |
 
@@ -33,7 +33,6 @@ pub mod connection;
 pub mod decoder;
 pub mod frame;
 pub mod groups;
-#[cfg(feature = "noise")]
 pub mod identity;
 pub mod inventory;
 pub mod limits;
@@ -41,7 +40,6 @@ pub mod message;
 #[cfg(feature = "noise")]
 pub mod noise;
 pub mod onion;
-#[cfg(feature = "noise")]
 pub mod peer_address;
 pub mod stand_in;
 pub mod version;

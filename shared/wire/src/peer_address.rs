@@ -1,5 +1,5 @@
 //! Addresses of peers as people write them: `host:port`, `id@host:port` if only that node will do, or `id` alone for
-//! that node wherever it is.
+//! that node wherever it is. A node dials the [`Target`] in it.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -8,6 +8,8 @@ use std::str::FromStr;
 use tally_primitives::serde_as_text;
 
 use crate::identity::{NodeId, NodeIdParseError};
+use crate::onion::OnionAddress;
+use crate::stand_in::stand_in;
 
 /// The longest name that DNS knows.
 const MAX_NAME: usize = 253;
@@ -28,6 +30,53 @@ pub enum Place {
     Address(SocketAddr),
     /// Something to look up or complete: `host:port`, `host`, or an IP address without a port.
     Name(String),
+}
+
+/// What a node dials. Only an IP address says where the peer is: the other kinds are looked up at each attempt.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Target {
+    /// An IP address and a port.
+    Ip(SocketAddr),
+    /// A host name in lower case, and a port. DNS or a proxy looks it up.
+    Name(String, u16),
+    /// An onion service and its port. Only Tor finds it.
+    Onion(OnionAddress, u16),
+    /// A node wherever it is. Rendezvous nodes find it.
+    Identity(NodeId),
+}
+
+impl Target {
+    /// The address, if that is what this is.
+    pub fn ip(&self) -> Option<SocketAddr> {
+        if let Target::Ip(address) = self { Some(*address) } else { None }
+    }
+
+    /// Its key in an address book: the IP address, or a [stand-in](crate::stand_in). An identity is never in one.
+    pub fn key(&self) -> Option<SocketAddr> {
+        match self {
+            Target::Ip(address) => Some(*address),
+            Target::Name(host, port) => Some(stand_in(host, *port)),
+            Target::Onion(onion, port) => Some(stand_in(&onion.to_string(), *port)),
+            Target::Identity(_) => None,
+        }
+    }
+}
+
+impl From<SocketAddr> for Target {
+    fn from(address: SocketAddr) -> Target {
+        Target::Ip(address)
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Target::Ip(address) => address.fmt(f),
+            Target::Name(host, port) => write!(f, "{host}:{port}"),
+            Target::Onion(onion, port) => write!(f, "{onion}:{port}"),
+            Target::Identity(id) => id.fmt(f),
+        }
+    }
 }
 
 /// Why a text is not a peer's address.
@@ -58,6 +107,20 @@ impl PeerAddress {
     /// The identity that the peer must prove, if any.
     pub fn identity(&self) -> Option<NodeId> {
         self.id.or_else(|| self.identity_alone())
+    }
+
+    /// What to dial, with this port if none is named.
+    pub fn target(&self, default_port: u16) -> Target {
+        if let Some(id) = self.identity_alone() {
+            return Target::Identity(id);
+        }
+        let text = self.host_and_port(default_port);
+        if let Ok(address) = text.parse() {
+            return Target::Ip(address);
+        }
+        let (host, port) = text.rsplit_once(':').unwrap_or((&text, ""));
+        let port = port.parse().unwrap_or(default_port);
+        host.parse().map_or_else(|_| Target::Name(host.to_ascii_lowercase(), port), |onion| Target::Onion(onion, port))
     }
 
     /// What to look up: `host:port`, with this port if none is named.

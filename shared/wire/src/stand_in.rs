@@ -1,8 +1,8 @@
-//! Addresses for peers that only a proxy finds, by their name.
+//! The key for a peer that only a proxy finds, by its name.
 //!
-//! Nodes count, compare and ban peers by IP address and port. A node behind a proxy looks up no names, so it does not
-//! know the IP address of `node.example.org`, and a hidden service of Tor has none. Such a peer gets a *stand-in*: an
-//! IPv6 address from the hash of its name. It means something to this node only, and must never be told to others.
+//! An address book, its file, bans and network groups go by IP address and port. A node behind a proxy looks up no names,
+//! and an onion service has no IP address. Such a peer gets a *stand-in*: an IPv6 address from the hash of its name. It
+//! means something to this node only, and is never dialled or told to others.
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 

@@ -26,7 +26,7 @@ use tally_process::system::{enter_network, path_for_others};
 
 use crate::files::Error;
 
-/// The kinds of RFC 4787. They differ in who may send to a port that the computer has used, and in whether that port
+/// The kinds of RFC 4787, and plain Linux. They differ in who may send to a port that the computer has used, and in whether that port
 /// looks the same to everybody.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -41,6 +41,8 @@ pub enum Router {
     Port,
     /// The same, and shows each destination another port
     Symmetric,
+    /// Plain Linux with one rule: like `port`, but a refused packet makes it choose another port
+    Masquerade,
 }
 
 impl fmt::Display for Router {
@@ -59,6 +61,12 @@ const GATEWAY: &str = "192.168.1.1";
 impl Router {
     /// The router's rules for `nft`. The kernel always lets answers in, so `port` needs no rule for that.
     fn rules(self) -> String {
+        // The switch stands for many hops, on which a packet with a low TTL would die.
+        let distance = "chain distance { type filter hook prerouting priority raw; iif wan ip ttl < 8 drop; }";
+        if self == Router::Masquerade {
+            let leave = "chain leave { type nat hook postrouting priority srcnat; oif wan masquerade; }";
+            return format!("table ip router {{\n{distance}\n{leave}\n}}\n");
+        }
         // The public port differs from the computer's own, so that a program cannot succeed by guessing it.
         let public_port = if self == Router::Symmetric { "fully-random" } else { "to : th sport ^ 1" };
         // The bits of a caller's address that must be those of an earlier destination.
@@ -67,12 +75,13 @@ impl Router {
             Router::Cone | Router::Address => format!(
                 "iif wan meta l4proto {{ tcp, udp }} meta l4proto . th dport ^ 1 . ip saddr & {compared} @used dnat to {COMPUTER} : th dport ^ 1;"
             ),
-            Router::None | Router::Port | Router::Symmetric => String::new(),
+            _ => String::new(),
         };
         // Without the last rule, the kernel would remember a refused packet, and avoid its port from then on.
         format!(
             "table ip router {{
                 set used {{ typeof meta l4proto . th sport . ip daddr; flags dynamic, timeout; timeout {MEMORY_SECONDS}s; }}
+                {distance}
                 chain remember {{ type filter hook forward priority filter;
                     iif lan meta l4proto {{ tcp, udp }} update @used {{ meta l4proto . th sport . ip daddr & {compared} }}; }}
                 chain leave {{ type nat hook postrouting priority srcnat; oif wan meta l4proto {{ tcp, udp }} masquerade {public_port}; }}

@@ -1,6 +1,6 @@
 //! The command line, the environment and the settings beside the wallet, resolved once into what commands need.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs, io};
@@ -405,14 +405,8 @@ impl OwnNode {
 
     /// Where it answers, if it runs. After a crash its file is still there, so this tries to connect. An address of another machine is never used.
     pub fn url(&self) -> Option<String> {
-        let mut node = NodeFile::read(&self.directory)?;
-        let address = &mut node.rpc;
-        if address.ip().is_unspecified() {
-            address.set_ip(match address.is_ipv6() {
-                true => IpAddr::V6(Ipv6Addr::LOCALHOST),
-                false => IpAddr::V4(Ipv4Addr::LOCALHOST),
-            });
-        }
+        let node = NodeFile::read(&self.directory)?;
+        let address = &node.rpc_to_call();
         let answers = address.ip().is_loopback() && TcpStream::connect_timeout(address, CONNECT_LIMIT).is_ok();
         answers.then(|| node.rpc_url())
     }

@@ -16,7 +16,7 @@ use crate::chain::{Chain, ChainError};
 use crate::mempool::cluster::MAX_PLACES;
 use crate::mempool::pool::Entry;
 use crate::mempool::replace::Preview;
-use crate::mempool::{Accepted, KeptTransaction, Mempool};
+use crate::mempool::{Accepted, KeptTransaction, Mempool, RelayPolicy};
 
 /// When coins are missing, this many outputs are looked up: one of them shows that the transaction is confirmed.
 const MAX_OUTPUTS_LOOKED_UP: usize = 8;
@@ -140,6 +140,33 @@ impl Mempool {
         let replaced = self.pool.txids(replaces);
         let Entry { txid, wtxid, fee, size, .. } = entry;
         Ok(Accepted { txid, wtxid, fee, size, replaced, evicted: Vec::new() })
+    }
+
+    /// [`Mempool::check`] for a list: each transaction may spend outputs of earlier ones, and must not conflict with them.
+    /// An accepted transaction that the caller does not count is left out for the later ones.
+    pub fn check_list(
+        &self,
+        transactions: &[Arc<Transaction>],
+        counts: impl Fn(&Accepted) -> bool,
+        chain: &Chain,
+        now: Timestamp,
+    ) -> Vec<Result<Accepted, MempoolError>> {
+        let policy = RelayPolicy { min_fee_rate: self.min_fee_rate(now), max_bytes: usize::MAX, ..self.policy };
+        let mut trial = Mempool { pool: self.pool.copy_around(transactions), ..Mempool::new(policy, self.tip) };
+        let mut listed = BTreeSet::new();
+        let check = |transaction: &Arc<Transaction>| {
+            let spenders = transaction.inputs.iter().filter_map(|input| trial.pool.spender(&input.outpoint));
+            let rivals = trial.pool.with_descendants(spenders.filter_map(|txid| trial.pool.number(&txid)));
+            if let Some(conflict) = trial.pool.txids(rivals).into_iter().find(|txid| listed.contains(txid)) {
+                return Err(MempoolError::ConflictInList { conflict });
+            }
+            let accepted = trial.check(Arc::clone(transaction), chain, now)?;
+            if counts(&accepted) {
+                listed.insert(trial.accept(Arc::clone(transaction), chain, now)?.txid);
+            }
+            Ok(accepted)
+        };
+        transactions.iter().map(check).collect()
     }
 
     /// Tells the fee estimator that these have left and are not confirmed.
@@ -341,6 +368,8 @@ pub enum MempoolError {
     ReplacesTooMany { count: usize, max: usize },
     #[error("it spends an output of {conflict}, which it would replace")]
     SpendsReplaced { conflict: Txid },
+    #[error("it is a double spend of {conflict}, which comes before it in the list")]
+    ConflictInList { conflict: Txid },
     #[error("the mempool is full: the minimum is now {min_fee_rate}")]
     Full { min_fee_rate: FeeRate },
     /// Only for transactions that were saved before a restart.

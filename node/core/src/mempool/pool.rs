@@ -267,6 +267,17 @@ impl Pool {
         self.put_cluster(&cluster::joined(&parts, member, &parents));
     }
 
+    /// A pool with only the clusters that these transactions spend from or conflict with.
+    pub(crate) fn copy_around(&self, transactions: &[Arc<Transaction>]) -> Pool {
+        let outpoints = transactions.iter().flat_map(|transaction| &transaction.inputs).map(|input| input.outpoint);
+        let touched =
+            outpoints.flat_map(|outpoint| [self.number(&outpoint.txid), self.spenders.get(&outpoint).copied()]);
+        let clusters = self.clusters_of(&touched.flatten().collect::<Vec<_>>());
+        let mut copy = Pool { sequence: self.sequence, ..Pool::default() };
+        self.entries().filter(|entry| clusters.contains(&entry.cluster)).for_each(|entry| copy.insert(entry.clone()));
+        copy
+    }
+
     pub(crate) fn clusters_of(&self, numbers: &[u64]) -> BTreeSet<u64> {
         numbers.iter().filter_map(|number| self.entry(*number)).map(|entry| entry.cluster).collect()
     }

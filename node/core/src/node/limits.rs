@@ -200,7 +200,7 @@ pub const MAX_ANCHORS: usize = 2;
 pub const CALL_PACE_MS: u64 = 200;
 /// A dial that the driver has not answered by now counts as failed.
 pub const DIAL_TIMEOUT_MS: u64 = 15_000;
-/// The same for a peer that a proxy finds by its name: Tor may need two minutes for a hidden service.
+/// The same for a peer that must be looked up first: Tor may need two minutes for an onion service.
 pub const NAMED_DIAL_TIMEOUT_MS: u64 = 150_000;
 /// If there is nobody to call, we look again after this time …
 pub const MIN_SEARCH_PAUSE_MS: u64 = 1_000;

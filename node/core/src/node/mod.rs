@@ -39,6 +39,7 @@ use tally_primitives::pow::Work;
 use tally_primitives::units::{Height, Timestamp};
 use tally_rpc::events::Event;
 use tally_wire::onion::OnionAddress;
+use tally_wire::peer_address::Target;
 use tally_wire::{CompactBlock, Message, Services};
 
 use crate::chain::store::{ChainStore, StoreError};
@@ -429,7 +430,7 @@ impl Net {
         let mut redial = Redial::default();
         for address in &config.connect {
             // An address that is named twice is called once.
-            let _ = redial.add(*address, now, false);
+            let _ = redial.add(Target::Ip(*address), now, false);
         }
         Net {
             peers: Peers::default(),

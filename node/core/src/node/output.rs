@@ -7,6 +7,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_rpc::events::Event;
 use tally_wire::Message;
+use tally_wire::peer_address::Target;
 
 use crate::chain::deployments::UnknownChange;
 use crate::chain::store::ChangeSet;
@@ -20,9 +21,9 @@ pub enum Output {
         peer: PeerId,
         message: Message,
     },
-    /// Open a connection, and answer with `Node::handle_peer_connected` or `Node::handle_dial_failed`.
+    /// Open a connection, and answer with `Node::handle_peer_reached` or `Node::handle_dial_failed`.
     Dial {
-        address: SocketAddr,
+        target: Target,
     },
     /// Look up these names (`host` or `host:port`), and answer each with `Node::handle_seed`.
     ResolveSeeds {

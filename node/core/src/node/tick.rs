@@ -48,7 +48,7 @@ impl Node {
         self.net.discovery.watch_tip(self.chain.tip().hash, self.now);
         self.drop_extra_peer();
         let Net { discovery, bans, redial, random, .. } = &mut self.net;
-        let wanted = Wanted { bans, added: redial.addresses().collect(), old_blocks: self.chain.is_far_behind() };
+        let wanted = Wanted { bans, added: redial.keys().collect(), old_blocks: self.chain.is_far_behind() };
         let outputs = discovery.find_peers(&wanted, self.now, random);
         self.carry_out(outputs);
     }

@@ -13,12 +13,15 @@ use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
 use tally_primitives::units::{Height, Timestamp};
+use tally_wire::peer_address::Target;
 use tally_wire::{FrameError, InventoryItem, Message, Services, Version};
 
 pub struct Bench {
     pub node: Node,
     pub now: Timestamp,
     pub dialled: Vec<SocketAddr>,
+    /// What was dialled and is not an IP address.
+    pub looked_up: Vec<Target>,
     pub events: Vec<Event>,
     /// Names of seeds that were to be resolved.
     pub seeds_asked: Vec<String>,
@@ -47,6 +50,7 @@ impl Bench {
             node,
             now,
             dialled: Vec::new(),
+            looked_up: Vec::new(),
             events: Vec::new(),
             seeds_asked: Vec::new(),
             kept_book: None,
@@ -72,7 +76,8 @@ impl Bench {
                     readers.push(peer);
                     self.sent.push((peer, message));
                 }
-                Output::Dial { address } => self.dialled.push(address),
+                Output::Dial { target: Target::Ip(address) } => self.dialled.push(address),
+                Output::Dial { target } => self.looked_up.push(target),
                 Output::Disconnect { peer, reason, .. } => self.disconnected.push((peer, reason)),
                 Output::ResolveSeeds { names } => self.seeds_asked.extend(names),
                 Output::KeepAddresses { book } => self.kept_book = Some(book),
@@ -118,6 +123,16 @@ impl Bench {
         let id = PeerId(self.next_peer);
         self.node.handle_peer_connected(self.now, id, address, direction);
         self.pump();
+        id
+    }
+
+    /// Answers a dial of a name or an identity, and shakes hands.
+    pub fn reach(&mut self, target: &Target, found_at: Option<SocketAddr>) -> PeerId {
+        self.next_peer += 1;
+        let id = PeerId(self.next_peer);
+        self.node.handle_peer_reached(self.now, id, target.clone(), found_at);
+        self.pump();
+        self.shake_hands(id);
         id
     }
 

@@ -8,9 +8,11 @@ use tally_node_core::node::limits::MIN_REDIAL_MS;
 use tally_node_core::node::peers::bans::{BanError, BanTarget};
 use tally_node_core::node::peers::connection::DisconnectReason;
 use tally_node_core::node::peers::operator::ManualPeerError;
-use tally_node_core::node::peers::peer::Direction;
+use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_node_core::testing::{self, BlockBuilder};
 use tally_primitives::units::Timestamp;
+use tally_wire::identity::NodeId;
+use tally_wire::peer_address::Target;
 use tally_wire::{AddressRecord, Message, Services, Version};
 
 use crate::bench::Bench;
@@ -84,7 +86,7 @@ fn only_added_peers_are_called_again() {
     let to = address("10.1.1.1:9740");
     bench.node.add_node(bench.now, to).expect("new");
     bench.pump();
-    assert_eq!(bench.node.add_node(bench.now, to), Err(ManualPeerError::AlreadyAdded { address: to }));
+    assert_eq!(bench.node.add_node(bench.now, to), Err(ManualPeerError::AlreadyAdded { target: to.into() }));
     assert_eq!(bench.dialled, [to], "called at once");
     let peer = bench.connect_at(Direction::Outbound, to);
     let other = bench.connect(Direction::Outbound);
@@ -266,4 +268,48 @@ fn dates_follow_the_clock() {
     assert_eq!(version, Some(date));
     let connected_at = bench.node.peers(bench.now).next().map(|peer| peer.connected_at);
     assert_eq!(connected_at, Some(date));
+}
+
+#[test]
+fn a_name_is_followed_to_its_new_address() {
+    let (mut bench, name) = (Bench::new(), Target::Name("server.test".to_owned(), 9_740));
+    bench.node.add_node(bench.now, name.clone()).expect("new");
+    bench.pump();
+    let old = bench.reach(&name, Some(address("198.51.100.1:9740")));
+    bench.gone(old);
+    bench.advance(MIN_REDIAL_MS * 2);
+    assert_eq!((&bench.looked_up[..], &bench.dialled[..]), (&[name.clone(), name.clone()][..], &[][..]));
+    let new = bench.reach(&name, Some(address("198.51.100.9:9740")));
+    bench.node.remove_node(bench.now, name).expect("added");
+    bench.pump();
+    assert_eq!(bench.reason(new), Some(&DisconnectReason::ByHand));
+}
+
+#[test]
+fn a_name_and_its_address_share_a_connection() {
+    let (mut bench, name, to) = (Bench::new(), Target::Name("server.test".to_owned(), 1), address("198.51.100.1:1"));
+    bench.node.add_node(bench.now, to).expect("new");
+    bench.node.add_node(bench.now, name.clone()).expect("new");
+    bench.pump();
+    let first = bench.answer(to);
+    bench.node.handle_peer_reached(bench.now, PeerId(99), name, Some(to));
+    bench.advance(600_000);
+    assert_eq!(bench.reason(PeerId(99)), Some(&DisconnectReason::AlreadyConnected));
+    assert_eq!((bench.dialled.len(), bench.looked_up.len()), (1, 1));
+    bench.gone(first);
+    bench.advance(MIN_REDIAL_MS * 2);
+    assert_eq!((bench.dialled.len(), bench.looked_up.len()), (2, 2));
+}
+
+#[test]
+fn bans_reach_a_peer_found_by_identity() {
+    for ban in ["192.0.2.3", "192.0.2.3:40000"] {
+        let (mut bench, friend) = (Bench::new(), Target::Identity(NodeId::from_bytes([7; 32])));
+        let peer = bench.reach(&friend, Some(address("192.0.2.3:40000")));
+        assert!(bench.node.address_book().is_empty(), "a port of a NAT is of no use to others");
+        let until = bench.node.chain().date(bench.now).saturating_add_millis(60_000);
+        bench.node.ban(bench.now, ban.parse().expect("a target"), until).expect("new");
+        bench.pump();
+        assert_eq!(bench.reason(peer), Some(&DisconnectReason::Banned), "{ban}");
+    }
 }

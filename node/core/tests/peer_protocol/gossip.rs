@@ -6,6 +6,7 @@ use tally_node_core::node::NodeConfig;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_wire::onion::{OnionAddress, OnionRecord};
+use tally_wire::peer_address::Target;
 use tally_wire::stand_in::stand_in;
 use tally_wire::{AddressRecord, Message, Services, Version};
 
@@ -199,7 +200,8 @@ fn hidden_services_are_passed_on() {
         assert_eq!(known.len(), 1);
         assert_eq!(bench.node.address_book().onion(known[0]), Some(record.address));
         bench.advance(200_000);
-        assert_eq!(bench.dialled.contains(&known[0]), behind_proxy);
+        assert_eq!(bench.looked_up.contains(&Target::Onion(record.address, 9_740)), behind_proxy);
+        assert_eq!(bench.dialled, [], "a stand-in is never dialled");
         for other in &peers[1..] {
             let told = bench.sent_to(*other);
             let records = told.iter().filter_map(|message| match message {
@@ -215,5 +217,18 @@ fn hidden_services_are_passed_on() {
         bench.advance(60_000);
         bench.receive(peers[0], Message::Addresses(vec![lie]));
         assert_eq!(bench.node.address_book().len(), 1);
+    }
+}
+
+#[test]
+fn behind_a_proxy_no_seed_is_looked_up() {
+    for behind_proxy in [false, true] {
+        let seeds = ["seed.example.org:7", "192.0.2.1"].map(str::to_owned).to_vec();
+        let finding = FindingConfig { full_peers: 8, behind_proxy, seeds, ..FindingConfig::default() };
+        let mut bench = Bench::with(NodeConfig { finding, ..NodeConfig::default() });
+        bench.advance(3_000);
+        assert_eq!(bench.seeds_asked.first().map(String::as_str), (!behind_proxy).then_some("seed.example.org:7"));
+        assert_eq!(bench.looked_up.contains(&Target::Name("seed.example.org".to_owned(), 7)), behind_proxy);
+        assert_eq!(Vec::from_iter(bench.dialled.iter().map(|address| address.ip().to_string())), ["192.0.2.1"]);
     }
 }

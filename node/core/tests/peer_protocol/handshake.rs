@@ -110,7 +110,7 @@ fn a_node_recognises_itself() {
     bench.advance(600_000);
     assert_eq!(bench.dialled, [own]);
     assert_eq!(bench.node.peers(bench.now).count(), 0);
-    assert_eq!(bench.node.add_node(bench.now, own), Err(ManualPeerError::Own { address: own }));
+    assert_eq!(bench.node.add_node(bench.now, own), Err(ManualPeerError::Own { target: own.into() }));
 }
 
 #[test]

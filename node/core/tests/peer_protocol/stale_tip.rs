@@ -48,7 +48,8 @@ impl Spaced {
 
     fn carry_out(&mut self, output: Output) {
         match output {
-            Output::Dial { address } => {
+            Output::Dial { target } => {
+                let address = target.ip().expect("no proxy");
                 self.next += 1;
                 let id = PeerId(self.next);
                 self.peers.insert(id, address);

@@ -5,39 +5,30 @@
 pub mod access;
 pub mod config;
 pub mod inspect;
+mod log;
 pub mod rpc;
 pub mod run;
 mod store;
 
 use std::ffi::OsString;
-use std::fmt;
-use std::io::{self, Write};
+use std::io::Write;
 use std::process::ExitCode;
-use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
 
 use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, CommandFactory, Parser, Subcommand};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use tally_node_core::chain::ids;
 use tally_node_core::node::limits::PROTOCOL_VERSION;
 use tally_primitives::printable;
-use tally_primitives::sync::lock;
 use tally_process::arguments;
-use tally_process::lines::{self, Lossy, is_capable};
-use tracing::field::Field;
-use tracing_subscriber::EnvFilter;
-use tracing_subscriber::field::MakeExt;
-use tracing_subscriber::fmt::MakeWriter;
-use tracing_subscriber::fmt::format::{FormatFields, Writer, debug_fn};
+use tally_process::lines;
 
 use crate::machine::{CommandError, Result, random_bytes};
 use crate::store::records::INDEX_VERSION;
 use crate::store::snapshot::SNAPSHOT_VERSION;
 use access::{TokenArgs, UserArgs};
-use config::LogConfig;
 use config::settings::RunArgs;
 use inspect::InspectCommand;
+pub use log::{Bar, start_for_command, start_logging};
 use rpc::{NodeArgs, RpcArgs};
 use store::{CheckArgs, ReindexArgs, SnapshotCommand};
 
@@ -165,131 +156,3 @@ fn print_json(value: &impl serde::Serialize) -> Result<()> {
     let text = serde_json::to_string_pretty(value).map_err(CommandError::failure)?;
     print(format!("{}\n", printable::json(text)).as_bytes())
 }
-
-/// Starts logging for the process. Lines are written above `bar`, so that they do not break it.
-pub fn start_logging(config: &LogConfig, bar: &Bar) -> Result<()> {
-    let filter = EnvFilter::try_new(&config.filter)
-        .map_err(|error| CommandError::usage(format!("the log filter {:?}: {error}", config.filter)))?;
-    let writer = AboveBar { bar: bar.bar.clone(), is_json: config.json };
-    // An error message about a lost line would go to the same closed output, and end the program.
-    let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(writer).log_internal_errors(false);
-    // A second start in one process, as in tests, keeps the first subscriber.
-    let _ = match config.json {
-        true => builder.json().try_init(),
-        false => builder
-            .fmt_fields(safe_fields())
-            .with_ansi(is_capable(&io::stderr()) && arguments::variable("NO_COLOR").is_none())
-            .with_target(false)
-            .try_init(),
-    };
-    Ok(())
-}
-
-/// The same for a command that only reports warnings. Returns its progress bar, which stays hidden if the output is JSON.
-pub fn start_for_command(json: bool) -> Result<Bar> {
-    let bar = Bar::new(json);
-    start_logging(&LogConfig { filter: "warn".to_owned(), json: false }, &bar)?;
-    Ok(bar)
-}
-
-/// Writes fields in their usual form, but as one line without control characters, whatever an event quotes.
-/// (tracing-subscriber only cleans the message.)
-fn safe_fields() -> impl for<'writer> FormatFields<'writer> + 'static {
-    debug_fn(write_field).delimited(" ")
-}
-
-fn write_field(writer: &mut Writer<'_>, field: &Field, value: &dyn fmt::Debug) -> fmt::Result {
-    let value = printable::one_line(&format!("{value:?}"));
-    match field.name() {
-        "message" => writer.write_str(&value),
-        // The name in italics, and a faint `=`.
-        name if writer.has_ansi_escapes() => write!(writer, "\u{1b}[3m{name}\u{1b}[0m\u{1b}[2m=\u{1b}[0m{value}"),
-        name => write!(writer, "{name}={value}"),
-    }
-}
-
-/// Writes lines above the progress bar. If nobody reads the output any more, lines are lost and the node continues.
-#[derive(Clone)]
-struct AboveBar {
-    bar: ProgressBar,
-    is_json: bool,
-}
-
-impl<'a> MakeWriter<'a> for AboveBar {
-    type Writer = AboveBar;
-
-    fn make_writer(&'a self) -> AboveBar {
-        self.clone()
-    }
-}
-
-impl Write for AboveBar {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        match std::str::from_utf8(bytes) {
-            Ok(event) if self.is_json => self.write_above(printable::json(event.to_owned()).as_bytes()),
-            _ => self.write_above(bytes),
-        }?;
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Lossy(io::stderr()).flush()
-    }
-}
-
-impl AboveBar {
-    fn write_above(&self, event: &[u8]) -> io::Result<()> {
-        self.bar.suspend(|| Lossy(io::stderr()).write_all(event))
-    }
-}
-
-/// Time between log lines without a terminal.
-const LINE_INTERVAL: Duration = Duration::from_secs(10);
-
-/// A progress bar. All clones are the same bar.
-#[derive(Clone)]
-pub struct Bar {
-    bar: ProgressBar,
-    terminal: bool,
-    last_line: Arc<Mutex<Option<Instant>>>,
-}
-
-impl Bar {
-    /// A hidden bar. It is never shown without a terminal, or if the output is for programs.
-    pub fn new(for_machines: bool) -> Self {
-        let terminal = is_capable(&io::stderr()) && !for_machines;
-        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
-        let style = ProgressStyle::with_template("{msg} {wide_bar} {pos}/{len} {eta}");
-        bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
-        Self { bar, terminal, last_line: Arc::new(Mutex::new(None)) }
-    }
-
-    pub fn set(&self, what: &'static str, done: u64, total: u64) {
-        if self.terminal {
-            if self.bar.is_hidden() {
-                self.bar.set_draw_target(ProgressDrawTarget::stderr());
-            }
-            self.bar.set_message(what);
-            self.bar.set_length(total);
-            self.bar.set_position(done);
-            return;
-        }
-        let mut last = lock(&self.last_line);
-        if last.is_none_or(|last| last.elapsed() >= LINE_INTERVAL) {
-            *last = Some(Instant::now());
-            tracing::info!(done, total, "{what}");
-        }
-    }
-
-    pub fn clear(&self) {
-        if self.terminal {
-            self.bar.finish_and_clear();
-            self.bar.set_draw_target(ProgressDrawTarget::hidden());
-            self.bar.reset();
-        }
-        *lock(&self.last_line) = None;
-    }
-}
-
-#[cfg(test)]
-mod tests;

@@ -30,7 +30,6 @@ pub mod onion;
 pub mod pump;
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -50,6 +49,7 @@ use tally_primitives::block::Block;
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Height, Timestamp};
+use tally_wire::peer_address::Target;
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -109,7 +109,7 @@ impl Core {
 /// State of a node that is only in memory. It survives a repair of the store.
 #[derive(Debug, Default)]
 pub struct Kept {
-    pub added_nodes: Vec<SocketAddr>,
+    pub added_nodes: Vec<Target>,
     /// The mempool, parents before children.
     pub transactions: Vec<KeptTransaction>,
 }
@@ -117,7 +117,7 @@ pub struct Kept {
 impl Kept {
     pub fn of(node: &Node) -> Self {
         Self {
-            added_nodes: node.added_nodes().map(|(address, _)| address).collect(),
+            added_nodes: node.added_nodes().cloned().collect(),
             transactions: node.mempool().entries().map(KeptTransaction::of).collect(),
         }
     }

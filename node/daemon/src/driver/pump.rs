@@ -12,19 +12,21 @@ use tally_node_core::event::{Event, RemovalReason};
 use tally_node_core::node::Output;
 use tally_node_core::node::output::Warning;
 use tally_node_core::node::peers::connection::DisconnectReason;
-use tally_node_core::node::peers::peer::PeerId;
+use tally_node_core::node::peers::peer::{Direction, PeerId, PeerInfo};
 use tally_primitives::deployment::{Deployment, DeploymentState};
 use tally_primitives::params::Params;
 use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::Timestamp;
 use tally_process::tally::commands_in;
+use tally_wire::peer_address::Target;
 use tally_wire::{Message, Services};
 use tokio::time::Instant;
 
 use super::{DriverError, Glance, Loop, SHOW_PAUSE};
 use crate::machine::task::boxed;
 use crate::machine::{clock, save_addresses};
-use crate::network::{Backlog, PeerEvent, TOTAL_QUEUE_BYTES, Transport, dial, resolve_seeds};
+use crate::network::dial::Hints;
+use crate::network::{Backlog, PeerEvent, Remote, TOTAL_QUEUE_BYTES, dial, resolve_seeds};
 
 impl Loop {
     /// Carries out all outputs of the node, in order. Returns whether a change set was handed to the store.
@@ -40,10 +42,8 @@ impl Loop {
                         has_stored |= !is_collected;
                     }
                     Output::Send { peer, message } => cut_off.extend(self.send(peer, message)),
-                    Output::Dial { address } => self.dial(address),
-                    Output::ResolveSeeds { names } => {
-                        tokio::spawn(boxed(resolve_seeds(self.transport.clone(), names)));
-                    }
+                    Output::Dial { target } => self.dial(target),
+                    Output::ResolveSeeds { names } => self.ask_seeds(names),
                     Output::KeepAddresses { book } => {
                         if let Some(directory) = &self.addresses_in {
                             save_addresses(directory, &book);
@@ -71,22 +71,38 @@ impl Loop {
         }
     }
 
-    fn dial(&self, address: SocketAddr) {
-        let book = self.core.node.address_book();
-        if let Some(onion) = book.onion(address) {
-            self.transport.name(&onion.to_string(), address.port());
-        }
+    fn dial(&self, target: Target) {
+        let (node, key) = (&self.core.node, target.key());
         // A seed tells no services, so only a peer that we have met is known not to speak it.
-        let may_speak_quic = book.services_if_tried(address).is_none_or(|services| services.contains(Services::QUIC));
-        tokio::spawn(boxed(dial(self.transport.clone(), address, may_speak_quic)));
+        let services = key.and_then(|key| node.address_book().services_if_tried(key));
+        let may_speak_quic = services.is_none_or(|services| services.contains(Services::QUIC));
+        let is_heard_of = key.is_some_and(|key| node.address_book().onion(key).is_some());
+        let is_rumour = is_heard_of && node.added_nodes().all(|added| *added != target);
+        tokio::spawn(boxed(dial(self.transport.clone(), target, Hints { may_speak_quic, is_rumour })));
+    }
+
+    /// The node asks its seeds when it knows no address, or when none answers.
+    fn ask_seeds(&self, names: Vec<String>) {
+        let known = self.core.node.address_book().len();
+        if known > 0 && self.core.peers.is_empty() {
+            tracing::warn!(seeds = names.join(" "), known, "no known address answers, so the seeds are asked again");
+        }
+        tokio::spawn(boxed(resolve_seeds(self.transport.clone(), names)));
     }
 
     /// Others can ask a node for its meeting points. So peers for blocks only, which must stay unknown, are none.
-    fn use_as_meeting_point(&self, id: PeerId, address: SocketAddr) {
-        let speaks_quic = self.core.traffic(id).is_some_and(|traffic| traffic.offers(Services::QUIC));
-        if speaks_quic && self.core.node.peers(clock::now()).any(|peer| peer.id == id && peer.relays) {
-            self.transport.wait_at(address);
+    fn use_as_meeting_point(&self, peer: &PeerInfo) {
+        let speaks_quic = self.core.traffic(peer.id).is_some_and(|traffic| traffic.offers(Services::QUIC));
+        if let Some(Target::Ip(address)) = peer.dialled.as_ref().filter(|_| speaks_quic && peer.relays) {
+            self.transport.wait_at(*address);
         }
+    }
+
+    fn on_peer_ready(&self, id: PeerId) {
+        let Some(peer) = self.core.node.peers(clock::now()).find(|peer| peer.id == id) else { return };
+        let address = peer.dialled.as_ref().map_or_else(|| peer.place(), Target::to_string);
+        tracing::info!(peer = id.0, address, inbound = peer.dialled.is_none(), "peer connected");
+        self.use_as_meeting_point(&peer);
     }
 
     /// During the initial sync the node collects blocks before it stores them. Readers only see stored blocks, because
@@ -134,9 +150,12 @@ impl Loop {
         let now = clock::now();
         let core = &mut self.core;
         match event {
-            PeerEvent::Connected { peer, address, direction, link } => {
+            PeerEvent::Connected { peer, remote, link } => {
                 core.peers.insert(peer, link);
-                core.node.handle_peer_connected(now, peer, address, direction);
+                match remote {
+                    Remote::Inbound(address) => core.node.handle_peer_connected(now, peer, address, Direction::Inbound),
+                    Remote::Outbound(target, found_at) => core.node.handle_peer_reached(now, peer, target, found_at),
+                }
             }
             PeerEvent::Message { peer, message, room } => {
                 // Ignores what a disconnected peer sent before it noticed.
@@ -160,19 +179,17 @@ impl Loop {
                     core.node.handle_peer_gone(now, peer, &reason);
                 }
             }
-            PeerEvent::DialFailed { address } => core.node.handle_dial_failed(now, address),
+            PeerEvent::DialFailed { target } => core.node.handle_dial_failed(now, target),
             PeerEvent::Seed { name, addresses } => core.node.handle_seed(now, &name, &addresses),
             PeerEvent::Neighbour { address } => core.node.handle_neighbour(now, address),
         }
     }
 
     fn publish(&mut self, event: Event) {
-        log(&event, self.core.node.chain().is_syncing(), &self.transport);
+        log(&event, self.core.node.chain().is_syncing());
         self.core.counts.count(&event);
         match &event {
-            Event::PeerConnected { peer, address, inbound: false } => {
-                self.use_as_meeting_point(PeerId(*peer), *address)
-            }
+            Event::PeerConnected { peer, .. } => self.on_peer_ready(PeerId(*peer)),
             Event::TipChanged { new, .. } => {
                 let tip = *new;
                 self.work.send_modify(|work| {
@@ -193,7 +210,7 @@ impl Loop {
 }
 
 /// Logs a line for each tip, except during the initial sync, which has a progress bar.
-fn log(event: &Event, syncing: bool, transport: &Transport) {
+fn log(event: &Event, syncing: bool) {
     match event {
         Event::TipChanged { new, height, reorg_depth, .. } => match (reorg_depth, syncing) {
             (0, true) => tracing::debug!(height = height.get(), hash = %new, "new tip"),
@@ -201,9 +218,6 @@ fn log(event: &Event, syncing: bool, transport: &Transport) {
             (depth, _) => tracing::info!(height = height.get(), hash = %new, depth, "reorganisation"),
         },
         Event::BlockRejected { hash, reason } => tracing::warn!(%hash, reason, "block refused"),
-        Event::PeerConnected { peer, address, inbound } => {
-            tracing::info!(peer, address = transport.show(*address), inbound, "peer connected");
-        }
         Event::PeerDisconnected { peer, reason } => tracing::info!(peer, reason, "peer gone"),
         Event::TransactionAccepted { txid, fee, size, .. } => {
             tracing::debug!(%txid, fee = fee.to_notches(), size, "transaction accepted");

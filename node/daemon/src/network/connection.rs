@@ -5,14 +5,13 @@
 //! in pieces, and the system may hold only a few of them.
 
 use std::io::ErrorKind;
-use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tally_node_core::node::limits::PROXY_HANDSHAKE_TIMEOUT_MS;
-use tally_node_core::node::peers::peer::{Direction, PeerId};
+use tally_node_core::node::peers::peer::PeerId;
 use tally_primitives::sync::lock;
 use tally_process::system::limit_unsent;
 use tally_quic::PeerStreams;
@@ -20,7 +19,7 @@ use tally_wire::connection::{ConnectionError, Encoder, Event, PeerConnection};
 use tally_wire::frame::{MAX_PIECE_BYTES, encode_piece};
 use tally_wire::identity::{KEY_BYTES, NodeId, NodeKey};
 use tally_wire::noise::{NoiseError, PREAMBLE};
-use tally_wire::stand_in::is_stand_in;
+use tally_wire::peer_address::Target;
 use tally_wire::{FrameError, Message, Services, encode_frame};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -28,7 +27,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::{sleep, timeout};
 
 use super::link::{Carrier, Link, QueueState, Queued, Queues, ReachedBy, Route, Traffic, is_urgent};
-use super::{AcceptPlaintext, INBOX_BYTES_PER_PEER, PeerEvent, ROOM_UNIT, Transport};
+use super::{AcceptPlaintext, INBOX_BYTES_PER_PEER, PeerEvent, ROOM_UNIT, Remote, Transport};
 use crate::machine::task::boxed;
 use crate::machine::{self, CommandError, KEY_FILE, clock};
 
@@ -46,8 +45,7 @@ type Output = Box<dyn AsyncWrite + Send + Sync + Unpin>;
 pub(super) struct Connection {
     pub transport: Transport,
     pub peer: PeerId,
-    pub address: SocketAddr,
-    pub direction: Direction,
+    pub remote: Remote,
     pub traffic: Arc<Traffic>,
     pub waiting: Arc<QueueState>,
 }
@@ -63,20 +61,14 @@ impl Connection {
 const UNSENT_BYTES: u32 = 16 * 1024;
 
 /// Starts the tasks of a connection, and reports it to the driver. `slot` is released when the connection ends.
-pub(super) async fn start(
-    transport: Transport,
-    line: Line,
-    address: SocketAddr,
-    direction: Direction,
-    slot: Option<OwnedSemaphorePermit>,
-) {
+pub(super) async fn start(transport: Transport, line: Line, remote: Remote, slot: Option<OwnedSemaphorePermit>) {
     let peer = PeerId(transport.next_peer.fetch_add(1, Ordering::Relaxed));
-    let traffic = Arc::new(describe(&transport, &line, address, direction));
+    let traffic = Arc::new(describe(&transport, &line, &remote));
     let total = Arc::clone(&transport.waiting);
     let (bytes, moved_at, is_notified) = Default::default();
     let waiting = Arc::new(QueueState { bytes, moved_at, total, is_notified });
     let (registered, go) = oneshot::channel::<()>();
-    let connection = Connection { transport: transport.clone(), peer, address, direction, traffic, waiting };
+    let connection = Connection { transport: transport.clone(), peer, remote: remote.clone(), traffic, waiting };
     let link = Link::new(Arc::clone(&connection.traffic), Arc::clone(&connection.waiting), |queues, closed| {
         let task = tokio::spawn(boxed(async move {
             // Reads and computes nothing before the driver knows the connection.
@@ -91,36 +83,23 @@ pub(super) async fn start(
         }));
         task.abort_handle()
     });
-    let connected = PeerEvent::Connected { peer, address, direction, link };
+    let connected = PeerEvent::Connected { peer, remote, link };
     if transport.inbox.send(connected).await.is_ok() {
         let _ = registered.send(());
     }
 }
 
-fn describe(transport: &Transport, line: &Line, address: SocketAddr, direction: Direction) -> Traffic {
-    let is_named = is_stand_in(address.ip());
+fn describe(transport: &Transport, line: &Line, remote: &Remote) -> Traffic {
     let mut traffic = Traffic::default();
-    match line {
-        Line::Tcp(_) => {
-            if transport.has_proxy() && direction == Direction::Outbound {
-                traffic.route.reached_by = ReachedBy::Proxy;
-            }
-            if is_named {
-                traffic.name = transport.show(address).into();
-            }
-        }
-        Line::Quic(streams) => {
-            let reached_by = match (streams.meeting_point, is_named) {
-                (Some(_), _) => ReachedBy::Meeting,
-                (None, true) => ReachedBy::Identity,
-                (None, false) => ReachedBy::Address,
-            };
-            traffic.route = Route { carrier: Carrier::Quic, reached_by, meeting_point: streams.meeting_point };
-            traffic.identity = streams.peer.into();
-            if is_named {
-                traffic.name = streams.address.to_string().into();
-            }
-        }
+    traffic.route.reached_by = match remote {
+        Remote::Outbound(Target::Identity(_), _) => ReachedBy::Identity,
+        Remote::Outbound(..) if transport.has_proxy() => ReachedBy::Proxy,
+        _ => ReachedBy::Address,
+    };
+    if let Line::Quic(streams) = line {
+        let reached_by = streams.meeting_point.map_or(traffic.route.reached_by, |_| ReachedBy::Meeting);
+        traffic.route = Route { carrier: Carrier::Quic, reached_by, meeting_point: streams.meeting_point };
+        traffic.identity = streams.peer.into();
     }
     traffic
 }
@@ -197,12 +176,12 @@ fn begin(connection: &Connection) -> Result<PeerConnection, NoiseError> {
     let Some(key) = &config.key else {
         return Ok(PeerConnection::plaintext(config.magic));
     };
-    if connection.direction == Direction::Inbound {
+    let Remote::Outbound(target, _) = &connection.remote else {
         return PeerConnection::answer(key, config.magic, connection.accepts_plaintext());
-    }
+    };
     // Behind a proxy, peers must not recognise the node by its key, nor notice that they have the same peer.
     let new_key = config.proxy.is_some().then(NodeKey::generate).transpose()?;
-    PeerConnection::call(new_key.as_ref().unwrap_or(key), config.magic, connection.transport.pin(connection.address))
+    PeerConnection::call(new_key.as_ref().unwrap_or(key), config.magic, connection.transport.pin(target))
 }
 
 impl Connection {
@@ -211,29 +190,29 @@ impl Connection {
     fn report(&self, error: &ConnectionError) {
         match error {
             ConnectionError::Handshake(NoiseError::WrongIdentity { .. }) => {
-                tracing::warn!(address = self.transport.show(self.address), %error, "not connected")
+                tracing::warn!(address = self.remote.to_string(), %error, "not connected")
             }
             ConnectionError::Handshake(NoiseError::Plaintext) => self.report_mismatch(&error.to_string()),
             _ if self.transport.may_warn() => {
-                tracing::info!(address = self.transport.show(self.address), %error, "not connected")
+                tracing::info!(address = self.remote.to_string(), %error, "not connected")
             }
-            _ => tracing::debug!(address = self.transport.show(self.address), %error, "not connected"),
+            _ => tracing::debug!(address = self.remote.to_string(), %error, "not connected"),
         }
     }
 
     fn accepts_plaintext(&self) -> bool {
         match self.transport.config.accept_plaintext {
             AcceptPlaintext::All => true,
-            AcceptPlaintext::Local => self.address.ip().to_canonical().is_loopback(),
+            AcceptPlaintext::Local => matches!(self.remote, Remote::Inbound(address) if address.ip().is_loopback()),
             AcceptPlaintext::None => false,
         }
     }
 
     pub(super) fn report_mismatch(&self, reason: &str) {
         if self.transport.may_warn() {
-            tracing::warn!(address = self.transport.show(self.address), reason, "not connected");
+            tracing::warn!(address = self.remote.to_string(), reason, "not connected");
         } else {
-            tracing::debug!(address = self.transport.show(self.address), reason, "not connected");
+            tracing::debug!(address = self.remote.to_string(), reason, "not connected");
         }
     }
 }

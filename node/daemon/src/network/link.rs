@@ -165,8 +165,6 @@ pub struct Traffic {
     pub last_sent: AtomicU64,
     /// The peer's identity after the handshake. It stays empty without encryption.
     pub identity: OnceLock<NodeId>,
-    /// Host and port, if the node knows the peer by a stand-in.
-    pub name: OnceLock<String>,
     /// What the peer offers, by its `Version`.
     pub services: OnceLock<Services>,
     pub route: Route,

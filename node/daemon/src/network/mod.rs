@@ -9,39 +9,41 @@
 //! [`TOTAL_QUEUE_BYTES`]).
 
 pub mod connection;
+pub mod dial;
 pub mod link;
 pub mod proxy;
 pub mod quic;
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
-use std::time::Duration;
 
 use mdns_sd::{IfKind, ResolvedService, ServiceDaemon, ServiceEvent, ServiceInfo};
 use rustix::net::sockopt::set_ipv6_v6only;
 use serde::Deserialize;
-use tally_node_core::node::peers::peer::{Direction, PeerId};
+use tally_node_core::node::peers::peer::PeerId;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::sync::lock;
 use tally_web::accepting::Accepting;
-use tally_wire::peer_address::{PeerAddress, Place, with_default_port};
+use tally_wire::peer_address::Target;
 use tally_wire::{FrameError, Message};
-use tokio::net::{TcpListener, TcpSocket, TcpStream, lookup_host};
+use tokio::net::{TcpListener, TcpSocket};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
-use tokio::time::timeout;
 
 use crate::machine::task::boxed;
 use crate::machine::{CommandError, SPARE_INBOUND, clock, share_descriptors};
 use connection::{Line, Unfinished};
+use dial::Attempts;
 use proxy::Proxy;
 use quic::QuicPeers;
 
 pub use tally_wire::identity::{NodeId, NodeKey};
 
+pub use dial::{dial, resolve_seeds};
 pub use link::{Backlog, Link, SendError, Traffic};
 
 /// Maximum size of one peer's messages that wait for the driver. Above it, its connection is not read for a while.
@@ -79,8 +81,7 @@ const ROOM_UNIT: usize = 1024;
 pub enum PeerEvent {
     Connected {
         peer: PeerId,
-        address: SocketAddr,
-        direction: Direction,
+        remote: Remote,
         link: Link,
     },
     Message {
@@ -102,7 +103,7 @@ pub enum PeerEvent {
         reason: String,
     },
     DialFailed {
-        address: SocketAddr,
+        target: Target,
     },
     Seed {
         name: String,
@@ -115,8 +116,25 @@ pub enum PeerEvent {
     },
 }
 
-/// The identities that peers at some addresses must prove.
-pub type Pins = Arc<Mutex<BTreeMap<SocketAddr, NodeId>>>;
+/// The other end of a connection.
+#[derive(Clone, Debug)]
+pub enum Remote {
+    Inbound(SocketAddr),
+    /// What was dialled, and where it was found, unless only the proxy knows that.
+    Outbound(Target, Option<SocketAddr>),
+}
+
+impl fmt::Display for Remote {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Remote::Inbound(address) => address.fmt(f),
+            Remote::Outbound(target, _) => target.fmt(f),
+        }
+    }
+}
+
+/// The identities that some peers must prove.
+pub type Pins = Arc<Mutex<BTreeMap<Target, NodeId>>>;
 
 /// Which callers a node that encrypts accepts without encryption: programs of people who write a node of their own.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -158,6 +176,7 @@ pub struct Transport {
     /// Room for all messages that wait for the driver.
     room: Arc<Semaphore>,
     unfinished: Arc<Unfinished>,
+    attempts: Arc<Attempts>,
     /// Empty if the node has no UDP port.
     quic: Arc<OnceLock<QuicPeers>>,
 }
@@ -173,6 +192,7 @@ impl Transport {
             waiting: Arc::default(),
             room: Arc::new(Semaphore::new(TOTAL_INBOX_BYTES / ROOM_UNIT)),
             unfinished: Arc::new(Unfinished::new(TOTAL_UNFINISHED_BYTES)),
+            attempts: Arc::default(),
             quic: Arc::default(),
         }
     }
@@ -181,59 +201,17 @@ impl Transport {
         self.config.key.is_some()
     }
 
-    /// From now on the peer at this address must prove this identity; `None` accepts any.
-    pub fn set_pin(&self, address: SocketAddr, id: Option<NodeId>) {
+    /// From now on this peer must prove this identity; `None` accepts any.
+    pub fn set_pin(&self, target: Target, id: Option<NodeId>) {
         let mut pins = lock(&self.config.pins);
         match id {
-            Some(id) => pins.insert(address, id),
-            None => pins.remove(&address),
+            Some(id) => pins.insert(target, id),
+            None => pins.remove(&target),
         };
     }
 
-    pub fn pin(&self, address: SocketAddr) -> Option<NodeId> {
-        lock(&self.config.pins).get(&address).copied()
-    }
-
-    /// The address of a peer. An identity gets a stand-in, and so does a name behind a proxy; other names are looked up.
-    pub async fn resolve(&self, peer: &PeerAddress) -> Result<SocketAddr, String> {
-        if let Some(id) = peer.identity_alone() {
-            let no_port = || "a call by identity needs a UDP port, and this node has none".to_owned();
-            return self.quic.get().map(|_| quic::stand_in_for(id)).ok_or_else(no_port);
-        }
-        match &peer.place {
-            Place::Address(address) => Ok(*address),
-            Place::Name(name) => {
-                let mut found = self.look_up(&peer.host_and_port(self.config.default_port)).await?.into_iter();
-                found.next().ok_or_else(|| format!("{name} has no address"))
-            }
-        }
-    }
-
-    async fn look_up(&self, host_and_port: &str) -> Result<Vec<SocketAddr>, String> {
-        let is_name = host_and_port.parse::<SocketAddr>().is_err();
-        if let Some(proxy) = self.config.proxy.as_ref().filter(|_| is_name) {
-            let (host, port) = host_and_port.rsplit_once(':').ok_or("there is no port")?;
-            let port = port.parse().map_err(|_| format!("{port:?} is not a port"))?;
-            return Ok(vec![proxy.stand_in(host, port, true)]);
-        }
-        match timeout(RESOLVE_TIMEOUT, lookup_host(host_and_port)).await {
-            Ok(Ok(found)) => Ok(found.take(MAX_SEED_ADDRESSES).collect()),
-            Ok(Err(error)) => Err(error.to_string()),
-            Err(_) => Err("the look-up takes too long".to_owned()),
-        }
-    }
-
-    /// An address as people know it: a stand-in is shown as the name that it stands for.
-    pub fn show(&self, address: SocketAddr) -> String {
-        let name = self.config.proxy.as_ref().and_then(|proxy| proxy.name_of(address));
-        name.or_else(|| self.identity_at(address).map(|id| id.to_string())).unwrap_or_else(|| address.to_string())
-    }
-
-    /// The proxy will need the name of this peer, which other peers know.
-    pub fn name(&self, host: &str, port: u16) {
-        if let Some(proxy) = &self.config.proxy {
-            proxy.stand_in(host, port, false);
-        }
+    pub fn pin(&self, target: &Target) -> Option<NodeId> {
+        lock(&self.config.pins).get(target).copied()
     }
 
     pub fn has_proxy(&self) -> bool {
@@ -281,8 +259,7 @@ fn open(address: SocketAddr) -> io::Result<TcpListener> {
     if is_everywhere(address) {
         set_ipv6_v6only(&socket, false)?;
     }
-    // After a restart, old connections may still be closing. They must not block the address.
-    socket.set_reuseaddr(true)?;
+    socket.set_reuseaddr(tally_process::system::NEEDS_REUSE_ADDRESS)?;
     socket.bind(address)?;
     socket.listen(BACKLOG)
 }
@@ -301,63 +278,8 @@ pub async fn listen(transport: Transport, listener: TcpListener) {
             return;
         };
         let (stream, address) = listener.next().await;
-        let (line, address) = (Line::Tcp(stream), caller(address));
-        tokio::spawn(boxed(connection::start(transport.clone(), line, address, Direction::Inbound, Some(slot))));
-    }
-}
-
-/// For each of QUIC and TCP. The node's core waits 15 seconds.
-const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Opens a connection. Success or failure goes to the inbox. `may_speak_quic` is false if the peer is known not to.
-pub async fn dial(transport: Transport, address: SocketAddr, may_speak_quic: bool) {
-    let failure = match open_line(&transport, address, may_speak_quic).await {
-        Ok(line) => return connection::start(transport, line, address, Direction::Outbound, None).await,
-        Err(failure) => failure,
-    };
-    tracing::debug!(address = transport.show(address), reason = failure, "cannot connect");
-    let _ = transport.inbox.send(PeerEvent::DialFailed { address }).await;
-}
-
-async fn open_line(transport: &Transport, address: SocketAddr, may_speak_quic: bool) -> Result<Line, String> {
-    if let Some(quic) = transport.quic.get() {
-        if let Some(id) = transport.identity_at(address) {
-            return Ok(Line::Quic(Box::new(quic.call_identity(id).await.map_err(|error| error.to_string())?)));
-        }
-        // If the identity is wrong, TCP finds that too, and reports it.
-        if quic.is_preferred
-            && may_speak_quic
-            && let Ok(Ok(streams)) = timeout(DIAL_TIMEOUT, quic.port.call(address, transport.pin(address))).await
-        {
-            return Ok(Line::Quic(Box::new(streams)));
-        }
-    }
-    let stream = match &transport.config.proxy {
-        Some(proxy) => proxy.connect(address).await.map_err(|error| error.to_string()),
-        None => match timeout(DIAL_TIMEOUT, TcpStream::connect(address)).await {
-            Ok(connected) => connected.map_err(|error| error.to_string()),
-            Err(_) => Err("no answer".to_owned()),
-        },
-    };
-    stream.map(Line::Tcp)
-}
-
-const RESOLVE_TIMEOUT: Duration = Duration::from_secs(20);
-
-const MAX_SEED_ADDRESSES: usize = 256;
-
-/// Looks up the names of seeds. Every result goes to the inbox, even an empty one.
-pub async fn resolve_seeds(transport: Transport, names: Vec<String>) {
-    for name in names {
-        let with_port = with_default_port(&name, transport.config.default_port);
-        let addresses = transport.look_up(&with_port).await.unwrap_or_else(|reason| {
-            tracing::warn!(seed = name, reason, "a seed is not found");
-            Vec::new()
-        });
-        tracing::debug!(seed = name, addresses = addresses.len(), "seed");
-        if transport.inbox.send(PeerEvent::Seed { name, addresses }).await.is_err() {
-            return;
-        }
+        let (line, remote) = (Line::Tcp(stream), Remote::Inbound(caller(address)));
+        tokio::spawn(boxed(connection::start(transport.clone(), line, remote, Some(slot))));
     }
 }
 

@@ -1,25 +1,18 @@
 //! Peers over QUIC: their calls, and ours by address or by identity. [`tally_quic`] finds the way and proves who is there.
-//!
-//! The node's core knows peers by address only. So an identity gets a stand-in with port 0, and each call looks for it again.
 
-use std::collections::BTreeMap;
 use std::io;
-use std::mem::{Discriminant, discriminant};
 use std::net::{SocketAddr, UdpSocket};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Deserialize;
-use tally_node_core::node::peers::peer::Direction;
-use tally_primitives::sync::lock;
-use tally_quic::{NoWay, PeerStreams, Quic, QuicConfig, QuicError};
+use tally_quic::{PeerStreams, Quic, QuicConfig, QuicError};
 use tally_wire::identity::NodeId;
-use tally_wire::stand_in::{is_stand_in, stand_in};
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-use super::Transport;
 use super::connection::{self, Line};
+use super::{Remote, Transport};
 use crate::machine::task::{boxed, until_set};
 
 /// What a node uses QUIC for.
@@ -44,12 +37,6 @@ pub(super) struct QuicPeers {
     /// The one that the owner has chosen, in place of peers.
     meeting_point: Option<SocketAddr>,
     has_anchor: watch::Sender<bool>,
-    /// What the log last said about each identity that cannot be reached.
-    failures: Mutex<BTreeMap<NodeId, Option<Discriminant<NoWay>>>>,
-}
-
-pub(super) fn stand_in_for(id: NodeId) -> SocketAddr {
-    stand_in(&id.to_string(), 0)
 }
 
 impl Transport {
@@ -63,21 +50,15 @@ impl Transport {
     ) -> io::Result<()> {
         let (callers, mut called) = mpsc::channel::<PeerStreams>(1);
         let port = Quic::start(socket, QuicConfig { callers: Some(callers), ..config })?;
-        let _ = self.quic.set(QuicPeers {
-            port,
-            is_preferred,
-            meeting_point,
-            has_anchor: watch::Sender::new(false),
-            failures: Mutex::default(),
-        });
+        let _ = self.quic.set(QuicPeers { port, is_preferred, meeting_point, has_anchor: watch::Sender::new(false) });
         meeting_point.inspect(|address| self.wait_at(*address));
         let transport = self.clone();
         tokio::spawn(boxed(async move {
             while let Some(streams) = called.recv().await {
                 // Callers over TCP and QUIC share the slots. Without one, the connection ends here.
                 if let Ok(slot) = Arc::clone(&transport.inbound).try_acquire_owned() {
-                    let (address, line) = (streams.address, Line::Quic(Box::new(streams)));
-                    connection::start(transport.clone(), line, address, Direction::Inbound, Some(slot)).await;
+                    let (remote, line) = (Remote::Inbound(streams.address), Line::Quic(Box::new(streams)));
+                    connection::start(transport.clone(), line, remote, Some(slot)).await;
                 }
             }
         }));
@@ -94,43 +75,25 @@ impl Transport {
     /// Lets the node wait for callers at this peer, and ask it for others.
     pub fn wait_at(&self, address: SocketAddr) {
         let is_wanted = |quic: &&QuicPeers| quic.meeting_point.is_none_or(|chosen| chosen == address);
-        if let Some(quic) = self.quic.get().filter(is_wanted).filter(|_| !is_stand_in(address.ip())) {
+        if let Some(quic) = self.quic.get().filter(is_wanted) {
             let (port, has_anchor) = (quic.port.clone(), quic.has_anchor.clone());
+            let other_family = self.attempts.other_family(address);
             tokio::spawn(boxed(async move {
-                port.add_anchor(address).await;
+                for address in std::iter::once(address).chain(other_family) {
+                    port.add_anchor(address).await;
+                }
                 has_anchor.send_replace(true);
             }));
         }
     }
-
-    /// The identity that this address stands for.
-    pub(super) fn identity_at(&self, address: SocketAddr) -> Option<NodeId> {
-        (address.port() == 0).then(|| self.pin(address)).flatten()
-    }
 }
 
 impl QuicPeers {
-    /// The node calls again and again, so the log says each reason once.
-    pub async fn call_identity(&self, id: NodeId) -> Result<PeerStreams, QuicError> {
-        let mut called = self.port.call_identity(id).await;
-        // At the start, the node has no peer yet that it could ask.
-        if matches!(called, Err(QuicError::NoWay(NoWay::NobodyToAsk))) && !lock(&self.failures).contains_key(&id) {
-            let mut has_anchor = self.has_anchor.subscribe();
-            let _ = timeout(FIRST_PEER_PATIENCE, until_set(&mut has_anchor)).await;
-            called = self.port.call_identity(id).await;
+    /// At the start, the node has no peer yet that it could ask. So the first attempt waits for one.
+    pub async fn call_identity(&self, id: NodeId, is_first: bool) -> Result<PeerStreams, QuicError> {
+        if is_first {
+            let _ = timeout(FIRST_PEER_PATIENCE, until_set(&mut self.has_anchor.subscribe())).await;
         }
-        let mut failures = lock(&self.failures);
-        match &called {
-            Ok(_) => drop(failures.remove(&id)),
-            Err(error) => {
-                let kind = if let QuicError::NoWay(reason) = error { Some(discriminant(reason)) } else { None };
-                if failures.insert(id, kind) != Some(kind) {
-                    tracing::warn!(
-                        "cannot reach {id}: {error}. Blocks and payments go through other peers; the node keeps trying"
-                    );
-                }
-            }
-        }
-        called
+        self.port.call_identity(id).await
     }
 }

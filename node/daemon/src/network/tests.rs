@@ -11,19 +11,22 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_primitives::units::Height;
 use tally_wire::identity::{NodeId, NodeKey};
-use tally_wire::peer_address::PeerAddress;
+use tally_wire::peer_address::Target;
 use tally_wire::{Message, Services, encode_frame};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
+use super::Remote;
+use super::dial::Hints;
 use super::{
     AcceptPlaintext, INBOX_BYTES_PER_PEER, Link, PeerEvent, Pins, QUEUE_BYTES, SendError, Transport, TransportConfig,
     announcement, bind, dial, listen, name_of, neighbours,
 };
 
 const MAGIC: u32 = 0x1234_5678;
+const TCP: Hints = Hints { may_speak_quic: false, is_rumour: false };
 const LIMIT: Duration = Duration::from_secs(30);
 
 fn local() -> SocketAddr {
@@ -76,7 +79,8 @@ async fn next(inbox: &mut mpsc::Receiver<PeerEvent>) -> PeerEvent {
 
 async fn connected(inbox: &mut mpsc::Receiver<PeerEvent>) -> (Link, Direction) {
     match next(inbox).await {
-        PeerEvent::Connected { link, direction, .. } => (link, direction),
+        PeerEvent::Connected { link, remote: Remote::Inbound(_), .. } => (link, Direction::Inbound),
+        PeerEvent::Connected { link, .. } => (link, Direction::Outbound),
         other => panic!("{other:?}"),
     }
 }
@@ -88,7 +92,7 @@ async fn messages_arrive_in_order() {
         let (our_key, their_key) = (key_of(encrypted), key_of(encrypted));
         let (address, mut inbox) = listening_as(their_key.clone());
         let (caller, mut our_inbox) = transport(our_key.clone());
-        tokio::spawn(dial(caller, address, false));
+        tokio::spawn(dial(caller, address.into(), TCP));
         let (ours, direction) = connected(&mut our_inbox).await;
         assert_eq!(direction, Direction::Outbound);
         let (theirs, direction) = connected(&mut inbox).await;
@@ -208,9 +212,9 @@ async fn a_call_to_nobody_fails() {
     let address = free.local_addr().unwrap();
     drop(free);
     let (caller, mut inbox) = transport(None);
-    tokio::spawn(dial(caller, address, false));
+    tokio::spawn(dial(caller, address.into(), TCP));
     match next(&mut inbox).await {
-        PeerEvent::DialFailed { address: failed } => assert_eq!(failed, address),
+        PeerEvent::DialFailed { target } => assert_eq!(target, address.into()),
         other => panic!("{other:?}"),
     }
 }
@@ -223,7 +227,9 @@ async fn all_addresses_are_those_of_both_families() {
     tokio::spawn(listen(transport, listener));
     let stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
     match next(&mut inbox).await {
-        PeerEvent::Connected { address, .. } => assert_eq!(address, stream.local_addr().unwrap()),
+        PeerEvent::Connected { remote: Remote::Inbound(address), .. } => {
+            assert_eq!(address, stream.local_addr().unwrap())
+        }
         other => panic!("{other:?}"),
     }
 }
@@ -252,7 +258,7 @@ async fn mismatched_encryption_is_reported_on_both_sides() {
     for encrypting_caller in [true, false] {
         let (address, mut inbox) = listening_as((!encrypting_caller).then(key));
         let (caller, mut our_inbox) = transport(encrypting_caller.then(key));
-        tokio::spawn(dial(caller, address, false));
+        tokio::spawn(dial(caller, address.into(), TCP));
         let (ours, _) = connected(&mut our_inbox).await;
         let (theirs, _) = connected(&mut inbox).await;
         // A caller speaks at once; a node called by a stranger names its network.
@@ -271,7 +277,7 @@ async fn an_encrypting_node_accepts_plaintext_from_this_machine() {
     for accept in [AcceptPlaintext::Local, AcceptPlaintext::All] {
         let (address, mut inbox) = listening_with(Some(key()), accept);
         let (caller, mut our_inbox) = transport(None);
-        tokio::spawn(dial(caller, address, false));
+        tokio::spawn(dial(caller, address.into(), TCP));
         let (ours, _) = connected(&mut our_inbox).await;
         let (theirs, _) = connected(&mut inbox).await;
         ours.send(Message::Ping { nonce: 1 }).unwrap();
@@ -287,16 +293,16 @@ async fn a_pinned_address_only_accepts_its_identity() {
     let right = key();
     let (address, mut inbox) = listening_as(Some(right.clone()));
     let (caller, mut our_inbox) = transport(Some(key()));
-    caller.set_pin(address, Some(key().id()));
-    tokio::spawn(dial(caller.clone(), address, false));
+    caller.set_pin(address.into(), Some(key().id()));
+    tokio::spawn(dial(caller.clone(), address.into(), TCP));
     let (_ours, _) = connected(&mut our_inbox).await;
     let (_theirs, _) = connected(&mut inbox).await;
     let reason = end(&mut our_inbox).await;
     assert!(reason.contains(&right.id().to_string()), "{reason}");
     end(&mut inbox).await;
 
-    caller.set_pin(address, Some(right.id()));
-    tokio::spawn(dial(caller, address, false));
+    caller.set_pin(address.into(), Some(right.id()));
+    tokio::spawn(dial(caller, address.into(), TCP));
     let (ours, _) = connected(&mut our_inbox).await;
     let (_theirs, _) = connected(&mut inbox).await;
     ours.send(Message::Ping { nonce: 1 }).unwrap();
@@ -307,7 +313,7 @@ async fn a_pinned_address_only_accepts_its_identity() {
 async fn urgent_messages_overtake_large_ones() {
     let (address, mut inbox) = listening_as(Some(key()));
     let (caller, mut our_inbox) = transport(Some(key()));
-    tokio::spawn(dial(caller, address, false));
+    tokio::spawn(dial(caller, address.into(), TCP));
     let (ours, _) = connected(&mut our_inbox).await;
     let (theirs, _) = connected(&mut inbox).await;
     // Both have finished the handshake, so long frames are allowed.
@@ -359,14 +365,21 @@ async fn the_system_keeps_few_old_blocks() {
     assert!(taken < 5, "the system has {taken} blocks");
 }
 
+/// Where `localhost` also has an IPv6 address, nobody listens there.
 #[tokio::test]
-async fn names_get_the_networks_port() {
-    let (transport, _inbox) = transport(None);
-    let peer: PeerAddress = "localhost".parse().unwrap();
-    let found = transport.resolve(&peer).await.unwrap();
-    assert!(found.ip().is_loopback() && found.port() == 9_740, "{found}");
-    let peer: PeerAddress = "localhost:77".parse().unwrap();
-    assert_eq!(transport.resolve(&peer).await.unwrap().port(), 77);
+async fn every_address_of_a_name_is_tried() {
+    let (address, _inbox) = listening();
+    let ((caller, mut inbox), name) = (transport(None), Target::Name("localhost".to_owned(), address.port()));
+    for _ in 0..2 {
+        dial(caller.clone(), name.clone(), TCP).await;
+        let found_at = loop {
+            match next(&mut inbox).await {
+                PeerEvent::Connected { remote: Remote::Outbound(_, found_at), .. } => break found_at,
+                event => assert!(matches!(event, PeerEvent::Gone { .. }), "{event:?}"),
+            }
+        };
+        assert_eq!(found_at, Some(address));
+    }
 }
 
 const GENESIS: BlockHash = BlockHash::from_bytes([7; 32]);

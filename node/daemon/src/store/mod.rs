@@ -255,7 +255,7 @@ fn damaged_body(what: &str, hash: &BlockHash, error: &encode::DecodeError) -> St
     damaged(&format!("the {what} of {hash} does not decode: {error}"))
 }
 
-/// Size of all files in a directory and its subdirectories; 0 if it cannot be read.
+/// Size of all files in a directory and its subdirectories; 0 if it cannot be read. A journal is mostly a hole.
 fn directory_bytes(directory: &Path) -> u64 {
     let Ok(entries) = std::fs::read_dir(directory) else {
         return 0;
@@ -263,7 +263,11 @@ fn directory_bytes(directory: &Path) -> u64 {
     let bytes = |entry: std::io::Result<std::fs::DirEntry>| {
         let entry = entry.ok()?;
         let metadata = entry.metadata().ok()?;
-        Some(if metadata.is_dir() { directory_bytes(&entry.path()) } else { metadata.len() })
+        Some(if metadata.is_dir() {
+            directory_bytes(&entry.path())
+        } else {
+            tally_process::system::bytes_on_disk(&metadata)
+        })
     };
     entries.filter_map(bytes).sum()
 }

@@ -11,6 +11,7 @@ use tally_primitives::deployment::DeploymentState;
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, MerkleRoot, Txid};
 use tally_primitives::params::Params;
+use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::{BlockInfo, BlockchainInfo, ChainTip, ChainTipStatus, DeploymentsInfo, HeaderInfo, TxOut};
 use tally_rpc::client::ClientError;
@@ -155,6 +156,38 @@ fn branches_report_their_once_active_blocks() {
     let successor = BlockBuilder::on(&params(), &last.header, Height::new(4)).build();
     assert_eq!(node.call("submitblock", &[hex_of(&successor)]), json!("inconclusive"));
     assert_eq!(branch(), (ChainTipStatus::ValidHeaders, 3, 2));
+}
+
+#[test]
+fn a_list_is_judged_together() {
+    let (params, place) = (params(), Place::new(&params()));
+    let (node, coins) = (place.start("node", &[]), allocations(&params));
+    let parent = pay_on(&params, &coins[0], 1000);
+    let (child, rival) = (pay_on(&params, &testing::outputs_of(&parent)[0], 1000), pay_on(&params, &coins[0], 9000));
+    let allowed = |list: &[&Transaction]| {
+        let list = Vec::from_iter(list.iter().map(|transaction| hex_of(*transaction)));
+        Vec::from_iter(
+            get::<Vec<AcceptVerdict>>(&node, "testmempoolaccept", &[json!(list)]).iter().map(|it| it.allowed),
+        )
+    };
+    assert_eq!(allowed(&[&parent, &child]), [true, true]);
+    assert_eq!(allowed(&[&child, &parent]), [false, true]);
+    assert_eq!(allowed(&[&parent, &rival, &parent]), [true, false, false]);
+    node.call("sendrawtransaction", &[hex_of(&parent)]);
+    // The rival may replace what is in the mempool, but not the parent of an earlier one in the list.
+    assert_eq!(allowed(&[&rival, &child]), [true, false]);
+    assert_eq!(allowed(&[&child, &rival]), [true, false]);
+    assert_eq!(node.call("getrawmempool", &[]), json!([parent.txid()]));
+}
+
+#[test]
+fn small_answers_are_as_in_bitcoin_core() {
+    let place = Place::new(&params());
+    let node = place.start("node", &[]);
+    assert_eq!(node.refusal("setban", &[json!("192.0.2.9"), json!("add"), json!(3_600), json!(true)]).0, -8);
+    let genesis = node.call("getblock", &[node.call("getbestblockhash", &[]), json!(2)]);
+    assert_eq!(genesis["tx"][0]["hex"], hex_of(&params().genesis().transactions[0]));
+    assert!(node.call("getblockchaininfo", &[])["size_on_disk"].as_u64() < Some(5_000_000));
 }
 
 #[test]

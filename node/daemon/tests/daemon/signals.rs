@@ -58,6 +58,15 @@ fn a_node_survives_a_lost_log() {
     assert_survives_a_hangup(&place, node);
 }
 
+#[test]
+fn a_node_survives_an_unread_log() {
+    let (place, directory) = (Place::new(&params()), tempfile::tempdir().unwrap());
+    let pipe = directory.path().join("pipe").display().to_string();
+    let fill = format!("mkfifo {pipe}; exec 3<>{pipe}; dd if=/dev/zero of={pipe} bs=4k oflag=nonblock 2>/dev/null");
+    let node = start_by(&place, &format!("trap '' HUP; {fill}; exec \"$0\" \"$@\" 2>&3"));
+    assert_survives_a_hangup(&place, node);
+}
+
 /// Programs that rotate logs send a hang-up to every service.
 #[test]
 fn a_service_survives_a_hangup() {

@@ -35,7 +35,11 @@ fn a_whole_url_stays_as_it_is() {
         ("node.example", "http://node.example:19741"),
         ("http://node.example", "http://node.example"),
         ("http://127.0.0.1:1/", "http://127.0.0.1:1/"),
-        ("nonsense/", "nonsense/"),
+        ("https://node.example/rpc/", "https://node.example/rpc/"),
+        ("node.example:1/rpc/", "http://node.example:1/rpc/"),
+        ("node.example/", "http://node.example:19741/"),
+        (":7", "http://127.0.0.1:7"),
+        ("non sense/", "non sense/"),
     ] {
         assert_eq!(rpc_url(text, 19741), expected);
     }

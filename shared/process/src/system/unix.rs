@@ -194,6 +194,19 @@ pub fn be_less_urgent(niceness: i32) {
     let _ = rustix::process::setpriority_process(None, usual + niceness);
 }
 
+/// Whether an output leads to a file, and not to a terminal, a pipe or a socket.
+pub fn is_regular_file(output: &impl AsFd) -> bool {
+    rustix::fs::fstat(output).is_ok_and(|stat| rustix::fs::FileType::from_raw_mode(stat.st_mode).is_file())
+}
+
+/// The length of a file, without the holes of a sparse one.
+pub fn bytes_on_disk(metadata: &fs::Metadata) -> u64 {
+    metadata.len().min(metadata.blocks() * 512)
+}
+
+/// Without `SO_REUSEADDR`, connections that are still closing would block a listener's port after a restart.
+pub const NEEDS_REUSE_ADDRESS: bool = true;
+
 /// Limits the bytes that the system takes from this process before the network has room for them, where it can. What is
 /// written later cannot overtake them.
 #[cfg(target_os = "linux")]

@@ -28,6 +28,9 @@ pub const FAULTS_OF_DATA: &[i32] = &[2, 3, UNREADABLE, 25, 27, 30, 38, 80, 87, 1
 /// The error code for a sector that the disk cannot read (`ERROR_CRC`).
 pub const UNREADABLE: i32 = 23;
 
+/// A listener must not set `SO_REUSEADDR`: here it lets a second program take a port that is in use.
+pub const NEEDS_REUSE_ADDRESS: bool = false;
+
 /// The program that opens a file with the application that its owner has chosen.
 pub const OPENER: &str = "explorer";
 
@@ -248,6 +251,16 @@ pub fn forbid_core_dumps() {}
 
 /// Changes nothing: all threads are equally urgent.
 pub fn be_less_urgent(_: i32) {}
+
+/// False: every output is treated as one that may have to wait.
+pub fn is_regular_file<O>(_: &O) -> bool {
+    false
+}
+
+/// The length of a file. Files have no holes here unless a program asks for that.
+pub fn bytes_on_disk(metadata: &fs::Metadata) -> u64 {
+    metadata.len()
+}
 
 /// Changes nothing: there is no such limit.
 pub fn limit_unsent<S>(_: &S, _: u32) {}

@@ -63,6 +63,30 @@ fn an_own_certificate_stays_the_same() {
     assert_ne!(own().fingerprint().expect("a new one"), first);
 }
 
+#[test]
+fn no_two_certificates_share_their_issuer() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let own =
+        |name: &str| CertificateFiles::own(directory.path(), "server", &[name.to_owned()]).expect("a certificate");
+    let files = own("first.example");
+    let (first, read) = (files.fingerprint().expect("a fingerprint"), |path| fs::read_to_string(path).expect("a file"));
+    // A further certificate with the subject and the serial number of the first one.
+    let key = rcgen::KeyPair::from_pem(&read(&files.key)).expect("a key");
+    let twin = super::make("server", ["twin.example"].into(), key).expect("a certificate").certificate;
+    fs::write(&files.certificate, read(&files.certificate) + &twin).expect("written");
+
+    for (name, count) in [("first.example", 2), ("late.example", 3), ("twin.example", 3)] {
+        assert_eq!(own(name).fingerprint().expect("a fingerprint"), first);
+        let all = files.chain(read(&files.certificate).as_bytes()).expect("certificates");
+        let issuer = |one| webpki::EndEntityCert::try_from(one).expect("valid").issuer().to_vec();
+        assert_eq!(
+            (all.len(), all.iter().map(issuer).collect::<std::collections::BTreeSet<_>>().len()),
+            (count, count)
+        );
+        assert!(all.iter().any(|one| super::is_for(one, "twin.example")));
+    }
+}
+
 #[cfg(unix)]
 #[test]
 fn only_the_owner_reads_a_key() {

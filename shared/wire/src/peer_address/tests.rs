@@ -1,6 +1,6 @@
 //! How peers are written.
 
-use super::{PeerAddress, Place};
+use super::{PeerAddress, Place, Target};
 
 #[test]
 fn addresses_names_and_identities() {
@@ -21,5 +21,19 @@ fn addresses_names_and_identities() {
         ["", "192.0.2.7:x", "host:port", "host:99999", "a b:1", "x@127.0.0.1:1", "@127.0.0.1:1", "host:1:2", "-\n"]
     {
         assert!(wrong.parse::<PeerAddress>().is_err(), "{wrong:?}");
+    }
+}
+
+#[test]
+fn each_kind_of_peer_has_its_target() {
+    let target = |text: &str| text.parse::<PeerAddress>().unwrap().target(9740);
+    let (id, onion) = ("ab".repeat(32), "2gzyxa5ihm7nsggfxnu52rck2vv4rvmdlkiu3zzui5du4xyclen53wid.onion");
+    assert_eq!(target("::1"), Target::Ip("[::1]:9740".parse().unwrap()));
+    assert_eq!(target(&format!("{id}@Node.Example.org")), Target::Name("node.example.org".to_owned(), 9740));
+    assert_eq!(target(&format!("{onion}:7")), Target::Onion(onion.parse().unwrap(), 7));
+    assert_eq!(target(&id), Target::Identity(id.parse().unwrap()));
+    assert_eq!(target(&id).key(), None);
+    for text in ["192.0.2.7:1", "localhost:1", &format!("{onion}:1"), &id] {
+        assert_eq!(target(text).to_string(), text);
     }
 }

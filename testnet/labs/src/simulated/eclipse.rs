@@ -172,7 +172,7 @@ impl Bench {
     fn pump(&mut self) {
         while let Some(output) = self.node.poll_output() {
             match output {
-                Output::Dial { address } => self.answer(address),
+                Output::Dial { target } => target.ip().into_iter().for_each(|address| self.answer(address)),
                 // A store in memory refuses nothing that a node makes of genesis.
                 Output::Commit(changes) => drop(self.store.apply(*changes)),
                 _ => {}

@@ -185,6 +185,13 @@ impl Router {
         }
     }
 
+    /// Notes a packet that leaves. Returns its sender, as the internet sees it.
+    fn send(&mut self, to: SocketAddr) -> SocketAddr {
+        let port = self.port_for(to);
+        self.sent_to.insert(to, port);
+        SocketAddr::new(self.ip, port)
+    }
+
     fn admits(&self, from: SocketAddr, port: u16) -> bool {
         let mut sent_to = self.sent_to.iter().filter(|(_, own)| **own == port).map(|(to, _)| *to);
         match self.kind {
@@ -274,6 +281,19 @@ impl Internet {
         let Host { id, talks, .. } = &self.hosts[host];
         let (to, payload) = match output {
             Output::Knock { to, knock } => (to, Payload::Knock(knock)),
+            // It passes the sender's router and dies on the way.
+            Output::LowTtlKnock { to, .. } => {
+                self.hosts[host].router.send(to);
+                return;
+            }
+            Output::KnockFromNewPort { to, knock } => {
+                return self.deliver(
+                    host,
+                    SocketAddr::new(self.hosts[host].router.ip, PORT + 1),
+                    to,
+                    Payload::Knock(knock),
+                );
+            }
             Output::Open { address } => {
                 self.talks += 1;
                 (address, Payload::Hello { talk: TalkId(self.talks), id: *id, is_answer: false })
@@ -287,9 +307,11 @@ impl Internet {
     }
 
     fn send(&mut self, sender: usize, to: SocketAddr, payload: Payload) {
-        let router = &mut self.hosts[sender].router;
-        let from = SocketAddr::new(router.ip, router.port_for(to));
-        router.sent_to.insert(to, from.port());
+        let from = self.hosts[sender].router.send(to);
+        self.deliver(sender, from, to, payload);
+    }
+
+    fn deliver(&mut self, sender: usize, from: SocketAddr, to: SocketAddr, payload: Payload) {
         if let Some(host) = self.hosts.iter().position(|host| host.router.ip == to.ip()) {
             let at = self.now.plus_millis(self.hosts[sender].delay_ms + self.hosts[host].delay_ms);
             self.packets.push(at, Packet { from, host, port: to.port(), payload });

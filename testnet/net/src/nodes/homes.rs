@@ -97,7 +97,7 @@ impl Traversal {
     }
 
     fn is_blocked(&self) -> bool {
-        self.problem.as_ref().is_some_and(|problem| problem.contains("symmetric NAT"))
+        self.problem.as_ref().is_some_and(|problem| problem.contains("the routers let no packet through"))
     }
 }
 

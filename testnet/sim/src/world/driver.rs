@@ -50,7 +50,8 @@ impl World {
     fn carry_out(&mut self, host: usize, output: Output) {
         match output {
             Output::Send { peer, message } => self.send(host, peer, message),
-            Output::Dial { address } => self.dial(host, address),
+            // Hosts have no names here.
+            Output::Dial { target } => target.ip().into_iter().for_each(|address| self.dial(host, address)),
             Output::Disconnect { peer, reason, .. } => {
                 self.log.note(self.now, host, "disconnect", reason.to_string().as_bytes());
                 self.log.trace(self.now, host, || format!("disconnects {peer}: {reason}"));

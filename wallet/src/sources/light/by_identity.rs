@@ -44,7 +44,7 @@ impl Call {
         let quic = runtime.block_on(async { Quic::start(socket, config) })?;
         let mut called = Err(QuicError::NoWay(NoWay::NobodyToAsk));
         for anchors in addresses.chunks(MAX_ANCHORS) {
-            if matches!(called, Err(QuicError::NoWay(NoWay::NobodyToAsk))) {
+            if matches!(called, Err(QuicError::NoWay(reason)) if reason.is_nobody_asked()) {
                 anchors.iter().for_each(|anchor| runtime.block_on(quic.add_anchor(*anchor)));
                 called = runtime.block_on(quic.call_identity(id));
             }

@@ -23,6 +23,7 @@ use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, sha256};
 use tally_primitives::units::Timestamp;
 use tally_wire::onion::{OnionAddress, OnionRecord};
+use tally_wire::peer_address::Target;
 use tally_wire::stand_in::{is_stand_in, stand_in};
 use tally_wire::{AddressRecord, Services};
 
@@ -47,6 +48,8 @@ pub struct AddressBook {
     entries: BTreeMap<SocketAddr, AddressEntry>,
     /// The hidden services among the entries, by their stand-ins.
     onions: BTreeMap<SocketAddr, OnionAddress>,
+    /// The same for seeds that a proxy looks up. They are neither saved nor told.
+    seeds: BTreeMap<SocketAddr, Target>,
     new: Table,
     tried: Table,
     contests: Vec<Contest>,
@@ -85,6 +88,7 @@ impl AddressBook {
             random: Random::new(secret.hash(Purpose::Choices, &[&seed.to_le_bytes()])),
             entries: BTreeMap::new(),
             onions: BTreeMap::new(),
+            seeds: BTreeMap::new(),
             new: Table::default(),
             tried: Table::default(),
             contests: Vec::new(),
@@ -136,6 +140,22 @@ impl AddressBook {
     /// The hidden service that a stand-in stands for.
     pub fn onion(&self, address: SocketAddr) -> Option<OnionAddress> {
         self.onions.get(&address).copied()
+    }
+
+    /// What to dial for an entry. `None` for a stand-in whose name the book does not have.
+    pub(crate) fn target(&self, address: SocketAddr) -> Option<Target> {
+        if !is_stand_in(address.ip()) {
+            return Some(Target::Ip(address));
+        }
+        let onion = self.onion(address).map(|onion| Target::Onion(onion, address.port()));
+        onion.or_else(|| self.seeds.get(&address).cloned())
+    }
+
+    /// Notes the name of a seed. Returns the address by which the book knows it.
+    pub(crate) fn name_seed(&mut self, seed: Target) -> Option<SocketAddr> {
+        let key = seed.key()?;
+        self.seeds.insert(key, seed);
+        Some(key)
     }
 
     /// Notes the name of a hidden service. Returns the record by which the book knows it.

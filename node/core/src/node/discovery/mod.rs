@@ -17,7 +17,7 @@ pub mod buckets;
 pub mod outbound;
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use tally_primitives::hash::{BlockHash, sha256};
@@ -25,6 +25,7 @@ use tally_primitives::params::Params;
 use tally_primitives::units::Timestamp;
 use tally_wire::limits::MAX_ADDRESSES;
 use tally_wire::onion::{OnionAddress, OnionRecord};
+use tally_wire::peer_address::{PeerAddress, Target};
 use tally_wire::stand_in::{is_stand_in, stand_in};
 use tally_wire::{AddressRecord, Message, Services};
 
@@ -325,8 +326,14 @@ impl Discovery {
     fn ask_seeds(&mut self, now: Timestamp, random: &mut Random) -> Option<Output> {
         let mut names = Vec::new();
         for name in self.seeds.tick(now, self.is_online()) {
-            match parse_address(&name, self.params.peer_port) {
-                Some(address) => self.on_seed(&name, &[address], now, random),
+            let key = match name.parse::<PeerAddress>().map(|seed| seed.target(self.params.peer_port)) {
+                Ok(Target::Ip(address)) => Some(address),
+                // Looking the name up here would show that this node exists.
+                Ok(seed) if self.config.behind_proxy => self.book.name_seed(seed),
+                _ => None,
+            };
+            match key {
+                Some(key) => self.on_seed(&name, &[key], now, random),
                 None => names.push(name),
             }
         }
@@ -485,12 +492,6 @@ impl Seeds {
         self.pause_ms = self.pause_ms.saturating_mul(2).min(MAX_SEED_PAUSE_MS);
         if has_peers { Vec::new() } else { self.names.clone() }
     }
-}
-
-/// A seed that is an address, with or without a port.
-fn parse_address(seed: &str, default_port: u16) -> Option<SocketAddr> {
-    let with_port = seed.parse::<SocketAddr>().ok();
-    with_port.or_else(|| seed.parse::<IpAddr>().ok().map(|ip| SocketAddr::new(ip, default_port)))
 }
 
 #[cfg(test)]

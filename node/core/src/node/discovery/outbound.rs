@@ -11,6 +11,7 @@ use std::net::SocketAddr;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Timestamp;
 use tally_wire::Services;
+use tally_wire::peer_address::Target;
 use tally_wire::stand_in::is_stand_in;
 
 use crate::input::Random;
@@ -125,14 +126,14 @@ impl Discovery {
         if role == Role::Feeler {
             self.calls.plan_feeler(now, random);
         }
-        let Some(address) = found else {
+        let Some((address, target)) = found.and_then(|address| Some((address, self.book.target(address)?))) else {
             self.calls.found_nobody(now);
             return None;
         };
-        self.calls.begin(address, role, now);
+        self.calls.begin(address, role, dial_timeout_ms(&target), now);
         // Offline every call fails, which says nothing about the addresses.
         self.book.attempt(address, now, self.is_online());
-        Some(Output::Dial { address })
+        Some(Output::Dial { target })
     }
 
     /// The connections, and the calls that are under way.
@@ -195,12 +196,12 @@ impl Discovery {
     }
 
     /// The driver has opened a connection. Returns what it is for, if discovery asked for it.
-    pub fn call_answered(&mut self, address: SocketAddr) -> Option<Role> {
-        self.calls.answered(address)
+    pub fn call_answered(&mut self, target: &Target) -> Option<Role> {
+        self.calls.answered(target.key()?)
     }
 
-    pub fn call_failed(&mut self, address: SocketAddr, now: Timestamp) {
-        if self.calls.answered(address).is_some() {
+    pub fn call_failed(&mut self, target: &Target, now: Timestamp) {
+        if self.call_answered(target).is_some() {
             self.calls.wake(now);
         }
     }
@@ -210,8 +211,10 @@ impl Discovery {
         let Some(peer) = self.contact(id) else {
             return;
         };
-        if self.config.gossip {
-            self.book.good(peer.address, peer.services, now);
+        if let Some(address) = peer.listen_address.filter(|address| self.book.target(*address).is_some())
+            && self.config.gossip
+        {
+            self.book.good(address, peer.services, now);
         }
         if peer.role == Role::BlockOnly {
             self.save_book_by(now.saturating_add_millis(SAVE_ANCHORS_MS));
@@ -253,14 +256,14 @@ impl Discovery {
 }
 
 /// How long the driver may take for a call.
-pub(crate) fn dial_timeout_ms(address: SocketAddr) -> u64 {
-    if is_stand_in(address.ip()) { NAMED_DIAL_TIMEOUT_MS } else { DIAL_TIMEOUT_MS }
+pub(crate) fn dial_timeout_ms(target: &Target) -> u64 {
+    if target.ip().is_some() { DIAL_TIMEOUT_MS } else { NAMED_DIAL_TIMEOUT_MS }
 }
 
 /// Calls to peers that we have chosen: which ones are under way, and when to make the next.
 #[derive(Debug)]
 pub(crate) struct Calls {
-    /// Calls that the driver has not answered, each with its purpose and its time.
+    /// Calls that the driver has not answered, each with its purpose and its deadline.
     open: BTreeMap<SocketAddr, (Role, Timestamp)>,
     next_at: Timestamp,
     /// How long to wait when there is nobody to call: doubles each time.
@@ -294,17 +297,13 @@ impl Calls {
     }
 
     pub fn next_timeout(&self) -> Option<Timestamp> {
-        let ends = |(address, (_, since)): (&SocketAddr, &(Role, Timestamp))| {
-            since.saturating_add_millis(dial_timeout_ms(*address))
-        };
-        let silent = self.open.iter().map(ends);
-        silent.chain([self.next_at]).min()
+        self.open.values().map(|(_, deadline)| *deadline).chain([self.next_at]).min()
     }
 
     /// Forgets calls that the driver did not answer. Returns whether it is time for the next one.
     pub fn tick(&mut self, now: Timestamp) -> bool {
         let before = self.open.len();
-        self.open.retain(|address, (_, since)| now.millis_since(*since) < dial_timeout_ms(*address));
+        self.open.retain(|_, (_, deadline)| now < *deadline);
         if self.open.len() < before {
             self.wake(now);
         }
@@ -315,10 +314,10 @@ impl Calls {
         self.feeler_at = now.saturating_add_millis(random.exponential(FEELER_MEAN_MS).max(CALL_PACE_MS));
     }
 
-    pub fn begin(&mut self, address: SocketAddr, role: Role, now: Timestamp) {
+    pub fn begin(&mut self, address: SocketAddr, role: Role, timeout_ms: u64, now: Timestamp) {
         self.search_pause_ms = MIN_SEARCH_PAUSE_MS;
         self.next_at = now.saturating_add_millis(CALL_PACE_MS);
-        self.open.insert(address, (role, now));
+        self.open.insert(address, (role, now.saturating_add_millis(timeout_ms)));
     }
 
     pub fn found_nobody(&mut self, now: Timestamp) {

@@ -6,7 +6,7 @@ use tally_wire::{AddressRecord, Services};
 use crate::input::Random;
 use crate::node::discovery::address_book::{AddressBook, AddressSource};
 use crate::node::discovery::buckets::{AddressGroups, EclipseDefences, Scope, Secret};
-use crate::node::discovery::{AddressAnswers, PeerAddresses, Seeds, parse_address};
+use crate::node::discovery::{AddressAnswers, PeerAddresses, Seeds};
 use crate::node::limits::{ADDRESS_ANSWER_MS, OWN_ADDRESS_MS, SEED_PATIENCE_MS};
 
 const NOW: Timestamp = Timestamp::from_seconds(1_700_000_000);
@@ -68,14 +68,6 @@ const START: Timestamp = Timestamp::from_seconds(1_000);
 fn seeds(known_addresses: usize) -> Seeds {
     let names = ["seed.example.org", "192.0.2.1", "192.0.2.2:7000"].map(str::to_owned);
     Seeds::new(&names, &[], known_addresses, START)
-}
-
-#[test]
-fn names_are_looked_up_and_addresses_are_not() {
-    let asked = seeds(0).tick(START, false);
-    let addresses = asked.iter().map(|seed| parse_address(seed, 9_740).map(|address| address.to_string()));
-    let expected = [None, Some("192.0.2.1:9740".to_owned()), Some("192.0.2.2:7000".to_owned())];
-    assert_eq!(addresses.collect::<Vec<_>>(), expected);
 }
 
 #[test]

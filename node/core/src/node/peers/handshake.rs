@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Timestamp;
 use tally_rpc::events::Event;
+use tally_wire::peer_address::Target;
 use tally_wire::version::PROTOCOL_VERSION;
 use tally_wire::{FrameError, Message, MessageKind, Services, Version};
 
@@ -28,37 +29,51 @@ use crate::node::sync::download::PeerDownload;
 use crate::node::sync::headers::PeerHeaders;
 
 impl Node {
-    /// A connection is open: one that we asked for with [`Output::Dial`], or one that somebody else opened.
+    /// A connection is open: one that somebody else opened, or ours to an IP address.
     pub fn handle_peer_connected(&mut self, now: Timestamp, id: PeerId, address: SocketAddr, direction: Direction) {
-        self.turn(now, |node| node.on_connected(id, address, direction));
+        match direction {
+            Direction::Inbound => self.turn(now, |node| node.on_connected(id, address, Role::Inbound, None)),
+            Direction::Outbound => self.handle_peer_reached(now, id, Target::Ip(address), Some(address)),
+        }
     }
 
-    fn on_connected(&mut self, id: PeerId, address: SocketAddr, direction: Direction) {
-        let role = self.role_of(address, direction);
-        if direction == Direction::Outbound && self.outbound_to(address).is_some() {
-            let reason = DisconnectReason::AlreadyConnected;
-            return self.output(Output::Disconnect { peer: id, address, reason });
-        }
-        let peer = self.new_peer(id, address, role);
+    /// An [`Output::Dial`] has succeeded. `found_at` is the peer's IP address, unless only a proxy knows it.
+    pub fn handle_peer_reached(&mut self, now: Timestamp, id: PeerId, target: Target, found_at: Option<SocketAddr>) {
+        let Some(address) = found_at.or_else(|| target.key()) else { return };
+        self.turn(now, |node| {
+            let role = node.role_of(&target);
+            let resolved = match (&target, found_at) {
+                (Target::Name(..), Some(address)) => Target::Ip(address),
+                _ => target.clone(),
+            };
+            node.net.redial.connected(&target, &resolved);
+            if node.outbound_to(&resolved).is_some() {
+                let reason = DisconnectReason::AlreadyConnected;
+                return node.output(Output::Disconnect { peer: id, address, reason });
+            }
+            node.on_connected(id, address, role, Some(resolved));
+        });
+    }
+
+    fn on_connected(&mut self, id: PeerId, address: SocketAddr, role: Role, dialled: Option<Target>) {
+        let peer = self.new_peer(id, address, role, dialled);
         // The ban comes first: a banned address must not drive anybody out.
         let refusal = self.ban_of(&peer).or_else(|| self.admit(&peer).err());
         self.net.discovery.note_peer(id, peer.contact());
         self.net.peers.insert(id, peer);
-        if direction == Direction::Outbound {
-            self.net.redial.connected(address);
-        }
         if let Some(reason) = refusal {
             self.disconnect(id, reason);
-        } else if direction == Direction::Outbound {
+        } else if role != Role::Inbound {
             self.send_version(id);
         }
     }
 
-    fn new_peer(&self, id: PeerId, address: SocketAddr, role: Role) -> Peer {
+    fn new_peer(&self, id: PeerId, address: SocketAddr, role: Role, dialled: Option<Target>) -> Peer {
         let now = self.now;
         Peer {
             id,
             address,
+            dialled,
             role,
             connected_at: now,
             handshake: Handshake::AwaitsVersion,
@@ -83,16 +98,13 @@ impl Node {
         }
     }
 
-    fn role_of(&mut self, address: SocketAddr, direction: Direction) -> Role {
-        if direction == Direction::Inbound {
-            return Role::Inbound;
-        }
-        let called_for = self.net.discovery.call_answered(address);
-        if self.net.redial.contains(address) { Role::Manual } else { called_for.unwrap_or(Role::Manual) }
+    fn role_of(&mut self, target: &Target) -> Role {
+        let called_for = self.net.discovery.call_answered(target);
+        if self.net.redial.contains(target) { Role::Manual } else { called_for.unwrap_or(Role::Manual) }
     }
 
-    pub(crate) fn outbound_to(&self, address: SocketAddr) -> Option<&Peer> {
-        self.net.peers.values().find(|peer| peer.role.direction() == Direction::Outbound && peer.address == address)
+    pub(crate) fn outbound_to(&self, target: &Target) -> Option<&Peer> {
+        self.net.peers.values().find(|peer| peer.dialled.as_ref() == Some(target))
     }
 
     /// The driver could not decode what a peer sent. Messages of unknown kinds are skipped, for they may come from a
@@ -127,10 +139,11 @@ impl Node {
         });
     }
 
-    pub fn handle_dial_failed(&mut self, now: Timestamp, address: SocketAddr) {
+    pub fn handle_dial_failed(&mut self, now: Timestamp, target: impl Into<Target>) {
+        let target = target.into();
         self.turn(now, |node| {
-            node.net.redial.dial_failed(address, now, &mut node.net.random);
-            node.net.discovery.call_failed(address, now);
+            node.net.redial.dial_failed(&target, now, &mut node.net.random);
+            node.net.discovery.call_failed(&target, now);
         });
     }
 
@@ -159,9 +172,9 @@ impl Node {
     /// Forgets a peer, and asks others for what it was asked for. Returns its address, if it was known.
     fn forget_peer(&mut self, id: PeerId, reason: &DisconnectReason) -> Option<SocketAddr> {
         let peer = self.net.peers.remove(&id)?;
-        if peer.role.direction() == Direction::Outbound {
+        if let Some(dialled) = &peer.dialled {
             let lasted_ms = if peer.is_ready() { self.now.millis_since(peer.connected_at) } else { 0 };
-            self.net.redial.lost(peer.address, lasted_ms, self.now, &mut self.net.random);
+            self.net.redial.lost(dialled, lasted_ms, self.now, &mut self.net.random);
         }
         self.net.discovery.peer_gone(id, self.now);
         if peer.is_ready() {
@@ -263,10 +276,9 @@ impl Node {
         let Some(other) = self.net.peers.values().find(is_other_end).map(end) else {
             return false;
         };
-        for (id, address, direction) in [this, other] {
-            if direction == Direction::Outbound {
-                // If the operator added it, it is not called again.
-                let _ = self.net.redial.remove(address);
+        for (id, address, _) in [this, other] {
+            if let Some(dialled) = self.net.peers.get(&id).and_then(|peer| peer.dialled.as_ref()) {
+                self.net.redial.remove_own(dialled);
                 self.net.discovery.book.forget_own(address);
             }
             self.disconnect(id, DisconnectReason::SelfConnection);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use tally_primitives::units::Timestamp;
+use tally_wire::peer_address::Target;
 
 use crate::input::Random;
 use crate::node::Node;
@@ -16,14 +17,15 @@ use crate::node::peers::peer::PeerId;
 use crate::node::peers::state::Peer;
 
 impl Node {
-    /// Calls a peer, and calls it again whenever the connection is lost.
-    pub fn add_node(&mut self, now: Timestamp, address: SocketAddr) -> Result<(), ManualPeerError> {
+    /// Dials a peer, and dials it again whenever the connection is lost.
+    pub fn add_node(&mut self, now: Timestamp, target: impl Into<Target>) -> Result<(), ManualPeerError> {
+        let target = target.into();
         self.turn(now, |node| {
-            if node.net.discovery.book.is_own(address) {
-                return Err(ManualPeerError::Own { address });
+            if target.key().is_some_and(|key| node.net.discovery.book.is_own(key)) {
+                return Err(ManualPeerError::Own { target });
             }
-            let connected = node.outbound_to(address).is_some_and(Peer::is_ready);
-            node.net.redial.add(address, now, connected)?;
+            let connected = node.outbound_to(&target).is_some_and(Peer::is_ready);
+            node.net.redial.add(target, now, connected)?;
             if !connected {
                 node.dial_added_nodes();
             }
@@ -31,34 +33,35 @@ impl Node {
         })
     }
 
-    /// Undoes [`Node::add_node`], and ends the connection.
-    pub fn remove_node(&mut self, now: Timestamp, address: SocketAddr) -> Result<(), ManualPeerError> {
+    /// Undoes [`Node::add_node`], and ends the connection. A name can also be given by the address that it led to.
+    pub fn remove_node(&mut self, now: Timestamp, target: impl Into<Target>) -> Result<(), ManualPeerError> {
+        let target = target.into();
         self.turn(now, |node| {
-            node.net.redial.remove(address)?;
-            if let Some(id) = node.outbound_to(address).map(|peer| peer.id) {
+            let resolved = node.net.redial.remove(&target)?;
+            if let Some(id) = node.outbound_to(&resolved).map(|peer| peer.id) {
                 node.disconnect(id, DisconnectReason::ByHand);
             }
             Ok(())
         })
     }
 
-    pub fn try_node(&mut self, now: Timestamp, address: SocketAddr) {
+    /// Dials a peer once.
+    pub fn try_node(&mut self, now: Timestamp, target: Target) {
         self.turn(now, |node| {
-            if node.outbound_to(address).is_none() {
-                node.output(Output::Dial { address });
+            if node.outbound_to(&target).is_none() {
+                node.output(Output::Dial { target });
             }
         });
     }
 
-    /// The peers that [`Node::add_node`] was called for, and whether they are connected.
-    pub fn added_nodes(&self) -> impl Iterator<Item = (SocketAddr, bool)> {
-        let is_connected = |address| self.outbound_to(address).is_some_and(Peer::is_ready);
-        self.net.redial.addresses().map(move |address| (address, is_connected(address)))
+    /// The peers that [`Node::add_node`] was called for.
+    pub fn added_nodes(&self) -> impl Iterator<Item = &Target> {
+        self.net.redial.added.keys()
     }
 
     pub(crate) fn dial_added_nodes(&mut self) {
-        for address in self.net.redial.due(self.now, &mut self.net.random) {
-            self.output(Output::Dial { address });
+        for target in self.net.redial.due(self.now, &mut self.net.random) {
+            self.output(Output::Dial { target });
         }
     }
 
@@ -67,10 +70,14 @@ impl Node {
         self.disconnect_all(now, DisconnectReason::ByHand, |peer| peer.id == id)
     }
 
-    /// Ends the connections to an address, or to the peer that listens there. False if there are none.
-    pub fn disconnect_address(&mut self, now: Timestamp, address: SocketAddr) -> bool {
+    /// Ends the connections to an address, to the peer that listens there, or to the one that was dialled in this way.
+    /// False if there are none.
+    pub fn disconnect_address(&mut self, now: Timestamp, target: impl Into<Target>) -> bool {
+        let target = target.into();
+        let resolved = self.net.redial.added.get(&target).map_or(target, |peer| peer.resolved.clone());
         self.disconnect_all(now, DisconnectReason::ByHand, |peer| {
-            peer.address == address || peer.listen_address() == Some(address)
+            let is_there = |address| peer.address == address || peer.listen_address() == Some(address);
+            peer.dialled.as_ref() == Some(&resolved) || resolved.ip().is_some_and(is_there)
         })
     }
 
@@ -107,14 +114,14 @@ impl Node {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ManualPeerError {
-    #[error("{address} was already added")]
-    AlreadyAdded { address: SocketAddr },
-    #[error("{address} was not added")]
-    NotAdded { address: SocketAddr },
-    #[error("{address} is this node itself")]
-    Own { address: SocketAddr },
+    #[error("{target} was already added")]
+    AlreadyAdded { target: Target },
+    #[error("{target} was not added")]
+    NotAdded { target: Target },
+    #[error("{target} is this node itself")]
+    Own { target: Target },
     #[error("{max} peers have been added, which is the limit: remove one first")]
     TooMany { max: usize },
 }
@@ -124,13 +131,15 @@ pub enum ManualPeerError {
 /// The first pause is short, since a node that restarts is back within a second.
 #[derive(Debug, Default)]
 pub struct Redial {
-    added: BTreeMap<SocketAddr, AddedPeer>,
+    added: BTreeMap<Target, AddedPeer>,
     /// When something is due: computed once, since it is asked for after every message.
     pub(crate) next_timeout: Option<Timestamp>,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Debug)]
 struct AddedPeer {
+    /// The target, or the IP address that its name led to last. Several names may lead to one connection.
+    resolved: Target,
     /// When to call it, or to give up the call that is under way; `None` while it is connected.
     due: Option<Timestamp>,
     /// The driver was asked to call, and has not answered.
@@ -140,49 +149,56 @@ struct AddedPeer {
 
 impl Redial {
     /// Adds a peer; it is called with the next [`Redial::due`].
-    pub fn add(&mut self, address: SocketAddr, now: Timestamp, connected: bool) -> Result<(), ManualPeerError> {
-        if self.added.contains_key(&address) {
-            return Err(ManualPeerError::AlreadyAdded { address });
+    pub fn add(&mut self, target: Target, now: Timestamp, connected: bool) -> Result<(), ManualPeerError> {
+        if self.added.contains_key(&target) {
+            return Err(ManualPeerError::AlreadyAdded { target });
         }
         if self.added.len() >= MAX_MANUAL_PEERS {
             return Err(ManualPeerError::TooMany { max: MAX_MANUAL_PEERS });
         }
         let due = (!connected).then_some(now);
-        self.added.insert(address, AddedPeer { due, ..AddedPeer::default() });
+        self.added.insert(target.clone(), AddedPeer { resolved: target, due, is_called: false, failures: 0 });
         self.find_next();
         Ok(())
     }
 
-    pub fn remove(&mut self, address: SocketAddr) -> Result<(), ManualPeerError> {
-        let removed = self.added.remove(&address).map(|_| ()).ok_or(ManualPeerError::NotAdded { address });
+    /// Removes a target and the names that lead to it. Returns what it led to.
+    pub fn remove(&mut self, target: &Target) -> Result<Target, ManualPeerError> {
+        let removed = self.added.extract_if(.., |added, peer| added == target || peer.resolved == *target).last();
         self.find_next();
-        removed
+        removed.map(|(_, peer)| peer.resolved).ok_or_else(|| ManualPeerError::NotAdded { target: target.clone() })
     }
 
-    pub fn contains(&self, address: SocketAddr) -> bool {
-        self.added.contains_key(&address)
+    /// This node itself has answered there. A name that led there stays, because it may have other addresses.
+    pub(crate) fn remove_own(&mut self, target: &Target) {
+        self.added.remove(target);
+        self.find_next();
     }
 
-    pub fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
-        self.added.keys().copied()
+    pub fn contains(&self, target: &Target) -> bool {
+        self.added.contains_key(target)
     }
 
-    /// The peers to call now. The driver answers each with a connection or a failure.
-    pub(crate) fn due(&mut self, now: Timestamp, random: &mut Random) -> Vec<SocketAddr> {
+    /// The added peers as the address book knows them.
+    pub fn keys(&self) -> impl Iterator<Item = SocketAddr> {
+        self.added.values().filter_map(|peer| peer.resolved.key())
+    }
+
+    /// The peers to dial now. The driver answers each with a connection or a failure.
+    pub(crate) fn due(&mut self, now: Timestamp, random: &mut Random) -> Vec<Target> {
         let mut due = Vec::new();
         if self.next_timeout.is_none_or(|next| next > now) {
             return due;
         }
-        for (address, peer) in &mut self.added {
+        for (target, peer) in &mut self.added {
             if peer.due.is_none_or(|due| due > now) {
                 continue;
             }
             if peer.is_called {
                 peer.fail(now, random);
             } else {
-                let end = now.saturating_add_millis(dial_timeout_ms(*address));
-                *peer = AddedPeer { due: Some(end), is_called: true, ..*peer };
-                due.push(*address);
+                (peer.due, peer.is_called) = (Some(now.saturating_add_millis(dial_timeout_ms(target))), true);
+                due.push(target.clone());
             }
         }
         self.find_next();
@@ -193,15 +209,15 @@ impl Redial {
         self.next_timeout = self.added.values().filter_map(|peer| peer.due).min();
     }
 
-    pub(crate) fn connected(&mut self, address: SocketAddr) {
-        if let Some(peer) = self.added.get_mut(&address) {
-            *peer = AddedPeer { due: None, is_called: false, ..*peer };
+    pub(crate) fn connected(&mut self, target: &Target, resolved: &Target) {
+        if let Some(peer) = self.added.get_mut(target) {
+            (peer.resolved, peer.due, peer.is_called) = (resolved.clone(), None, false);
             self.find_next();
         }
     }
 
-    pub(crate) fn dial_failed(&mut self, address: SocketAddr, now: Timestamp, random: &mut Random) {
-        if let Some(peer) = self.added.get_mut(&address)
+    pub(crate) fn dial_failed(&mut self, target: &Target, now: Timestamp, random: &mut Random) {
+        if let Some(peer) = self.added.get_mut(target)
             && peer.is_called
         {
             peer.fail(now, random);
@@ -209,15 +225,15 @@ impl Redial {
         }
     }
 
-    /// The connection has ended. `lasted_ms` is how long it was good for something.
-    pub(crate) fn lost(&mut self, address: SocketAddr, lasted_ms: u64, now: Timestamp, random: &mut Random) {
-        if let Some(peer) = self.added.get_mut(&address) {
+    /// A connection has ended. `lasted_ms` is how long it was good for something.
+    pub(crate) fn lost(&mut self, resolved: &Target, lasted_ms: u64, now: Timestamp, random: &mut Random) {
+        for peer in self.added.values_mut().filter(|peer| peer.resolved == *resolved) {
             if lasted_ms >= STABLE_CONNECTION_MS {
                 peer.failures = 0;
             }
             peer.fail(now, random);
-            self.find_next();
         }
+        self.find_next();
     }
 }
 

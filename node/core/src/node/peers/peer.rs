@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{FeeRate, Height, Timestamp};
+use tally_wire::peer_address::Target;
 
 /// A connection's number on this node, given by the driver; never used again for another one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -55,6 +56,8 @@ impl Role {
 pub struct PeerInfo {
     pub id: PeerId,
     pub address: SocketAddr,
+    /// What we have dialled; `None` for an inbound peer. A name stays a name only if a proxy has looked it up.
+    pub dialled: Option<Target>,
     pub listen_address: Option<SocketAddr>,
     pub direction: Direction,
     pub role: Role,
@@ -84,4 +87,14 @@ pub struct PeerInfo {
     pub pushes_to_us: bool,
     pub we_push: bool,
     pub fee_filter: FeeRate,
+}
+
+impl PeerInfo {
+    /// Where the peer is, for people: its IP address and port, or its name if only a proxy knows those.
+    pub fn place(&self) -> String {
+        match &self.dialled {
+            Some(name @ (Target::Name(..) | Target::Onion(..))) => name.to_string(),
+            _ => self.address.to_string(),
+        }
+    }
 }

@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Height, Timestamp};
+use tally_wire::peer_address::Target;
 use tally_wire::{Services, Version};
 
 use crate::input::{RateLimit, WallClock};
@@ -29,7 +30,10 @@ pub(crate) enum Handshake {
 #[derive(Debug)]
 pub(crate) struct Peer {
     pub id: PeerId,
+    /// What bans and network groups go by.
     pub address: SocketAddr,
+    /// See [`PeerInfo::dialled`].
+    pub dialled: Option<Target>,
     pub role: Role,
     pub connected_at: Timestamp,
     pub handshake: Handshake,
@@ -79,9 +83,10 @@ impl Peer {
 
     /// Where others can call the peer, as far as we know.
     pub fn listen_address(&self) -> Option<SocketAddr> {
-        match self.role.direction() {
-            Direction::Outbound => Some(self.address),
-            Direction::Inbound => {
+        match &self.dialled {
+            // A peer that was found by its identity may be behind NAT, and must not enter the address book.
+            Some(dialled) => dialled.key(),
+            None => {
                 let port = self.version.as_ref().map(|version| version.listen_port).filter(|port| *port != 0);
                 port.map(|port| SocketAddr::new(self.address.ip(), port))
             }
@@ -102,7 +107,8 @@ impl Peer {
 
     /// What bans are compared with: the address, and the port. A caller that names another's port only harms itself.
     pub fn identity(&self) -> (IpAddr, Option<u16>) {
-        let port = self.listen_address().map(|address| address.port());
+        let address = if self.dialled.is_some() { Some(self.address) } else { self.listen_address() };
+        let port = address.map(|address| address.port());
         (self.address.ip().to_canonical(), port)
     }
 
@@ -284,6 +290,7 @@ impl Node {
         PeerInfo {
             id: peer.id,
             address: peer.address,
+            dialled: peer.dialled.clone(),
             listen_address: peer.listen_address(),
             direction: peer.role.direction(),
             role: peer.role,

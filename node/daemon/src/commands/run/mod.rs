@@ -24,7 +24,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{interval, sleep, timeout};
+use tokio::time::{interval, timeout};
 
 use super::config::Config;
 use super::config::settings::RunArgs;
@@ -46,10 +46,12 @@ use supervise::{Ended, Listening, Process, STOP_LIMIT, Sockets, Survivors, hosts
 
 pub fn run(args: &RunArgs) -> Result<()> {
     let config = Config::resolve(args)?;
-    let bar = Bar::new(config.log.json);
+    let bar = Bar::never_waiting(config.log.json);
     start_logging(&config.log, &bar)?;
     log_plan(&config);
-    supervise::supervise(config, bar)
+    let outcome = supervise::supervise(config, bar.clone());
+    bar.log.finish();
+    outcome
 }
 
 /// The first line of the log, for somebody who typed only `node`: opening the store may take a while.
@@ -302,8 +304,8 @@ fn restore_state(Kept { added_nodes, transactions }: Kept, handle: &NodeHandle) 
     tokio::spawn(boxed(async move {
         // A node that stops needs neither.
         let add_nodes = handle.call(move |core, now| {
-            for address in added_nodes {
-                let _ = core.node.add_node(now, address);
+            for target in added_nodes {
+                let _ = core.node.add_node(now, target);
             }
         });
         if add_nodes.await.is_ok() {
@@ -320,32 +322,16 @@ fn start_keeper(config: &Config, handle: &NodeHandle, replaceable: Replaceable) 
     keeper
 }
 
-const RESOLVE_PAUSE: Duration = Duration::from_secs(30);
-
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Connects to the peers of the configuration. A name that is not found is looked up again until it is.
+/// Connects to the peers of the configuration.
 fn connect_to_peers(process: &Process, handle: &NodeHandle, transport: &Transport) {
     // Friends share one list of their identities.
     for peer in process.config.connect.iter().filter(|peer| peer.identity_alone() != Some(process.key.id())) {
-        let (peer, handle, transport) = (peer.clone(), handle.clone(), transport.clone());
-        tokio::spawn(boxed(async move {
-            let mut is_reported = false;
-            let address = loop {
-                match transport.resolve(&peer).await {
-                    Ok(address) => break address,
-                    Err(reason) if !is_reported => {
-                        is_reported = true;
-                        tracing::warn!(%peer, reason, "the peer is not found; its name is looked up again until it is");
-                    }
-                    Err(reason) => tracing::debug!(%peer, reason, "the peer is still not found"),
-                }
-                sleep(RESOLVE_PAUSE).await;
-            };
-            transport.set_pin(address, peer.identity());
-            // It fails if two names have the same address, or if the node stops: both are fine.
-            let _ = handle.call(move |core, now| core.node.add_node(now, address)).await;
-        }));
+        let (target, handle) = (peer.target(process.config.location.params.peer_port), handle.clone());
+        transport.set_pin(target.clone(), peer.id);
+        // It fails if a peer is named twice, or if the node stops: both are fine.
+        tokio::spawn(boxed(async move { drop(handle.call(move |core, now| core.node.add_node(now, target)).await) }));
     }
 }
 

@@ -10,7 +10,6 @@
 //! have the blocks that made the snapshot's coins.
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,9 +17,11 @@ use std::time::{Duration, Instant};
 use tally_node_core::chain::Chain;
 use tally_node_core::mempool::RelayPolicy;
 use tally_node_core::node::discovery::outbound::FindingConfig;
+use tally_node_core::node::peers::peer::PeerInfo;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_primitives::pow::Work;
 use tally_process::files::{Readers, replace};
+use tally_wire::peer_address::Target;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -163,12 +164,14 @@ async fn verify(
     Ok(verdict)
 }
 
-async fn call_peers(main: &NodeHandle, own: &NodeHandle, called: &mut BTreeSet<SocketAddr>) -> Result<(), Stopped> {
-    let known = main.call(|core, now| core.node.peers(now).filter_map(|peer| peer.listen_address).collect::<Vec<_>>());
-    for address in known.await? {
-        if called.insert(address) {
+async fn call_peers(main: &NodeHandle, own: &NodeHandle, called: &mut BTreeSet<Target>) -> Result<(), Stopped> {
+    // This node has no UDP port, so it cannot dial an identity.
+    let target = |peer: PeerInfo| peer.listen_address.map(|address| peer.dialled.unwrap_or(Target::Ip(address)));
+    let known = main.call(move |core, now| core.node.peers(now).filter_map(target).collect::<Vec<_>>());
+    for target in known.await? {
+        if called.insert(target.clone()) {
             // It may refuse a peer: there are others.
-            let _ = own.call(move |core, now| core.node.add_node(now, address)).await?;
+            let _ = own.call(move |core, now| core.node.add_node(now, target)).await?;
         }
     }
     Ok(())

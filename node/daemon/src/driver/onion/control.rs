@@ -8,6 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use hmac::{Hmac, KeyInit, Mac};
+use rustix::net::sockopt;
 use sha2::Sha256;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
@@ -21,6 +22,8 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(30);
 /// Limits of an answer. Those to our commands have five lines at most.
 const MAX_LINES: usize = 100;
 const MAX_LINE_BYTES: u64 = 8 << 10;
+
+const KEEPALIVE: Duration = Duration::from_secs(15);
 
 const COOKIE_BYTES: usize = 32;
 
@@ -37,6 +40,10 @@ impl Control {
     /// Connects to `HOST:PORT`.
     pub async fn connect(address: &str) -> Result<Self, OnionError> {
         let stream = timeout(ANSWER_LIMIT, TcpStream::connect(address)).await.map_err(|_| OnionError::Silent)??;
+        // Nothing is said on this connection for months. If Tor's machine loses power, only these probes notice it.
+        sockopt::set_socket_keepalive(&stream, true).map_err(io::Error::from)?;
+        sockopt::set_tcp_keepidle(&stream, KEEPALIVE).map_err(io::Error::from)?;
+        sockopt::set_tcp_keepintvl(&stream, KEEPALIVE).map_err(io::Error::from)?;
         Ok(Self { stream: BufReader::new(stream) })
     }
 

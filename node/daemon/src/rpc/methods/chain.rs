@@ -209,7 +209,7 @@ pub(super) async fn getblock(context: &Context, arguments: &Arguments) -> Result
 fn describe_all(block: &Block, undo: Option<&BlockUndo>, params: &Params) -> Vec<TransactionInfo> {
     let describe = |(position, transaction): (usize, &Transaction)| {
         let spent = undo.zip(position.checked_sub(1)).and_then(|(undo, index)| undo.spent.get(index));
-        let details = Details { spent: spent.map(Vec::as_slice), hex: false, place: None };
+        let details = Details { spent: spent.map(Vec::as_slice), hex: true, place: None };
         transaction_info(transaction, params, details)
     };
     block.transactions.iter().enumerate().map(describe).collect()

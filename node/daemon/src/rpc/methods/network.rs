@@ -20,8 +20,7 @@ use tally_rpc::error::{
 };
 use tally_rpc::methods::{self, MAX_CLOCK_AHEAD_SECONDS};
 use tally_rpc::network::{BannedPeer, ConnectionType, LocalAddress, NetworkInfo, PeerInfo};
-use tally_wire::peer_address::{PeerAddress, Place};
-use tally_wire::stand_in::is_stand_in;
+use tally_wire::peer_address::{PeerAddress, Target};
 
 use super::json_of;
 use crate::driver::Core;
@@ -65,7 +64,7 @@ pub(crate) fn describe(core: &Core, peer: &CorePeer) -> ConnectedPeer {
     let identity = traffic.and_then(|traffic| traffic.identity.get());
     let info = PeerInfo {
         id: peer.id.0,
-        addr: traffic.and_then(|traffic| traffic.name.get()).map_or_else(|| peer.address.to_string(), String::clone),
+        addr: peer.place(),
         listen_port: peer.listen_address.map_or(0, |address| address.port()),
         lastsend: seconds(count(|traffic| &traffic.last_sent)),
         lastrecv: seconds(count(|traffic| &traffic.last_received)),
@@ -166,41 +165,49 @@ pub(super) async fn addnode(context: &Context, arguments: &Arguments) -> Result<
     if peer.identity_alone() == Some(context.id) {
         return Err(RpcError::new(MISC_ERROR, format!("{peer} is this node itself")));
     }
-    let address = context
-        .transport
-        .resolve(&peer)
-        .await
-        .map_err(|reason| RpcError::invalid_parameter(format!("{text:?} is not found: {reason}")))?;
-    let earlier = context.transport.pin(address);
-    let is_removal = command == "remove";
-    if peer.identity().is_some() && !is_removal {
-        context.transport.set_pin(address, peer.identity());
-    }
-    let outcome = context.node.call(move |core, now| match command.as_str() {
-        "add" => core.node.add_node(now, address),
-        "remove" => core.node.remove_node(now, address),
-        _ => {
-            core.node.try_node(now, address);
-            Ok(())
-        }
-    });
-    let outcome = outcome.await?;
-    if is_removal {
-        context.transport.set_pin(address, None);
-    } else if outcome.is_err() {
-        context.transport.set_pin(address, earlier);
-    }
-    outcome.map_err(|error| {
+    let (target, transport) = (peer.target(context.params.peer_port), &context.transport);
+    let outcome = if command == "remove" {
+        remove_node(context, target).await?
+    } else {
+        // The node would keep trying, but the operator should hear of a typing mistake at once.
+        let found = transport.addresses_of(&target).await;
+        found.map_err(|error| RpcError::invalid_parameter(format!("cannot reach {text:?}: {error}")))?;
+        let (earlier, dialled) = (transport.pin(&target), target.clone());
+        transport.set_pin(target.clone(), peer.id.or(earlier));
+        let outcome = context.node.call(move |core, now| match command.as_str() {
+            "add" => core.node.add_node(now, dialled),
+            _ => {
+                core.node.try_node(now, dialled);
+                Ok(())
+            }
+        });
+        outcome.await?.inspect_err(|_| transport.set_pin(target, earlier))
+    };
+    outcome.map(|()| Value::Null).map_err(|error| {
         let code = match &error {
             ManualPeerError::AlreadyAdded { .. } => CLIENT_NODE_ALREADY_ADDED,
             ManualPeerError::NotAdded { .. } => CLIENT_NODE_NOT_ADDED,
             _ => MISC_ERROR,
         };
-        // A stand-in means nothing to the user.
-        let shown = if is_stand_in(address.ip()) { peer.to_string() } else { address.to_string() };
-        RpcError::new(code, error.to_string().replace(&address.to_string(), &shown))
-    })?;
-    Ok(Value::Null)
+        RpcError::new(code, error.to_string())
+    })
+}
+
+/// A peer that was added by its address can also be removed by a name for it.
+async fn remove_node(context: &Context, target: Target) -> Result<std::result::Result<(), ManualPeerError>> {
+    let remove = |target: Target| {
+        context.transport.set_pin(target.clone(), None);
+        context.node.call(move |core, now| core.node.remove_node(now, target))
+    };
+    let outcome = remove(target.clone()).await?;
+    if outcome.is_err() {
+        for address in context.transport.addresses_of(&target).await.unwrap_or_default() {
+            if remove(address.into()).await?.is_ok() {
+                return Ok(Ok(()));
+            }
+        }
+    }
+    Ok(outcome)
 }
 
 pub(super) async fn disconnectnode(context: &Context, arguments: &Arguments) -> Result<Value> {
@@ -210,21 +217,8 @@ pub(super) async fn disconnectnode(context: &Context, arguments: &Arguments) -> 
     let known = match (address, id) {
         (Some(address), None) => {
             let odd = || RpcError::invalid_parameter(format!("{address:?} is not an address; give IP:PORT"));
-            // Behind a proxy, peers are listed by name.
-            let address = match address.parse::<PeerAddress>().map_err(|_| odd())? {
-                PeerAddress { place: Place::Address(address), .. } => address,
-                peer if context.transport.has_proxy() || peer.identity_alone().is_some() => {
-                    context.transport.resolve(&peer).await.map_err(|_| odd())?
-                }
-                _ => return Err(odd()),
-            };
-            let disconnect = context.node.call(move |core, now| {
-                // A peer that was called by its identity is listed with the address at which it was found.
-                let is_listed = |peer: &CorePeer| describe(core, peer).info.addr == address.to_string();
-                let known_as = core.node.peers(now).find(is_listed).map_or(address, |peer| peer.address);
-                core.node.disconnect_address(now, known_as)
-            });
-            disconnect.await
+            let target = address.parse::<PeerAddress>().map_err(|_| odd())?.target(context.params.peer_port);
+            context.node.call(move |core, now| core.node.disconnect_address(now, target)).await
         }
         (None, Some(id)) => context.node.call(move |core, now| core.node.disconnect_peer(now, PeerId(id))).await,
         _ => return Err(RpcError::invalid_parameter("give either an address or a nodeid")),
@@ -242,8 +236,13 @@ pub(super) async fn setban(context: &Context, arguments: &Arguments) -> Result<V
     if !matches!(command.as_str(), "add" | "remove") {
         return Err(RpcError::invalid_parameter(format!("command must be add or remove, not {command:?}")));
     }
+    let today = context.node.call(|core, now| core.node.chain().date(now)).await?;
+    let until = ban_end(today, seconds, absolute);
+    if command == "add" && until <= today {
+        return Err(RpcError::invalid_parameter(format!("the absolute bantime {seconds} is in the past")));
+    }
     let outcome = context.node.call(move |core, now| match command.as_str() {
-        "add" => core.node.ban(now, target, ban_end(core.node.chain().date(now), seconds, absolute)),
+        "add" => core.node.ban(now, target, until),
         _ => core.node.unban(target),
     });
     outcome.await?.map_err(|error| match error {

@@ -340,12 +340,14 @@ pub(super) async fn testmempoolaccept(context: &Context, arguments: &Arguments) 
     }
     let transactions = texts.iter().map(|text| decode_transaction(text)).collect::<Result<Vec<_>, _>>()?;
     let verdicts = context.node.call(move |core, now| {
-        let judge = |transaction: Transaction| {
-            let transaction = Arc::new(transaction);
-            let outcome = core.node.mempool().check(Arc::clone(&transaction), core.node.chain(), now);
-            verdict(&transaction, outcome, max)
-        };
-        transactions.into_iter().map(judge).collect::<Vec<_>>()
+        let transactions: Vec<Arc<Transaction>> = transactions.into_iter().map(Arc::new).collect();
+        let counts = |accepted: &Accepted| too_generous(accepted, max).is_none();
+        let outcomes = core.node.mempool().check_list(&transactions, counts, core.node.chain(), now);
+        transactions
+            .iter()
+            .zip(outcomes)
+            .map(|(transaction, outcome)| verdict(transaction, outcome, max))
+            .collect::<Vec<_>>()
     });
     json_of(&verdicts.await?)
 }

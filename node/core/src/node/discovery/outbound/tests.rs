@@ -1,6 +1,6 @@
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Timestamp;
-use tally_wire::stand_in::stand_in;
+use tally_wire::peer_address::Target;
 
 use crate::node::discovery::outbound::{Calls, TipAge};
 use crate::node::limits::{
@@ -28,10 +28,10 @@ fn the_search_pauses_longer_each_time() {
 
 #[test]
 fn an_unanswered_call_is_forgotten() {
-    let address = "192.0.2.1:9740".parse().unwrap();
-    for (address, limit) in [(address, DIAL_TIMEOUT_MS), (stand_in("peer.onion", 7), NAMED_DIAL_TIMEOUT_MS)] {
-        let mut calls = Calls::new(NOW);
-        calls.begin(address, Role::Full, NOW);
+    let (ip, name) = (Target::Ip("192.0.2.1:9740".parse().unwrap()), Target::Name("peer.test".to_owned(), 7));
+    for (target, limit) in [(ip, DIAL_TIMEOUT_MS), (name, NAMED_DIAL_TIMEOUT_MS)] {
+        let (mut calls, address) = (Calls::new(NOW), target.key().unwrap());
+        calls.begin(address, Role::Full, super::dial_timeout_ms(&target), NOW);
         calls.tick(NOW.saturating_add_millis(limit - 1));
         assert_eq!(calls.open().count(), 1);
         calls.tick(NOW.saturating_add_millis(limit));

@@ -1,7 +1,5 @@
-use std::net::SocketAddr;
-
 use tally_primitives::units::Timestamp;
-use tally_wire::stand_in::stand_in;
+use tally_wire::peer_address::Target;
 
 use crate::input::Random;
 use crate::node::limits::{DIAL_TIMEOUT_MS, MAX_REDIAL_MS, MIN_REDIAL_MS, NAMED_DIAL_TIMEOUT_MS};
@@ -9,8 +7,8 @@ use crate::node::peers::operator::{ManualPeerError, Redial};
 
 const START: Timestamp = Timestamp::from_seconds(1_000);
 
-fn address() -> SocketAddr {
-    "10.0.0.1:9740".parse().unwrap()
+fn address() -> Target {
+    Target::Ip("10.0.0.1:9740".parse().unwrap())
 }
 
 /// Lets every call fail at once; returns the pauses between calls.
@@ -21,7 +19,7 @@ fn pauses(seed: u64, calls: usize) -> Vec<u64> {
     let mut pauses = Vec::new();
     for _ in 0..calls {
         assert_eq!(redial.due(now, &mut random), [address()]);
-        redial.dial_failed(address(), now, &mut random);
+        redial.dial_failed(&address(), now, &mut random);
         let next = redial.next_timeout.unwrap();
         assert!(redial.due(Timestamp::from_millis(next.as_millis() - 1), &mut random).is_empty());
         pauses.push(next.millis_since(now));
@@ -51,10 +49,10 @@ fn a_stable_connection_makes_pauses_short_again() {
     for lasted in [0, 0, 0, 29_000, 31_000] {
         now = redial.next_timeout.unwrap().max(now);
         assert_eq!(redial.due(now, &mut random), [address()]);
-        redial.connected(address());
+        redial.connected(&address(), &address());
         assert_eq!(redial.next_timeout, None);
         now = now.saturating_add_millis(lasted);
-        redial.lost(address(), lasted, now, &mut random);
+        redial.lost(&address(), lasted, now, &mut random);
         let pause = redial.next_timeout.unwrap().millis_since(now);
         match lasted {
             31_000 => assert!(pause <= MIN_REDIAL_MS * 5 / 4),
@@ -66,9 +64,11 @@ fn a_stable_connection_makes_pauses_short_again() {
 
 #[test]
 fn an_unanswered_call_counts_as_failed() {
-    for (address, limit) in [(address(), DIAL_TIMEOUT_MS), (stand_in("peer.onion", 7), NAMED_DIAL_TIMEOUT_MS)] {
+    for (address, limit) in
+        [(address(), DIAL_TIMEOUT_MS), (Target::Name("peer.test".to_owned(), 7), NAMED_DIAL_TIMEOUT_MS)]
+    {
         let (mut redial, mut random) = (Redial::default(), Random::new(1));
-        redial.add(address, START, false).unwrap();
+        redial.add(address.clone(), START, false).unwrap();
         assert_eq!(redial.due(START, &mut random), [address]);
         let timeout = START.saturating_add_millis(limit);
         assert_eq!(redial.next_timeout, Some(timeout));
@@ -81,8 +81,8 @@ fn an_unanswered_call_counts_as_failed() {
 fn a_peer_is_added_once() {
     let mut redial = Redial::default();
     redial.add(address(), START, false).unwrap();
-    let already = ManualPeerError::AlreadyAdded { address: address() };
+    let already = ManualPeerError::AlreadyAdded { target: address() };
     assert_eq!(redial.add(address(), START, false), Err(already));
-    redial.remove(address()).unwrap();
-    assert_eq!((redial.addresses().count(), redial.next_timeout), (0, None));
+    redial.remove(&address()).unwrap();
+    assert_eq!((redial.keys().count(), redial.next_timeout), (0, None));
 }

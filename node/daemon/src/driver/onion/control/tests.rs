@@ -123,3 +123,12 @@ async fn an_answer_without_an_end_is_refused() {
     let (mut control, _serving) = tor(String::new()).await;
     assert!(matches!(control.ask("FLOOD").await, Err(OnionError::Refused { .. })));
 }
+
+#[tokio::test]
+async fn a_silent_control_connection_is_probed() {
+    use rustix::net::sockopt::{socket_keepalive, tcp_keepidle};
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let control = super::Control::connect(&listener.local_addr().unwrap().to_string()).await.unwrap();
+    assert!(socket_keepalive(control.stream()).unwrap());
+    assert_eq!(tcp_keepidle(control.stream()).unwrap().as_secs(), 15);
+}
