@@ -18,14 +18,14 @@ use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::Amount;
 use tally_primitives::{encode, merkle};
 use tally_process::lines;
-use tally_process::server::ServerAddress;
+use tally_process::server::parse_rpc_url;
 use tally_rpc::address::AddressValidity;
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_rpc::error::{FORBIDDEN, IN_WARMUP};
 use tally_rpc::mining::BlockTemplate;
 
 use crate::error::MinerError;
-use crate::source::{Event, Offer, Purpose, SourceEvents, Submission, WorkSource, random, spawn};
+use crate::source::{Event, Offer, Purpose, RETURN_PAUSE, SourceEvents, Submission, WorkSource, random, spawn};
 
 const ADDRESS_PATIENCE: Duration = Duration::from_secs(30);
 
@@ -46,6 +46,8 @@ struct Shared {
     /// Random for each run, so that two miners with the same address do not hash the same headers.
     tag: [u8; 8],
     jobs: Mutex<Jobs>,
+    /// A node before the current one that has work again.
+    back: Mutex<Option<usize>>,
     stopped: Mutex<bool>,
     stopping: Condvar,
 }
@@ -73,8 +75,15 @@ impl RpcSource {
     /// Uses these nodes, for blocks that pay `payout`. With `wait`, no node needs to answer yet.
     pub fn new(nodes: Nodes, payout: Address, wait: bool) -> Result<RpcSource, MinerError> {
         let tag = random()?.to_le_bytes();
-        let shared =
-            Shared { nodes, payout, tag, jobs: Mutex::default(), stopped: Mutex::new(false), stopping: Condvar::new() };
+        let shared = Shared {
+            nodes,
+            payout,
+            tag,
+            jobs: Mutex::default(),
+            back: Mutex::default(),
+            stopped: Mutex::new(false),
+            stopping: Condvar::new(),
+        };
         Ok(RpcSource { shared: Arc::new(shared), wait, errands: None })
     }
 
@@ -101,6 +110,10 @@ impl WorkSource for RpcSource {
             }
         })?;
         let shared = Arc::clone(&self.shared);
+        if shared.nodes.count() > 1 {
+            let shared = Arc::clone(&shared);
+            spawn("miner-return", move || shared.watch_preferred_nodes())?;
+        }
         spawn("miner-courier", move || shared.run_errands(&errands, &events))
     }
 
@@ -148,6 +161,18 @@ impl Shared {
             self.nodes.move_on(index);
         }
         first_error.map_or(Ok(()), Err)
+    }
+
+    /// While the miner uses a spare node, looks from time to time whether one before it has work again.
+    fn watch_preferred_nodes(&self) {
+        while !self.is_stopped() {
+            self.pause(RETURN_PAUSE);
+            let has_work = |client: &Client| {
+                check_address(client, &self.payout.to_string(), RETURN_PAUSE).is_ok()
+                    && client.block_template(None).is_ok()
+            };
+            *lock(&self.back) = self.nodes.clients[..self.nodes.current().0].iter().position(has_work);
+        }
     }
 
     /// Turns a node's answer into work, if it `counts`: one that was overtaken by another may be out of date. Returns
@@ -270,6 +295,10 @@ struct Poller<'a> {
 impl Poller<'_> {
     fn run(mut self) {
         while !self.shared.is_stopped() {
+            // Only between two long polls: blocks must go to the node that their template is from.
+            if let Some(back) = lock(&self.shared.back).take() {
+                self.shared.nodes.current.fetch_min(back, Ordering::Relaxed);
+            }
             let (index, client) = self.shared.nodes.current();
             let goes_on = match self.ask(index, client) {
                 Ok(answer) => self.follow(index, client, answer),
@@ -389,18 +418,11 @@ fn auth_of(auth: &[Auth], index: usize, nodes: usize) -> Result<Auth, MinerError
     }
 }
 
-/// Completes a node's URL to `http://host:port`, or `https://`. People often write only a part of it.
 fn complete_url(text: &str, usual_port: Option<u16>) -> Result<String, MinerError> {
-    let bad = |reason: String| MinerError::BadUrl { url: text.to_owned(), reason };
-    let (scheme, rest) = match text.split_once("://") {
-        Some((scheme @ ("http" | "https"), rest)) => (scheme, rest),
-        Some(_) => return Err(bad("nodes speak http or https".to_owned())),
-        None => ("http", text),
-    };
-    let address = ServerAddress::with_host(rest.trim_end_matches('/'));
-    let ServerAddress { host, port } = address.map_err(|error| bad(error.to_string()))?;
-    let port = port.or(usual_port).ok_or_else(|| bad("the port is missing".to_owned()))?;
-    Ok(format!("{scheme}://{host}:{port}"))
+    // For the miner, `http://HOST` without a port and a path means the node's usual port.
+    let short = text.strip_prefix("http://").unwrap_or(text).trim_end_matches('/');
+    let url = parse_rpc_url(if short.contains('/') { text } else { short }, usual_port);
+    url.map_err(|error| MinerError::BadUrl { url: text.to_owned(), reason: error.to_string() })
 }
 
 /// The first pause between attempts.

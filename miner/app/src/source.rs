@@ -12,6 +12,9 @@ use tally_primitives::units::{Amount, Height};
 
 use crate::error::MinerError;
 
+/// While the miner uses a spare server, it asks the preferred ones for work this often.
+pub const RETURN_PAUSE: std::time::Duration = std::time::Duration::from_secs(10);
+
 /// When a source is dropped, its threads end as soon as they no longer wait for an answer.
 pub trait WorkSource: Send {
     /// Starts the threads. The first event is [`Event::Started`], or [`Event::Failed`] if waiting would not help.

@@ -134,6 +134,9 @@ fn the_next_node_replaces_a_lost_one() {
     second.change(|state| state.bits = EASY);
     assert_eq!(miner.wait_for("block")["accepted"], true);
     assert!(!second.state().blocks.is_empty());
+
+    let first = restart(&first);
+    assert_eq!(miner.wait_for("connected")["url"], first.url());
 }
 
 #[test]

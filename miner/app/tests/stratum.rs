@@ -160,6 +160,11 @@ fn the_next_pool_replaces_a_lost_one() {
     assert_eq!(miner.wait_for("connected")["url"], second.url());
     second.wait_for_shares(3);
     assert_all_right(&second.state().submits);
+
+    let first = restart(first.address(), SOME);
+    assert_eq!(miner.wait_for("connected")["url"], first.url());
+    first.wait_for_shares(3);
+    assert_all_right(&first.state().submits);
 }
 
 #[test]

@@ -46,6 +46,13 @@ fn a_bare_host_or_port_is_enough() {
 }
 
 #[test]
+fn a_url_of_a_proxy_stays_whole() {
+    let urls = ["https://node.example/", "https://node.example/rpc/", "http://node.example/rpc/"].map(str::to_owned);
+    let nodes = Nodes::new(&urls, Some(29741), &[]).unwrap();
+    assert_eq!(nodes.clients.iter().map(Client::url).collect::<Vec<_>>(), urls);
+}
+
+#[test]
 fn cookies_are_for_all_or_for_each() {
     let urls = ["a:1", "b:2", "c:3"];
     for fits in [0, 1, 3] {

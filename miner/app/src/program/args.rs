@@ -61,7 +61,8 @@ Examples:
   miner run --stratum 127.0.0.1:9743 --user tally1…
   MINER_STRATUM_PASSWORD=secret miner run --stratum stratum+tcp://pool.example:3333 --user me.desk --threads 2
 
-With several --rpc or --stratum the miner uses the first that answers, and moves on to the next when it fails.
+With several --rpc or --stratum the miner uses the first that answers, moves on to the next when it fails,
+and returns when it is back.
 With --json each line is an object with an `event`: started, connected, work, block, share, no_work, lost, notice,
 fault, status, stopping, ended.";
 

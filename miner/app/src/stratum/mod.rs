@@ -22,7 +22,7 @@ use tally_rpc::stratum::USUAL_PORT;
 use tally_stratum::LineBuffer;
 
 use crate::error::MinerError;
-use crate::source::{Event, Gate, SourceEvents, WorkSource, random, spawn};
+use crate::source::{Event, Gate, RETURN_PAUSE, SourceEvents, WorkSource, random, spawn};
 use client::{Client, Ending, Fate, Login, Output};
 
 /// Lines and shares that may wait for the worker. Lines have at most [`LINE_MAX_BYTES`].
@@ -80,6 +80,7 @@ impl WorkSource for StratumSource {
             was_accepted: false,
             refused: vec![false; count],
             detour: None,
+            back: None,
         };
         let wait = self.wait;
         // Not the caller: each address of a silent server takes ten seconds, too long for a session that should stop.
@@ -133,6 +134,8 @@ struct Worker {
     refused: Vec<bool>,
     /// The port that a server has asked for, for the next attempt only.
     detour: Option<u16>,
+    /// A server before the current one that has work again.
+    back: Option<usize>,
 }
 
 /// The session has ended, and so must the worker.
@@ -166,6 +169,10 @@ impl Worker {
             Ok(connection) => self.serve(&server, index, &connection)?,
             Err(error) => (Ending::Broken { reason: error.to_string() }, Duration::ZERO),
         };
+        if let Some(back) = self.back.take() {
+            self.rotation.return_to(back);
+            return self.tell(Event::Notice(format!("{} has work again", self.servers[back])));
+        }
         let (reason, pause) = match ending {
             Ending::Reconnect { port, wait } => {
                 let pause = self.sent_away(&server, port, wait.min(RECONNECT_WAIT_MAX), served);
@@ -214,10 +221,8 @@ impl Worker {
         if let Err(error) = connection.read_into(self.to_inbox.clone(), number) {
             return Ok((Ending::Broken { reason: error.to_string() }, Duration::ZERO));
         }
-        let Credentials { user, password } = self.credentials.clone();
-        let (is_plain, has_others) = (self.plain[index], self.servers.len() > 1);
-        let login = Login { host: server.host.clone(), user, password, is_plain, has_others };
-        let mut client = Client::new(login, self.next_job, self.now());
+        let mut client = Client::new(self.login(index), self.next_job, self.now());
+        let _watching = self.watch_preferred_servers(index, number);
         let mut first_work = None;
         let ending = loop {
             if let Some(ending) = self.pump(server, connection, &mut client, &mut first_work)? {
@@ -237,6 +242,32 @@ impl Worker {
         }
         let served = first_work.map_or(Duration::ZERO, |since| self.now().saturating_sub(since));
         Ok((ending, served))
+    }
+
+    fn login(&self, index: usize) -> Login {
+        let Credentials { user, password } = self.credentials.clone();
+        let (is_plain, has_others) = (self.plain[index], self.servers.len() > 1);
+        Login { host: self.servers[index].host.clone(), user, password, is_plain, has_others }
+    }
+
+    /// Until the result is dropped, a thread looks from time to time whether a server before this one has work again.
+    fn watch_preferred_servers(&self, index: usize, connection: u64) -> mpsc::Sender<()> {
+        let ((keep, kept), inbox) = (mpsc::channel(), self.to_inbox.clone());
+        let mut preferred: Vec<_> = (0..index).map(|index| (self.servers[index].clone(), self.login(index))).collect();
+        let watch = move || {
+            while kept.recv_timeout(RETURN_PAUSE) == Err(RecvTimeoutError::Timeout) {
+                if let Some(server) = preferred.iter().position(|(server, login)| has_work(server, login).is_some()) {
+                    return drop(inbox.send(Input::Back { connection, server }));
+                }
+                // As with a failed connection, the other kind of login comes next.
+                preferred.iter_mut().for_each(|(_, login)| login.is_plain = !login.is_plain);
+            }
+        };
+        if index > 0 {
+            // Without the thread, the miner stays with the spare server.
+            let _ = spawn("miner-return", watch);
+        }
+        keep
     }
 
     /// Does what the client asks for. Returns why the connection ends, once it does.
@@ -276,13 +307,17 @@ impl Worker {
         match self.receive(wait)? {
             Some(Input::Line { connection, line }) if connection == number => client.handle_line(&line, self.now()),
             Some(Input::Closed { connection, reason }) if connection == number => return Ok(Some(reason)),
+            Some(Input::Back { connection, server }) if connection == number => {
+                self.back = Some(server);
+                return Ok(Some("a preferred server is back".to_owned()));
+            }
             Some(Input::Found(found)) => match client.submit(&found, self.now()) {
                 Fate::Sent => {}
                 Fate::Stale => self.tell(Event::Stale)?,
                 Fate::Dropped => self.tell(Event::Dropped)?,
             },
             // The others come from an earlier connection.
-            Some(Input::Line { .. } | Input::Closed { .. } | Input::Wake) => {}
+            Some(Input::Line { .. } | Input::Closed { .. } | Input::Back { .. } | Input::Wake) => {}
             None => client.handle_timeout(self.now()),
         }
         Ok(None)
@@ -320,6 +355,27 @@ impl Worker {
 
     fn now(&self) -> Duration {
         self.started.elapsed()
+    }
+}
+
+/// Logs in on a connection of its own, and waits for a job. A server that only accepts connections is of no use.
+fn has_work(server: &Endpoint, login: &Login) -> Option<()> {
+    let (connection, (to_inbox, inbox)) = (Connection::open(server).ok()?, mpsc::sync_channel(INBOX_MAX));
+    connection.read_into(to_inbox, 0).ok()?;
+    let (mut client, started) = (Client::new(login.clone(), 0, Duration::ZERO), Instant::now());
+    loop {
+        while let Some(output) = client.poll_output() {
+            match output {
+                Output::Line(line) => connection.send(&line).ok()?,
+                Output::Work(_) => return Some(()),
+                Output::Over(_) => return None,
+                _ => {}
+            }
+        }
+        let Ok(Input::Line { line, .. }) = inbox.recv_timeout(CONNECT_MAX.checked_sub(started.elapsed())?) else {
+            return None;
+        };
+        client.handle_line(&line, started.elapsed());
     }
 }
 
@@ -424,6 +480,10 @@ impl Rotation {
         self.followed
     }
 
+    pub fn return_to(&mut self, server: usize) {
+        (self.current, self.followed) = (server, false);
+    }
+
     /// Moves on to the next server without a pause.
     pub fn skip(&mut self) {
         self.current = (self.current + 1) % self.servers;
@@ -460,6 +520,11 @@ pub enum Input {
         reason: String,
     },
     Found(Found),
+    /// This server, which comes before that of the connection, has work again.
+    Back {
+        connection: u64,
+        server: usize,
+    },
     /// Check whether it is time to stop.
     Wake,
 }
