@@ -17,6 +17,7 @@ use tally_net::network::{Clock, NodeState, Person};
 use tally_primitives::address::{Address, AddressPrefix};
 use tally_primitives::hash::sha256;
 use tally_primitives::params::Params;
+use tally_primitives::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_primitives::transaction::Transaction;
 use tally_process::system::raise_open_files;
@@ -96,6 +97,8 @@ pub struct ClassBridge {
 
 #[derive(Default)]
 struct State {
+    /// The relay has accepted the class at least once.
+    was_open: bool,
     class: Class,
     nodes: Vec<NodeState>,
     lines: BTreeMap<ConnectionId, QueueWriter>,
@@ -137,7 +140,7 @@ impl ClassBridge {
         let class = Class::new(config, seats);
         let program = find_program();
         let view = ClassView { name: plan.name.clone(), has_program: program.is_some(), ..ClassView::default() };
-        let state = State { class, on_stage, view, ..State::default() };
+        let state = State { was_open: false, class, on_stage, view, ..State::default() };
         let file = layout.class();
         Ok(Arc::new(ClassBridge {
             plan,
@@ -191,8 +194,27 @@ impl ClassBridge {
     /// What keeps the relay from working, or that it works.
     pub fn relay_is(&self, problem: Option<String>) {
         let mut state = lock(&self.state);
+        match (&state.view.problem, &problem) {
+            (before, Some(why)) if *before != problem => {
+                tracing::warn!("warning: nobody can join, because the relay cannot be used: {}", one_line(why));
+            }
+            (Some(_), None) if state.was_open => tracing::warn!("the relay works again"),
+            _ => {}
+        }
+        state.was_open |= problem.is_none();
         state.view.problem = problem;
         state.shown = None;
+    }
+
+    /// Whether its address has ever led to the class.
+    pub fn was_open(&self) -> bool {
+        self.plan.relay.is_none() || lock(&self.state).was_open
+    }
+
+    /// The links of phones that are cut or slow, by the names of their ends.
+    pub fn broken_links(&self) -> BTreeSet<(String, String)> {
+        let class = &lock(&self.state).class;
+        class.links().broken().map(|(a, b)| (class.seats().name_of(a), class.seats().name_of(b))).collect()
     }
 
     pub fn warn(&self, warning: ClassWarning) {

@@ -18,10 +18,11 @@ use futures_util::{SinkExt, StreamExt};
 use tally_class_core::frames;
 use tally_class_core::words::{JoinError, Phone, SeatState, ToPhone, VERSION};
 use tally_net::files::Error;
-use tally_net::terminal::{Interrupts, print_line};
+use tally_net::terminal::Interrupts;
 use tally_primitives::hash::LockHash;
 use tally_primitives::printable::one_line;
 use tally_process::arguments;
+use tally_process::log::Log;
 use tally_testnet_core::words::short;
 use tally_web::site::SiteUrl;
 use tokio::net::lookup_host;
@@ -39,11 +40,11 @@ Examples:
   testnet join http://relay.example.org:8080/k3v7pq2m --name Mia
   wallet --wallet testnet-class/my.wallet balance          in another terminal
 
-Ctrl-C stops the node. The next `join` in the same directory continues with the same seat and the same money.")]
+Ctrl-C stops the node. The next `join` in the same directory needs no address, and continues with the same seat and the same money.")]
 pub struct JoinArgs {
-    /// The address that the lecturer shows; phones open the same
+    /// The address that the lecturer shows; phones open the same [default: as last time]
     #[arg(value_parser = parse_address)]
-    pub address: SiteUrl,
+    pub address: Option<SiteUrl>,
     /// The nickname that the class sees [default: as last time, else your user name]
     #[arg(long)]
     pub name: Option<String>,
@@ -82,10 +83,20 @@ impl From<Error> for Ended {
 pub fn run(args: &JoinArgs) -> Result<(), Error> {
     let interrupts = Interrupts::catch()?;
     let user = ["USER", "USERNAME"].into_iter().find_map(arguments::variable).and_then(|user| user.into_string().ok());
+    let address = args.address.clone().or_else(|| StudentDir::last_class(&args.dir)).ok_or_else(|| {
+        Error::bad(format!("{} knows no class yet: give the address that the lecturer shows", args.dir.display()))
+    })?;
     let dir = StudentDir::open(&args.dir, args.name.clone(), user)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
     let runtime = runtime.map_err(Error::system("start threads"))?;
-    let mut student = Student { address: args.address.clone(), interrupts, computer: None, dir, problem: None };
+    let mut student = Student { address, interrupts, computer: None, dir, problem: None, log: Log::stdout() };
+    let outcome = stay(&mut student, &runtime);
+    student.log.finish();
+    outcome
+}
+
+/// Visits the class again and again, until Ctrl-C.
+fn stay(student: &mut Student, runtime: &tokio::runtime::Runtime) -> Result<(), Error> {
     loop {
         let Err(ended) = runtime.block_on(student.visit());
         match ended {
@@ -94,7 +105,7 @@ pub fn run(args: &JoinArgs) -> Result<(), Error> {
             Ended::Lost(reason) if student.computer.is_none() => return Err(student.refused(&reason)),
             Ended::Lost(reason) => {
                 if student.problem.replace(reason.clone()).as_ref() != Some(&reason) {
-                    print_line(&format!("Calling the class again and again: {}", one_line(&reason)))?;
+                    student.log.line(&format!("Calling the class again and again: {}", one_line(&reason)));
                 }
             }
         }
@@ -112,6 +123,7 @@ struct Student {
     dir: StudentDir,
     /// What the user last read about a lost connection.
     problem: Option<String>,
+    log: Log,
 }
 
 impl Student {
@@ -128,7 +140,7 @@ impl Student {
             }
             _ => return Err(self.refused("it runs another version of Tallystick").into()),
         };
-        let (params, welcomed) = (self.dir.accept_network(&network)?, Instant::now());
+        let (params, welcomed) = (self.dir.accept_network(&network, &self.address)?, Instant::now());
         let computer = match &mut self.computer {
             Some(computer) => computer,
             empty => {
@@ -142,11 +154,11 @@ impl Student {
             say(&mut socket, &Phone::Identity { identity: computer.identity.clone() }).await?;
         }
         say(&mut socket, &Phone::Ready {}).await?;
-        print_line(&format!("You are in the class as {name}."))?;
+        self.log.line(&format!("You are in the class as {name}."));
         self.problem = None;
         let cables = Cables::new(Arc::clone(&computer.client), computer.listen);
         let (people, state) = (BTreeMap::new(), SeatState::default());
-        Visit { socket, computer, dir: &self.dir, cables, people, state }.attend(&self.interrupts).await
+        Visit { socket, computer, dir: &self.dir, log: &self.log, cables, people, state }.attend(&self.interrupts).await
     }
 
     fn refused(&self, reason: &str) -> Error {
@@ -185,6 +197,7 @@ struct Visit<'a> {
     socket: Socket,
     computer: &'a mut Computer,
     dir: &'a StudentDir,
+    log: &'a Log,
     cables: Cables,
     people: BTreeMap<LockHash, String>,
     /// What the class last heard about the node.
@@ -229,6 +242,7 @@ impl Visit<'_> {
         match order {
             ToPhone::Open { cable, calls, .. } => self.cables.open(cable, calls),
             ToPhone::Meet { cable, identity, name } => self.cables.meet(cable, &identity, one_line(&name)),
+            ToPhone::Expect { cable, identity, name } => self.cables.expect(cable, identity, one_line(&name)),
             ToPhone::Close { cable } => self.cables.close(cable),
             ToPhone::People { people } => {
                 let room = MAX_PEOPLE.saturating_sub(self.people.len());
@@ -252,11 +266,11 @@ impl Visit<'_> {
             say(&mut self.socket, &Phone::HangUp { cable }).await?;
         }
         let Ok((mut state, peers)) = self.computer.look() else { return Ok(()) };
-        self.cables.follow(&peers).iter().try_for_each(|news| print_line(news))?;
+        self.cables.follow(&peers).iter().for_each(|news| self.log.line(news));
         state.from = self.state.from;
         if state.tip != self.state.tip {
             state.from = self.cables.sender_of_tip(&peers).filter(|_| !self.computer.has_mined(&state.tip));
-            print_line(&format!("height {}  {}", state.height, short(&state.tip.to_string())))?;
+            self.log.line(&format!("height {}  {}", state.height, short(&state.tip.to_string())));
         }
         if state != self.state {
             say(&mut self.socket, &Phone::State(state.clone())).await?;

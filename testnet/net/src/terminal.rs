@@ -11,6 +11,8 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 use tally_primitives::printable;
 use tally_process::lines::{self, is_capable};
+use tally_process::log::{Log, dropped_lines};
+use tally_process::tally::commands_in;
 use tally_process::{arguments, signals};
 use terminal_size::{Height, Width, terminal_size_of};
 use tracing::Level;
@@ -70,8 +72,8 @@ pub fn warnings() -> Receiver<String> {
 
 /// The same for a command that prints nothing else in the meantime.
 pub fn show_warnings() {
-    let warnings = warnings();
-    std::thread::spawn(move || warnings.iter().for_each(|warning| lines::say(&warning)));
+    let (warnings, log) = (warnings(), Log::stderr(dropped_lines));
+    std::thread::spawn(move || warnings.iter().for_each(|warning| log.line(&commands_in(&warning))));
 }
 
 struct Warning(Sender<String>);

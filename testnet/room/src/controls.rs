@@ -343,15 +343,15 @@ impl Controls {
 
     /// One link between two nodes also ends a split of the class.
     fn heal(&self, link: Link) -> Answer {
-        self.tell_class(Command::Heal(End::Node(link.to), End::Node(link.from)));
-        self.set_cut(&[link], false)
+        let of_phones = self.change_links(Command::Heal(End::Node(link.to), End::Node(link.from)));
+        with_links(self.set_cut(&[link], false), of_phones)
     }
 
     fn heal_all(&self) -> Answer {
-        self.tell_class(Command::HealAll);
+        let of_phones = self.change_links(Command::HealAll);
         let Wiring { cut, cables, .. } = self.supervisor().wiring().clone();
         let all: Vec<Link> = cut.into_iter().chain(cables.into_keys()).collect();
-        self.set_cut(&all, false)
+        with_links(self.set_cut(&all, false), of_phones)
     }
 
     /// Splits the class too, even if `side` names no phone: phones would carry blocks from one side to the other.
@@ -363,8 +363,7 @@ impl Controls {
             return Err(Refusal::plain("refusal.one-side").into());
         }
         let answer = self.set_cut(&between, true);
-        self.tell_class(Command::Partition(side));
-        Ok(answer)
+        Ok(with_links(answer, self.change_links(Command::Partition(side))))
     }
 
     /// Repairs links that are not as they should be. Call it regularly.
@@ -653,4 +652,12 @@ fn no_such_wallet(name: &str, people: &[Person]) -> Error {
     let names: Vec<&str> = people.iter().map(|person| person.name.as_str()).collect();
     let values = json!({ "name": format!("{name:?}"), "known": names.join(", ") });
     Refusal::new("refusal.wallet", values).with_hint("hint.person").into()
+}
+
+/// Adds to the links that an answer lists as cut or healed.
+fn with_links(mut answer: Answer, more: Vec<Pair>) -> Answer {
+    if let Answer::Cut { cut: links } | Answer::Healed { healed: links } = &mut answer {
+        links.extend(more);
+    }
+    answer
 }

@@ -102,9 +102,13 @@ impl ControlRoom {
         self.file.page()
     }
 
-    /// Where phones join, and whether they can run a node.
+    /// Where phones join, and whether they can run a node. `None` until a relay has accepted the class.
     pub fn class(&self) -> Option<(String, bool)> {
-        self.controls.bridge.as_ref().map(|bridge| (bridge.address(), bridge.program.is_some()))
+        self.controls
+            .bridge
+            .as_ref()
+            .filter(|bridge| bridge.was_open())
+            .map(|bridge| (bridge.address(), bridge.program.is_some()))
     }
 
     /// Call this when nodes started, ended, or changed their addresses, or when people came.

@@ -95,6 +95,12 @@ pub enum ToPhone {
         identity: String,
         name: String,
     },
+    /// After `open`, for the other end of a `meet`: who will call.
+    Expect {
+        cable: u32,
+        identity: String,
+        name: String,
+    },
     Close {
         cable: u32,
     },

@@ -235,7 +235,7 @@ impl Phone {
             ToPhone::MineNow {} => self.miner.is_ordered = true,
             ToPhone::Date { date_ms } => self.set_date(now, date_ms),
             // A phone names no identity.
-            ToPhone::Meet { .. } => {}
+            ToPhone::Meet { .. } | ToPhone::Expect { .. } => {}
             // The page shows these.
             ToPhone::Here {}
             | ToPhone::Refused { .. }
@@ -418,7 +418,7 @@ impl Phone {
                 let _ = self.store.apply(*changes);
             }
             Output::Emit(event) => self.notice(&event),
-            Output::Dial { address } => self.node.handle_dial_failed(now, address),
+            Output::Dial { target } => self.node.handle_dial_failed(now, target),
             Output::Halt { reason, .. } => self.catch(Fraud::Other, reason),
             Output::ResolveSeeds { .. } | Output::KeepAddresses { .. } => {}
         }

@@ -52,8 +52,9 @@ struct Cable {
     tunnel: Option<Tunnel>,
 }
 
-/// A classmate whom the node calls by identity.
+/// A classmate whom the node calls by identity, or who calls it in that way.
 struct Direct {
+    we_call: bool,
     identity: String,
     name: String,
     is_connected: bool,
@@ -91,9 +92,16 @@ impl Cables {
         match (identity.parse::<NodeId>(), self.all.get_mut(&number)) {
             (Ok(identity), Some(cable)) if links::add(&self.node, identity).is_ok() => {
                 let identity = identity.to_string();
-                cable.direct = Some(Direct { identity, name, is_connected: false, seen: Instant::now() });
+                cable.direct =
+                    Some(Direct { we_call: true, identity, name, is_connected: false, seen: Instant::now() });
             }
             _ => self.plug_in(number, true),
+        }
+    }
+
+    pub fn expect(&mut self, number: u32, identity: String, name: String) {
+        if let Some(cable) = self.all.get_mut(&number).filter(|cable| cable.direct.is_none()) {
+            cable.direct = Some(Direct { we_call: false, identity, name, is_connected: false, seen: Instant::now() });
         }
     }
 
@@ -101,7 +109,7 @@ impl Cables {
         let Some(Cable { direct, tunnel }) = self.all.remove(&number) else { return };
         tunnel.inspect(|tunnel| tunnel.task.abort());
         // This fails only if the node hangs or has ended.
-        let _ = direct.map(|direct| links::remove(&self.node, direct.identity));
+        let _ = direct.filter(|direct| direct.we_call).map(|direct| links::remove(&self.node, direct.identity));
     }
 
     /// Passes a frame of the class on to the node.
@@ -143,7 +151,7 @@ impl Cables {
                     (!direct.is_connected).then(|| format!("{} is connected directly, at {}.", direct.name, peer.addr)),
                 );
                 direct.seen = Instant::now();
-            } else if tunnel.is_none() && direct.seen.elapsed() > DIRECT_PATIENCE {
+            } else if direct.we_call && tunnel.is_none() && direct.seen.elapsed() > DIRECT_PATIENCE {
                 news.push(format!("{} is not reached directly, so the relay carries this connection.", direct.name));
                 late.push(*number);
             }

@@ -27,6 +27,7 @@ use tally_process::shell;
 use tally_process::system::CommandExt;
 use tally_rpc::client::{Client, ClientError, Timeouts};
 use tally_rpc::network::PeerInfo;
+use tally_web::site::SiteUrl;
 
 /// With the name of a network's node, one that a killed run has left is found again.
 const NODE: &str = "node-1";
@@ -46,6 +47,9 @@ pub struct Seat {
     pub name: String,
     /// Where the class pays, and the node mines.
     address: Option<Address>,
+    /// The address of the class that was last joined.
+    #[serde(default)]
+    class: Option<String>,
 }
 
 /// The directory, for this process alone.
@@ -70,7 +74,7 @@ impl StudentDir {
         })?;
         let mut seat = match files::read_if_there(&path)? {
             Some(text) => serde_json::from_str(&text).map_err(|_| other_dir(&format!("has a damaged {SEAT_FILE}")))?,
-            None => Seat { key: new_token()?, name: usual_name.unwrap_or_default(), address: None },
+            None => Seat { key: new_token()?, name: usual_name.unwrap_or_default(), address: None, class: None },
         };
         seat.name = name.unwrap_or(seat.name);
         let dir = StudentDir { seat, layout, programs, _lock: lock };
@@ -79,12 +83,17 @@ impl StudentDir {
         Ok(dir)
     }
 
+    pub fn last_class(dir: &Path) -> Option<SiteUrl> {
+        let seat: Seat = serde_json::from_str(&files::read_if_there(&dir.join(SEAT_FILE)).ok()??).ok()?;
+        seat.class?.parse().ok()
+    }
+
     fn save(&self) -> Result<(), Error> {
         files::replace_private(&self.layout.dir().join(SEAT_FILE), &files::json(&self.seat)?)
     }
 
-    /// Saves the network file of the class, unless the directory has the chain of another one.
-    pub fn accept_network(&self, text: &str) -> Result<Params, Error> {
+    /// Saves the address and the network file of the class, unless the directory has the chain of another one.
+    pub fn accept_network(&mut self, text: &str, class: &SiteUrl) -> Result<Params, Error> {
         let unusable = |error| Error::bad(one_line(&format!("the class's network cannot be used: {error}")));
         // The class decides who is linked to whom.
         let params = Params { seeds: Vec::new(), ..Params::from_toml(text).map_err(unusable)? };
@@ -95,6 +104,8 @@ impl StudentDir {
             )));
         }
         files::replace(&self.layout.network_file(), &params.to_toml())?;
+        self.seat.class = Some(class.to_string());
+        self.save()?;
         Ok(params)
     }
 

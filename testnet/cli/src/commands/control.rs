@@ -69,6 +69,10 @@ fn in_words(action: &Action, answer: &Answer) -> String {
         Answer::Cut { cut: links } | Answer::Healed { healed: links } if links.is_empty() => {
             format!("{said} (no link had to change)")
         }
+        // A large class has hundreds.
+        Answer::Cut { cut: links } | Answer::Healed { healed: links } if links.len() > 20 => {
+            format!("{said}: {} links", links.len())
+        }
         Answer::Cut { cut: links } | Answer::Healed { healed: links } if names_links => {
             format!("{said}: {}", Vec::from_iter(links.iter().map(|Pair { a, b }| format!("{a}–{b}"))).join(", "))
         }

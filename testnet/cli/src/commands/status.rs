@@ -49,7 +49,7 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
     // A file has no width.
     let columns = if io::stdout().is_terminal() { Size::of_stdout().columns } else { usize::MAX };
     let lines = table_within(&report, Colours::of_stdout(), columns);
-    lines.iter().chain(&report.call_lines()).try_for_each(|line| print_line(line))
+    lines.iter().chain(&report.call_lines()).chain(report.warnings().values()).try_for_each(|line| print_line(line))
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -86,11 +86,14 @@ pub struct NodeReport {
     /// Transactions in its mempool, which only the table shows.
     #[serde(skip)]
     pub waiting: Option<u64>,
+    /// What the node warns of; missing if there is nothing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 impl Report {
     pub fn new(layout: &Layout, state: &State, health: &[Option<Health>]) -> Report {
-        let health = health.iter().copied().chain(std::iter::repeat(None));
+        let health = health.iter().map(Option::as_ref).chain(std::iter::repeat(None));
         let people = PEOPLE.into_iter().map(str::to_owned).chain(people::added_names(layout).unwrap_or_default());
         Report {
             nodes: state.nodes.iter().zip(health).map(|(node, health)| node_report(layout, node, health)).collect(),
@@ -102,12 +105,27 @@ impl Report {
         }
     }
 
+    /// One line for each kind of warning, which is known by its first words: the numbers in it change all the time.
+    pub fn warnings(&self) -> BTreeMap<String, String> {
+        let mut kinds: BTreeMap<String, (Vec<&str>, &str)> = BTreeMap::new();
+        for node in &self.nodes {
+            for warning in &node.warnings {
+                let kind = warning.chars().filter(char::is_ascii_alphabetic).take(24).collect();
+                kinds.entry(kind).or_insert((Vec::new(), warning)).0.push(&node.name);
+            }
+        }
+        kinds
+            .into_iter()
+            .map(|(kind, (nodes, text))| (kind, format!("warning of {}: {text}", nodes.join(", "))))
+            .collect()
+    }
+
     pub fn call_lines(&self) -> Vec<String> {
         self.calls.iter().map(|call| format!("  {call}")).collect()
     }
 }
 
-fn node_report(layout: &Layout, node: &NodeState, health: Option<Health>) -> NodeReport {
+fn node_report(layout: &Layout, node: &NodeState, health: Option<&Health>) -> NodeReport {
     let addresses = node.reachable();
     NodeReport {
         name: node.name.clone(),
@@ -121,6 +139,7 @@ fn node_report(layout: &Layout, node: &NodeState, health: Option<Health>) -> Nod
         height: health.map(|health| health.height),
         tip: health.map(|health| health.tip),
         waiting: health.map(|health| health.waiting),
+        warnings: health.map(|health| health.warnings.clone()).unwrap_or_default(),
     }
 }
 

@@ -53,7 +53,7 @@ fn down_reset_means_down_delete() {
 
 #[test]
 fn an_empty_kind_of_router_is_named() {
-    const KINDS: &str = "none, cone, address, port, symmetric";
+    const KINDS: &str = "none, cone, address, port, symmetric, masquerade";
     let up = |routers: &str| Args::try_parse_from(["testnet", "up", "--routers", routers]);
     for routers in ["cone,,port", "cone,", ",cone"] {
         let error = up(routers).expect_err("an empty kind").to_string();

@@ -125,13 +125,15 @@ pub fn add(dialler: &Client, to: impl ToString) -> Result<(), ClientError> {
 const TIMEOUTS: Timeouts = Timeouts { connect: Duration::from_millis(500), call: Duration::from_secs(2) };
 
 /// The state of a node that answers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Health {
     pub height: Height,
     pub tip: BlockHash,
     /// Peers with a finished handshake.
     pub peers: u32,
     pub waiting: u64,
+    /// What keeps it from its work, such as a wrong clock.
+    pub warnings: Vec<String>,
 }
 
 /// Keeps a client for each node, so that connections are used again.
@@ -199,6 +201,7 @@ fn health(client: &Client) -> Result<Health, ClientError> {
         tip: chain.bestblockhash,
         peers: client.connection_count()?,
         waiting: client.mempool_info()?.size,
+        warnings: chain.warnings,
     })
 }
 

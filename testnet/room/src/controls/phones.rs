@@ -34,6 +34,14 @@ impl Controls {
         }
     }
 
+    /// The same. Returns the links of phones that the command has cut or healed.
+    pub(super) fn change_links(&self, command: Command) -> Vec<Pair> {
+        let Some(bridge) = &self.bridge else { return Vec::new() };
+        let before = bridge.broken_links();
+        bridge.command(command);
+        before.symmetric_difference(&bridge.broken_links()).cloned().map(|(a, b)| Pair { a, b }).collect()
+    }
+
     /// Fails without a class.
     pub(super) fn change_class(&self, command: Command) -> Result<Answer, Error> {
         self.class()?.command(command);

@@ -135,6 +135,10 @@ fn students_at_home_join_pay_and_meet() {
         until("Ben is connected directly", || student.ways_to(&ben).contains(&meeting).then_some(()));
     }
 
+    for (student, other) in [(&mia, "Ben"), (&ben, "Mia")] {
+        student.says(&format!("{other} is connected directly"));
+    }
+
     let mine = |node: &str| lecturer.control(&json!({ "action": "mine", "node": node }))["hash"].clone();
     lecturer.sees(&everybody, &mine("node-1"));
     lecturer.control(&json!({ "action": "coins", "amount": "3" }));
@@ -148,14 +152,15 @@ fn students_at_home_join_pay_and_meet() {
     until("the relay carries their connection", || (mia.ways_to(&ada) == ["address"]).then_some(()));
     lecturer.control(&json!({ "action": "partition", "side": ["Ben"] }));
     until("a split also ends direct connections", || (ben.ask("getconnectioncount") == 0).then_some(()));
-    lecturer.control(&json!({ "action": "heal" }));
+    let healed = lecturer.control(&json!({ "action": "heal" }))["healed"].clone();
+    assert!(healed.as_array().unwrap().contains(&json!({ "a": "Mia", "b": "Ben" })), "{healed}");
     until("Ben is connected directly again", || mia.ways_to(&ben).contains(&meeting).then_some(()));
 
     // The next run finds the seat, the money, and the node that the killed one has left.
     let before = mia.wallet(&["balance"])["confirmed"].clone();
     let killed = &mut mia.join.as_mut().unwrap().0;
     killed.kill().and_then(|()| killed.wait()).unwrap();
-    mia.join(&[&address]);
+    mia.join(&[]);
     mia.says("You are in the class as Mia.");
     lecturer.sees(&everybody, &mine("node-1"));
     assert_eq!(mia.wallet(&["balance"])["confirmed"], before);
@@ -184,4 +189,20 @@ fn joining_works_without_a_relay_too() {
     assert!(refusal(join(&one, "/join", "mia")).contains("in use by another `testnet join`"));
     drop(running);
     assert!(refusal(join(&other, "/join", "mia")).contains("the chain of another class"));
+}
+
+/// This needs no namespaces.
+#[test]
+fn the_lecturer_hears_that_the_relay_refuses() {
+    let _together = together();
+    let (dir, relay) = (tempfile::tempdir().unwrap(), start_relay("127.0.0.1:0", &[]));
+    let (said, url) = (dir.path().join("said"), format!("{}/no/such/relay", relay.url()));
+    let mut up = testnet(["up", "--class", "--relay", &url, "--nodes", "1", "--hashrate", "0", "--until-eof", "--dir"]);
+    up.arg(dir.path().join("net")).stdin(Stdio::piped()).stdout(fs::File::create(&said).unwrap());
+    let mut running = Background(up.spawn().unwrap());
+    let text = until("the terminal warns", || {
+        fs::read_to_string(&said).ok().filter(|text| text.contains("nobody can join, because the relay cannot be used"))
+    });
+    assert!(!text.contains("testnet join"), "{text}");
+    running.0.wait().unwrap();
 }

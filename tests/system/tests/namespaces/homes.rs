@@ -62,9 +62,9 @@ impl Town {
     }
 }
 
-/// A symmetric router shows the other side a new port, and these two do not let that in.
+/// A symmetric router shows the other side a new port, and the strict kinds do not let that in.
 fn is_impossible(one: Router, other: Router) -> bool {
-    let is_strict = |kind| matches!(kind, Router::Port | Router::Symmetric);
+    let is_strict = |kind| matches!(kind, Router::Port | Router::Symmetric | Router::Masquerade);
     is_strict(one) && is_strict(other) && [one, other].contains(&Router::Symmetric)
 }
 
@@ -74,9 +74,11 @@ fn expect_outcome(caller: &House, called: &House) -> Option<Value> {
     let pair = format!("{} calls {}", caller.kind, called.kind);
     if is_impossible(caller.kind, called.kind) {
         let start = format!("cannot reach {}: ", called.node.id);
-        let says_why = |line: &str| line.contains(&start) && line.contains("symmetric NAT");
+        let says_why = |line: &str| line.contains(&start) && line.contains("the routers let no packet through");
         until(&pair, || caller.node.process.log().lines().any(says_why).then_some(()));
         assert_eq!(caller.node.call_to(&called.node), None, "{pair}");
+        // Only the node behind a symmetric router can have evidence of that.
+        assert!(caller.kind == Router::Symmetric || !caller.node.process.log().contains("symmetric"), "{pair}");
         return None;
     }
     let peer = until(&pair, || caller.node.call_to(&called.node));
@@ -106,8 +108,8 @@ fn all_routers_meet_or_say_why_not() {
     let (callers, called) = (street(), street());
     let pairs = || callers.iter().flat_map(|caller| called.iter().map(move |called| (caller, called)));
     pairs().for_each(|(caller, called)| caller.node.client.add_node(&called.node.id, "add").unwrap());
-    // The 15 pairs, and each mixed one in the other direction too.
-    assert_eq!(pairs().filter_map(|(caller, called)| expect_outcome(caller, called)).count(), 22);
+    // The 15 pairs of RFC 4787's kinds and 6 with plain Linux, each mixed one in both directions.
+    assert_eq!(pairs().filter_map(|(caller, called)| expect_outcome(caller, called)).count(), 31);
 
     town.stop_public_node();
     let (miner, payer) = (&callers[4].node, &called[4].node);

@@ -40,7 +40,8 @@ fn each_kind_admits_whom_it_should() {
     let Some((mut internet, [near, far])) = internet() else { return };
     let [called, neighbour, stranger] = [socket(&near), socket(&near), socket(&far)];
     // The neighbour is another port of the computer that was called.
-    let admitted = ["stranger neighbour called", "stranger neighbour called", "neighbour called", "called", "called"];
+    let admitted =
+        ["stranger neighbour called", "stranger neighbour called", "neighbour called", "called", "called", "called"];
     for (kind, expected) in Router::value_variants().iter().zip(admitted) {
         let home = internet.add_home(*kind).unwrap();
         // Now both computers and the router know each other's cards, and no packet below waits for that.
@@ -48,7 +49,8 @@ fn each_kind_admits_whom_it_should() {
         let (own, guessed) = socket(&home);
         let public = seen(&own, &called);
         assert_eq!(public.ip(), home.address);
-        assert!(*kind == Router::Symmetric || (public == guessed) == (*kind == Router::None), "{kind}: {public}");
+        let keeps_ports = matches!(kind, Router::None | Router::Masquerade);
+        assert!(*kind == Router::Symmetric || (public == guessed) == keeps_ports, "{kind}: {public}");
 
         for ((sender, _), name) in [(&stranger, "stranger"), (&neighbour, "neighbour"), (&called, "called")] {
             sender.send_to(name.as_bytes(), public).unwrap();
@@ -63,9 +65,9 @@ fn each_kind_admits_whom_it_should() {
         }
         assert_eq!(heard.len(), expected.split(' ').count(), "{kind}: {heard:?}");
 
-        // One random port may be the same by chance.
+        // One random port may be the same by chance. Plain Linux avoids the port at which it has refused these two.
         let is_steady = [&stranger, &neighbour].into_iter().all(|other| seen(&own, other) == public);
-        assert_eq!(is_steady, *kind != Router::Symmetric, "{kind}");
+        assert_eq!(is_steady, !matches!(kind, Router::Symmetric | Router::Masquerade), "{kind}");
     }
 }
 

@@ -27,7 +27,11 @@ fn a_network_behind_routers_works_as_usual() {
             (ways == expected).then_some(())
         });
     };
-    assert!(net.report["calls"][4]["problem"].as_str().unwrap().contains("symmetric NAT"), "{}", net.report);
+    assert!(
+        net.report["calls"][4]["problem"].as_str().unwrap().contains("the routers let no packet through"),
+        "{}",
+        net.report
+    );
     wait_for(json!("meeting"));
     let blocked = "node-4 (port) calls node-3 (symmetric): not connected: these routers let no call through";
     until("the table says why", || control(&["status"]).contains(blocked).then_some(()));

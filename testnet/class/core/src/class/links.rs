@@ -54,6 +54,11 @@ impl Links {
         laid.chain(self.severed.iter().map(|(a, b)| (*a, *b, None)))
     }
 
+    /// The pairs that are cut or slow.
+    pub fn broken(&self) -> impl Iterator<Item = (End, End)> {
+        self.cuts.iter().chain(&self.severed).chain(self.slow.keys()).copied()
+    }
+
     pub(super) fn degree(&self, end: End) -> usize {
         self.degrees.get(&end).copied().unwrap_or(0)
     }
@@ -115,10 +120,12 @@ impl Links {
                 End::Node(node) => out.push(Output::Dial { cable, node }),
                 End::Seat(seat) => {
                     let open = ToPhone::Open { cable, peer: address_of(other), calls };
-                    out.say(
-                        seats.all[seat].connection,
-                        &meeting(cable, seat, other, seats).filter(|_| calls).unwrap_or(open),
-                    );
+                    let orders = match classmate(seat, other, seats) {
+                        Some((identity, name)) if calls => vec![ToPhone::Meet { cable, identity, name }],
+                        Some((identity, name)) => vec![open, ToPhone::Expect { cable, identity, name }],
+                        None => vec![open],
+                    };
+                    orders.iter().for_each(|order| out.say(seats.all[seat].connection, order));
                 }
             }
         }
@@ -206,11 +213,11 @@ impl Links {
     }
 }
 
-/// Two computers try to connect without the cable.
-fn meeting(cable: u32, seat: usize, other: End, seats: &Seats) -> Option<ToPhone> {
+/// The identity and the name of the other end, if both are computers. These try to connect without the cable.
+fn classmate(seat: usize, other: End, seats: &Seats) -> Option<(String, String)> {
     let End::Seat(other) = other else { return None };
     let (_, identity) = seats.all[seat].identity.as_ref().zip(seats.all[other].identity.clone())?;
-    Some(ToPhone::Meet { cable, identity, name: seats.all[other].name.clone() })
+    Some((identity, seats.all[other].name.clone()))
 }
 
 /// Where a node believes its peer to be. Each end has an address of its own, so that one who breaks a rule harms nobody

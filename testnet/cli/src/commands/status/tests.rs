@@ -23,7 +23,7 @@ fn the_json_has_the_documented_fields() {
     let node = |name: &str, pid| NodeState { name: name.to_owned(), pid, addresses: Some(addresses) };
     let state = State { nodes: vec![node("node-1", Some(7)), node("node-2", None)], ..State::default() };
     let tip = BlockHash::from_bytes([1; 32]);
-    let health = Health { height: Height::new(5), tip, peers: 3, waiting: 1 };
+    let health = Health { height: Height::new(5), tip, peers: 3, waiting: 1, warnings: Vec::new() };
     let report = Report::new(&layout, &state, &[Some(health), None]);
     let path = |name: &str| layout.dir().join(name);
     assert_eq!(
@@ -61,6 +61,7 @@ fn node(name: &str, pid: Option<u32>, tip: Option<u8>) -> NodeReport {
         height: tip.map(|_| Height::new(1234)),
         tip: tip.map(|tip| BlockHash::from_bytes([tip; 32])),
         waiting: tip.map(|_| 0),
+        warnings: Vec::new(),
     }
 }
 
@@ -121,6 +122,17 @@ fn problems_have_a_colour() {
     let coloured: Vec<bool> = table.iter().map(|line| line.contains('\u{1b}')).collect();
     assert_eq!(coloured, [true, false, true, true, true, false]);
     assert_ne!(table[2].split('m').next(), table[3].split('m').next(), "behind is not the same as down");
+}
+
+#[test]
+fn a_warning_of_several_nodes_is_one_line() {
+    let (mut report, clock) = (report(), |hours| format!("the newest blocks are dated {hours} h ahead of the clock"));
+    (report.nodes[0].warnings, report.nodes[1].warnings) = (vec![clock(3)], vec![clock(2)]);
+    let warnings = report.warnings();
+    assert_eq!(Vec::from_iter(warnings.values()), [&format!("warning of node-1, node-2: {}", clock(3))]);
+    // `up` shows it again only if its key changes.
+    report.nodes[0].warnings = vec![clock(1)];
+    assert!(report.warnings().keys().eq(warnings.keys()));
 }
 
 #[test]

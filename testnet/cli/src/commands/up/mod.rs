@@ -81,7 +81,7 @@ pub struct UpArgs {
     #[arg(long, value_name = "N")]
     pub old_rules: Option<u8>,
     /// Start one public node, and one behind each of these home routers: none, cone, address, port or symmetric, from
-    /// open to strict; needs Linux and root
+    /// open to strict, or masquerade (plain Linux); needs Linux and root
     #[arg(long, value_name = "KIND,…", value_delimiter = ',', value_parser = router_kind(), hide_possible_values = true)]
     #[arg(conflicts_with_all = ["nodes", "from", "stratum_listen"])]
     pub routers: Vec<Router>,
@@ -278,9 +278,7 @@ impl Run {
             }
         };
         self.output.in_sync(&report, page.as_deref(), &words)?;
-        if let Some((address, has_program)) = self.room.as_ref().and_then(ControlRoom::class) {
-            self.output.class(&address, has_program);
-        }
+        self.output.class(self.room.as_ref().and_then(ControlRoom::class));
         if args.closed && page.is_some() {
             self.output.notice("others need a token to look: `testnet token` prints an address for them");
         }
@@ -391,6 +389,7 @@ impl Run {
                 return Ok(());
             }
             self.warnings.try_iter().for_each(|warning| self.output.notice(&warning));
+            self.output.class(self.room.as_ref().and_then(ControlRoom::class));
             let something_happened = self.handle_notices()?;
             if let Some(notice) = self.room.as_ref().and_then(ControlRoom::tick) {
                 self.output.notice(&notice);

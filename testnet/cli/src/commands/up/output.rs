@@ -1,8 +1,8 @@
 //! The output of `up`: redrawn in place on a terminal, plain lines elsewhere, one JSON document with `--json`. A closed
 //! output does not stop the network.
 
-use std::collections::VecDeque;
-use std::io::{self, Stdout, Write};
+use std::collections::{BTreeSet, VecDeque};
+use std::io;
 use std::time::{Duration, Instant};
 
 use qrcode::render::unicode::Dense1x2;
@@ -12,10 +12,11 @@ use tally_net::files::{Error, Layout, PEOPLE};
 use tally_net::network::wallets::balances;
 use tally_net::network::{NodeState, Person, Programs, Settings};
 use tally_net::nodes::Notice;
-use tally_net::terminal::{Colours, Screen, Size, clock, to_json};
+use tally_net::terminal::{Colours, Screen, Size, clock, print_line, to_json};
 use tally_primitives::hash::BlockHash;
 use tally_process::home::usual_testnet;
-use tally_process::lines::{self, Lossy, is_capable};
+use tally_process::lines::{self, is_capable};
+use tally_process::log::{Log, dropped_lines};
 use tally_process::shell;
 use tally_process::tally::{commands_in, typed};
 use tally_testnet_core::languages::Said;
@@ -27,34 +28,43 @@ use crate::commands::status::{self, Report, common_tip};
 const NOTICES_SHOWN: usize = 6;
 
 enum Mode {
-    Live(Box<Screen<Lossy<Stdout>>>),
+    Live(Box<Screen<Log>>),
     Plain,
     Json,
 }
 
 pub(super) struct Output {
     mode: Mode,
+    /// Standard output, or standard error if the other is for JSON. The nodes need this thread, so it waits for no reader.
+    log: Log,
+    /// The nodes' warnings that were shown and still hold.
+    warnings: BTreeSet<String>,
     colours: Colours,
     started: Instant,
     notices: VecDeque<String>,
     report: Option<Report>,
+    is_class_shown: bool,
     last_progress: String,
     last_tip: Option<BlockHash>,
 }
 
 impl Output {
     pub(super) fn new(json: bool) -> Output {
+        let log = if json { Log::stderr(dropped_lines) } else { Log::stdout() };
         let mode = match (json, is_capable(&io::stdout())) {
             (true, _) => Mode::Json,
-            (false, true) => Mode::Live(Box::new(Screen::new(Lossy(io::stdout())))),
+            (false, true) => Mode::Live(Box::new(Screen::new(log.clone()))),
             (false, false) => Mode::Plain,
         };
         Output {
             mode,
+            log,
+            warnings: BTreeSet::new(),
             colours: Colours::of_stdout(),
             started: Instant::now(),
             notices: VecDeque::new(),
             report: None,
+            is_class_shown: false,
             last_progress: String::new(),
             last_tip: None,
         }
@@ -78,8 +88,7 @@ impl Output {
             Mode::Live(screen) => {
                 let _ = screen.print(&[text.into_owned()]);
             }
-            Mode::Plain => print_line(&text),
-            Mode::Json => lines::say(&text),
+            Mode::Plain | Mode::Json => self.log.line(&text),
         }
     }
 
@@ -102,18 +111,20 @@ impl Output {
             }
             Mode::Plain => {
                 let table = status::table(report, self.colours);
-                table.iter().chain(&lines).for_each(|line| print_line(line));
+                table.iter().chain(&lines).for_each(|line| self.log.line(line));
             }
-            Mode::Json => print_line(&to_json(report)?),
+            Mode::Json => drop(print_line(&to_json(report)?)),
         }
         Ok(())
     }
 
-    /// Tells where phones join, with a QR code for the lecturer's own phone.
-    pub(super) fn class(&mut self, address: &str, has_program: bool) {
+    /// Tells once where phones join, with a QR code for the lecturer's own phone.
+    pub(super) fn class(&mut self, class: Option<(String, bool)>) {
+        let Some((address, has_program)) = class.filter(|_| !self.is_class_shown) else { return };
+        self.is_class_shown = true;
         self.say(&format!("Phones join at {address}"));
         if matches!(self.mode, Mode::Live(_))
-            && let Ok(code) = QrCode::with_error_correction_level(address, EcLevel::L)
+            && let Ok(code) = QrCode::with_error_correction_level(&address, EcLevel::L)
         {
             // Black on white, whatever the terminal's own colours are: some phones read nothing else.
             let picture = code.render::<Dense1x2>().build();
@@ -138,13 +149,15 @@ impl Output {
                 self.notices.drain(..surplus);
                 self.draw();
             }
-            Mode::Plain => print_line(&text),
-            Mode::Json => lines::say(&text),
+            Mode::Plain | Mode::Json => self.log.line(&commands_in(&text)),
         }
     }
 
     pub(super) fn refresh(&mut self, report: &Report) {
         self.report = Some(report.clone());
+        let warnings = report.warnings();
+        let before = std::mem::replace(&mut self.warnings, warnings.keys().cloned().collect());
+        warnings.iter().filter(|(kind, _)| !before.contains(*kind)).for_each(|(_, line)| self.notice(line));
         match self.mode {
             Mode::Live(_) => self.draw(),
             Mode::Plain => self.plain_line(report),
@@ -175,11 +188,11 @@ impl Output {
         let height = at_tip.first().and_then(|node| node.height).unwrap_or_default();
         let (together, count) = (at_tip.len(), report.nodes.len());
         let time = clock(self.started.elapsed());
-        print_line(&format!("{time}  height {height}  {}  {together}/{count} nodes", short(&tip.to_string())));
+        self.log.line(&format!("{time}  height {height}  {}  {together}/{count} nodes", short(&tip.to_string())));
     }
 
     fn draw(&mut self) {
-        let Mode::Live(screen) = &mut self.mode else {
+        let (Mode::Live(screen), false) = (&mut self.mode, self.log.is_stalled()) else {
             return;
         };
         let size = Size::of_stdout();
@@ -195,8 +208,10 @@ impl Output {
     }
 }
 
-fn print_line(line: &str) {
-    let _ = writeln!(Lossy(io::stdout()), "{line}");
+impl Drop for Output {
+    fn drop(&mut self) {
+        self.log.finish();
+    }
 }
 
 /// A notice as text. After a crash, the last lines of the node's log follow.

@@ -7,7 +7,13 @@ use tally_testnet_core::topology::links;
 use super::{Health, missing};
 
 fn health(tip: u8, peers: u32) -> Option<Health> {
-    Some(Health { height: Height::new(5), tip: BlockHash::from_bytes([tip; 32]), peers, waiting: 0 })
+    Some(Health {
+        height: Height::new(5),
+        tip: BlockHash::from_bytes([tip; 32]),
+        peers,
+        waiting: 0,
+        warnings: Vec::new(),
+    })
 }
 
 #[test]
