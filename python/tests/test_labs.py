@@ -49,6 +49,7 @@ def test_labs_have_their_own_columns(lab: str, options: dict[str, object], colum
     results: Results = getattr(labs, lab)(**options)
     assert all(getattr(row, column) >= 0 for row in results)
     assert pickle.loads(pickle.dumps(results)) == results
+    assert json.loads(json.dumps({"rows": results, **results.figures})) == {"rows": [vars(row) for row in results], **results.figures}
 
 
 def test_labs_explain_themselves() -> None:

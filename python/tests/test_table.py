@@ -1,10 +1,12 @@
 """Tables as text and HTML, and in pandas."""
 
+import json
 from dataclasses import dataclass
 from decimal import Decimal
 
 import pytest
 
+from tallystick import Network, sweep
 from tallystick.node import Waiting
 from tallystick.table import Table
 
@@ -50,6 +52,26 @@ def test_long_tables_say_what_they_leave_out() -> None:
 
 def test_empty_table_says_so() -> None:
     assert repr(Table([])) == "(no rows)" and "(no rows)" in Table([])._repr_html_()
+
+
+@pytest.mark.parametrize("indent", [None, 2])
+def test_json_has_an_object_for_each_row(indent: int | None) -> None:
+    rows = [{"txid": "ab" * 32, "fee": 0.5, "size": 9}, {"txid": "cd" * 32, "fee": 12.25, "size": 110}]
+    assert json.loads(json.dumps({"rows": TABLE}, indent=indent)) == {"rows": rows}
+    assert TABLE.to_dicts() == rows
+
+
+def test_json_has_nested_results() -> None:
+    found = sweep(lambda size: {"rows": TABLE[:size], "raw": b"\x01", "fees": {"a": (Decimal(2),)}}, {"size": [1]})
+    assert json.loads(json.dumps(found)) == [{"size": 1, "rows": TABLE[:1].to_dicts(), "raw": "01", "fees": {"a": [2]}}]
+
+
+def test_json_of_history_keeps_every_notch(network: Network) -> None:
+    payment = network.alice.pay(network.bob, "999.12345678")
+    assert json.dumps(network.nodes[0].mempool) == f'["{payment.txid}"]'
+    network.mine()
+    entry = json.loads(json.dumps(network.bob.history), parse_float=Decimal)[0]
+    assert (entry["txid"], entry["amount"], entry["height"], entry["ended"]) == (payment.txid, Decimal("999.12345678"), 1, None)
 
 
 @pytest.mark.parametrize("library", ["pandas", "polars"])

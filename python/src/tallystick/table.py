@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import fields, is_dataclass
 from datetime import datetime, timezone
 from decimal import Decimal
@@ -14,6 +14,7 @@ from xml.etree.ElementTree import Element
 
 from .amounts import EXACT
 from .html import element, to_html
+from .http import plain_number
 from .rows import make_row
 from .text import printable
 
@@ -24,11 +25,14 @@ HALF = 10
 
 
 class Table(list[T]):
-    """A list of dataclasses, such as `node.mempool`. A notebook and a terminal show it as a table, and pandas and polars take it as it is."""
+    """A list of dataclasses, such as `node.mempool`. A notebook and a terminal show it as a table, and pandas, polars and `json` take it as it is."""
 
     def __iter__(self) -> Iterator[T]:
-        """Pandas and polars get simple rows with floats. Both ask a list for nothing else, and pandas calculates with no other kind of number."""
+        """Pandas, polars and `json` get simple rows with floats. They ask a list for nothing else, and pandas calculates with no other kind of number."""
         asker = sys._getframe(1).f_globals.get("__name__", "").partition(".")[0]
+        if asker == "json":
+            # A row of the mempool is also its txid, and `json` writes it as text.
+            return (row if isinstance(row, str) else plain_value(row) for row in super().__iter__())
         return map(self._simplify, super().__iter__()) if asker in ("pandas", "polars") else super().__iter__()
 
     @overload
@@ -37,6 +41,10 @@ class Table(list[T]):
     def __getitem__(self, which: slice) -> Table[T]: ...
     def __getitem__(self, which: SupportsIndex | slice) -> T | Table[T]:
         return Table(super().__getitem__(which)) if isinstance(which, slice) else super().__getitem__(which)
+
+    def to_dicts(self) -> list[dict[str, Any]]:
+        """A dictionary for each row, with the values that JSON has. Amounts are floats in TALLY."""
+        return [plain_value(row if is_dataclass(row) else {"value": row}) for row in self]
 
     def __repr__(self) -> str:
         if not self:
@@ -101,6 +109,19 @@ class Table(list[T]):
     def _columns(self, show: Callable[[str], str]) -> list[tuple[str, list[str]]]:
         """The name and the cells of each column. `show` makes a cell from its text."""
         return [(name, [show(text) for text in column_text(self._values(name))]) for name in self._names()]
+
+
+def plain_value(value: Any) -> Any:
+    """A value as JSON can have it. An object of an unknown kind stays as it is."""
+    if is_dataclass(value):
+        return {field.name: plain_value(getattr(value, field.name)) for field in fields(value) if field.repr}
+    if isinstance(value, Mapping):
+        return {name: plain_value(part) for name, part in value.items()}
+    if isinstance(value, list | tuple):
+        return [plain_value(part) for part in value]
+    if isinstance(value, bytes):
+        return value.hex()
+    return plain_number(value) if is_number(value) else value
 
 
 def column_text(values: list[Any]) -> list[str]:
