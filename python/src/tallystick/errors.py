@@ -7,6 +7,7 @@ import re
 import traceback
 from decimal import Decimal
 from numbers import Integral, Real
+from typing import Any
 
 
 class TallyError(Exception):
@@ -16,6 +17,10 @@ class TallyError(Exception):
         super().__init__(message if hint is None else f"{message}\nhint: {hint}")
         self.message = message
         self.hint = hint
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        # Python would call the constructor with the whole text, but subclasses have other arguments.
+        return type(self).__new__, (type(self), *self.args), {**vars(self), "args": self.args}
 
     def _render_traceback_(self) -> list[str]:
         return in_notebook(self)

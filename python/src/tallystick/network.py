@@ -151,6 +151,10 @@ class Network:
         if not sys.is_finalizing():
             self.close()
 
+    def __getstate__(self) -> dict[str, Any]:
+        """A pickled copy is attached: it controls the same nodes, but neither ends them nor keeps them running."""
+        return {**vars(self), "_up": None}
+
     def __enter__(self) -> Network:
         return self
 

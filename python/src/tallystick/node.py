@@ -10,7 +10,7 @@ from itertools import accumulate, pairwise
 from operator import index
 from pathlib import Path
 from struct import pack, unpack, unpack_from
-from typing import TYPE_CHECKING, SupportsIndex
+from typing import TYPE_CHECKING, Any, SupportsIndex
 
 from .block import Block
 from .errors import NodeDown, Refused, TallyError, expect
@@ -28,6 +28,9 @@ if TYPE_CHECKING:
 
 # A node's answers for a valid block that it has already, or keeps on another branch.
 NOT_FOLLOWED = ("inconclusive", "duplicate", "duplicate-inconclusive")
+
+# A node's code for a height that its chain does not have.
+OUT_OF_RANGE = -8
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -57,6 +60,19 @@ class Node:
         self._network = network
         self.name = directory.name
         self.rpc = Rpc(directory)
+
+    def __getstate__(self) -> dict[str, Any]:
+        # A weak reference cannot be pickled.
+        return {**vars(self), "_network": self._network()}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state, _network=lambda: state["_network"])
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Node) and self._directory == other._directory
+
+    def __hash__(self) -> int:
+        return hash(self._directory)
 
     @property
     def is_running(self) -> bool:
@@ -89,8 +105,8 @@ class Node:
         return Table(Waiting(txid, entry["vsize"], entry["fees"]["base"], entry["fees"]["base"] / entry["vsize"], entry["depends"]) for txid, entry in entries)
 
     def block(self, which: SupportsIndex | str) -> Block:
-        """The block with this height or hash."""
-        found = which if isinstance(which, str) else self.rpc.getblockhash(index(which))
+        """The block with this height or hash. As in a list, -1 is the last one."""
+        found = which if isinstance(which, str) else self._find_hash(index(which))
         info, raw = self.rpc.getblock(found, 2), bytes.fromhex(self.rpc.getblock(found, 0))
         version, _, _, time, bits, nonce = unpack("<I32s32sIII", raw[:80])
         # Behind the header and their number.
@@ -98,6 +114,14 @@ class Node:
         transactions = [Transaction(raw[start:end], program=self._programs) for start, end in pairwise(ends)]
         details = {**info, "tx": [transaction["txid"] for transaction in info["tx"]]}
         return Block(info["height"], version, info.get("previousblockhash", "00" * 32), time, bits, nonce, transactions, details, self._programs)
+
+    def _find_hash(self, height: int) -> str:
+        if 0 <= height < 2**32:
+            return self.rpc.getblockhash(height)
+        last = self.height
+        if not -last - 1 <= height < 0:
+            raise Refused(f"{self.name} has no block {height}", f"its heights are 0 to {last}, and -1 is the last block", OUT_OF_RANGE)
+        return self.rpc.getblockhash(last + 1 + height)
 
     def new_block(self, payments: Iterable[AnyTransaction] = ()) -> Block:
         """A block for the end of the chain with exactly these payments, without work. It can have any, also two that spend the same coin.

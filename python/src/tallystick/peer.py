@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from struct import pack
 from types import TracebackType
-from typing import SupportsFloat
+from typing import NoReturn, SupportsFloat
 
 from . import clock
 from .colours import draw, draw_html
@@ -62,6 +62,9 @@ class Peer:
         host, _, port = address.rpartition(":")
         self._socket = socket.create_connection((host.strip("[]"), int(port)))
         self._read = b""
+
+    def __getstate__(self) -> NoReturn:
+        raise TypeError(f"a connection to {self.name} cannot be pickled: pickle the node, and call its `connect` in the other process")
 
     def shake_hands(self, genesis: bytes) -> None:
         """Introduces itself as a node that has nothing but the first block. The other one refuses all else before that."""
