@@ -1,11 +1,11 @@
 """The examples of the book work as they are printed."""
 
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
-
-from tallystick import Network
 
 PAGE = Path(__file__).parents[2] / "docs/src/python.md"
 EXAMPLES = re.findall(r"^```python\n(.*?)^```$", PAGE.read_text(), re.MULTILINE | re.DOTALL)
@@ -24,12 +24,12 @@ def test_refusal_example(capsys: pytest.CaptureFixture[str]) -> None:
     assert capsys.readouterr().out == "HDR-01\n"
 
 
-def test_fixture_example(network: Network) -> None:
-    names: dict[str, object] = {}
-    exec(EXAMPLES[2], names)
-    test = names["test_shop_waits_for_a_block"]
-    assert callable(test)
-    test(network)
+def test_examples_of_tests_pass_in_pytest(tmp_path: Path) -> None:
+    pytest.importorskip("hypothesis")
+    examples = re.findall(r"^```python\n(.*?)^```$", PAGE.with_name("python-tests.md").read_text(), re.MULTILINE | re.DOTALL)
+    (tmp_path / "test_mine.py").write_text("\n".join(examples))
+    ran = subprocess.run([sys.executable, "-m", "pytest", "-q"], cwd=tmp_path, capture_output=True, text=True)
+    assert ran.returncode == 0 and "2 passed" in ran.stdout, ran.stdout
 
 
 def test_byte_examples(capsys: pytest.CaptureFixture[str]) -> None:
