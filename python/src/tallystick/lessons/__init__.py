@@ -49,11 +49,14 @@ COLOURS = {"open": "#8a8a8a", "right": "#2e9e5b", "wrong": "#d9822b"}
 
 @dataclass(frozen=True, repr=False)
 class Verdict:
-    """What a question says about an answer. A notebook shows it below the cell."""
+    """What a question says about an answer. A notebook shows it below the cell. It is true only if the answer is right, so a test can `assert` it."""
 
     state: str
     """`open`, `right` or `wrong`."""
     text: str
+
+    def __bool__(self) -> bool:
+        return self.state == "right"
 
     def __repr__(self) -> str:
         return printable(f"{MARKS[self.state]} {self.text}")
@@ -122,15 +125,13 @@ def check_function(
 
     Each mistake is a function too. Its reason is shown if the student's function returns the same in all cases.
     """
-    if verdict := no_function(answer):
+    if (verdict := no_function(answer)) is not None:
         return verdict
     results = []
     for case in cases:
         # A function may change a list that it gets.
         result = attempt(answer, *copy.deepcopy(case), shown=call(answer, case))
-        if isinstance(result, Verdict):
-            return result
-        if verdict := check_result(result):
+        if (verdict := check_result(result)) is not None:
             return verdict
         results.append(result)
     expected = [right(*case) for case in cases]
@@ -153,23 +154,34 @@ class Example:
     hint: str
     mistakes: Mapping[Any, str] = field(default_factory=dict)
     """The reason for each typical wrong result. `hint` is for all others."""
+    after: object = None
+    """What the function must make of its first argument, if it has to change that."""
 
 
 def try_examples(answer: Any, examples: Sequence[Example]) -> Verdict | None:
     """What to say about the first example that the student's function gets wrong."""
-    if verdict := no_function(answer):
+    if (verdict := no_function(answer)) is not None:
         return verdict
     for example in examples:
         start = f"For {example.what}, your function"
-        result = attempt(answer, *copy.deepcopy(example.arguments), shown=start)
+        arguments = copy.deepcopy(example.arguments)
+        result = attempt(answer, *arguments, shown=start)
         if result is None:
             return Verdict("wrong", f"{start} returns nothing. Each way through it must end with a `return`.")
-        if verdict := result if isinstance(result, Verdict) else check_result(result):
+        if (verdict := check_result(result)) is not None:
             return verdict
         if plain(result) != plain(example.right):
             reason = next((reason for mistake, reason in example.mistakes.items() if plain(mistake) == plain(result)), example.hint)
             return Verdict("wrong", f"{start} returns `{short(result)}`, but `{short(example.right)}` is right. {reason}")
+        if example.after is not None and arguments[0] != example.after:
+            return Verdict("wrong", f"{start} leaves `{short(arguments[0])}`, but `{short(example.after)}` is right. {example.hint}")
     return None
+
+
+def check_examples(answer: Any, examples: Sequence[Example], why: str) -> Verdict:
+    """The verdict on a function that must get all examples right."""
+    verdict = try_examples(answer, examples)
+    return Verdict("right", why) if verdict is None else verdict
 
 
 def no_function(answer: object) -> Verdict | None:
@@ -183,7 +195,9 @@ def no_function(answer: object) -> Verdict | None:
 
 
 def check_result(result: object) -> Verdict | None:
-    """What to say about a function that returns no value yet."""
+    """What to say about an `attempt` that has failed, or that returns no value yet."""
+    if isinstance(result, Verdict):
+        return result
     if result is ...:
         return Verdict("open", "Your function returns nothing yet. Write its lines in place of the dots, with a `return`.")
     if hasattr(result, "hexdigest"):

@@ -46,7 +46,7 @@ def outpoint(answer: object) -> Verdict:
     return check_function(
         answer,
         right,
-        [(TXID, 0), (TXID, 1)],
+        [(TXID, 0), (TXID, 1), (TXID[::-1], 300)],
         "Every coin in the world has such a name, and no two have the same.",
         {
             lambda txid, index: bytes.fromhex(txid) + little(index, 4): "The txid is not reversed yet.",

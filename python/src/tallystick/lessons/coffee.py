@@ -10,8 +10,8 @@ from typing import Any
 from ..errors import Refused, expect
 from ..keys import address, lock, new_secret, public_key, sign, tagged_hash, verify
 from ..network import Network
-from ..transaction import Transaction
-from . import Example, Purse, Verdict, attempt, check, check_function, no_function, try_examples
+from ..transaction import Transaction, sha256d
+from . import Example, Purse, Verdict, attempt, check, check_examples, check_function, no_function
 from .fees import ROOM
 from .signers import ways
 
@@ -23,6 +23,9 @@ WAIT = 20
 
 # The kinds of spending policies.
 KEY, THRESHOLD, OLDER, OPAQUE = 0, 1, 4, 5
+
+# Names of coins that do not exist.
+INVENTED = (f"{'00' * 32}:0", f"{'ff' * 32}:0")
 
 # Plain Python takes long for a signature, and a question tries the same ones with each answer.
 signature_of, is_signature = cache(sign), cache(verify)
@@ -90,7 +93,9 @@ class Channel:
         return pack("<IQ32sIQ", 1, 1, bytes.fromhex(txid)[::-1], int(index), len(outputs)) + b"".join(outputs) + bytes(8)
 
     def _message(self, cheque: Cheque) -> bytes:
-        return self._node.message_to_sign(self._unsigned(cheque))
+        unsigned = self._unsigned(cheque)
+        # A real message includes the coin's value, which the node looks up.
+        return sha256d(unsigned) if cheque.coin in INVENTED else self._node.message_to_sign(unsigned)
 
     def _transaction(self, cheque: Cheque, policy: bytes, *signatures: bytes) -> Transaction:
         unsigned, witness = self._unsigned(cheque), policy + pack("<Q", len(signatures)) + b"".join(signatures) + bytes(8)
@@ -172,7 +177,7 @@ def divide(answer: object) -> Verdict:
 
 def gives_coffee(channel: Channel, answer: object) -> Verdict:
     """Which cheques may Bob accept? Alice tries everything."""
-    if verdict := no_function(answer):
+    if (verdict := no_function(answer)) is not None:
         return verdict
     best, good = (channel.cheque(*division(coffees)) for coffees in (2, 3))
     txid, index = channel.coin.split(":")
@@ -182,6 +187,7 @@ def gives_coffee(channel: Channel, answer: object) -> Verdict:
     def cheat(what: str, cheque: Cheque, hint: str) -> Example:
         return Example(what, (cheque, best), False, hint)
 
+    whole_fee = "The two parts must leave the whole `FEE` of the coin."
     examples = [
         Example("an honest cheque", (good, best), True, "It pays Bob exactly one `PRICE` more than `best`, and leaves exactly `FEE`. Alice gets no coffee."),
         cheat("the same cheque as last time", best, "Alice gets a coffee, and Bob has no more than before. Compare it with `best`."),
@@ -201,11 +207,25 @@ def gives_coffee(channel: Channel, answer: object) -> Verdict:
             channel.cheque(good.to_bob, good.to_alice + FEE),
             "No miner wants it, so Alice can wait for her refund. The two parts must leave `FEE` of the coin.",
         ),
+        cheat(
+            "a cheque with one notch too few for Bob",
+            channel.cheque(good.to_bob - 1, good.to_alice + 1),
+            "Bob wants the whole `PRICE` more than in `best`.",
+        ),
+        cheat(
+            "a cheque that takes the price from Alice, and gives it to the miner",
+            channel.cheque(best.to_bob, good.to_alice),
+            "Alice has less, but Bob has no more than before. Look at his part.",
+        ),
+        cheat("a cheque with a fee of one notch", channel.cheque(good.to_bob, good.to_alice + FEE - 1), f"No node forwards it. {whole_fee}"),
+        cheat("a cheque whose fee is one notch too low", channel.cheque(good.to_bob, good.to_alice + 1), whole_fee),
         cheat("a cheque for another coin", channel.cheque(*division(3), coin=own), "Alice can spend that coin without Bob. Only `channel.coin` is safe."),
+        *(cheat("a cheque for an invented coin", channel.cheque(*division(3), coin=coin), "Only `channel.coin` is safe.") for coin in INVENTED),
         Example("a cheque with a tip", (channel.cheque(good.to_bob + 500, good.to_alice - 500), best), True, "Bob has nothing against more than the price."),
+        Example("the honest cheque again, when it is the best one already", (good, good), False, "Bob's best cheque changes with each coffee. Use `best`."),
     ]
-    why = "Alice has tried six tricks, and got no free coffee. Bob has asked no miner and waited for no block."
-    return try_examples(answer, examples) or Verdict("right", why)
+    why = "Alice has tried all her tricks, and got no free coffee. Bob has asked no miner and waited for no block."
+    return check_examples(answer, examples, why)
 
 
 def earned(answer: object) -> Verdict:
@@ -260,7 +280,7 @@ def deadline(channel: Channel, answer: object) -> Verdict:
 
 def cheat(net: Network, answer: Any) -> Verdict:
     """Takes the money back while Bob is away. This opens a new channel, calls the student's function, and lets Bob return."""
-    if verdict := no_function(answer):
+    if (verdict := no_function(answer)) is not None:
         return verdict
     channel = Channel(net)
     alice, bob, cheque = Purse(net.alice), Purse(net.bob), channel.cheque(*division(3))

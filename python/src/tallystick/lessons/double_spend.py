@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from math import comb
+from math import comb, sqrt
 from typing import Any
 
 from ..errors import Refused
@@ -37,7 +37,7 @@ def knows(net: Network, transaction: Transaction) -> bool:
 
 def free_coffee(net: Network, answer: Any) -> Verdict:
     """Takes back a payment that waits for a block. This pays Bob, calls the student's function, and mines."""
-    if verdict := no_function(answer):
+    if (verdict := no_function(answer)) is not None:
         return verdict
     alice, bob = Purse(net.alice), Purse(net.bob)
     payment = net.alice.pay(net.bob, 5)
@@ -90,7 +90,7 @@ def confirmations(net: Network, transaction: Transaction) -> int:
 
 def attack(answer: Any) -> Verdict:
     """Undoes a confirmed payment. A new network runs the student's function."""
-    if verdict := no_function(answer):
+    if (verdict := no_function(answer)) is not None:
         return verdict
     with Network(nodes=4) as net:
         coin = net.alice.coins[0]
@@ -134,7 +134,7 @@ def run_races(answer: Any, share: float, confirmations: int, races: int) -> floa
     won = 0
     for _ in range(races):
         result = attempt(answer, share, confirmations)
-        if verdict := result if isinstance(result, Verdict) else check_result(result):
+        if (verdict := check_result(result)) is not None:
             return verdict
         won += bool(result)
     return won / races
@@ -142,7 +142,7 @@ def run_races(answer: Any, share: float, confirmations: int, races: int) -> floa
 
 def race(answer: Any, share: float = 0.3, confirmations: int = 2, races: int = 5000) -> Verdict:
     """How often does the student's cheat win?"""
-    if verdict := no_function(answer):
+    if (verdict := no_function(answer)) is not None:
         return verdict
     won = run_races(answer, share, confirmations, races)
     if isinstance(won, Verdict):
@@ -159,7 +159,7 @@ def race(answer: Any, share: float = 0.3, confirmations: int = 2, races: int = 5
         too_soon = "Alice wins too often. Bob waits until the honest miners have found all `confirmations` blocks. Alice's blocks are secret, and do not count."
     no_chase = sum(comb(blocks + 1, blocks) * share**blocks * (1 - share) ** 2 for blocks in range(3))
     # Five times the standard deviation, so that luck plays no part.
-    return check(
+    verdict = check(
         won,
         risk(share, confirmations),
         f"Alice wins {won:.1%} of {races:,} races with {share:.0%} of the power against {confirmations} confirmations. The exact chance is "
@@ -174,6 +174,25 @@ def race(answer: Any, share: float = 0.3, confirmations: int = 2, races: int = 5
         f"Alice wins {won:.1%} of the races. {risk(share, confirmations):.1%} would be right. Play the three steps on paper.",
         tolerance=0.13,
     )
+    if verdict and (mistake := try_other_races(answer, races)) is not None:
+        return mistake
+    return verdict
+
+
+def try_other_races(answer: Any, races: int) -> Verdict | None:
+    """What to say about a cheat who wins too often or too rarely in another setting."""
+    for share, confirmations, number, hint in [
+        (0.3, 0, races // 10, "Bob does not wait at all here, but Alice still needs more blocks than the others."),
+        (0.4, 6, races // 2, "Do you use both arguments? And does she give up only when she is 20 blocks behind?"),
+        (0.3, 1, races * 4, "If she is ahead when Bob hands over the goods, she has won at once."),
+    ]:
+        won, right = run_races(answer, share, confirmations, number), risk(share, confirmations)
+        if isinstance(won, Verdict):
+            return won
+        # Five times the standard deviation.
+        if abs(won - right) > 5 * sqrt(right * (1 - right) / number):
+            return Verdict("wrong", f"With `race({share}, {confirmations})`, Alice wins {won:.1%} of the races, but {right:.1%} is right. {hint}")
+    return None
 
 
 def enough(answer: object, share: float = 0.3, accepted: float = 0.001) -> Verdict:

@@ -145,7 +145,7 @@ def fill(answer: object) -> Verdict:
     return check_function(
         answer,
         right,
-        [(payments[:3], 1000), (payments, 1000), (payments, 400), (payments, 2000), (payments, 50)],
+        [(payments[:3], 1000), (payments, 1000), (payments, 400), (payments, 2000), (payments, 50), (payments, 399)],
         "This is how nodes fill a block. (They also take care that a payment comes with those whose coins it spends.)",
         {
             choose_by(lambda payment: payment["fee"]): "The highest fee is not the best deal: `wages` takes the room of many others. Sort by fee per byte.",
@@ -176,7 +176,7 @@ def rescue_as_receiver(net: Network, answer: Any) -> Verdict:
 
 def rescue(net: Network, answer: Any, limit: int, why: str, is_payer_away: bool = False) -> Verdict:
     """Alice pays too little, the student's function helps, and then it is payday."""
-    if verdict := no_function(answer):
+    if (verdict := no_function(answer)) is not None:
         return verdict
     # The first time, this mines a block, which would already take the payment.
     company_coins(net)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import permutations
 from typing import Any
 
 from ..network import Network
@@ -12,15 +13,15 @@ from . import Verdict, check, check_function
 def ancestors(net: Network, answer: object) -> Verdict:
     """Which hashes lead from a block back to the first one?"""
     node = net.nodes[0]
+    chain = [node.rpc.getblockhash(height) for height in range(node.height + 1)]
 
     def right(block_hash: str) -> list[str]:
-        height = node.block(block_hash)["height"]
-        return [node.block(lower)["hash"] for lower in reversed(range(height))]
+        return chain[: chain.index(block_hash)][::-1]
 
     return check_function(
         answer,
         right,
-        [(node.tip,), (node.block(1)["hash"],), (node.block(0)["hash"],)],
+        [(start,) for start in (chain[-1], *reversed(chain[:2]))],
         "One hash leads to the whole history. So two nodes with the same last block agree about everything before it.",
         {
             lambda start: [start, *right(start)]: "A block is not its own ancestor: begin with its parent.",
@@ -137,6 +138,9 @@ def choose(answer: object) -> Verdict:
             ([branch("A", 5, 50, 9), branch("B", 5, 50, 4)],),
             ([branch("A", 5, 50, 4), branch("B", 5, 50, 9)],),
             ([branch("A", 2, 20, 1), branch("B", 9, 90, 7), branch("C", 9, 90, 5)],),
+            ([branch("A", 5, 50, 1)],),
+            # The smallest differences, in each order.
+            *(([*order],) for order in permutations([branch("A", 5, 49, 1), branch("B", 5, 50, 2), branch("C", 5, 50, 3)])),
         ],
         "This is the whole rule, and every node applies it alone. Nobody votes, and nobody is asked.",
         {

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import accumulate, pairwise
 from struct import pack, unpack
 
@@ -14,7 +14,7 @@ from ..node import Node
 from ..peer import Message
 from ..table import Table
 from ..transaction import Transaction, sha256d
-from . import Example, Verdict, check, check_function, try_examples
+from . import Example, Verdict, check, check_examples, check_function
 from .fees import pack_payment
 
 # With a block every ten minutes.
@@ -25,6 +25,9 @@ RARITY, REMAINDER = 784_931, 19
 
 SECRETS = (91, 92, 93)
 NOTCHES = 100_000_000
+
+# Targets that one hash in 8 meets, and one in 32.
+EASY_BITS = (0x20200000, 0x20080000)
 
 
 def busy_day(net: Network) -> list[bytes]:
@@ -198,6 +201,20 @@ def megabytes(answer: object) -> Verdict:
     )
 
 
+def invent_chain(without_work: int = -1, without_link: int = -1, stranger: bytes = b"") -> tuple[list[bytes], bytes]:
+    """Four easy headers with different targets, and the hash that they follow. At the given places, one misses its target, or names another parent."""
+    headers: list[bytes] = []
+    first = parent = sha256d(b"another network")
+    for place in range(4):
+        start = pack("<I32s36xI", 1 << 29, stranger if place == without_link else parent, EASY_BITS[place % 2])
+        # The hash is near the target, so only the header's own target gives the right result.
+        low = target_of(start) if place == without_work else target_of(start) // 2
+        candidates = (start + pack("<I", nonce) for nonce in range(2**32))
+        headers.append(next(header for header in candidates if low < int.from_bytes(sha256d(header), "little") <= 2 * low))
+        parent = sha256d(headers[-1])
+    return headers, first
+
+
 def is_chain(peer: Connection, answer: object) -> Verdict:
     """Do headers follow one another, and have their work?"""
     headers = peer._headers or peer.headers()
@@ -219,8 +236,16 @@ def is_chain(peer: Connection, answer: object) -> Verdict:
             False,
             "It names the right parent, which costs nothing. Does its own hash have the work?",
         ),
+        Example("four good headers of another network", invent_chain(), True, "They follow its `first`, and each has its own `target_of(header)`."),
     ]
-    return try_examples(answer, examples) or Verdict("right", "A node that wants to show you an invented block has to mine it, like everybody else.")
+    work = "Each header needs its own work, so check that inside the loop, with `target_of(header)`."
+    for place, name in enumerate(["first", "second", "third", "last"]):
+        examples.append(Example(f"four headers of which the {name} has too little work", invent_chain(without_work=place), False, work))
+        for stranger in (bytes(32), b"\xff" * 32):
+            examples.append(
+                Example(f"four headers of which the {name} names another parent", invent_chain(without_link=place, stranger=stranger), False, links)
+            )
+    return check_examples(answer, examples, "A node that wants to show you an invented block has to mine it, like everybody else.")
 
 
 def accidents(answer: object) -> Verdict:
@@ -297,6 +322,13 @@ def matches(filters: list[Filter], locks: list[bytes]) -> list[int]:
     return [found.height for found in filters if {found.number_of(lock) for lock in locks} & {*found.numbers}]
 
 
+def invent_filter(height: int, lock: bytes) -> Filter:
+    """The filter of a block with a single lock."""
+    blank = Filter(height, 1, 4, "", sha256d(bytes([height])))
+    ones, remainder = divmod(blank.number_of(lock), 2**REMAINDER)
+    return replace(blank, bits=f"{'1' * ones}0{remainder:0{REMAINDER}b}")
+
+
 def blocks_to_fetch(filters: list[Filter], locks: list[bytes], answer: object) -> Verdict:
     """Which blocks may concern you?"""
     right = matches(filters, locks)
@@ -314,9 +346,15 @@ def blocks_to_fetch(filters: list[Filter], locks: list[bytes], answer: object) -
         },
     )
     reordered = Example("the same locks in another order", (list(filters), locks[::-1]), right, "Try each of the locks, not only one.")
-    return try_examples(answer, [everything, reordered]) or Verdict(
-        "right", f"{len(right)} of {len(filters)} blocks, and the node has seen none of your locks."
-    )
+    small = [invent_filter(height, lock) for height, lock in enumerate(locks, 1)]
+    hint = "Try each filter with each of the `locks`, and look at all of its `numbers`."
+    examples = [
+        everything,
+        reordered,
+        Example("a filter for each of your locks, which has only this lock", (small, locks), matches(small, locks), hint),
+        Example("only your first lock, and a filter for each of your three", (small, locks[:1]), matches(small, locks[:1]), hint),
+    ]
+    return check_examples(answer, examples, f"{len(right)} of {len(filters)} blocks, and the node has seen none of your locks.")
 
 
 def unspent(transactions: list[Transfer], locks: list[bytes] | None, with_spent: bool = False) -> list[int]:
@@ -345,7 +383,19 @@ def balance(transactions: list[Transfer], locks: list[bytes], answer: object) ->
             0: "You find no coin. Is `coin.lock` in the list `locks`?",
         },
     )
-    return try_examples(answer, [example]) or Verdict("right", f"You have {right / NOTCHES:g} TALLY, and you did not have to believe anybody's word for it.")
+    mine, bobs = locks[0], bytes(32)
+    day = [
+        Transfer([], [NewCoin("a", 1, mine), NewCoin("b", 20, mine), NewCoin("c", 300, mine), NewCoin("d", 4000, locks[-1])]),
+        Transfer(["b", "c"], [NewCoin("e", 250, bobs), NewCoin("f", 70, mine)]),
+        Transfer([], [NewCoin("g", 500, mine)]),
+    ]
+    story = "three transactions that give you 1, 20, 300 and 4000, make 250 for Bob and 70 for you of the 20 and the 300, and give you 500"
+    examples = [
+        example,
+        Example(story, (day, locks), sum(unspent(day, locks)), "Look at each transaction, with all its inputs and all its outputs."),
+        Example(f"Bob's lock and {story}", (day, [bobs]), sum(unspent(day, [bobs])), "Use the argument `locks`."),
+    ]
+    return check_examples(answer, examples, f"You have {right / NOTCHES:g} TALLY, and you did not have to believe anybody's word for it.")
 
 
 def deceived(transactions: list[Transfer], locks: list[bytes], answer: object) -> Verdict:

@@ -97,18 +97,21 @@ def hashes_per_block(answer: object, target: int) -> Verdict:
 
 def find_nonce(answer: Any) -> Verdict:
     """A nonce that makes the hash of a header low enough."""
-    if verdict := no_function(answer):
+    if (verdict := no_function(answer)) is not None:
         return verdict
     numbers = []
-    for start, target in [(bytes(76), 2**249), (bytes(range(76)), 2**247)]:
+    # One of the first nonces misses this target by 1.
+    just_missed = min(int(hash_of(bytes(76) + nonce.to_bytes(4, "little")), 16) for nonce in range(20)) - 1
+    for start, target in [(bytes(76), 2**249), (bytes(range(76)), 2**247), (bytes(76), just_missed)]:
         nonce = attempt(answer, start, target)
-        if verdict := nonce if isinstance(nonce, Verdict) else check_result(nonce):
+        if (verdict := check_result(nonce)) is not None:
             return verdict
         if type(nonce) is not int or not 0 <= nonce < 2**32:
             return Verdict("wrong", f"Return the nonce, a number from 0 to 2 ** 32 - 1. This is {short(nonce)}.")
         found = int(hash_of(start + nonce.to_bytes(4, "little")), 16)
         if found > target:
-            return Verdict("wrong", f"With the nonce {nonce}, the hash is {found / target:.1f} times as high as the target. {wrong_hash(start, nonce, target)}")
+            how_high = f"{found / target:.1f} times as high as" if found > 1.1 * target else "a little higher than"
+            return Verdict("wrong", f"With the nonce {nonce}, the hash is {how_high} the target. {wrong_hash(start, nonce, target)}")
         numbers.append(nonce)
     return Verdict("right", f"You found {numbers[0]} and {numbers[1]}. Miners do nothing else, only faster: this is all that is meant by work.")
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from itertools import combinations, product
 from typing import Any
@@ -11,7 +12,7 @@ from ..errors import Refused
 from ..keys import lock, tagged_hash
 from ..network import Network
 from ..wallet import Wallet
-from . import Verdict, check, check_function
+from . import Example, Verdict, check, check_examples, check_function
 
 
 def roof(net: Network, family: Policy, answer: Any) -> Verdict:
@@ -73,7 +74,13 @@ def ways(net: Network, words: str, keys: dict[str, str]) -> set[Way]:
     """The smallest sets of signatures and times that are enough."""
     options = [word for name, key in keys.items() for word in ("--key", f"{name}={key}")]
     # The parentheses make a condition of it. Without them, it could be the name of a policy, which has other keys.
-    shown = net.alice.run("policy", "show", *options, "--", f"({words})")["ways"]
+    try:
+        shown = net.alice.run("policy", "show", *options, "--", f"({words.lower()})")["ways"]
+    except Refused as refusal:
+        # The wallet's advice is about its command line.
+        if unknown := re.search(r"there is no key called '.+?'", refusal.message):
+            raise Refused(f"{unknown[0]}, only {', '.join(f'`{name}`' for name in keys)}") from None
+        raise
     names = {key: name.capitalize() for name, key in keys.items()}
     found = {frozenset().union(*parts) for way in shown for parts in product(*(choices(need, names) for need in way["needs"]))}
     return {way for way in found if not any(other < way for other in found)}
@@ -114,15 +121,15 @@ def lock_of(net: Network, family: Policy, answer: object) -> Verdict:
     """The lock of a condition with several parts."""
     conditions = net.alice.run("policy", "show", "--", family.name)["policy"]["threshold"]["of"]
     locks = [lock(bytes.fromhex(condition["key"])) for condition in conditions]
-    right = bytes.fromhex(net.nodes[0].rpc.validateaddress(family.address)["lock"])
+    in_coin = bytes.fromhex(net.nodes[0].rpc.validateaddress(family.address)["lock"])
 
     def hashed(data: bytes) -> bytes:
         return tagged_hash("tallystick/policy", data)
 
     kind, two, three, all_locks = (1).to_bytes(4, "little"), b"\x02", (3).to_bytes(8, "little"), b"".join(locks)
-    return check_function(
+    verdict = check_function(
         answer,
-        lambda required, locks: right,
+        lambda required, locks: in_coin,
         [(2, locks)],
         "Exactly these 32 bytes are in the coin that Alice made for her family. You could now make such an address on paper.",
         {
@@ -138,3 +145,8 @@ def lock_of(net: Network, family: Policy, answer: object) -> Verdict:
             lambda *_: hashed((1).to_bytes(4, "big") + two + (3).to_bytes(8, "big") + all_locks): "The smallest part of a number comes first: `little`.",
         },
     )
+    if not verdict:
+        return verdict
+    hint = "It is right for the family. Use `required` and the length of `locks`, so that it works for other conditions too."
+    other = Example("1 of 2 locks", (1, locks[:2]), hashed(kind + b"\x01" + (2).to_bytes(8, "little") + all_locks[:64]), hint)
+    return check_examples(answer, [other], verdict.text)

@@ -60,7 +60,7 @@ def examine(
     node: MyNode, stage: int, name: str, answer: Any, why: str, hints: Mapping[str, str], first: Sequence[Example], last: Sequence[Example] = ()
 ) -> Verdict:
     """Examines the node with the answer as one of its parts, up to the first mistake. `hints` are for words in the examiner's report."""
-    if verdict := try_examples(answer, first):
+    if (verdict := try_examples(answer, first)) is not None:
         return verdict
     runner, lines = Runner({**node.parts, name: answer}), []
     with runner.examine(stage) as report:
@@ -81,7 +81,7 @@ def examine(
     points = sum(line.startswith("right") for line in lines)
     if f"{points} of {points} points" not in lines:
         raise TallyError("the examiner could not ask all its questions", "its last lines say why")
-    if verdict := try_examples(answer, last):
+    if (verdict := try_examples(answer, last)) is not None:
         return Verdict("wrong", f"The examiner is satisfied, but it cannot try everything. {verdict.text}")
     node.parts[name] = answer
     return Verdict("right", f"{points} of {points} points. {why}")
@@ -107,7 +107,7 @@ def frame(node: MyNode, answer: Any) -> Verdict:
             lambda magic, payload: framed(MAGIC, payload): "Each network has another magic number, so use the argument.",
         },
     )
-    if verdict.state == "right":
+    if verdict:
         node.parts["frame"] = answer
     return verdict
 
@@ -142,7 +142,18 @@ def first_payload(node: MyNode, answer: Any) -> Verdict:
         ),
         arrived("the first 12 bytes of a full block", pack("<II4x", MAGIC, 10**6 + 4), "wait", "That is less than `LONGEST`."),
     ]
-    return examine(node, 1, "first_payload", answer, "Your node shakes hands with strangers, and survives their rubbish.", {}, first)
+    limit = "A payload may have exactly `LONGEST` bytes, and no more. Its length has 4 bytes."
+    last = [
+        arrived("the first 11 bytes of a frame", ping[:11], "wait", pieces),
+        arrived("the first 12 bytes of the longest frame", pack("<II4x", MAGIC, LONGEST), "wait", limit),
+        *(arrived(f"the first 12 bytes of a frame of {size:,} bytes", pack("<II4x", MAGIC, size), "hang up", limit) for size in (LONGEST + 1, 2**24 + 1)),
+        Example("a frame of a network with the magic number 5", (5, framed(5, PING)), PING, "Each network has another magic number, so use the argument."),
+    ]
+    for place in (*range(4), *range(8, 12)):
+        for step in (-1, 1):
+            changed = ping[:place] + bytes([ping[place] + step]) + ping[place + 1 :]
+            last.append(arrived(f"a frame with a change in byte {place}", changed, "hang up", "All 4 bytes of the magic number and of the checksum count."))
+    return examine(node, 1, "first_payload", answer, "Your node shakes hands with strangers, and survives their rubbish.", {}, first, last)
 
 
 def is_good_header(node: MyNode, answer: Any) -> Verdict:
@@ -159,7 +170,13 @@ def is_good_header(node: MyNode, answer: Any) -> Verdict:
         ),
         header("a good header whose hash equals its target", True, "The hash must only not be higher.", hash=9),
         header("a good header with the version `0x20000004`", True, "Only the top three bits are fixed. Miners vote with the others.", version=0x20000004),
+        header("a header whose hash is 1 higher than its target", False, "The hash must not be higher at all.", hash=10),
+        *(header(f"a header with the bits `{bits:#x}`", False, "They must be exactly `parent.next_bits`.", bits=bits) for bits in (0x207FFFFE, 0x20800000)),
+        *(header(f"a header with the version `{top << 29:#010x}`", False, "Its top three bits must be 001.", version=top << 29) for top in (0, 2, 3)),
     ]
+    middle = "The time must be later than the middle one of the sorted times. Of two in the middle, the later one counts."
+    for times, median in [((130, 100, 110), 110), ((120, 130, 100, 110), 120), ((140, 130, 100, 110, 120), 120)]:
+        last += [header(f"a header with the time {time}, after the times {times}", time > median, middle, times, time=time) for time in (median, median + 1)]
     hints = {
         "your function refuses": "These headers are good. Which of your four conditions is too strict?",
         "HDR-01": "Without this rule, a header costs nothing. Compare its hash with its target.",
@@ -184,12 +201,19 @@ def spend(node: MyNode, answer: Any) -> Verdict:
         payment("a payment that makes 60 and 15 of 50 and 30", ["a", "b"], {"d": 60, "e": 15}, 5, fee, mistakes),
         payment("a payment with a coin that does not exist", ["a", "x"], {"d": 10}, "refuse", "Each of its inputs must be in `coins`.", {}),
     ]
+    coins, change = {"a": 50, "b": 30}, f"{fee} It may be 0. Delete all inputs from `coins`, and add all outputs."
+    last = [
+        Example("a payment that makes 79 and 1 of 50 and 30", (coins, row(inputs=["a", "b"], outputs={"d": 79, "e": 1})), 0, change, after={"d": 79, "e": 1}),
+        payment("a payment that makes 51 of 50", ["a"], {"d": 51}, "refuse", "Even one notch too many is money from nothing.", {}),
+        payment("a payment that makes 10 without any input", [], {"d": 10}, "refuse", "Its outputs are worth more than its inputs.", {}),
+        payment("a payment whose first coin does not exist", ["x", "a"], {"d": 10}, "refuse", "Each of its inputs must be in `coins`.", {}),
+    ]
     hints = {
         "double spend": "The first payment has spent the coin, but the second one still found it. Delete the inputs from `coins`.",
         "IN-03": "This payment makes money from nothing. What is its fee?",
         "made in the same block": "These payments are good. One spends the new coin of another: is that in `coins`? And one has a fee of 0, which is allowed.",
     }
-    return examine(node, 3, "spend", answer, "This dictionary is all the money that there is, and your function guards it.", hints, first)
+    return examine(node, 3, "spend", answer, "This dictionary is all the money that there is, and your function guards it.", hints, first, last)
 
 
 def may_wait(node: MyNode, answer: Any) -> Verdict:
@@ -212,7 +236,13 @@ def may_wait(node: MyNode, answer: Any) -> Verdict:
         ),
         payment("a payment with one spent coin and one new one", "t4", "w4", ["e", "b"], False, "One coin in common is enough for a double spend."),
         payment("a double spend of the second waiting payment", "t4", "w4", ["c"], False, "Compare it with all payments that wait."),
+        payment("a double spend of the first waiting payment", "t4", "w4", ["a", "e"], False, "Compare each of its inputs with each of theirs."),
     ]
+    copies = [row(txid="t3", wtxid=wtxid, inputs=["d"]) for wtxid in ("w5", "w6", "w7")]
+    for copy in copies:
+        others = [other for other in copies if other != copy]
+        last.append(Example("one of three refused payments", (copy, waiting, copies), False, "Compare its `wtxid` with all in `refused`."))
+        last.append(Example("a new copy of two refused payments", (copy, waiting, others), True, blocked))
     hints = {"double spend": "Two waiting payments spend the same coin, so a block with both would be invalid. Compare the inputs with those in `waiting`."}
     return examine(node, 4, "may_wait", answer, "Good payments travel through your node, and bad ones end there.", hints, first, last)
 
@@ -228,6 +258,12 @@ def undo(node: MyNode, answer: Any) -> Verdict:
             ({"c": 40}, [one, two]),
             {"a": 50},
             "`b` did not exist before this block. Take the last payment back first.",
+        ),
+        Example(
+            "a payment that made `c` and `d` of `a` and `b`",
+            ({"c": 60, "d": 15}, [row(spent={"a": 50, "b": 30}, outputs={"c": 60, "d": 15})]),
+            {"a": 50, "b": 30},
+            "Delete all its outputs, and put back all that it has spent.",
         ),
     ]
     hints = {"restores spent coins": "The other branch spends the same coin in another way, and your node does not find it. Put `payment.spent` back."}
@@ -253,7 +289,12 @@ def headers_after(node: MyNode, answer: Any) -> Verdict:
         "only an unknown hash": "If you know no hash of the locator, begin behind the first block, which everybody has.",
         "as the end": "If `stop` is in your chain, it is the last block of the answer.",
     }
-    return examine(node, 6, "headers_after", answer, "Real nodes have learned the whole chain from yours.", hints, first)
+    last = [
+        asked(["x"], "0", ["b", "c", "d"], hints["only an unknown hash"]),
+        *(asked(["a"], stop, list("abcd"[1 : end + 1]), hints["as the end"]) for end, stop in enumerate("abcd") if end),
+        Example("the chain `a e`, the locator `a` and the stop `0`", (["a", "e"], ["a"], "0"), ["e"], "Take the hashes from `chain`."),
+    ]
+    return examine(node, 6, "headers_after", answer, "Real nodes have learned the whole chain from yours.", hints, first, last)
 
 
 def reward(node: MyNode, answer: Any) -> Verdict:
@@ -271,5 +312,6 @@ def reward(node: MyNode, answer: Any) -> Verdict:
         block(20, [], 25, "Each halving halves what the last one has left.", {50: f"{greedy} The subsidy halves again and again."}),
         block(10, [8], 58, "Only the subsidy is halved, not the fees.", {}),
         block(30, [], 12, f"{greedy} There are no half notches, so round down.", {}),
+        Example("block 10 with a subsidy of 64 and a halving every 5 blocks", (row(subsidy=64, halving_interval=5), 10, []), 16, "Use `network`."),
     ]
     return examine(node, 7, "reward", answer, "Real nodes have accepted your blocks. You have written a node.", {}, first)

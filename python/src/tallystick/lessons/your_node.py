@@ -217,7 +217,7 @@ class Runner:
     def _guard(self, name: str, function: Part) -> Part:
         def call(*arguments: object) -> Any:
             result = attempt(function, *arguments, shown=f"In the running node, `{name}`")
-            if verdict := result if isinstance(result, Verdict) else check_result(result):
+            if (verdict := check_result(result)) is not None:
                 self.failures.append(verdict)
                 raise RuntimeError(verdict.text)
             return result
