@@ -11,7 +11,7 @@ from typing import cast
 import pytest
 
 from tallystick import Network, Output, Refused
-from tallystick.lessons import Verdict, by_hand, check, check_function, fees, forks, keys, signers
+from tallystick.lessons import Verdict, by_hand, check, check_function, coffee, fees, forks, keys, signers
 from tallystick.lessons.__main__ import NOTEBOOKS, copy_lessons
 
 PAGES = Path(__file__).parents[2] / "docs/src/lessons"
@@ -32,6 +32,11 @@ PAGES = Path(__file__).parents[2] / "docs/src/lessons"
 )
 def test_verdicts_on_values(answer: object, verdict: str) -> None:
     assert repr(check(answer, 2, "Both are kept.", {1: "Which one?"}, "Count them.")).startswith(verdict)
+
+
+def test_only_a_right_verdict_is_true() -> None:
+    verdicts = [coffee.earned(answer=answer) for answer in (0.15, 99, ...)]
+    assert [(verdict.state, bool(verdict)) for verdict in verdicts] == [("right", True), ("wrong", False), ("open", False)]
 
 
 def test_verdicts_on_functions() -> None:
@@ -79,6 +84,7 @@ def test_witness_in_the_wrong_place(network: Network) -> None:
 def test_conditions_are_named_in_whole_sentences(network: Network) -> None:
     assert signers.will(network, "alice").text.startswith("There is no Carol")
     network.person("carol")
+    assert signers.will(network, "Alice OR (Bob and older(20 blocks))")
     assert signers.will(network, "alice or (bob and older(20 blocks))").text.startswith("It needs Alice, or Bob and 20 blocks of waiting. ")
 
 
@@ -137,6 +143,27 @@ def test_lessons_have_pages_with_their_titles() -> None:
 
     titles = {notebook.stem: title(notebook) for notebook in NOTEBOOKS.glob("*.ipynb")}
     assert titles == {page.stem: page.read_text().partition("\n")[0] for page in PAGES.glob("*.md") if page.stem in titles}
+
+
+def write_handout(folder: Path) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([sys.executable, "-m", "tallystick.lessons", "--without-solutions", folder], capture_output=True, text=True)
+
+
+def test_handout_has_everything_but_solutions(tmp_path: Path) -> None:
+    assert write_handout(tmp_path).returncode == 0
+    for notebook in NOTEBOOKS.glob("*.ipynb"):
+        whole, handout = (json.loads(path.read_text())["cells"] for path in (notebook, tmp_path / notebook.name))
+        kept = [cell for cell in whole if cell["source"][0] != "<details>\n"]
+        assert len(kept) < len(whole) and handout[:-1] == kept[:-1]
+        assert "".join(handout[-1]["source"]) == "".join(kept[-1]["source"]).partition("\n\n<details>")[0]
+        assert "<details>" not in (tmp_path / notebook.name).read_text()
+
+
+def test_handout_refuses_a_folder_with_solutions(tmp_path: Path) -> None:
+    copy_lessons(tmp_path)
+    refused = write_handout(tmp_path)
+    assert refused.returncode == 1 and "1-keys.ipynb has solutions" in refused.stderr
+    assert (tmp_path / "1-keys.ipynb").read_text() == (NOTEBOOKS / "1-keys.ipynb").read_text()
 
 
 def test_copied_lessons_keep_their_answers(tmp_path: Path) -> None:

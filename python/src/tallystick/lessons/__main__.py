@@ -2,30 +2,59 @@
 
 from __future__ import annotations
 
+import json
 import os
+import re
 import subprocess
 import sys
 from argparse import ArgumentParser
 from importlib.util import find_spec
 from pathlib import Path
-from shutil import copyfile
 
 NOTEBOOKS = Path(__file__).with_name("notebooks")
 
 
-def copy_lessons(folder: Path) -> None:
+# The solution of a question, or the answer to "Try more".
+COLLAPSED = re.compile(r"\s*<details>.*?</details>", re.DOTALL)
+
+
+def remove_solutions(text: str) -> str:
+    """The text of a notebook without its collapsed parts."""
+    notebook, cells = json.loads(text), []
+    for cell in notebook["cells"]:
+        if source := COLLAPSED.sub("", "".join(cell["source"])):
+            cells.append({**cell, "source": source.splitlines(keepends=True)})
+    return json.dumps({**notebook, "cells": cells}, indent=1, ensure_ascii=False) + "\n"
+
+
+def copy_lessons(folder: Path, *, with_solutions: bool = True) -> None:
     """Copies the notebooks that are not there yet. Those with a student's answers stay."""
     folder.mkdir(parents=True, exist_ok=True)
     for notebook in sorted(NOTEBOOKS.glob("*.ipynb")):
         if not (folder / notebook.name).exists():
-            # Without the permissions: the installation may be read-only.
-            copyfile(notebook, folder / notebook.name)
+            text = notebook.read_text(encoding="utf-8")
+            (folder / notebook.name).write_text(text if with_solutions else remove_solutions(text), encoding="utf-8")
+
+
+def write_handout(folder: Path) -> int:
+    """Copies the notebooks without solutions, and returns the exit code."""
+    for notebook in sorted(folder.glob("*.ipynb")):
+        if b"<summary>Solution</summary>" in notebook.read_bytes():
+            print(f"{notebook} has solutions, and may have your answers too\nhint: name a new folder", file=sys.stderr)
+            return 1
+    copy_lessons(folder, with_solutions=False)
+    print(f"The lessons are in {folder}, without solutions")
+    return 0
 
 
 def main() -> int:
     parser = ArgumentParser(prog="python -m tallystick.lessons", description="Copies the lessons to a folder, and opens them in JupyterLab.")
     parser.add_argument("folder", nargs="?", type=Path, default=Path("tallystick-lessons"), help="a new one, or one with your answers (default: %(default)s)")
-    folder = parser.parse_args().folder
+    parser.add_argument("--without-solutions", action="store_true", help="write notebooks to hand out, and do not open them")
+    options = parser.parse_args()
+    folder = options.folder
+    if options.without_solutions:
+        return write_handout(folder)
     copy_lessons(folder)
     print(f"The lessons are in {folder}")
     if find_spec("jupyterlab") is None:
