@@ -29,14 +29,17 @@ pub struct EncodingsArgs {
     pub output: OutputArgs,
 }
 
-const TITLE: &str = "One payment in four encodings. Marks: where one change gives a second spelling";
+const TITLE: &str = "One payment in four formats. Marks: where one change gives a second encoding";
 
-/// A payment in one encoding.
+/// A payment in one format.
 struct Written {
     encoding: Encoding,
     name: &'static str,
     bytes: Vec<u8>,
+    /// The other encodings that the format allows.
     others: BTreeSet<Vec<u8>>,
+    /// How many others the library accepts.
+    accepted: usize,
 }
 
 pub(super) fn run(args: &EncodingsArgs) -> Result<(), Error> {
@@ -44,7 +47,10 @@ pub(super) fn run(args: &EncodingsArgs) -> Result<(), Error> {
     let payment = usual_payment(args.seed);
     let all: Vec<Written> = on_all_cores("encodings", Encoding::ALL.len(), args.output.json, |place| {
         let (encoding, name) = (Encoding::ALL[place], Encoding::NAMES[place]);
-        Written { encoding, name, bytes: encoding.write(&payment), others: encoding.other_spellings(&payment) }
+        let (bytes, mut others) = (encoding.write(&payment), encoding.accepted_changes(&payment));
+        let accepted = others.len();
+        others.retain(|other| encoding.is_same_value(&bytes, other));
+        Written { encoding, name, bytes, others, accepted }
     });
     let random: usize = random_parts(&payment).iter().map(|(_, part)| part.len()).sum();
     let report = LabReport {
@@ -52,8 +58,8 @@ pub(super) fn run(args: &EncodingsArgs) -> Result<(), Error> {
         seed: args.seed,
         parameter: "encoding",
         names: &Encoding::NAMES,
-        quantity: "spellings of one payment that small changes of its bytes find",
-        rule: "Tallystick's encoding has one spelling, and each of the others has more",
+        quantity: "encodings of one payment that the format allows, found by small changes of its bytes",
+        rule: "Tallystick's format has one encoding, and each of the others has more",
         rows: all.iter().enumerate().map(|(place, written)| row(place, written, &payment)).collect(),
         figures: vec![("random_bytes", random as f64)],
         drawing: Drawing::Svg(draw(&all, &payment)),
@@ -63,11 +69,12 @@ pub(super) fn run(args: &EncodingsArgs) -> Result<(), Error> {
 }
 
 fn row(place: usize, written: &Written, payment: &Transaction) -> Row {
-    let Written { encoding, bytes, others, .. } = written;
+    let Written { encoding, bytes, others, accepted, .. } = written;
     let is_ours = *encoding == Encoding::Tallystick;
     let pass = others.is_empty() == is_ours && encoding.read(bytes).as_ref() == Some(payment);
     let nanoseconds = |seconds: f64| (seconds * 1e9).round();
     Row::exact(place as f64, 1.0 + others.len() as f64, if is_ours { 1.0 } else { f64::INFINITY }, pass).with([
+        ("library_accepts", 1.0 + *accepted as f64),
         ("bytes", bytes.len() as f64),
         ("compressed", compressed_size(bytes) as f64),
         ("write_ns", nanoseconds(seconds_each(100, || encoding.write(black_box(payment))))),
@@ -77,12 +84,12 @@ fn row(place: usize, written: &Written, payment: &Transaction) -> Row {
 }
 
 impl Written {
-    /// The first byte at which another spelling differs.
+    /// The first byte at which another encoding differs.
     fn difference(&self, other: &[u8]) -> usize {
         self.bytes.iter().zip(other).take_while(|(own, other)| own == other).count()
     }
 
-    /// One of the spellings that only add bytes, and the hashes of both.
+    /// One of the encodings that only add bytes, and the hashes of both.
     fn example(&self) -> Option<String> {
         let other = self.others.iter().find(|other| other.len() > self.bytes.len())?;
         let at = self.difference(other);
@@ -112,16 +119,16 @@ fn draw(all: &[Written], payment: &Transaction) -> String {
     let mut svg = plot::begin(TITLE);
     for (place, written) in all.iter().enumerate() {
         let top = 80.0 + 85.0 * place as f64;
-        let spellings = if written.others.is_empty() {
-            "one spelling".to_owned()
+        let found = if written.others.is_empty() {
+            "one encoding".to_owned()
         } else {
-            format!("{} spellings found", written.others.len() + 1)
+            format!("{} encodings found", written.others.len() + 1)
         };
         plot::text(
             &mut svg,
             (left, top - 8.0),
             "start",
-            &format!("{}: {} bytes, {spellings}", written.name, written.bytes.len()),
+            &format!("{}: {} bytes, {found}", written.name, written.bytes.len()),
         );
         plot::rectangle(&mut svg, (left, top), (width(written.bytes.len()), 30.0), GREY);
         for (number, range) in

@@ -1,13 +1,16 @@
 //! Why does Tallystick not write a payment in Protobuf or JSON?
 //!
 //! A payment's id is the hash of its bytes. If a reader accepts other bytes for the same payment, anybody can give it a
-//! second id on its way. So an encoding for a blockchain must have exactly one spelling of each value. Protobuf, CBOR
-//! and JSON have other aims: old programs can read what newer ones write, and writers may choose. Each has endlessly
-//! many spellings.
+//! second id on its way. So a format for a blockchain must have exactly one encoding of each value. Protobuf, CBOR and
+//! JSON have other aims: old programs can read what newer ones write, and writers may choose. Each has endlessly many
+//! encodings of a value.
 //!
-//! Experiment: a real, signed payment in four encodings, with the usual libraries. Its bytes are changed in every small
-//! way, and read again. Measured: how many of these still give the same payment, the size, and what a reader does with
-//! a field that it does not know.
+//! A library may accept still more. Ours drop CBOR's tags and Protobuf's unknown fields, and read hex digits in either
+//! case. Those bytes are another value in their format, and other libraries report the difference.
+//!
+//! Experiment: a real, signed payment in four formats. Its bytes are changed in every small way, and read again.
+//! Measured: how many of these the library reads as the same payment, how many of those are the same value by the
+//! format's own rules, the size, and what the library does with a field that it does not know.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -15,6 +18,7 @@ use std::io::Write;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use prost::Message;
+use prost::encoding::{DecodeContext, decode_key, skip_field};
 use serde::{Deserialize, Serialize};
 use tally_node_core::input::Random;
 use tally_node_core::testing;
@@ -33,7 +37,7 @@ pub enum Encoding {
     Tallystick,
 }
 
-/// What a reader does with a payment that has a field which it does not know.
+/// What our library does with a payment that has a field which it does not know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NewField {
     Refused,
@@ -69,10 +73,23 @@ impl Encoding {
         fields.payment()
     }
 
-    /// All bytes that differ from the written ones by one small change, and are read as the same payment.
-    pub fn other_spellings(self, payment: &Transaction) -> BTreeSet<Vec<u8>> {
+    /// All bytes that differ from the written ones by one small change, and that the library reads as the same payment.
+    pub fn accepted_changes(self, payment: &Transaction) -> BTreeSet<Vec<u8>> {
         let bytes = self.write(payment);
         mutations(&bytes).filter(|changed| self.read(changed).as_ref() == Some(payment)).collect()
+    }
+
+    /// Whether an accepted change is also the same value by the rules of the format, whatever library reads it.
+    pub fn is_same_value(self, written: &[u8], accepted: &[u8]) -> bool {
+        let cbor = |bytes: &[u8]| ciborium::from_reader::<ciborium::Value, _>(bytes).ok();
+        let json = |bytes: &[u8]| serde_json::from_slice::<serde_json::Value>(bytes).ok();
+        match self {
+            Encoding::Protobuf => !has_unknown_field(accepted),
+            Encoding::Cbor => cbor(written) == cbor(accepted),
+            Encoding::Json => json(written) == json(accepted),
+            // Its reader defines the format.
+            Encoding::Tallystick => true,
+        }
     }
 
     /// A newer program adds a number to the payment, as the fifth field.
@@ -86,6 +103,17 @@ impl Encoding {
         };
         if self.read(&newer).is_some() { NewField::Dropped } else { NewField::Refused }
     }
+}
+
+/// An unknown field is part of a Protobuf message. One small change cannot add one to an input or an output, because
+/// their length would have to change too.
+fn has_unknown_field(mut bytes: &[u8]) -> bool {
+    while let Ok((number, kind)) = decode_key(&mut bytes) {
+        if number > KNOWN_FIELDS || skip_field(kind, number, &mut bytes, DecodeContext::default()).is_err() {
+            return true;
+        }
+    }
+    false
 }
 
 fn cbor(fields: &impl Serialize) -> Vec<u8> {
@@ -136,7 +164,10 @@ pub fn random_parts(payment: &Transaction) -> Vec<(&'static str, Vec<u8>)> {
     inputs.into_iter().flat_map(of_input).chain(outputs.into_iter().map(|output| ("lock", output.lock))).collect()
 }
 
-/// A payment as one would describe it for the other three encodings. Protobuf writes the numbers of the fields, CBOR
+/// The highest number of a field in [`Fields`].
+const KNOWN_FIELDS: u32 = 4;
+
+/// A payment as one would describe it for the other three formats. Protobuf writes the numbers of the fields, CBOR
 /// and JSON their names.
 #[derive(Clone, PartialEq, Message, Serialize, Deserialize)]
 struct Fields {

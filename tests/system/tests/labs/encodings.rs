@@ -1,4 +1,4 @@
-//! One payment in four encodings.
+//! One payment in four formats.
 
 use tally_labs::simulated::encodings::{Encoding, NewField, compressed_size, random_parts, usual_payment};
 
@@ -21,12 +21,21 @@ fn only_our_encoding_refuses_a_new_field() {
     assert_eq!(found, [NewField::Dropped, NewField::Dropped, NewField::Dropped, NewField::Refused]);
 }
 
+/// The first numbers are what cbor2, Google's Protobuf and Python's json find.
 #[test]
-fn protobuf_has_the_spellings_of_its_specification() {
-    let payment = usual_payment(7);
-    let (bytes, others) = (Encoding::Protobuf.write(&payment), Encoding::Protobuf.other_spellings(&payment));
+fn libraries_accept_more_than_formats_allow() {
+    let payment = usual_payment(1);
+    let found = Encoding::ALL.map(|encoding| {
+        let (bytes, accepted) = (encoding.write(&payment), encoding.accepted_changes(&payment));
+        (1 + accepted.iter().filter(|other| encoding.is_same_value(&bytes, other)).count(), 1 + accepted.len())
+    });
+    assert_eq!(found, [(2, 24), (3, 679), (225, 360), (1, 1)]);
+}
+
+#[test]
+fn an_unknown_field_makes_another_message() {
+    let bytes = Encoding::Protobuf.write(&usual_payment(7));
     // An unknown field 5 with the number 0, and the memo written down although it is empty.
-    for end in [[5 << 3, 0], [(4 << 3) | 2, 0]] {
-        assert!(others.contains(&[&bytes[..], &end].concat()), "{end:?}");
-    }
+    let ends = [[5 << 3, 0], [(4 << 3) | 2, 0]];
+    assert_eq!(ends.map(|end| Encoding::Protobuf.is_same_value(&bytes, &[&bytes[..], &end].concat())), [false, true]);
 }
