@@ -5,6 +5,9 @@
 //! that node, and the last one did not. With round robin that is every n-th answer, with random choice a share of (1/n)
 //! · (1 − 1/n), and with sticky sessions none.
 //!
+//! **Health checks.** The node is behind because it is cut off. A check that demands a peer finds it, and no answer goes
+//! back in time. If a second node is cut off with it, each has a peer: the check passes, and it is every n-th again.
+//!
 //! **Lost answers.** With one of n nodes dead, round robin loses every n-th answer. With health checks it loses none,
 //! once the proxy has noticed. New nodes that take over only when they are in step (blue-green) lose none either.
 
@@ -43,10 +46,12 @@ pub struct BalancerArgs {
     pub output: OutputArgs,
 }
 
-const NAMES: [&str; 6] = [
+const NAMES: [&str; 8] = [
     "one node behind, round robin",
     "one node behind, random",
     "one node behind, sticky",
+    "one cut off, check for peers",
+    "two cut off, check for peers",
     "one node dead, round robin",
     "one node dead, health checks",
     "blue-green upgrade",
@@ -56,6 +61,7 @@ const TITLE: &str = "Answers that go back in time, or get lost";
 
 const ROUND_ROBIN: &str = "lb_policy round_robin";
 const CHECKED: &str = "lb_policy round_robin\nhealth_uri /health\nhealth_interval 250ms";
+const HAS_A_PEER: &str = r#"health_body `"peers":[1-9]`"#;
 
 pub(super) fn run(args: &BalancerArgs) -> Result<(), Error> {
     args.output.check()?;
@@ -90,7 +96,7 @@ fn experiment(program: &Program, dir: &Path, requests: usize) -> Result<Vec<Row>
     let start = |name: &str, peer: Option<&RealNode>| {
         RealNode::start_sound(program, &dir.join(name), peer.map(|peer| peer.listen))
     };
-    // The third node has no peers, so it misses the block. It does not know that, and reports that it is healthy.
+    // The third node has no peers, so it misses the block. It does not know that, and reports that it is ready.
     let first = start("blue-1", None)?;
     let (second, third) = (start("blue-2", Some(&first))?, start("blue-3", None)?);
     first.mine()?;
@@ -103,11 +109,20 @@ fn experiment(program: &Program, dir: &Path, requests: usize) -> Result<Vec<Row>
         rows.push(proxy.visitor.ask(requests)?.row(rows.len(), theory));
     }
 
-    drop(third);
+    let newest = u64::from(first.height()?.get());
+    proxy.change(&blue, &format!("{CHECKED}\n{HAS_A_PEER}"))?;
+    proxy.wait_until("does not notice a node without peers", |visitor| visitor.always_gets(newest))?;
+    rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 0.0));
+    // A fourth node joins the third one, and the proxy uses the third again.
+    let fourth = start("blue-4", Some(&third))?;
+    proxy.wait_until("does not use a node that has a peer again", |visitor| !visitor.always_gets(newest))?;
+    rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 1.0 / 3.0));
+
+    drop((third, fourth));
     proxy.change(&blue, ROUND_ROBIN)?;
     rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 1.0 / 3.0));
     proxy.change(&blue, CHECKED)?;
-    proxy.wait_for_a_check()?;
+    proxy.wait_until("does not notice a dead node", |visitor| visitor.always_gets(newest))?;
     rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 0.0));
 
     let answers = upgrade(&mut proxy, [first, second], start, requests)?;
@@ -178,6 +193,11 @@ impl Visitor {
             answer => answer,
         };
         answer.ok()?.body_mut().read_json::<Value>().ok()?["height"].as_u64()
+    }
+
+    /// Whether a whole turn of round robin gives this height.
+    fn always_gets(&self, height: u64) -> bool {
+        (0..3).all(|_| self.height() == Some(height))
     }
 
     /// Whether this version of the proxy's settings answers.
@@ -258,11 +278,6 @@ impl Proxy {
         let loaded = request.header("Connection", "close").send(text);
         loaded.map_err(|error| self.failed("refuses its settings", &error.to_string()))?;
         self.wait_until("does not use its new settings", |visitor| visitor.meets(version))
-    }
-
-    /// Waits until a health check has failed: round robin then passes all three places without an error.
-    fn wait_for_a_check(&mut self) -> Result<(), Error> {
-        self.wait_until("does not notice a dead node", |visitor| (0..3).all(|_| visitor.height().is_some()))
     }
 
     fn wait_until(&mut self, otherwise: &'static str, is_done: impl Fn(&Visitor) -> bool) -> Result<(), Error> {
