@@ -26,6 +26,11 @@ pub trait Lab: Sync {
     /// What the plot shows.
     fn series(&self, rows: &[Row], samples: &[Self::Sample]) -> Vec<Series>;
 
+    /// A plot below the first one, with a closer look at one run.
+    fn second_plot(&self, _run: Run) -> Option<Plot> {
+        None
+    }
+
     /// Figures about the whole lab, with their names.
     fn figures(&self, _rows: &[Row], _samples: &[Self::Sample]) -> Figures {
         Vec::new()
@@ -111,7 +116,8 @@ impl<L: Lab> Measurement<'_, L> {
         let rows: Vec<Row> = self.points.iter().enumerate().map(row).collect();
         let About { lab, parameter, quantity, rule, title, x, y } = L::ABOUT;
         let figures = self.lab.figures(&rows, samples);
-        let drawing = Drawing::Plot(Plot { title, x, y, series: self.lab.series(&rows, samples) });
+        let first = Plot { title, x, y, series: self.lab.series(&rows, samples) };
+        let drawing = Drawing::Plots([first].into_iter().chain(self.lab.second_plot(self.effort.run(0))).collect());
         LabReport { lab, seed, parameter, names: &[], quantity, rule, rows, figures, drawing }
     }
 }
@@ -166,7 +172,8 @@ pub struct LabReport {
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Drawing {
-    Plot(Plot),
+    /// One below the other.
+    Plots(Vec<Plot>),
     /// A picture of the lab's own.
     Svg(String),
 }

@@ -23,9 +23,11 @@ pub trait Uncertain {
         self.interval(PRINTED_CONFIDENCE)
     }
 
+    /// Whether chance explains the distance to the theory, with this confidence.
+    fn allows_with(&self, theory: f64, confidence: f64) -> bool;
+
     fn allows(&self, theory: f64) -> bool {
-        let (low, high) = self.interval(DECIDING_CONFIDENCE);
-        (low..=high).contains(&theory)
+        self.allows_with(theory, DECIDING_CONFIDENCE)
     }
 }
 
@@ -33,10 +35,7 @@ pub trait Uncertain {
 /// so each gets a wider interval (Bonferroni's correction).
 pub fn all_allow(figures: &[(&dyn Uncertain, f64)]) -> bool {
     let confidence = 1.0 - (1.0 - DECIDING_CONFIDENCE) / figures.len() as f64;
-    figures.iter().all(|(figure, theory)| {
-        let (low, high) = figure.interval(confidence);
-        (low..=high).contains(theory)
-    })
+    figures.iter().all(|(figure, theory)| figure.allows_with(*theory, confidence))
 }
 
 /// A mean of independent samples.
@@ -45,6 +44,8 @@ pub struct Estimate {
     pub mean: f64,
     /// The standard error of the mean.
     pub error: f64,
+    /// The standard error that the theory expects: see [`Estimate::with_variance`].
+    expected_error: f64,
     pub samples: usize,
 }
 
@@ -54,12 +55,23 @@ impl Estimate {
         let mean = samples.iter().sum::<f64>() / count;
         let squares: f64 = samples.iter().map(|sample| (sample - mean) * (sample - mean)).sum();
         let error = if samples.len() > 1 { (squares / (count - 1.0) / count).sqrt() } else { f64::INFINITY };
-        Estimate { mean, error, samples: samples.len() }
+        Estimate { mean, error, expected_error: 0.0, samples: samples.len() }
     }
 
     /// The mean of one figure of each sample.
     pub fn over<S>(samples: &[S], figure: impl Fn(&S) -> f64) -> Estimate {
         Estimate::of(&samples.iter().map(figure).collect::<Vec<_>>())
+    }
+
+    /// Adds what is known about the variance of one sample. Every figure that comes from counting needs this: a few
+    /// counts are often equal, or lack the rare large one. They then seem to vary less than they do, and Student's
+    /// interval alone would refute a true theory.
+    pub fn with_variance(self, variance: f64) -> Estimate {
+        Estimate { expected_error: (variance.max(0.0) / self.samples as f64).sqrt(), ..self }
+    }
+
+    fn reach(&self, error: f64, confidence: f64) -> f64 {
+        error * student(confidence, self.samples.saturating_sub(1))
     }
 }
 
@@ -70,8 +82,14 @@ impl Uncertain for Estimate {
 
     /// Student's, for samples that are normally distributed.
     fn interval(&self, confidence: f64) -> (f64, f64) {
-        let reach = self.error * student(confidence, self.samples.saturating_sub(1));
+        // Equal samples have no error but that of rounding.
+        let are_equal = self.error < 1e-6 * self.expected_error;
+        let reach = self.reach(if are_equal { self.expected_error } else { self.error }, confidence);
         (self.mean - reach, self.mean + reach)
+    }
+
+    fn allows_with(&self, theory: f64, confidence: f64) -> bool {
+        (theory - self.mean).abs() <= self.reach(self.error.max(self.expected_error), confidence)
     }
 }
 
@@ -103,6 +121,10 @@ impl Share {
     /// the binomial distribution itself, with [`DECIDING_CONFIDENCE`]. It also holds for few trials, for which an
     /// interval is too narrow on one side.
     pub fn is_credible(&self, theory: f64) -> bool {
+        self.is_credible_with(theory, DECIDING_CONFIDENCE)
+    }
+
+    fn is_credible_with(&self, theory: f64, confidence: f64) -> bool {
         if theory <= 0.0 || theory >= 1.0 {
             return self.hits == if theory <= 0.0 { 0 } else { self.trials };
         }
@@ -115,7 +137,7 @@ impl Share {
             more += if hits >= self.hits { probability } else { 0.0 };
             log += odds + ((self.trials - hits) as f64 / (hits + 1) as f64).ln();
         }
-        fewer.min(more) >= (1.0 - DECIDING_CONFIDENCE) / 2.0
+        fewer.min(more) >= (1.0 - confidence) / 2.0
     }
 }
 
@@ -125,9 +147,9 @@ impl Uncertain for Share {
     }
 
     /// One hit is outside of the interval if far less than one was expected, although it may be no surprise.
-    fn allows(&self, theory: f64) -> bool {
-        let (low, high) = self.interval(DECIDING_CONFIDENCE);
-        (low..=high).contains(&theory) || self.is_credible(theory)
+    fn allows_with(&self, theory: f64, confidence: f64) -> bool {
+        let (low, high) = self.interval(confidence);
+        (low..=high).contains(&theory) || self.is_credible_with(theory, confidence)
     }
 
     /// The score interval (E. B. Wilson, "Probable inference, the law of succession, and statistical inference", 1927),

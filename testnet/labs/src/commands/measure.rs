@@ -82,7 +82,7 @@ impl OutputArgs {
     /// The same with lines for people below the tables.
     pub(super) fn finish_with(&self, report: &LabReport, notes: &[String]) -> Result<(), Error> {
         let drawing = match &report.drawing {
-            Drawing::Plot(plot) => &plot::draw(plot),
+            Drawing::Plots(plots) => &plot::draw(plots),
             Drawing::Svg(svg) => svg,
         };
         let print = || if self.json { print_json(&to_json(report)) } else { print_report(report, notes) };

@@ -38,6 +38,7 @@ use crate::simulated::retarget::Retarget;
 use crate::simulated::routers::{MAX_PERCENT, Routers};
 use crate::simulated::selfish::Selfish;
 use crate::simulated::spv::{MAX_TRANSACTIONS, Spv};
+use crate::simulated::streamlet::Finality;
 use crate::simulated::upgrade::Upgrade;
 use crate::simulated::utxo::Utxo;
 use crate::simulated::votes::Votes;
@@ -89,12 +90,12 @@ pub enum LabCommand {
     Eclipse(MeasureArgs),
     /// Churn: how well nodes stay in step if they are often offline
     Churn(MeasureArgs),
-    /// One line: how slow start, old blocks and lost packets delay a new block
+    /// One line: how slow start, old blocks and congestion control delay a new block
     #[command(after_help = "\
 Examples:
   testnet lab line
   testnet lab line --mbit 2 --kilobytes 1     a header over a slow line
-  testnet lab line --loss 0.02 --json")]
+  testnet lab line --loss 0.001               a higher sawtooth")]
     Line {
         /// Size of the new block, a row for each
         #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "1,14,15,43,44,200,1000", value_parser = clap::value_parser!(u32).range(1..=1_000))]
@@ -350,7 +351,9 @@ Examples:
   testnet lab votes
   testnet lab votes --minority 4,5               neither side has a quorum
   testnet lab votes --minority 3 --traitors 4    more than a third lies
-  testnet lab votes --minority 3 --stake 5       three rich validators against seven")]
+  testnet lab votes --minority 3 --stake 5       three rich validators against seven
+  testnet lab votes --late 0.3                   late votes cost time
+  testnet lab votes --late 0.3 --rule notarised  without Streamlet's third rule, they cost safety")]
     Votes {
         /// Number of validators on the smaller side, out of ten, a row for each
         #[arg(long, value_name = "M,…", value_delimiter = ',', default_value = "0,1,2,3", value_parser = count(0..=5))]
@@ -361,10 +364,16 @@ Examples:
         /// Stake of each validator on the smaller side; the others have 1
         #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
         stake: u32,
+        /// Share of the epochs whose votes arrive one epoch late
+        #[arg(long, value_name = "P", default_value = "0", value_parser = number_in(0.0..=1.0, "a share from 0 to 1"))]
+        late: f64,
+        /// When a block is final
+        #[arg(long, value_enum, default_value_t = FinalityChoice::Streamlet)]
+        rule: FinalityChoice,
         #[command(flatten)]
         measure: MeasureArgs,
     },
-    /// Encodings: how many spellings one payment has in Protobuf, CBOR, JSON and Tallystick
+    /// Encodings: how many ways there are to write one payment in Protobuf, CBOR, JSON and Tallystick
     Encodings(EncodingsArgs),
     /// Load balancing: three real nodes behind one address, with health checks and a blue-green upgrade (needs Caddy)
     Balancer(BalancerArgs),
@@ -376,6 +385,14 @@ pub enum RuleChoice {
     Strict,
     /// As long as the honest chain
     Tie,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum FinalityChoice {
+    /// When it is the middle one of three notarised blocks of consecutive epochs
+    Streamlet,
+    /// As soon as it is notarised, which is not safe
+    Notarised,
 }
 
 /// Runs of the labs that need no nodes.
@@ -429,8 +446,9 @@ pub fn run(lab: LabCommand) -> Result<(), Error> {
         LabCommand::Cap { minority, blocks, confirmations, measure } => {
             measure.run(&Cap { minority, blocks }, 300, &confirmations)
         }
-        LabCommand::Votes { minority, traitors, stake, measure } => {
-            measure.run(&Votes { traitors, stake }, 500, &minority)
+        LabCommand::Votes { minority, traitors, stake, late, rule, measure } => {
+            let finality = if rule == FinalityChoice::Notarised { Finality::Notarised } else { Finality::Streamlet };
+            measure.run(&Votes { traitors, stake, late, finality }, 500, &minority)
         }
         LabCommand::Encodings(args) => encodings::run(&args),
         LabCommand::Balancer(args) => balancer::run(&args),

@@ -67,12 +67,22 @@ impl Scale {
     }
 }
 
-pub fn draw(plot: &Plot) -> String {
+/// One or two plots, the second below the first.
+pub fn draw(plots: &[Plot]) -> String {
+    let titles: Vec<&str> = plots.iter().map(|plot| plot.title).collect();
+    let mut svg = format!("{}{}</title>\n", opening(plots.len()), escape(&titles.join(". ")));
+    for (place, plot) in plots.iter().enumerate() {
+        let _ = writeln!(svg, "<g transform=\"translate(0 {})\">\n{}</g>", HEIGHT * place as f64, draw_one(plot));
+    }
+    svg + "</svg>\n"
+}
+
+fn draw_one(plot: &Plot) -> String {
     let points = || plot.series.iter().flat_map(|series| &series.points);
     let heights = points().flat_map(|point| [Some(point.y), point.interval.map(|(_, high)| high)]).flatten();
     let x = Scale::new(plot.x, points().map(|point| point.x), LEFT, WIDTH - RIGHT);
     let y = Scale::new(plot.y, heights, HEIGHT - BOTTOM, TOP);
-    let mut svg = begin(plot.title);
+    let mut svg = heading(plot.title);
     axes(&mut svg, &x, &y);
     let legend_top = legend_top(plot, &x, &y);
     for (number, series) in plot.series.iter().enumerate() {
@@ -84,7 +94,6 @@ pub fn draw(plot: &Plot) -> String {
         }
         legend(&mut svg, legend_top + LEGEND_LINE * number as f64, series, colour);
     }
-    svg.push_str("</svg>\n");
     svg
 }
 
@@ -119,7 +128,11 @@ pub fn draw_bars(title: &str, bars: &[Bar], marks: &[(f64, &str)]) -> String {
 
 /// The start of a drawing, up to its title.
 pub fn begin(title: &str) -> String {
-    let mut svg = format!("{}{}</title>\n", opening(), escape(title));
+    format!("{}{}</title>\n{}", opening(1), escape(title), heading(title))
+}
+
+fn heading(title: &str) -> String {
+    let mut svg = String::new();
     text(&mut svg, (LEFT, TOP - 18.0), "start", title);
     svg
 }
@@ -130,13 +143,14 @@ pub fn rectangle(svg: &mut String, (left, top): (f64, f64), (width, height): (f6
 
 /// Whether a file holds a drawing of this module.
 pub fn is_drawing(content: &[u8]) -> bool {
-    content.starts_with(opening().as_bytes())
+    (1..=2).any(|plots| content.starts_with(opening(plots).as_bytes()))
 }
 
 /// The start of every drawing.
-fn opening() -> String {
+fn opening(plots: usize) -> String {
+    let height = HEIGHT * plots as f64;
     format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" role=\"img\" \
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" \
          font-family=\"sans-serif\" font-size=\"13\" fill=\"{GREY}\">\n<title>"
     )
 }

@@ -20,7 +20,7 @@
 
 use tally_node_core::input::Random;
 
-use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain, all_allow};
 use crate::simulated::ledgers::{Accounts, COIN_VALUE, Coins, Dependencies, Payment, keys, payments};
 
 /// People, their coins, and blocks with payments before a replay.
@@ -109,9 +109,11 @@ impl Lab for AccountsLab {
         let hits = samples.iter().map(|sample| sample.at_once).sum();
         let at_once = Share { hits, trials: samples.len() * self.blocks };
         let theory = waiting_share(self.people, *payments as f64);
+        // The payments wait nearly independently of each other.
+        let waiting = waiting.with_variance(theory * (1.0 - theory) / (self.blocks * payments) as f64);
         let at_once_theory = all_at_once(self.people, *payments);
         let is_sound = samples.iter().all(|sample| sample.replayed.is_sound);
-        let pass = is_sound && waiting.allows(theory) && at_once.allows(at_once_theory);
+        let pass = is_sound && all_allow(&[(&waiting, theory), (&at_once, at_once_theory)]);
         Row::new(*payments as f64, &waiting, theory, pass).with([
             ("all_at_once", at_once.value()),
             ("all_at_once_theory", at_once_theory),

@@ -24,7 +24,7 @@ use tally_node_core::testing;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_sim::world::World;
 
-use crate::lab::{About, Axis, Figures, Lab, Row, Run, Series, Share, Uncertain};
+use crate::lab::{About, Axis, Figures, Lab, Row, Run, Series, Share, Uncertain, all_allow};
 use crate::simulated::partition::{HOSTS, meet, split_world};
 
 /// Between two blocks, so that every node on a side has the last one when the next is found.
@@ -126,7 +126,7 @@ impl Lab for Cap {
         let is_sound = |sample: &Sample| {
             sample.consistent && sample.answered.hits == sample.answered.trials && sample.answered.hits > 0
         };
-        let fits = smaller.is_credible(theory) && larger.is_credible(larger_theory);
+        let fits = all_allow(&[(&smaller, theory), (&larger, larger_theory)]);
         Row::new(f64::from(*confirmations), &smaller, theory, fits && samples.iter().all(is_sound)).with([
             ("trusted", smaller.trials as f64 / samples.len().max(1) as f64),
             ("trusted_theory", trusted),

@@ -118,9 +118,11 @@ impl Lab for Intervals {
         let from_a_block = estimate(|waits| waits.from_a_block);
         let around = estimate(|waits| waits.around);
         let variance = estimate(|waits| waits.variance);
-        let block_within = estimate(|waits| waits.block_within);
-        let moment_within = estimate(|waits| waits.moment_within);
         let within = erlang(*confirmations, self.within * mean);
+        // Waits overlap, so a run has only one independent wait for each `mean` blocks.
+        let of_share = within * (1.0 - within) * mean * samples.len() as f64 / self.blocks as f64;
+        let block_within = estimate(|waits| waits.block_within).with_variance(of_share);
+        let moment_within = estimate(|waits| waits.moment_within).with_variance(of_share);
         let pass = all_allow(&[
             (&from_a_moment, mean),
             (&from_a_block, mean),

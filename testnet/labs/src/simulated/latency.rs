@@ -103,6 +103,7 @@ impl Lab for Latency {
     fn row(&self, per_mille: &u64, samples: &[f64]) -> Row {
         let ratio = *per_mille as f64 / 1_000.0;
         let (lost, theory) = (Estimate::of(samples), stale_share(MINERS, ratio));
+        let lost = lost.with_variance(theory * (1.0 - theory) / self.blocks as f64);
         Row::new(ratio, &lost, theory, lost.allows(theory)).with([("estimate", estimate(MINERS, ratio))])
     }
 

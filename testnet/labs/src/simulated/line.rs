@@ -14,13 +14,22 @@
 //!
 //! (B + (F − 1) / 2 + n + W) s − D
 //!
-//! **Loss.** A packet is lost with the probability p, and is sent again when its acknowledgement is missing, W packets
-//! later. A stream delivers its bytes in order, so a gap holds up all that follows: *head-of-line blocking*. If all
-//! share one stream, a loss holds up the new block with the probability 1 − (1 − p)^W. On a stream of its own only its
-//! own packets count: 1 − (1 − p)^min(n, W).
+//! **Loss.** A packet is lost with the probability p. The sender notices that by three duplicate acknowledgements,
+//! sends the packet again, and halves its window. Then the window grows by one packet in each round trip (Reno, RFC
+//! 5681). A tooth of this sawtooth rises from w/2 to w, and has 3w²/8 = 1/p packets. So the mean window is
+//!
+//! M = √(3 / 2p)
+//!
+//! and M packets arrive in each round trip, if the line can carry them (M. Mathis and others, "The macroscopic behavior
+//! of the TCP congestion avoidance algorithm", 1997). This is an approximation: it assumes that losses come at equal
+//! distances, and that no timeout is needed.
+//!
+//! A stream delivers its bytes in order, so a gap holds up all that follows: *head-of-line blocking*. If all share one
+//! stream, a loss holds up the new block with a probability of about 1 − (1 − p)^M. On a stream of its own only its own
+//! packets count: 1 − (1 − p)^min(n, M).
 //!
 //! Experiment: single packets on a simulated line, with the node's sizes but without its code, which leaves packets to
-//! TCP and QUIC. The window does not shrink after a loss, as most real ones do. Measured: all of the above.
+//! TCP and QUIC. Measured: all of the above.
 
 use std::collections::VecDeque;
 
@@ -28,7 +37,9 @@ use tally_node_core::input::Random;
 use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_wire::frame::MAX_PIECE_BYTES;
 
-use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain, all_allow, happens, whole};
+use crate::lab::{
+    About, Axis, Estimate, Figures, Lab, Plot, Row, Run, Series, Share, Uncertain, all_allow, happens, whole,
+};
 
 /// The window cannot fill a faster line.
 pub const MAX_MBIT: u32 = 30;
@@ -42,11 +53,33 @@ const PAYLOAD_BYTES: u64 = 1_448;
 
 /// In packets (RFC 6928).
 const FIRST_WINDOW: u64 = 10;
-/// The window of the node's QUIC streams. All senders here have it, so that they differ in nothing else.
+/// The limit of flow control, as in the node's QUIC streams. All senders here have it, so they differ in nothing else.
 const WINDOW: u64 = (384 << 10) / PAYLOAD_BYTES;
 
 /// After this many packets the window is full.
 const WARM_UP: u64 = 3 * WINDOW;
+
+/// That many later packets must arrive before the sender believes that a packet is lost.
+const DUPLICATE_ACKS: u8 = 3;
+/// The wait for an acknowledgement that never comes (RFC 6298).
+const TIMEOUT_MICROS: u64 = 1_000_000;
+
+/// A connection with loss settles for about that many losses, and is then measured for as long.
+const LOSSES: f64 = 12.0;
+/// Limits that time if losses are rare.
+const MAX_SETTLING_PACKETS: f64 = 50_000.0;
+/// On a fast line, slow start takes longer than its packets: it is over after ten round trips.
+const SLOW_START_MICROS: u64 = 10 * 2 * DELAY_MICROS;
+
+/// How far the truth may be from the approximations about loss: the throughput, and the share of blocks that wait.
+const THROUGHPUT_TOLERANCE: f64 = 0.2;
+const HELD_UP_TOLERANCE: f64 = 0.5;
+/// With more loss, timeouts are common. Mathis's formula is then only an upper limit.
+const MAX_LOSS_OF_MATHIS: f64 = 0.01;
+
+/// The plotted connection ends its first slow start at 64 KB (RFC 2001), so that its peak does not dwarf the sawtooth.
+const PLOTTED_THRESHOLD: u64 = 65_535 / PAYLOAD_BYTES;
+const PLOTTED_MICROS: u64 = 20_000_000;
 
 /// What a new block cannot overtake, in packets.
 #[derive(Clone, Copy, Debug)]
@@ -78,12 +111,15 @@ pub struct LineLab {
     pub loss: f64,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Sample {
     new_connection: Delivery,
     behind_old_blocks: [Delivery; 4],
     /// With loss, on one stream and on two.
     lossy: [Delivery; 2],
+    /// Means over time, with loss.
+    window: f64,
+    mbit: f64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,7 +139,7 @@ impl Lab for LineLab {
         lab: "line",
         parameter: "kilobytes",
         quantity: "milliseconds until a new block has arrived over a new connection",
-        rule: "the stairs fit exactly, waits within the 99.9 % interval (Student's t), and losses by the binomial distribution",
+        rule: "the stairs fit exactly, waits within the 99.9 % interval (Student's t), and with loss the throughput is within 20 % of Mathis's formula (above 1 % loss it may be lower)",
         title: "When a new block waits",
         x: Axis::logarithmic("size of the new block, in kilobytes"),
         y: Axis::linear("milliseconds until it has arrived"),
@@ -111,12 +147,26 @@ impl Lab for LineLab {
 
     fn experiment(&self, kilobytes: &u32, run: Run) -> Sample {
         let (packets, mut random) = (packets(f64::from(*kilobytes)), run.random());
-        let mut send =
-            |sender, after, loss| Wire::new(self.packet_micros(), loss).deliver(sender, after, packets, &mut random);
+        let new = Connection::new(self.packet_micros(), 0.0, WINDOW, random.next_u64());
+        let mut full = new.clone();
+        (0..WARM_UP).for_each(|_| full.send(Content::Old));
+
+        let micros = self.settling_micros();
+        let mut lossy = Connection::new(self.packet_micros(), self.loss, WINDOW, random.next_u64());
+        lossy.send_until(micros);
+        let (acknowledged, window_micros) = (lossy.acknowledged, lossy.window_micros);
+        lossy.send_until(2 * micros);
+
+        let mut deliver = |connection: &Connection, sender: Sender, came_at| {
+            let ahead = sender.buffer + random.below(sender.frame);
+            connection.clone().deliver(ahead, packets, sender.has_two_streams, came_at)
+        };
         Sample {
-            new_connection: send(STREAMS, 0, 0.0),
-            behind_old_blocks: SENDERS.map(|sender| send(sender, WARM_UP, 0.0)),
-            lossy: [PIECES, STREAMS].map(|sender| send(sender, WARM_UP, self.loss)),
+            new_connection: deliver(&new, STREAMS, 0),
+            behind_old_blocks: SENDERS.map(|sender| deliver(&full, sender, full.now)),
+            lossy: [PIECES, STREAMS].map(|sender| deliver(&lossy, sender, 2 * micros)),
+            window: (lossy.window_micros - window_micros) / micros as f64,
+            mbit: mbit((lossy.acknowledged - acknowledged) as f64, micros as f64),
         }
     }
 
@@ -124,32 +174,46 @@ impl Lab for LineLab {
         let packets = packets(f64::from(*kilobytes));
         // Whole microseconds add up without rounding, so an exact theory fits exactly.
         let stairs = Estimate::over(samples, |sample| sample.new_connection.micros as f64);
-        let waits =
-            [0, 1, 2, 3].map(|one| Estimate::over(samples, |sample| sample.behind_old_blocks[one].micros as f64));
+        let waits = [0, 1, 2, 3].map(|one| {
+            // The rest of a frame is evenly distributed.
+            let variance = ((SENDERS[one].frame.pow(2) - 1) * self.packet_micros().pow(2)) as f64 / 12.0;
+            Estimate::over(samples, |sample| sample.behind_old_blocks[one].micros as f64).with_variance(variance)
+        });
         let theories = SENDERS.map(|sender| self.behind_old_blocks(sender, packets));
         let mut figures: Vec<(&dyn Uncertain, f64)> = vec![(&stairs, self.slow_start(packets))];
         figures.extend(waits.iter().zip(theories).map(|(wait, theory)| (wait as &dyn Uncertain, theory)));
+
+        // Each tooth of the sawtooth is about one independent sample, and deviates by about half of the mean.
+        let throughput = Estimate::over(samples, |sample| sample.mbit);
+        let throughput = throughput.with_variance(self.mathis_mbit().powi(2) / LOSSES / 4.0);
         let held = [0, 1].map(|one| Share::over(samples, |sample| sample.lossy[one].is_held_up));
-        let risks = [WINDOW, packets.min(WINDOW)].map(|count| 1.0 - (1.0 - self.loss).powf(count as f64));
-        let pass = all_allow(&figures) && held[0].is_credible(risks[0]) && held[1].is_credible(risks[1]);
+        let window = self.mean_window();
+        let risks = [window, window.min(packets as f64)].map(|count| 1.0 - (1.0 - self.loss).powf(count));
+        if self.loss <= MAX_LOSS_OF_MATHIS {
+            figures.push(roughly(&throughput, self.mathis_mbit(), THROUGHPUT_TOLERANCE));
+            figures.extend([0, 1].map(|one| roughly(&held[one], risks[one], HELD_UP_TOLERANCE)));
+        } else {
+            figures.push((&throughput, throughput.mean.min(self.mathis_mbit() * (1.0 + THROUGHPUT_TOLERANCE))));
+        }
         let lossy = [0, 1].map(|one| Estimate::over(samples, |sample| sample.lossy[one].micros as f64).mean);
-        let measured = Estimate { mean: stairs.mean / 1e3, error: stairs.error / 1e3, ..stairs };
-        Row::new(f64::from(*kilobytes), &measured, self.slow_start(packets) / 1e3, pass).with([
-            ("plain_ms", waits[0].mean / 1e3),
-            ("plain_theory", theories[0] / 1e3),
-            ("short_buffer_ms", waits[1].mean / 1e3),
-            ("short_buffer_theory", theories[1] / 1e3),
-            ("pieces_ms", waits[2].mean / 1e3),
-            ("pieces_theory", theories[2] / 1e3),
-            ("streams_ms", waits[3].mean / 1e3),
-            ("streams_theory", theories[3] / 1e3),
-            ("pieces_held_up", held[0].value()),
-            ("pieces_held_up_theory", risks[0]),
-            ("streams_held_up", held[1].value()),
-            ("streams_held_up_theory", risks[1]),
-            ("pieces_with_loss_ms", lossy[0] / 1e3),
-            ("streams_with_loss_ms", lossy[1] / 1e3),
-        ])
+        Row::exact(f64::from(*kilobytes), stairs.mean / 1e3, self.slow_start(packets) / 1e3, all_allow(&figures)).with(
+            [
+                ("plain_ms", waits[0].mean / 1e3),
+                ("plain_theory", theories[0] / 1e3),
+                ("short_buffer_ms", waits[1].mean / 1e3),
+                ("short_buffer_theory", theories[1] / 1e3),
+                ("pieces_ms", waits[2].mean / 1e3),
+                ("pieces_theory", theories[2] / 1e3),
+                ("streams_ms", waits[3].mean / 1e3),
+                ("streams_theory", theories[3] / 1e3),
+                ("pieces_held_up", held[0].value()),
+                ("pieces_held_up_theory", risks[0]),
+                ("streams_held_up", held[1].value()),
+                ("streams_held_up_theory", risks[1]),
+                ("pieces_with_loss_ms", lossy[0] / 1e3),
+                ("streams_with_loss_ms", lossy[1] / 1e3),
+            ],
+        )
     }
 
     fn series(&self, rows: &[Row], _: &[Sample]) -> Vec<Series> {
@@ -165,6 +229,45 @@ impl Lab for LineLab {
             Series::more(rows, "pieces_ms", "the same with a short buffer and pieces", false),
         ]
     }
+
+    fn second_plot(&self, run: Run) -> Option<Plot> {
+        let mut connection = Connection::new(self.packet_micros(), self.loss, PLOTTED_THRESHOLD, run.seed);
+        let mut windows = vec![(0.0, connection.window)];
+        while connection.now < PLOTTED_MICROS {
+            let before = connection.window;
+            connection.fill_window();
+            connection.wait_for_acknowledgement();
+            if connection.window.floor() != before.floor() || connection.now >= PLOTTED_MICROS {
+                windows.extend([before, connection.window].map(|window| (connection.now as f64 / 1e6, window.floor())));
+            }
+        }
+        let mean = [0, PLOTTED_MICROS].map(|micros| (micros as f64 / 1e6, self.mean_window()));
+        Some(Plot {
+            title: "The congestion window of one connection that loses packets",
+            x: Axis::linear("seconds"),
+            y: Axis::linear("window, in packets"),
+            series: vec![Series::line("window", windows), Series::line("mean by Mathis's formula", mean)],
+        })
+    }
+
+    fn figures(&self, _: &[Row], samples: &[Sample]) -> Figures {
+        vec![
+            ("window_with_loss", Estimate::over(samples, |sample| sample.window).mean),
+            ("window_with_loss_theory", self.mean_window()),
+            ("mbit_with_loss", Estimate::over(samples, |sample| sample.mbit).mean),
+            ("mbit_with_loss_theory", self.mathis_mbit()),
+        ]
+    }
+}
+
+/// Pairs a figure with the nearest value that an approximate theory allows.
+fn roughly(figure: &dyn Uncertain, theory: f64, tolerance: f64) -> (&dyn Uncertain, f64) {
+    (figure, figure.value().clamp(theory * (1.0 - tolerance), theory * (1.0 + tolerance)))
+}
+
+/// The throughput without the packets' headers.
+fn mbit(packets: f64, micros: f64) -> f64 {
+    packets * (8 * PAYLOAD_BYTES) as f64 / micros
 }
 
 fn packets(kilobytes: f64) -> u64 {
@@ -174,6 +277,26 @@ fn packets(kilobytes: f64) -> u64 {
 impl LineLab {
     fn packet_micros(self) -> u64 {
         PACKET_BITS / u64::from(self.mbit)
+    }
+
+    /// M in the formula above, unless flow control allows less.
+    fn mean_window(self) -> f64 {
+        (1.5 / self.loss.abs()).sqrt().min(WINDOW as f64)
+    }
+
+    /// The mean time from one packet to the next: M in a round trip, unless the line is slower.
+    fn micros_with_loss(self) -> f64 {
+        ((2 * DELAY_MICROS + self.packet_micros()) as f64 / self.mean_window()).max(self.packet_micros() as f64)
+    }
+
+    fn mathis_mbit(self) -> f64 {
+        mbit(1.0, self.micros_with_loss())
+    }
+
+    fn settling_micros(self) -> u64 {
+        let packets = if self.loss > 0.0 { LOSSES / self.loss } else { 0.0 };
+        let micros = packets.clamp(WARM_UP as f64, MAX_SETTLING_PACKETS) * self.micros_with_loss();
+        SLOW_START_MICROS.max(whole(micros) as u64)
     }
 
     /// Microseconds over a new connection, by the formula above.
@@ -195,13 +318,14 @@ impl LineLab {
     }
 }
 
-/// What a packet is to the new block.
+/// What a packet carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Content {
-    Own,
-    /// It comes earlier in the same stream.
-    Before,
-    Unrelated,
+    /// Old blocks that were written before the new one.
+    Old,
+    New,
+    /// Old blocks that were written after it.
+    Later,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -209,78 +333,150 @@ struct Packet {
     content: Content,
     arrives_at: u64,
     is_lost: bool,
+    /// Acknowledgements of packets that were sent after this one.
+    duplicate_acks: u8,
 }
 
-/// The line as the sender sees it. Times are in microseconds.
-struct Wire {
+/// A sender with Reno's congestion control. Each acknowledgement names its packet, as with selective acknowledgements
+/// (SACK) and in QUIC. Times are in microseconds.
+#[derive(Clone)]
+struct Connection {
     packet_micros: u64,
     loss: f64,
+    random: Random,
     now: u64,
     /// When the router's queue will be empty.
     free_at: u64,
-    window: u64,
+    /// The congestion window, and its size at the end of slow start.
+    window: f64,
+    threshold: f64,
+    /// Packets that arrive until then left before the window last shrank, so they do not change it again.
+    recovers_until: u64,
     under_way: VecDeque<Packet>,
+    /// Lost packets that wait for room in the window after a timeout.
+    timed_out: VecDeque<Content>,
+    /// When the last packet of the old blocks, and of the new block, arrives.
+    old_arrive_at: u64,
+    new_arrives_at: u64,
+    /// Sums since the start: packets, and the window over time.
+    acknowledged: u64,
+    window_micros: f64,
 }
 
-impl Wire {
-    fn new(packet_micros: u64, loss: f64) -> Wire {
-        Wire { packet_micros, loss, now: 0, free_at: 0, window: FIRST_WINDOW, under_way: VecDeque::new() }
+impl Connection {
+    fn new(packet_micros: u64, loss: f64, threshold: u64, seed: u64) -> Connection {
+        Connection {
+            packet_micros,
+            loss,
+            random: Random::new(seed),
+            now: 0,
+            free_at: 0,
+            window: FIRST_WINDOW as f64,
+            threshold: threshold as f64,
+            recovers_until: 0,
+            under_way: VecDeque::new(),
+            timed_out: VecDeque::new(),
+            old_arrive_at: 0,
+            new_arrives_at: 0,
+            acknowledged: 0,
+            window_micros: 0.0,
+        }
     }
 
-    /// Sends old blocks. The new block comes after this many of their packets.
-    fn deliver(mut self, sender: Sender, after: u64, packets: u64, random: &mut Random) -> Delivery {
-        let old = if sender.has_two_streams { Content::Unrelated } else { Content::Before };
-        let (mut buffer, mut frame_left) = (VecDeque::new(), random.below(sender.frame));
-        let (mut sent, mut unwritten, mut unsent, mut came_at) = (0, 0, packets, 0);
-        while unsent > 0 {
-            if sent == after {
-                (unwritten, came_at) = (packets, self.now);
-            }
-            // The node writes while the system accepts more. It prefers the new block, but only between two frames.
-            while buffer.len() as u64 <= sender.buffer {
-                if frame_left == 0 && unwritten > 0 {
-                    unwritten -= 1;
-                    buffer.push_back(Content::Own);
-                } else {
-                    frame_left = (frame_left + sender.frame - 1) % sender.frame;
-                    buffer.push_back(old);
-                }
-            }
-            let Some(content) = buffer.pop_front() else { break };
-            while let Some(lost) = self.wait_for_room() {
-                self.transmit(lost, random);
-            }
-            self.transmit(content, random);
-            sent += 1;
-            unsent -= u64::from(content == Content::Own);
-        }
-        let without_loss = self.free_at + DELAY_MICROS;
-        let mut complete_at = without_loss;
+    /// Sends the packets that are ahead of a new block, and then the block.
+    fn deliver(mut self, ahead: u64, packets: u64, has_own_stream: bool, came_at: u64) -> Delivery {
+        (0..ahead).for_each(|_| self.send(Content::Old));
+        (0..packets).for_each(|_| self.send(Content::New));
+        let without_gap = self.new_arrives_at;
+        let is_needed = |content: Content| content == Content::New || (content == Content::Old && !has_own_stream);
         // More old blocks follow, while the gaps are filled.
-        while self.under_way.iter().any(|packet| packet.is_lost && packet.content != Content::Unrelated) {
-            let content = self.wait_for_room().unwrap_or(Content::Unrelated);
-            self.transmit(content, random);
-            if content != Content::Unrelated {
-                complete_at = self.free_at + DELAY_MICROS;
+        while self.under_way.iter().any(|packet| packet.is_lost && is_needed(packet.content))
+            || self.timed_out.iter().copied().any(is_needed)
+        {
+            self.send(Content::Later);
+        }
+        let complete_at = self.new_arrives_at.max(if has_own_stream { 0 } else { self.old_arrive_at });
+        Delivery { micros: complete_at - came_at, is_held_up: complete_at > without_gap }
+    }
+
+    /// Sends old blocks until the first acknowledgement after this time.
+    fn send_until(&mut self, end: u64) {
+        while self.now < end {
+            self.fill_window();
+            self.wait_for_acknowledgement();
+        }
+    }
+
+    fn fill_window(&mut self) {
+        while self.has_room() {
+            self.transmit(Content::Old);
+        }
+    }
+
+    fn send(&mut self, content: Content) {
+        while !self.has_room() {
+            self.wait_for_acknowledgement();
+        }
+        self.transmit(content);
+    }
+
+    /// Whether a further packet may leave. Packets that have timed out take the room first.
+    fn has_room(&mut self) -> bool {
+        while (self.under_way.len() + 1) as f64 <= self.window {
+            let Some(content) = self.timed_out.pop_front() else { return true };
+            self.transmit(content);
+        }
+        false
+    }
+
+    fn wait_for_acknowledgement(&mut self) {
+        let Some(gaps) = self.under_way.iter().position(|packet| !packet.is_lost) else {
+            // Nothing will come. After the timeout, slow start begins again with one packet.
+            self.advance_to(self.now + TIMEOUT_MICROS);
+            self.halve_window();
+            self.window = 1.0;
+            self.timed_out.extend(self.under_way.drain(..).map(|packet| packet.content));
+            return;
+        };
+        let arrives_at = self.under_way[gaps].arrives_at;
+        self.under_way.remove(gaps);
+        self.advance_to(arrives_at + DELAY_MICROS);
+        self.acknowledged += 1;
+        if gaps == 0 && arrives_at > self.recovers_until {
+            // Slow start, or congestion avoidance: one packet more for a whole window of acknowledgements.
+            let growth = if self.window < self.threshold { 1.0 } else { 1.0 / self.window };
+            self.window = (self.window + growth).min(WINDOW as f64);
+        }
+        self.under_way.range_mut(..gaps).for_each(|packet| packet.duplicate_acks += 1);
+        // Fast retransmit.
+        while let Some(lost) = self.under_way.pop_front_if(|packet| packet.duplicate_acks >= DUPLICATE_ACKS) {
+            if lost.arrives_at > self.recovers_until {
+                self.halve_window();
             }
+            self.transmit(lost.content);
         }
-        Delivery { micros: complete_at - came_at, is_held_up: complete_at > without_loss }
     }
 
-    /// Waits until the window has room. Returns a packet whose acknowledgement has not come.
-    fn wait_for_room(&mut self) -> Option<Content> {
-        if (self.under_way.len() as u64) < self.window {
-            return None;
-        }
-        let oldest = self.under_way.pop_front()?;
-        self.now = oldest.arrives_at + DELAY_MICROS;
-        self.window = WINDOW.min(self.window + 1);
-        oldest.is_lost.then_some(oldest.content)
+    fn halve_window(&mut self) {
+        self.threshold = (self.window / 2.0).max(2.0);
+        self.window = self.threshold;
+        self.recovers_until = self.free_at + DELAY_MICROS;
     }
 
-    fn transmit(&mut self, content: Content, random: &mut Random) {
+    fn advance_to(&mut self, time: u64) {
+        self.window_micros += self.window * (time - self.now) as f64;
+        self.now = time;
+    }
+
+    fn transmit(&mut self, content: Content) {
         self.free_at = self.free_at.max(self.now) + self.packet_micros;
-        let is_lost = happens(self.loss, random);
-        self.under_way.push_back(Packet { content, arrives_at: self.free_at + DELAY_MICROS, is_lost });
+        let arrives_at = self.free_at + DELAY_MICROS;
+        match content {
+            Content::Old => self.old_arrive_at = arrives_at,
+            Content::New => self.new_arrives_at = arrives_at,
+            Content::Later => {}
+        }
+        let is_lost = happens(self.loss, &mut self.random);
+        self.under_way.push_back(Packet { content, arrives_at, is_lost, duplicate_acks: 0 });
     }
 }

@@ -29,7 +29,7 @@ use tally_meet::table::{Contact, Id, Table};
 use tally_node_core::input::Random;
 use tally_wire::groups::{AddressGroups, Scope};
 
-use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain, whole};
+use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain, all_allow, whole};
 use crate::simulated::eclipse::all_hostile;
 
 /// Look-ups in each world whose hops are counted.
@@ -48,7 +48,7 @@ pub struct LookupLab {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sample {
-    hops: f64,
+    hops: [f64; LOOKUPS],
     /// Questions of a whole look-up, which goes on until the closest nodes have all answered.
     questions: usize,
     /// Which of the victim's closest nodes are hostile, if the attacker has enough networks.
@@ -77,7 +77,7 @@ impl Lab for LookupLab {
         let mut ids: Vec<u64> = (0..*nodes).map(|_| random.next_u64()).collect();
         ids.sort_unstable();
         let mut net = Nodes { ids, hostile: Vec::new(), hostile_networks: ENOUGH_NETWORKS };
-        let hops: u32 = (0..LOOKUPS).map(|_| net.count_hops(random.next_u64(), random.index(*nodes))).sum();
+        let hops = [(); LOOKUPS].map(|()| net.count_hops(random.next_u64(), random.index(*nodes)).into());
         let victim = random.next_u64();
         let questions = net.look_up(random.next_u64(), victim).answers();
 
@@ -88,18 +88,21 @@ impl Lab for LookupLab {
         let hostile = net.hostile_around(victim);
         net.hostile_networks = 1;
         let places_from_one_network = net.hostile_around(victim).into_iter().filter(|is_hostile| *is_hostile).count();
-        Sample { hops: f64::from(hops) / LOOKUPS as f64, questions, hostile, places_from_one_network }
+        Sample { hops, questions, hostile, places_from_one_network }
     }
 
     fn row(&self, nodes: &usize, samples: &[Sample]) -> Row {
-        let (hops, theory) = (Estimate::over(samples, |sample| sample.hops), expected_hops(*nodes));
+        // The look-ups within a world show how much its mean varies, even if all worlds have the same mean.
+        let variance = Estimate::over(samples, |sample| Estimate::of(&sample.hops).error.powi(2)).mean;
+        let hops = Estimate::over(samples, |sample| Estimate::of(&sample.hops).mean).with_variance(variance);
+        let theory = expected_hops(*nodes);
         let [surrounded, meeting_points] = [BUCKET_SIZE, CLOSEST_MEETING_POINTS].map(|places| {
             let share = Share::over(samples, |sample| sample.hostile.iter().take(places).all(|is_hostile| *is_hostile));
             (share, all_hostile(self.keys as f64 / (self.keys + 1) as f64, nodes * (self.keys + 1), places))
         });
         let most = samples.iter().map(|sample| sample.places_from_one_network).max().unwrap_or(0);
-        let attacks_fit = [surrounded, meeting_points].iter().all(|(share, theory)| share.is_credible(*theory));
-        Row::new(*nodes as f64, &hops, theory, hops.allows(theory) && attacks_fit && most <= MAX_PER_GROUP).with([
+        let fits = all_allow(&[(&hops, theory), (&surrounded.0, surrounded.1), (&meeting_points.0, meeting_points.1)]);
+        Row::new(*nodes as f64, &hops, theory, fits && most <= MAX_PER_GROUP).with([
             ("questions", Estimate::over(samples, |sample| sample.questions as f64).mean),
             ("keys_tried", (self.keys * nodes) as f64),
             ("surrounded", surrounded.0.value()),

@@ -48,15 +48,16 @@ pub struct Sample {
     odd_pairs: usize,
 }
 
-/// The mean of the smaller of two Poisson numbers, and how often the smaller side wins: with the greater number, or
-/// with the same number and the next block. `majority` is the number of hosts on the larger side.
-pub(super) fn blocks_lost(majority: usize, length: f64) -> (f64, f64) {
+/// The mean and the variance of the smaller of two Poisson numbers, and how often the smaller side wins: with the
+/// greater number, or with the same number and the next block. `majority` is the number of hosts on the larger side.
+pub(super) fn blocks_lost(majority: usize, length: f64) -> (f64, f64, f64) {
     let share = majority as f64 / HOSTS as f64;
     let (larger, smaller) = (poisson(share * length), poisson((1.0 - share) * length));
-    let (mut lost, mut wins) = (0.0, 0.0);
+    let (mut lost, mut squares, mut wins) = (0.0, 0.0, 0.0);
     for (a, p) in larger.iter().enumerate() {
         for (b, q) in smaller.iter().enumerate() {
             lost += p * q * a.min(b) as f64;
+            squares += p * q * a.min(b).pow(2) as f64;
             if b > a {
                 wins += p * q;
             } else if a == b && a > 0 {
@@ -64,7 +65,7 @@ pub(super) fn blocks_lost(majority: usize, length: f64) -> (f64, f64) {
             }
         }
     }
-    (lost, wins)
+    (lost, squares - lost * lost, wins)
 }
 
 fn poisson(mean: f64) -> Vec<f64> {
@@ -139,8 +140,8 @@ impl Lab for Partition {
     }
 
     fn row(&self, length: &u32, samples: &[Sample]) -> Row {
-        let lost = Estimate::over(samples, |sample| f64::from(sample.blocks_lost));
-        let (theory, wins_theory) = blocks_lost(MAJORITY, f64::from(*length));
+        let (theory, variance, wins_theory) = blocks_lost(MAJORITY, f64::from(*length));
+        let lost = Estimate::over(samples, |sample| f64::from(sample.blocks_lost)).with_variance(variance);
         let payments_lost: usize = samples.iter().map(|sample| sample.payments_lost).sum();
         let is_sound = payments_lost == 0 && samples.iter().all(|sample| sample.odd_pairs == 0);
         Row::new(f64::from(*length), &lost, theory, is_sound && lost.allows(theory)).with([

@@ -75,6 +75,8 @@ impl Lab for Selfish {
 
     fn row(&self, share: &f64, samples: &[f64]) -> Row {
         let (earned, theory) = (Estimate::of(samples), revenue(*share, self.gamma));
+        // A small pool seldom wins a race, and then mostly with two blocks.
+        let earned = earned.with_variance(2.0 * theory * (1.0 - theory) / self.blocks as f64);
         let best = best_revenue(*share, self.gamma);
         Row::new(*share, &earned, theory, earned.allows(theory)).with([("honest", *share), ("best", best)])
     }

@@ -9,6 +9,9 @@
 //!
 //! Two quorums of two thirds share a third of the stake. So two histories can only become final if that third lies.
 //!
+//! Rule 3 is needed because votes may be late. A leader who has not seen them proposes a rival of the same height, and
+//! honest validators notarise both blocks. [`Finality::Notarised`] shows what happens without the rule.
+//!
 //! This model has no signatures and no hashes: it knows who has voted, and a block's number stands for its hash.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -62,9 +65,19 @@ pub fn is_quorum(stake: u32, all: u32) -> bool {
     3 * stake >= 2 * all
 }
 
+/// When a validator calls a block final.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Finality {
+    /// By rule 3.
+    Streamlet,
+    /// As soon as it is notarised. This is not safe.
+    Notarised,
+}
+
 /// One validator's view of the votes and the chain.
 #[derive(Clone, Debug)]
 pub struct Validator {
+    finality: Finality,
     /// Who has voted for each block that is not in a notarised chain yet.
     votes: BTreeMap<BlockId, BTreeSet<usize>>,
     /// Blocks that are notarised, as all their ancestors are.
@@ -76,14 +89,12 @@ pub struct Validator {
     pub last_final: BlockId,
 }
 
-impl Default for Validator {
-    fn default() -> Validator {
-        let notarised = BTreeSet::from([GENESIS]);
-        Validator { votes: BTreeMap::new(), notarised, tip: GENESIS, voted_in: 0, last_final: GENESIS }
-    }
-}
-
 impl Validator {
+    pub fn new(finality: Finality) -> Validator {
+        let notarised = BTreeSet::from([GENESIS]);
+        Validator { finality, votes: BTreeMap::new(), notarised, tip: GENESIS, voted_in: 0, last_final: GENESIS }
+    }
+
     /// Rule 1. The block has this payment, unless its coin is spent.
     pub fn propose(&self, blocks: &mut Blocks, epoch: u32, payment: usize) -> BlockId {
         let payment = blocks.payment_in(self.tip).is_none().then_some(payment);
@@ -114,7 +125,10 @@ impl Validator {
             if blocks.get(id).height > blocks.get(self.tip).height {
                 self.tip = id;
             }
-            self.finalise(blocks, id);
+            match self.finality {
+                Finality::Streamlet => self.finalise(blocks, id),
+                Finality::Notarised => self.last_final = id,
+            }
             next = self.votes.keys().copied().find(|id| self.can_notarise(blocks, stakes, *id));
         }
     }

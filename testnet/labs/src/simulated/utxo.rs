@@ -134,16 +134,15 @@ impl Lab for Utxo {
         let mean = |figure: fn(&Sample) -> f64| Estimate::over(samples, figure).mean;
         let path = Estimate::over(samples, |sample| f64::from(sample.coins.critical_path));
         let (theory, variance) = critical_path(self.people, self.payments, *coins);
-        // Where nearly all blocks are alike, the samples hardly show how much they vary. The theory knows it.
-        let error = path.error.max((variance / path.samples.max(1) as f64).sqrt());
-        let fits = Estimate { error, ..path }.allows(theory);
-        Row::new(*coins as f64, &path, theory, fits && samples.iter().all(|sample| sample.is_sound)).with([
-            ("waiting", mean(|sample| sample.coins.share())),
-            ("waiting_theory", waiting_share(self.people, self.payments, *coins)),
-            ("accounts_critical_path", mean(|sample| f64::from(sample.accounts.critical_path))),
-            ("accounts_waiting", mean(|sample| sample.accounts.share())),
-            ("coins_in_the_end", mean(|sample| sample.coins_left as f64)),
-        ])
+        let path = path.with_variance(variance);
+        Row::new(*coins as f64, &path, theory, path.allows(theory) && samples.iter().all(|sample| sample.is_sound))
+            .with([
+                ("waiting", mean(|sample| sample.coins.share())),
+                ("waiting_theory", waiting_share(self.people, self.payments, *coins)),
+                ("accounts_critical_path", mean(|sample| f64::from(sample.accounts.critical_path))),
+                ("accounts_waiting", mean(|sample| sample.accounts.share())),
+                ("coins_in_the_end", mean(|sample| sample.coins_left as f64)),
+            ])
     }
 
     fn series(&self, rows: &[Row], _: &[Sample]) -> Vec<Series> {

@@ -13,6 +13,10 @@
 //! A traitor runs an honest copy of itself on each side (S. Bano and others, "Twins", 2020), so its stake counts on
 //! both. If that gives both sides two thirds, both payments become final.
 //!
+//! **Late votes.** In some epochs the votes arrive only at the end of the next epoch, whose leader has proposed a rival
+//! by then. The first two of the three epochs must therefore be on time. So late votes cost Streamlet time
+//! (*liveness*), but never undo a final block (*safety*). If a notarised block counts as final, both rivals are final.
+//!
 //! Experiment: validators that get their messages in a random order, and those from the other side after the split.
 //! Measured: the epochs until a payment is final, and whether a final block was ever contradicted.
 
@@ -20,14 +24,14 @@ use std::collections::BTreeSet;
 
 use tally_node_core::input::Random;
 
-use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain, happens};
 use crate::simulated::partition::HOSTS;
-use crate::simulated::streamlet::{BlockId, Blocks, GENESIS, Validator, contradict, is_quorum};
+use crate::simulated::streamlet::{BlockId, Blocks, Finality, GENESIS, Validator, contradict, is_quorum};
 
-/// How long a split lasts. A side with a quorum needs longer once in 20,000 splits.
+/// How long a split lasts. Without late votes, a side with a quorum needs longer once in 20,000 splits.
 const SPLIT_EPOCHS: u32 = 60;
 
-/// Afterwards every leader is heard, and this many epochs make a new block final.
+/// Afterwards every leader is heard, no vote is late, and this many epochs make a new block final.
 const HEALED_EPOCHS: u32 = 3;
 
 #[derive(Clone, Copy, Debug)]
@@ -36,6 +40,9 @@ pub struct Votes {
     pub traitors: usize,
     /// The stake of each validator on the smaller side. The others have 1.
     pub stake: u32,
+    /// The share of epochs whose votes are late.
+    pub late: f64,
+    pub finality: Finality,
 }
 
 /// What happened in one split. The second side is the smaller one.
@@ -52,20 +59,6 @@ pub struct Sample {
     wrongly_convicted: usize,
 }
 
-/// The mean epochs until a payment is final on a side with this part of all stake.
-pub fn epochs_to_finality(stake: u32, all: u32) -> f64 {
-    let share = f64::from(stake) / f64::from(all);
-    if is_quorum(stake, all) { share.powi(-2) + share.powi(-3) } else { f64::INFINITY }
-}
-
-/// The variance of these epochs: that of the wait for three in a row (W. Feller, 1968), less that of the wait for the
-/// first.
-fn variance(share: f64) -> f64 {
-    let (missed, run) = (1.0 - share, share.powi(3));
-    let of_three = (missed * run).powi(-2) - 7.0 / (missed * run) - share / missed.powi(2);
-    if missed > 0.0 { of_three - missed / share.powi(2) } else { 0.0 }
-}
-
 impl Lab for Votes {
     /// Validators on the smaller side.
     type Point = usize;
@@ -75,7 +68,7 @@ impl Lab for Votes {
         lab: "votes",
         parameter: "minority",
         quantity: "epochs until a payment is final on the side with more stake, while this many of ten validators are cut off",
-        rule: "epochs within the 99.9 % interval (Student's t), a side without a quorum is silent, and nothing is undone unless both have one",
+        rule: "epochs within the 99.9 % interval (Student's t), a side without a quorum is silent, and nothing is undone unless both have one, or late votes meet the unsafe rule",
         title: "Waiting for finality in a split",
         x: Axis::linear("validators cut off, of ten"),
         y: Axis::linear("epochs until a payment is final"),
@@ -85,13 +78,14 @@ impl Lab for Votes {
         let mut network = Network::new(self, *minority, run.random());
         let mut final_after = [None; 2];
         for epoch in 1..=SPLIT_EPOCHS {
-            network.run_epoch(epoch);
+            let is_late = self.late > 0.0 && happens(self.late, &mut network.random);
+            network.run_epoch(epoch, is_late);
             for (side, after) in final_after.iter_mut().enumerate() {
                 *after = after.or(network.has_final_payment(side).then_some(epoch));
             }
         }
         network.heal();
-        (1..=HEALED_EPOCHS).for_each(|epoch| network.run_epoch(SPLIT_EPOCHS + epoch));
+        (1..=HEALED_EPOCHS).for_each(|epoch| network.run_epoch(SPLIT_EPOCHS + epoch, false));
         let liars = network.liars();
         let convicted = liars.iter().filter(|voter| **voter < self.traitors).count();
         let (undone, agree) = (network.has_two_histories(), network.agrees());
@@ -102,26 +96,26 @@ impl Lab for Votes {
         let (stakes, all) = self.stake_of_sides(*minority);
         let quorums = stakes.map(|stake| is_quorum(stake, all));
         let answered = [0, 1].map(|side| Share::over(samples, |sample| sample.final_after[side].is_some()));
+        let is_safe = self.finality == Finality::Streamlet || self.late == 0.0;
         let is_sound = |sample: &Sample| {
             let is_silent = |side: usize| quorums[side] || sample.final_after[side].is_none();
             let both_final = sample.final_after.iter().all(Option::is_some);
-            let ends_well =
-                if quorums == [true; 2] { sample.undone || !both_final } else { !sample.undone && sample.agree };
+            let ends_well = if quorums == [true; 2] {
+                sample.undone || !both_final
+            } else {
+                !(is_safe && sample.undone) && sample.agree
+            };
             is_silent(0) && is_silent(1) && ends_well && sample.wrongly_convicted == 0
         };
         let (at, is_sound) = (*minority as f64, samples.iter().all(is_sound));
         let richer = usize::from(stakes[1] > stakes[0]);
-        let theory = epochs_to_finality(stakes[richer], all);
-        let row = if answered[richer].hits == 0 {
-            let never = f64::INFINITY;
-            Row::exact(at, never, theory, is_sound && theory == never)
-        } else {
+        let heard = if quorums[richer] { f64::from(stakes[richer]) / f64::from(all) } else { 0.0 };
+        let row = if let Some((theory, variance)) = self.epochs_to_finality(heard) {
             let epochs = Estimate::over(samples, |sample| sample.final_after[richer].unwrap_or(SPLIT_EPOCHS).into());
-            // Long waits are rare. A few splits without one seem to vary less than they do, so the theory says how
-            // much.
-            let error =
-                epochs.error.max((variance(f64::from(stakes[richer]) / f64::from(all)) / samples.len() as f64).sqrt());
-            Row::new(at, &epochs, theory, is_sound && Estimate { error, ..epochs }.allows(theory))
+            let epochs = epochs.with_variance(variance);
+            Row::new(at, &epochs, theory, is_sound && epochs.allows(theory))
+        } else {
+            Row::exact(at, f64::INFINITY, f64::INFINITY, is_sound && answered[richer].hits == 0)
         };
         row.with([
             ("larger_side_final", answered[0].value()),
@@ -142,6 +136,33 @@ impl Lab for Votes {
 }
 
 impl Votes {
+    /// The mean and the variance of the epochs until a payment is final, on a side that hears this share of the leaders.
+    /// A wait that outlasts the split counts as the whole split. `None` if no payment ever becomes final.
+    pub fn epochs_to_finality(&self, heard: f64) -> Option<(f64, f64)> {
+        let (on_time, late) = (heard * (1.0 - self.late), heard * self.late);
+        // The probabilities that the side still waits, and lacks 0, 1 or 2 epochs on time before the deciding one.
+        let (mut lacks, after_gap) = match self.finality {
+            Finality::Streamlet => ([0.0, 1.0, 0.0], 2),
+            Finality::Notarised => ([1.0, 0.0, 0.0], 0),
+        };
+        let (mut mean, mut squares, mut is_possible) = (0.0, 0.0, false);
+        let mut add = |epoch: u32, probability: f64| {
+            let epochs = f64::from(epoch.min(SPLIT_EPOCHS));
+            mean += probability * epochs;
+            squares += probability * epochs * epochs;
+        };
+        for epoch in 1..=SPLIT_EPOCHS {
+            let [none, one, two] = lacks;
+            is_possible |= none * heard > 0.0;
+            add(epoch, none * on_time);
+            add(epoch + 1, none * late);
+            lacks = [one * on_time, two * on_time, 0.0];
+            lacks[after_gap] += none * (1.0 - heard) + (one + two) * (1.0 - on_time);
+        }
+        add(SPLIT_EPOCHS, lacks.iter().sum());
+        is_possible.then_some((mean, squares - mean * mean))
+    }
+
     fn stakes(&self, minority: usize) -> Vec<u32> {
         (0..HOSTS).map(|voter| if voter < HOSTS - minority { 1 } else { self.stake }).collect()
     }
@@ -180,8 +201,10 @@ struct Network {
     blocks: Blocks,
     random: Random,
     is_split: bool,
-    /// Messages with the seats that get them: those of this epoch, and votes that wait for the end of the split.
+    /// Messages with the seats that get them: those of this epoch, late votes, and votes that wait for the end of the
+    /// split.
     under_way: Vec<(usize, Message)>,
+    late: Vec<(usize, Message)>,
     held: Vec<(usize, Message)>,
     /// All votes, and all blocks that were ever final for somebody.
     votes: BTreeSet<(usize, BlockId)>,
@@ -193,13 +216,14 @@ impl Network {
         Network {
             seats: lab
                 .seats(minority)
-                .map(|(voter, side)| Seat { voter, side, validator: Validator::default() })
+                .map(|(voter, side)| Seat { voter, side, validator: Validator::new(lab.finality) })
                 .collect(),
             stakes: lab.stakes(minority),
             blocks: Blocks::default(),
             random,
             is_split: true,
             under_way: Vec::new(),
+            late: Vec::new(),
             held: Vec::new(),
             votes: BTreeSet::new(),
             finals: BTreeSet::new(),
@@ -213,8 +237,8 @@ impl Network {
         tickets[self.random.index(tickets.len())]
     }
 
-    fn run_epoch(&mut self, epoch: u32) {
-        let leader = self.draw_leader();
+    fn run_epoch(&mut self, epoch: u32, is_late: bool) {
+        let (leader, of_last_epoch) = (self.draw_leader(), std::mem::take(&mut self.late));
         for seat in 0..self.seats.len() {
             let Seat { voter, side, validator } = &self.seats[seat];
             if *voter == leader {
@@ -222,7 +246,9 @@ impl Network {
                 self.send(seat, Message::Proposal(proposal));
             }
         }
-        self.deliver();
+        self.deliver(is_late);
+        self.under_way = of_last_epoch;
+        self.deliver(false);
     }
 
     fn send(&mut self, from: usize, message: Message) {
@@ -236,8 +262,8 @@ impl Network {
         }
     }
 
-    /// An epoch is long enough for a proposal and its votes, in any order.
-    fn deliver(&mut self) {
+    /// An epoch is long enough for a proposal and its votes, in any order, unless the votes are late.
+    fn deliver(&mut self, is_late: bool) {
         while !self.under_way.is_empty() {
             let (to, message) = self.under_way.swap_remove(self.random.index(self.under_way.len()));
             let Seat { voter, validator, .. } = &mut self.seats[to];
@@ -248,6 +274,7 @@ impl Network {
                     self.send(to, Message::Vote { voter, block });
                 }
                 Message::Proposal(_) => {}
+                Message::Vote { .. } if is_late => self.late.push((to, message)),
                 Message::Vote { voter, block } => {
                     validator.count(&self.blocks, &self.stakes, voter, block);
                     self.finals.insert(validator.last_final);
@@ -260,7 +287,8 @@ impl Network {
     fn heal(&mut self) {
         self.is_split = false;
         self.under_way.append(&mut self.held);
-        self.deliver();
+        self.under_way.append(&mut self.late);
+        self.deliver(false);
         self.seats.truncate(HOSTS);
     }
 

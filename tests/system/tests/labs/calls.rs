@@ -1,17 +1,13 @@
 //! The labs about the way to a peer: one line, two routers, and the look-up of an identity.
 
-use tally_labs::lab::Row;
+use tally_labs::lab::Drawing;
 use tally_labs::simulated::line::LineLab;
 use tally_labs::simulated::lookup::{LookupLab, expected_hops};
 use tally_labs::simulated::routers::{Kind, Routers, call};
 use tally_meet::output::NoWay;
 use tally_sim::Random;
 
-use super::run_lab;
-
-fn figure(row: &Row, name: &str) -> f64 {
-    row.more.iter().find(|(known, _)| *known == name).expect("the figure").1
-}
+use super::{figure, run_lab};
 
 #[test]
 fn slow_start_makes_stairs() {
@@ -34,7 +30,37 @@ fn a_new_block_overtakes_old_ones() {
     assert!(header("plain_ms") > 1_000.0 && header("short_buffer_ms") > 250.0 && header("pieces_ms") < 135.0);
     // 272 packets of 0.6 ms, less the 50 ms of the acknowledgement.
     assert_eq!(header("streams_ms"), 113.2);
-    assert!(header("pieces_held_up") > 0.5 && header("streams_held_up") < 0.1, "{report:#?}");
+}
+
+/// A simulation that shares no code with the lab finds a mean window of 18 packets, and that 9 % of the blocks wait.
+#[test]
+fn loss_keeps_the_window_small() {
+    let report = run_lab(&LineLab { mbit: 20, loss: 0.005 }, 1, 1_000, &[1]);
+    assert!(report.pass(), "{report:#?}");
+    let whole = |name| report.figures.iter().find(|(known, _)| *known == name).expect("the figure").1;
+    assert!((whole("window_with_loss") - 18.0).abs() < 1.0, "{report:#?}");
+    assert!((whole("mbit_with_loss") / whole("mbit_with_loss_theory") - 1.0).abs() < 0.1, "{report:#?}");
+    let header = |name| figure(&report.rows[0], name);
+    assert!((header("pieces_held_up") - 0.09).abs() < 0.03 && header("streams_held_up") < 0.015, "{report:#?}");
+}
+
+#[test]
+fn the_plotted_window_is_a_sawtooth() {
+    let Drawing::Plots(plots) = run_lab(&LineLab { mbit: 20, loss: 0.005 }, 1, 2, &[1]).drawing else {
+        panic!("the lab has plots");
+    };
+    let steps = plots[1].series[0].points.windows(2).map(|pair| (pair[0].y, pair[1].y));
+    let (falls, rises): (Vec<_>, Vec<_>) = steps.partition(|(before, after)| after < before);
+    assert!(falls.len() > 8 && falls.iter().all(|(before, after)| *after == (before / 2.0).floor()), "{falls:?}");
+    assert!(rises.iter().all(|(before, after)| after - before <= 1.0), "{rises:?}");
+}
+
+#[test]
+fn the_theory_holds_for_any_loss() {
+    for (mbit, loss) in [(1, 0.005), (2, 0.005), (30, 0.0), (30, 0.001), (20, 0.01), (20, 0.1)] {
+        let report = run_lab(&LineLab { mbit, loss }, 1, 20, &[1, 200]);
+        assert!(report.pass(), "{mbit} Mbit/s, loss {loss}: {:#?} {:?}", report.rows, report.figures);
+    }
 }
 
 #[test]

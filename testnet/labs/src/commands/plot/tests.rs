@@ -1,4 +1,4 @@
-use super::{Scale, draw};
+use super::{Scale, draw, is_drawing};
 use crate::lab::{Axis, Plot, Point, Series};
 
 const LINEAR: Axis = Axis { label: "time", logarithmic: false };
@@ -19,7 +19,7 @@ fn plot() -> Plot {
 
 #[test]
 fn a_drawing_has_lines_dots_and_texts() {
-    let svg = draw(&plot());
+    let svg = draw(&[plot()]);
     assert!(svg.starts_with("<svg ") && svg.ends_with("</svg>\n"));
     assert_eq!(svg.matches("<polyline").count(), 1);
     assert_eq!(svg.matches("<circle").count(), 3 + 1, "and one in the legend");
@@ -27,6 +27,14 @@ fn a_drawing_has_lines_dots_and_texts() {
         assert!(svg.contains(text), "{text}");
     }
     assert!(!svg.contains("NaN") && !svg.contains("inf"), "{svg}");
+}
+
+#[test]
+fn a_second_plot_is_below_the_first() {
+    let svg = draw(&[plot(), plot()]);
+    assert!(svg.contains("viewBox=\"0 0 720 880\"") && svg.contains("translate(0 440)"), "{svg}");
+    assert_eq!(svg.matches("<polyline").count(), 2);
+    assert!(is_drawing(svg.as_bytes()), "the next run may replace it");
 }
 
 #[test]
@@ -52,14 +60,14 @@ fn empty_and_flat_plots_are_valid() {
         ..plot()
     };
     for plot in [empty, flat] {
-        let svg = draw(&plot);
+        let svg = draw(&[plot]);
         assert!(!svg.contains("NaN") && !svg.contains("inf"), "{svg}");
     }
 }
 
 #[test]
 fn the_legend_avoids_the_points() {
-    let with = |points: [(f64, f64); 2]| draw(&Plot { series: vec![Series::line("theory", points)], ..plot() });
+    let with = |points: [(f64, f64); 2]| draw(&[Plot { series: vec![Series::line("theory", points)], ..plot() }]);
     assert!(with([(1.0, 0.0), (100.0, 3.0)]).contains("y=\"56.0\" text-anchor=\"start\">theory<"));
     assert!(with([(1.0, 3.0), (100.0, 0.0)]).contains("y=\"370.0\" text-anchor=\"start\">theory<"));
 }
