@@ -14,11 +14,13 @@ use tempfile::TempDir;
 
 use crate::network::programs;
 
-/// The options with which the book asks for fixed ports, and the addresses that they give: the control room, and node-1's RPC and explorer.
+/// The options with which the book asks for fixed ports, and the addresses that they give: the control room,
+/// node-1's RPC and explorer, and node-2's RPC.
 const FIXED_PORTS: &str = "--web 8080 --base-port 9000";
-const FIXED_ADDRESSES: [(&str, &str); 3] = [
+const FIXED_ADDRESSES: [(&str, &str); 4] = [
     ("http://127.0.0.1:8080", "/web"),
     ("http://127.0.0.1:9001", "/nodes/0/rpc"),
+    ("http://127.0.0.1:9003", "/nodes/1/rpc"),
     ("http://127.0.0.1:9060", "/nodes/0/web"),
 ];
 
