@@ -52,7 +52,7 @@ impl Family {
     #[cfg(not(target_os = "linux"))]
     pub fn wait(&self) {
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
-        while waitid(WaitId::Pid(self.head), options) == Err(Errno::INTR) {}
+        while matches!(waitid(WaitId::Pid(self.head), options), Err(Errno::INTR)) {}
     }
 
     /// Kills all that run. New ones may start at the same moment, so repeat it until [`Family::wait`] returns.
