@@ -218,6 +218,8 @@ impl Finder {
                     let until = now.saturating_add_millis(SEARCH_PATIENCE_MS);
                     self.expected.insert(caller.id, (talk.other.address, until));
                     knocks.begin(now, caller.address, Purpose::Expect { token });
+                    // Our router must be open before the caller can hear of this.
+                    knocks.tick(now, &mut talks.outputs);
                     talks.send(now, id, Message::Agree { token });
                 }
             }

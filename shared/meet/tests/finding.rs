@@ -165,6 +165,9 @@ fn the_waiting_side_begins_with_a_low_ttl() {
         match home.poll_output() {
             Some(Output::LowTtlKnock { .. }) => are_low.push(true),
             Some(Output::Knock { to, .. }) if to == address(101) => are_low.push(false),
+            Some(Output::Send { message: Message::Agree { .. }, .. }) => {
+                assert_eq!(are_low, [true], "the knock is first")
+            }
             Some(_) => {}
             None => {
                 now = home.next_timeout().unwrap();

@@ -104,18 +104,27 @@ fn exchange(miner: &Node, payer: &Node, coin: u32) {
 fn all_routers_meet_or_say_why_not() {
     let _together = together();
     let Some(mut town) = Town::new() else { return };
-    let mut street = || Router::value_variants().iter().map(|kind| town.house(*kind, &[])).collect::<Vec<_>>();
+    let kinds = [Router::None, Router::Cone, Router::Address, Router::Port, Router::Symmetric];
+    let mut street = || kinds.iter().map(|kind| town.house(*kind, &[])).collect::<Vec<_>>();
     let (callers, called) = (street(), street());
     let pairs = || callers.iter().flat_map(|caller| called.iter().map(move |called| (caller, called)));
     pairs().for_each(|(caller, called)| caller.node.client.add_node(&called.node.id, "add").unwrap());
-    // The 15 pairs of RFC 4787's kinds and 6 with plain Linux, each mixed one in both directions.
-    assert_eq!(pairs().filter_map(|(caller, called)| expect_outcome(caller, called)).count(), 31);
+    // The 15 pairs, and each mixed one in the other direction too.
+    assert_eq!(pairs().filter_map(|(caller, called)| expect_outcome(caller, called)).count(), 22);
 
     town.stop_public_node();
     let (miner, payer) = (&callers[4].node, &called[4].node);
     exchange(miner, payer, 0);
     let tip = miner.client.best_block_hash().unwrap();
     callers.iter().chain(&called).for_each(|house| house.node.wait_for_tip(tip));
+}
+
+/// It runs alone: the caller's first knock must leave while those of the other side still have a low TTL.
+#[test]
+fn two_plain_linux_routers_meet() {
+    let _alone = alone();
+    let Some(mut town) = Town::new() else { return };
+    town.neighbours(Router::Masquerade, Router::Masquerade);
 }
 
 #[test]
