@@ -136,10 +136,13 @@ impl Mempool {
         chain: &Chain,
         now: Timestamp,
     ) -> Result<Accepted, MempoolError> {
-        let Admission { entry, replaces } = self.examine(transaction, chain, &Arrival::new(chain, now))?;
-        let replaced = self.pool.txids(replaces);
-        let Entry { txid, wtxid, fee, size, .. } = entry;
-        Ok(Accepted { txid, wtxid, fee, size, replaced, evicted: Vec::new() })
+        Ok(self.result_of(&self.examine(transaction, chain, &Arrival::new(chain, now))?))
+    }
+
+    fn result_of(&self, admission: &Admission) -> Accepted {
+        let replaced = self.pool.txids(admission.replaces.iter().copied());
+        let Entry { txid, wtxid, fee, size, .. } = admission.entry;
+        Accepted { txid, wtxid, fee, size, replaced, evicted: Vec::new() }
     }
 
     /// [`Mempool::check`] for a list: each transaction may spend outputs of earlier ones, and must not conflict with them.
@@ -160,9 +163,10 @@ impl Mempool {
             if let Some(conflict) = trial.pool.txids(rivals).into_iter().find(|txid| listed.contains(txid)) {
                 return Err(MempoolError::ConflictInList { conflict });
             }
-            let accepted = trial.check(Arc::clone(transaction), chain, now)?;
+            let admission = trial.examine(Arc::clone(transaction), chain, &Arrival::new(chain, now))?;
+            let accepted = trial.result_of(&admission);
             if counts(&accepted) {
-                listed.insert(trial.accept(Arc::clone(transaction), chain, now)?.txid);
+                listed.insert(trial.admit(admission.entry, admission.replaces, now)?.txid);
             }
             Ok(accepted)
         };
