@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::SyncSender;
 use std::thread;
+use std::time::Duration;
 
 use serde::Serialize;
 use tally_kernels::{Found, Job};
@@ -13,7 +14,7 @@ use tally_primitives::units::{Amount, Height};
 use crate::error::MinerError;
 
 /// While the miner uses a spare server, it asks the preferred ones for work this often.
-pub const RETURN_PAUSE: std::time::Duration = std::time::Duration::from_secs(10);
+pub const RETURN_PAUSE: Duration = Duration::from_secs(10);
 
 /// When a source is dropped, its threads end as soon as they no longer wait for an answer.
 pub trait WorkSource: Send {

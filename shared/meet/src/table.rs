@@ -91,7 +91,8 @@ pub(crate) fn first_of_many_groups(contacts: impl IntoIterator<Item = Contact>, 
     let (mut chosen, mut counts) = (Vec::<Contact>::new(), [0, 0]);
     for contact in contacts {
         let count = &mut counts[usize::from(contact.address.is_ipv6())];
-        let is_of_its_group = |other: &&Contact| groups.group(other.address) == groups.group(contact.address);
+        let group = groups.group(contact.address);
+        let is_of_its_group = |other: &&Contact| groups.group(other.address) == group;
         if *count < BUCKET_SIZE && chosen.iter().filter(is_of_its_group).count() < MAX_PER_GROUP {
             chosen.push(contact);
             *count += 1;

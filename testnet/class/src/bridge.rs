@@ -140,7 +140,7 @@ impl ClassBridge {
         let class = Class::new(config, seats);
         let program = find_program();
         let view = ClassView { name: plan.name.clone(), has_program: program.is_some(), ..ClassView::default() };
-        let state = State { was_open: false, class, on_stage, view, ..State::default() };
+        let state = State { class, on_stage, view, ..State::default() };
         let file = layout.class();
         Ok(Arc::new(ClassBridge {
             plan,
