@@ -24,7 +24,7 @@ pub struct Log(Arc<Shared>);
 
 struct Shared {
     out: Mutex<Box<dyn Write + Send>>,
-    /// `None` if there is no thread, and callers write themselves.
+    /// `None` if the log has no writer thread. Each caller then writes its own line.
     queue: Option<Mutex<Queue>>,
     changed: Condvar,
 }
@@ -45,7 +45,7 @@ pub fn dropped_lines(count: u64) -> String {
 }
 
 impl Log {
-    /// Standard error. `dropped` makes the line that stands for so many dropped ones.
+    /// A log on standard error. `dropped` formats the line that reports how many lines were dropped.
     pub fn stderr(dropped: fn(u64) -> String) -> Log {
         if is_regular_file(&io::stderr()) { Log::waiting(io::stderr()) } else { Log::new(io::stderr(), dropped) }
     }

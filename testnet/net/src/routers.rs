@@ -26,8 +26,8 @@ use tally_process::system::{enter_network, path_for_others};
 
 use crate::files::Error;
 
-/// The kinds of RFC 4787, and plain Linux. They differ in who may send to a port that the computer has used, and in whether that port
-/// looks the same to everybody.
+/// The kinds of RFC 4787, and plain Linux. They differ in who may send to a port that the computer has used, and in
+/// whether that port looks the same to everybody.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Router {

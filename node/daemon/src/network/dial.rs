@@ -147,7 +147,7 @@ pub(super) struct Attempts(Mutex<BTreeMap<Target, Attempt>>);
 #[derive(Debug, Default)]
 struct Attempt {
     count: usize,
-    /// What its name led to last.
+    /// The addresses from the last look-up of its name.
     addresses: Vec<SocketAddr>,
     logged: Option<(Discriminant<DialError>, Option<Discriminant<NoWay>>)>,
 }

@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
-/// What was found.
+/// The trusted certificates that could be loaded.
 #[derive(Debug, Default)]
 pub struct Authorities {
     /// Certificates in DER.
     pub certificates: Vec<Vec<u8>>,
     /// Files that may have more.
     pub files: Vec<PathBuf>,
-    /// Why some are missing.
+    /// The error, if some certificates could not be loaded.
     pub error: Option<String>,
 }
 

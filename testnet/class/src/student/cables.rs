@@ -52,7 +52,7 @@ struct Cable {
     tunnel: Option<Tunnel>,
 }
 
-/// A classmate whom the node calls by identity, or who calls it in that way.
+/// A direct connection to a classmate. One of the two nodes calls the other by its identity.
 struct Direct {
     we_call: bool,
     identity: String,

@@ -318,7 +318,7 @@ impl LineLab {
     }
 }
 
-/// What a packet carries.
+/// Which block a packet belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Content {
     /// Old blocks that were written before the new one.

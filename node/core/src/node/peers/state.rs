@@ -30,7 +30,7 @@ pub(crate) enum Handshake {
 #[derive(Debug)]
 pub(crate) struct Peer {
     pub id: PeerId,
-    /// What bans and network groups go by.
+    /// The address that is used for bans and network groups.
     pub address: SocketAddr,
     /// See [`PeerInfo::dialled`].
     pub dialled: Option<Target>,
