@@ -8,7 +8,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 
 use super::{ChannelState, ChannelStep, ChannelWait, OpenChannel, Side, Terms, Wish, next_step};
 use crate::contracts::Setback;
-use crate::contracts::swap::tests::assert_in_book;
+use crate::contracts::swap::tests::assert_in_readme;
 use crate::contracts::{ContractError, ContractView};
 use crate::keys::{CoinType, KeySource, Words};
 use crate::payments::change_policy;
@@ -345,5 +345,5 @@ fn the_book_shows_every_situation() {
         });
         table += &format!("| {text} | {} |\n", cells.join(" | "));
     }
-    assert_in_book("channel.md", &table);
+    assert_in_readme(&table);
 }

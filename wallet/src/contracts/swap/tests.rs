@@ -333,9 +333,9 @@ fn messages_and_state_are_read_back() {
     assert!(give.check_limits().is_ok() && get.check_limits().is_ok());
 }
 
-/// Where the book's tables begin, and how they are made.
+/// Generates the README's table from [`next_step`].
 #[test]
-fn the_book_shows_every_situation() {
+fn the_readme_shows_every_situation() {
     let situations = [
         ("nothing", "nothing", (10, Nothing), (10, Nothing)),
         ("Alice's payment", "nothing", (12, Paid(11)), (12, Nothing)),
@@ -371,14 +371,12 @@ fn the_book_shows_every_situation() {
         let bob = says(next_step(&state(Role::Responder), &second, &first));
         table += &format!("| {first_text} | {second_text} | {alice} | {bob} |\n");
     }
-    assert_in_book("swap.md", &table);
+    assert_in_readme(&table);
 }
 
-/// Compares a table with the page that shows it.
-pub(crate) fn assert_in_book(page: &str, table: &str) {
-    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/src").join(page);
-    let text = std::fs::read_to_string(&path).unwrap();
-    assert!(text.contains(table), "{} should have this table:\n{table}", path.display());
+pub(crate) fn assert_in_readme(table: &str) {
+    let readme = include_str!("../README.md");
+    assert!(readme.contains(table), "wallet/src/contracts/README.md should have this table:\n{table}");
 }
 
 #[test]
