@@ -15,7 +15,7 @@ from tallystick import Refused, TallyError, World, labs, sweep
 from tallystick.labs import Lab, Results
 from tallystick.programs import find
 
-PAGE = Path(__file__).parents[2] / "docs/src/python-labs.md"
+PAGE = Path(__file__).parents[1] / "README.md"
 
 
 def test_every_lab_is_a_function() -> None:
@@ -116,8 +116,8 @@ def test_sweep_on_a_dask_cluster() -> None:
         distributed.LocalCluster(n_workers=2, threads_per_worker=1, host="127.0.0.1", dashboard_address=None) as cluster,
         distributed.Client(cluster) as client,
     ):
-        # As in the book.
-        [example] = re.findall(r"Client\(.*?\)(\.get_executor\(.*?\))", PAGE.read_text())
+        # As in the README.
+        [example] = re.findall(r"Client\(.*?\)(\.get_executor\(.*?\))", PAGE.read_text(encoding="utf-8"))
         executor = eval(f"client{example}", {"client": client})
         check_executor(executor)
         assert len({row.result for row in sweep(draw, {"x": [1] * 5}, executor=executor)}) == 5, "repeated measurements are not merged"

@@ -67,7 +67,7 @@ class Network:
 
     @classmethod
     def load(cls, file: str | os.PathLike[str], *, program: str | os.PathLike[str] | None = None) -> Network:
-        """Continues a network that `save` or `testnet save` wrote to this file. Its miners wait, too. The file stays as it is."""
+        """Continues a network that `save` or `tally testnet save` wrote to this file. Its miners wait, too. The file stays as it is."""
         network = cls.__new__(cls)
         network._open(["--from", str(Path(file).resolve())], program)
         return network
@@ -109,7 +109,7 @@ class Network:
 
     @classmethod
     def attach(cls, directory: str | os.PathLike[str], *, program: str | os.PathLike[str] | None = None) -> Network:
-        """Controls a network that `testnet up` runs in this directory. It goes on when this process ends."""
+        """Controls a network that `tally testnet up` runs in this directory. It goes on when this process ends."""
         network = cls.__new__(cls)
         network.programs = programs.find(program)
         network.directory = Path(directory).resolve()
@@ -315,7 +315,7 @@ class Network:
     def save(self, file: str | os.PathLike[str]) -> None:
         """Saves the whole network as one file, with the secrets of its wallets. Its nodes stop for a moment.
 
-        `Network.load` continues it, and so does `testnet up --from`, also on another machine.
+        `Network.load` continues it, and so does `tally testnet up --from`, also on another machine.
         """
         self._testnet("save", "--", str(Path(file).resolve()))
         self.settle()

@@ -47,7 +47,7 @@ class ChainInfo(TypedDict):
 
 
 class Snapshot(TypedDict):
-    """The coin set from which a node began."""
+    """The UTXO set from which a node began."""
 
     height: int
     blockhash: str

@@ -149,7 +149,7 @@ class Order:
 
     purpose: str | None
     status: str
-    """Such as `pending`, `paid`, `blocked` or `cancelled`. `wallet orders --help` explains them all."""
+    """Such as `pending`, `paid`, `blocked` or `cancelled`. `tally wallet orders --help` explains them all."""
     txid: str
     """The transaction that the status is about."""
     fee: Amount

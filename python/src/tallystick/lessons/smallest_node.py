@@ -190,7 +190,7 @@ def is_good_header(node: MyNode, answer: Any) -> Verdict:
 
 
 def spend(node: MyNode, answer: Any) -> Verdict:
-    """Stage 3: the coin set."""
+    """Stage 3: the UTXO set."""
 
     def payment(what: str, inputs: list[str], outputs: dict[str, int], right: object, hint: str, mistakes: Mapping[Any, str]) -> Example:
         return Example(what, ({"a": 50, "b": 30, "c": 7}, row(inputs=inputs, outputs=outputs)), right, hint, mistakes)

@@ -263,7 +263,7 @@ class Runner:
 
     @contextmanager
     def examine(self, stage: int) -> Iterator[Iterator[str]]:
-        """Runs `testnet examine` on this node, and returns its lines as they come. They end early after one of the `failures`."""
+        """Runs `tally testnet examine` on this node, and returns its lines as they come. They end early after one of the `failures`."""
         with TemporaryDirectory(prefix="tallystick-", ignore_cleanup_errors=True) as directory, ThreadPoolExecutor(1) as thread:
             orders, done = Path(directory, "orders"), Event()
             orders.touch()
