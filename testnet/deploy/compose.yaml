@@ -1,4 +1,4 @@
-# Five nodes, two miners and the page that shows them, each in its own container. docs/src/containers.md explains how to use it.
+# Five nodes, two miners and the page that shows them, each in its own container. docs/src/remote.md explains how to use it.
 #
 # The nodes connect to each other on the network `peers`, where the name `nodes` means all of them. A node that is disconnected from `peers` cannot reach the
 # others, but its miner and the page still reach it on the network `control`. Both networks exist only on this machine.
