@@ -139,7 +139,12 @@ fn every_exercise_has_an_answer() {
 /// A reader who follows a link of the glossary must find the word there.
 #[test]
 fn words_of_the_glossary_are_on_their_pages() {
-    let glossary = workspace::read("docs/src/glossary.md");
+    check_glossary("docs/src/glossary.md");
+    check_glossary("docs/src/course-glossary.md");
+}
+
+fn check_glossary(path: &str) {
+    let glossary = workspace::read(path);
     let entries: Vec<(&str, &str)> =
         glossary.lines().filter_map(|line| line.strip_prefix("- **")?.split_once("**")).collect();
     let mut complaints = Vec::new();
@@ -151,10 +156,8 @@ fn words_of_the_glossary_are_on_their_pages() {
         complaints.extend(missing.map(|word| format!("{target} does not say '{word}'")));
     }
     assert_none("words that lead nowhere", &complaints);
-    assert!(
-        entries.len() > 90 && entries.is_sorted_by_key(|(words, _)| words.to_lowercase()),
-        "the glossary is not in order"
-    );
+    assert!(entries.len() > 50, "{path} has {} entries", entries.len());
+    assert!(entries.is_sorted_by_key(|(words, _)| words.to_lowercase()), "{path} is not in order");
 }
 
 /// The program that a command starts, if it is one of ours. `./testnet/up` passes its arguments to `testnet up`, and `tally` to the program named by its first word.
