@@ -309,7 +309,7 @@ fn a_setback_counts_while_the_coin_is_missing() {
 }
 
 #[test]
-fn the_book_shows_every_situation() {
+fn the_readme_shows_every_situation() {
     let situations = [
         ("not in a block yet", 10, Coin::ChannelWait),
         ("locked", 10, Coin::There),
