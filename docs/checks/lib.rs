@@ -11,7 +11,7 @@
 //! | [`manifest`] | what a crate's `Cargo.toml` says: edges, and whether versions come from the workspace |
 //! | [`rust`] | Rust source with comments and literals blanked out |
 //! | [`markdown`] | fences, links, headings and inline code of a page |
-//! | [`console`] | `console,check` blocks: commands, the expected output, and how it is compared |
+//! | [`console`] | terminal blocks: commands, the expected output, and how it is compared |
 //! | [`programs`] | the built programs, and everything their `--help` mentions |
 
 pub mod console;

@@ -17,6 +17,13 @@ pub fn book_pages() -> Vec<SourceFile> {
     workspace::files("docs/src", &["md"])
 }
 
+/// The file names of the pages that `SUMMARY.md` lists under the heading of this part.
+pub fn pages_of_part(part: &str) -> Vec<String> {
+    let (summary, heading) = (workspace::read("docs/src/SUMMARY.md"), format!("# {part}"));
+    let below = summary.lines().skip_while(|line| *line != heading).skip(1);
+    below.take_while(|line| !line.starts_with("# ")).flat_map(links).collect()
+}
+
 /// Every Markdown page of the repository.
 pub fn all_pages() -> Vec<SourceFile> {
     workspace::files("", &["md"])

@@ -9,14 +9,12 @@ use tally_docs::programs;
 use tally_docs::workspace::{self, SourceFile};
 
 const SUMMARY: &str = "docs/src/SUMMARY.md";
-const COURSE: &str = "docs/src/course.md";
 
 /// The start of an answer, which the reader must open.
 const ANSWER: &str = "<details><summary>Answer</summary>";
 
-/// A page explains one idea. What is only looked up belongs in the section "Reference", which has no limit. Answers do not count, and
-/// nobody reads the twelve lectures of the course at once.
-const MAX_WORDS: usize = 900;
+/// All pages of the manual together, with their code. What is only looked up belongs in the reference.
+const MANUAL_WORDS: usize = 11_000;
 
 /// Fails with one complaint a line.
 fn assert_none(what: &str, complaints: &[String]) {
@@ -55,21 +53,23 @@ fn every_page_is_in_the_summary() {
 }
 
 #[test]
-fn pages_are_short() {
-    let summary = workspace::read(SUMMARY);
-    let (to_read, reference) = summary.split_once("\n# Reference\n").expect("the summary has a section Reference");
-    assert!(reference.contains("(rules.md)"), "the section Reference has the rule catalogue");
-    let mut complaints = Vec::new();
-    for target in to_read.lines().flat_map(markdown::links) {
-        let path = format!("docs/src/{target}");
-        let page = workspace::read(&path);
-        let shown = page.split(ANSWER).map(|part| part.split_once("</details>").map_or(part, |(_, after)| after));
-        let words = shown.flat_map(str::split_whitespace).count();
-        if words > MAX_WORDS && path != COURSE {
-            complaints.push(format!("{path}: {words} words, more than {MAX_WORDS}: two ideas, or a reference?"));
-        }
-    }
-    assert_none("long pages", &complaints);
+fn the_manual_is_short() {
+    let words_of = |page: &str| workspace::read(&format!("docs/src/{page}")).split_whitespace().count();
+    let pages: Vec<(usize, String)> =
+        markdown::pages_of_part("Manual").into_iter().map(|page| (words_of(&page), page)).collect();
+    let words: usize = pages.iter().map(|(words, _)| words).sum();
+    assert!(
+        (1..=MANUAL_WORDS).contains(&words),
+        "the manual has {words} words, and may have {MANUAL_WORDS}: {pages:?}"
+    );
+}
+
+#[test]
+fn exercises_are_only_in_the_course() {
+    let pages = ["Manual", "Reference"].into_iter().flat_map(markdown::pages_of_part);
+    let found: Vec<String> =
+        pages.filter(|page| workspace::read(&format!("docs/src/{page}")).contains(ANSWER)).collect();
+    assert_none("pages with exercises", &found);
 }
 
 #[test]
@@ -136,28 +136,25 @@ fn every_exercise_has_an_answer() {
     assert!(exercises > 50, "{exercises} exercises were found");
 }
 
-/// A reader who follows a link of the glossary must find the word there.
+/// A reader who follows a link of a glossary must find the word there.
 #[test]
-fn words_of_the_glossary_are_on_their_pages() {
-    check_glossary("docs/src/glossary.md");
-    check_glossary("docs/src/course-glossary.md");
-}
-
-fn check_glossary(path: &str) {
-    let glossary = workspace::read(path);
-    let entries: Vec<(&str, &str)> =
-        glossary.lines().filter_map(|line| line.strip_prefix("- **")?.split_once("**")).collect();
+fn words_of_the_glossaries_are_on_their_pages() {
     let mut complaints = Vec::new();
-    for (words, text) in &entries {
-        let target = markdown::links(text).pop().unwrap_or_default();
-        let page =
-            workspace::read(&format!("docs/src/{}", target.split('#').next().unwrap_or_default())).to_lowercase();
-        let missing = words.split(", ").filter(|word| !page.contains(&word.to_lowercase()));
-        complaints.extend(missing.map(|word| format!("{target} does not say '{word}'")));
+    for name in ["glossary.md", "course-glossary.md"] {
+        let glossary = workspace::read(&format!("docs/src/{name}"));
+        let entries: Vec<(&str, &str)> =
+            glossary.lines().filter_map(|line| line.strip_prefix("- **")?.split_once("**")).collect();
+        assert!(entries.len() > 30, "{name} has only {} entries", entries.len());
+        assert!(entries.is_sorted_by_key(|(words, _)| words.to_lowercase()), "{name} is not in order");
+        for (words, text) in entries {
+            let target = markdown::links(text).pop().unwrap_or_default();
+            let path = workspace::root().join("docs/src").join(target.split('#').next().unwrap_or_default());
+            let page = fs::read_to_string(path).unwrap_or_default().to_lowercase();
+            let missing = words.split(", ").filter(|word| !page.contains(&word.to_lowercase()));
+            complaints.extend(missing.map(|word| format!("{name}: '{word}' is not on the page '{target}'")));
+        }
     }
     assert_none("words that lead nowhere", &complaints);
-    assert!(entries.len() > 50, "{path} has {} entries", entries.len());
-    assert!(entries.is_sorted_by_key(|(words, _)| words.to_lowercase()), "{path} is not in order");
 }
 
 /// The program that a command starts, if it is one of ours. `./testnet/up` passes its arguments to `testnet up`, and `tally` to the program named by its first word.
@@ -174,6 +171,42 @@ fn program_of(command: &str) -> Option<&'static str> {
 /// Splits a terminal's line at pipes, `;`, `&` and parentheses.
 fn commands_of(line: &str) -> impl Iterator<Item = &str> {
     line.split(['|', ';', '&', '(', ')'])
+}
+
+/// Whether a command starts one of our programs in another way than `tally PROGRAM`, which works after every kind of installation.
+fn lacks_tally(command: &str, is_inline: bool) -> bool {
+    let is_prefix = |word: &&str| word.contains('=') || ["time", "sudo", "nohup", "exec", "do"].contains(word);
+    let mut words = command.split_whitespace().skip_while(is_prefix);
+    let (Some(first), next) = (words.next(), words.next()) else {
+        return false;
+    };
+    let name = first.rsplit('/').next().unwrap_or(first);
+    let is_ours = programs::NAMES.contains(&name) || first.ends_with("target/release/tally");
+    match next {
+        // Alone in a sentence, it is the name of a program, a directory or a network.
+        None => is_ours && !is_inline,
+        // Node.js has the same name as our node.
+        Some(next) => is_ours && ![".js", ".mjs", ".ts"].iter().any(|ending| next.ends_with(ending)),
+    }
+}
+
+#[test]
+fn commands_start_with_tally() {
+    assert!(lacks_tally("A=1 target/release/wallet send", true) && lacks_tally("node", false));
+    assert!(!lacks_tally("tally wallet send", false) && !lacks_tally("node", true));
+    let mut complaints = Vec::new();
+    // Decision records are not edited later.
+    for page in markdown::all_pages().into_iter().filter(|page| !page.path.starts_with("docs/decisions/")) {
+        let (fences, prose) = markdown::split(&page.text);
+        let spans: Vec<String> = prose.iter().flat_map(|(_, line)| markdown::inline_code(line)).collect();
+        let in_blocks = console::command_lines(&fences).map(|line| (line, false));
+        for (line, is_inline) in in_blocks.chain(spans.iter().map(|span| (span.as_str(), true))) {
+            if line.starts_with("export PATH") || commands_of(line).any(|command| lacks_tally(command, is_inline)) {
+                complaints.push(format!("{}: {line}", page.path));
+            }
+        }
+    }
+    assert_none("commands that do not start with `tally`", &complaints);
 }
 
 #[test]

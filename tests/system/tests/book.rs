@@ -1,15 +1,26 @@
-//! Runs the commands of the book, and compares their output with it.
+//! Runs the `console,check` blocks of the book, each in a terminal of its own. `manual` runs the manual's pages.
 
+use std::os::unix::fs::symlink;
 use std::sync::Mutex;
 use std::thread;
 
-use tally_docs::console::{self, Step};
+use serde_json::Value;
 use tally_docs::markdown::{self, Fence};
-use tally_docs::workspace;
-use tally_system::terminal::Terminal;
-use tally_system::{require, without_slow_build_notes};
+use tally_docs::{console, workspace};
+use tally_system::require;
+use tally_system::terminal::{Terminal, Values};
 
 const COURSE: &str = "docs/src/course.md";
+
+/// The options with which the book asks for fixed ports, and the addresses that they give: the control room,
+/// node-1's RPC and explorer, and node-2's RPC.
+const FIXED_PORTS: &str = "--web 8080 --base-port 9000";
+const FIXED_ADDRESSES: [(&str, &str); 4] = [
+    ("http://127.0.0.1:8080", "/web"),
+    ("http://127.0.0.1:9001", "/nodes/0/rpc"),
+    ("http://127.0.0.1:9003", "/nodes/1/rpc"),
+    ("http://127.0.0.1:9060", "/nodes/0/web"),
+];
 
 #[test]
 fn commands_print_what_the_book_says() {
@@ -32,24 +43,19 @@ fn check_commands(is_wanted: impl Fn(&str) -> bool) {
         let (fences, _) = markdown::split(&page.text);
         let up = console::command_lines(&fences).find_map(|line| line.strip_prefix("./testnet/up")).unwrap_or_default();
         for fence in fences.iter().filter(|fence| console::is_checked(fence)) {
-            let place = format!("{}:{}", page.path, fence.line);
             if console::has_word(fence, "caddy") {
                 require(&["caddy"], "caddy");
             }
-            blocks.push((place, console::has_word(fence, "network").then(|| up.to_owned()), console::steps(fence)));
+            blocks.push((page.path.clone(), fence.clone(), up.to_owned()));
         }
     }
     assert!(!blocks.is_empty(), "the book has no block that is checked");
     let (waiting, complaints) = (Mutex::new(blocks.into_iter()), Mutex::new(Vec::new()));
-    let next = || waiting.lock().expect("nobody panics with it").next();
+    let next = || waiting.lock().unwrap().next();
     let check = || {
-        while let Some((place, up, steps)) = next() {
-            let terminal = Terminal::open(up.as_deref());
-            for step in steps {
-                if let Some(problem) = step_problem(&step, &terminal) {
-                    let complaint = format!("{place}: $ {}\n{problem}", step.command);
-                    complaints.lock().expect("nobody panics with it").push(complaint);
-                }
+        while let Some((page, fence, up)) = next() {
+            if let Err(problem) = check_block(&fence, &up) {
+                complaints.lock().unwrap().push(format!("{page}:{}: {problem}", fence.line));
             }
         }
     };
@@ -58,22 +64,25 @@ fn check_commands(is_wanted: impl Fn(&str) -> bool) {
         scope.spawn(check);
         check();
     });
-    let complaints = complaints.into_inner().expect("nobody has panicked");
+    let complaints = complaints.into_inner().unwrap();
     assert!(complaints.is_empty(), "commands that print something else:\n{}", complaints.join("\n"));
 }
 
-fn step_problem(step: &Step, terminal: &Terminal) -> Option<String> {
-    let output = terminal.run(&step.command);
-    let mut text = without_slow_build_notes(&output.stdout);
-    text.push_str(&without_slow_build_notes(&output.stderr));
-    // Two miners may find a block at the same moment. The wallet then warns, until the next block.
-    let is_chance = |line: &&str| {
-        line.contains("they have different blocks at") && step.output.iter().all(|it| !it.contains("disagree"))
-    };
-    let printed: Vec<String> =
-        text.lines().filter(|line| !is_chance(line)).map(|line| line.trim_end().to_owned()).collect();
-    if output.status.code() != Some(step.exit_code) {
-        return Some(format!("ends with {}, the book says {}:\n{text}", output.status, step.exit_code));
+/// With `network` in the info string, a network runs as after `./testnet/up` with the options `up`, but on free ports.
+fn check_block(fence: &Fence, up: &str) -> Result<(), String> {
+    let (mut terminal, mut values) = (Terminal::open(None), Values::new());
+    // The directory looks like the root of a clone, as far as the book reads files there.
+    for folder in ["docs", "shared"] {
+        symlink(workspace::root().join(folder), terminal.path_of(folder)).unwrap();
     }
-    (!console::matches(&step.output, &printed)).then(|| format!("prints\n{text}"))
+    if console::has_word(fence, "network") {
+        let command = format!("tally testnet up --dir testnet/data --json {} 2>/dev/null", up.replace(FIXED_PORTS, ""));
+        let report: Value =
+            serde_json::from_str(&terminal.start(&command, &["{…}".to_owned()], &mut values)?[0]).unwrap();
+        for (fixed, field) in FIXED_ADDRESSES {
+            values
+                .extend(report.pointer(field).and_then(Value::as_str).map(|real| (fixed.to_owned(), real.to_owned())));
+        }
+    }
+    terminal.run_block(fence, &mut values)
 }

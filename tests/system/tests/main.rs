@@ -9,6 +9,7 @@ mod build;
 mod examiner;
 mod hostile;
 mod labs;
+mod manual;
 mod network;
 mod play;
 mod proxies;
