@@ -11,7 +11,7 @@ use tally_system::terminal::{Terminal, Values, fill_in};
 /// The words of an info string that say how a block runs.
 const WAYS: [&str; 5] = ["background", "eventually", "second", "copy", "exit"];
 
-/// Blocks with these words need more than a test has. Steps of `.ci/run` cover them.
+/// Blocks with these words need more than this test has. `.ci/containers` and `.ci/tor` run theirs.
 const MARKS: [&str; 4] = ["build", "containers", "root", "tor"];
 
 #[derive(PartialEq)]
