@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
+use std::sync::OnceLock;
 
 /// The programs of the workspace.
 pub const NAMES: [&str; 4] = ["miner", "node", "testnet", "wallet"];
@@ -17,26 +18,41 @@ pub fn options(program: &str) -> BTreeSet<String> {
     help_texts(program).iter().flat_map(|(_, help)| long_options(help)).collect()
 }
 
-/// The help of `program` and of each subcommand, with the words that lead there.
-pub fn help_texts(program: &str) -> Vec<(Vec<String>, String)> {
+/// Help texts, each with the words that lead to its command.
+pub type HelpTexts = Vec<(Vec<String>, String)>;
+
+/// So many columns that help wraps no line.
+const UNWRAPPED: usize = 10_000;
+
+/// The unwrapped `--help` of `program` and of each subcommand, in the order of the help.
+pub fn help_texts(program: &str) -> HelpTexts {
+    static TEXTS: [OnceLock<HelpTexts>; NAMES.len()] = [const { OnceLock::new() }; NAMES.len()];
+    let index = NAMES.iter().position(|name| *name == program).expect("one of our programs");
+    TEXTS[index].get_or_init(|| read_help_texts(program)).clone()
+}
+
+fn read_help_texts(program: &str) -> HelpTexts {
     let mut found = Vec::new();
     let mut open = vec![vec![]];
     while let Some(subcommand) = open.pop() {
-        let help = help(program, &subcommand);
-        open.extend(commands(&help).into_iter().map(|name| [&subcommand[..], &[name]].concat()));
+        let help = help(program, &subcommand, "--help", UNWRAPPED);
+        open.extend(commands(&help).into_iter().rev().map(|name| [&subcommand[..], &[name]].concat()));
         found.push((subcommand, help));
     }
     found
 }
 
-fn help(program: &str, subcommand: &[String]) -> String {
-    let output = Command::new(folder().join(program))
+/// What `tally PROGRAM SUBCOMMAND… FLAG` prints on a terminal of this width.
+pub fn help(program: &str, subcommand: &[String], flag: &str, columns: usize) -> String {
+    let output = Command::new(tally_testing::programs::path_of("tally"))
+        .arg(program)
         .args(subcommand)
-        .arg("--help")
-        .env("COLUMNS", "200")
+        .arg(flag)
+        .env_clear()
+        .env("COLUMNS", columns.to_string())
         .output()
         .unwrap_or_else(|error| panic!("{program}: {error}"));
-    assert!(output.status.success(), "{program} {subcommand:?} --help fails");
+    assert!(output.status.success(), "{program} {subcommand:?} {flag} fails");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
@@ -48,13 +64,12 @@ pub fn long_options(text: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// The subcommands below `Commands:` in a help text.
+/// The subcommands in an unwrapped `--help`. Their groups stand between the usage and the arguments.
 fn commands(help: &str) -> Vec<String> {
-    help.lines()
-        .skip_while(|line| line.trim() != "Commands:")
-        .skip(1)
-        .take_while(|line| !line.trim().is_empty())
-        .filter(|line| line.starts_with("  ") && !line.starts_with("    "))
+    help.split("\n\n")
+        .skip(2)
+        .take_while(|section| !section.starts_with("Arguments:") && !section.starts_with("Options:"))
+        .flat_map(|section| section.lines().skip(1))
         .filter_map(|line| line.split_whitespace().next())
         .filter(|name| *name != "help")
         .map(str::to_owned)

@@ -197,20 +197,6 @@ fn options_exist() {
     assert_none("options that do not exist", &complaints);
 }
 
-#[test]
-fn rpc_methods_are_those_of_the_node() {
-    let page = workspace::read("docs/src/rpc.md");
-    let mut in_table = false;
-    let mut documented = BTreeSet::new();
-    for line in page.lines() {
-        in_table = line.starts_with("| method |") || (in_table && line.starts_with('|'));
-        let usage = markdown::inline_code(line).into_iter().next();
-        documented.extend(usage.filter(|_| in_table));
-    }
-    let offered: BTreeSet<String> = tally_rpc::methods::METHODS.iter().map(|method| method.usage()).collect();
-    assert_eq!(documented, offered);
-}
-
 /// The last column of the tables names the tests of each defence, so a defence without a test fails here.
 #[test]
 fn the_tests_against_hostile_peers_exist() {

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use tally_docs::programs::{self, NAMES, help_texts};
+use tally_docs::programs::{self, NAMES, help, help_texts};
 
 /// Words in the names of options that take a secret.
 const SECRETS: [&str; 5] = ["extension", "passphrase", "password", "secret", "words"];
@@ -19,6 +19,59 @@ fn completions_name_every_command() {
             // This shell's script has the whole way to a command in one word.
             let command = [&[program.to_owned()][..], &words].concat().join(";");
             assert!(script.contains(&format!("&'{command}'= {{")), "{command}");
+        }
+    }
+}
+
+#[test]
+fn nothing_is_left_out_of_a_group() {
+    for (program, words) in [("wallet", vec![]), ("testnet", vec![]), ("testnet", vec!["lab".to_owned()])] {
+        let text = help(program, &words, "--help", 100);
+        assert!(!text.contains("\nCommands:\n"), "add the command to GROUPS:\n{text}");
+    }
+    let text = help("node", &["run".to_owned()], "--help", 1000);
+    let without_heading = text.split("\n\n").find(|section| section.starts_with("Options:")).expect("options");
+    let options = Vec::from_iter(programs::long_options(without_heading));
+    assert_eq!(options, ["--config", "--data-dir", "--help", "--network"], "add the option to HEADINGS");
+}
+
+#[test]
+fn help_fits_the_terminal() {
+    for program in NAMES {
+        for (words, _) in help_texts(program) {
+            let wide = words.is_empty().then_some(("--help", 100));
+            for (flag, columns) in [("-h", 80), ("--help", 80)].into_iter().chain(wide) {
+                let text = help(program, &words, flag, columns);
+                // A long word, such as a header in hex, is not divided.
+                let fits = |line: &str| line.chars().count() <= columns || !line.trim().contains(' ');
+                assert!(text.lines().all(fits), "wider than {columns} columns:\n{text}");
+                assert!(flag != "-h" || text.lines().count() <= 40, "longer than a screen:\n{text}");
+            }
+        }
+    }
+}
+
+/// Help wraps each line of the source on its own, so a line that ends in the middle of a sentence leaves a gap.
+#[test]
+fn no_help_is_wrapped_manually() {
+    for program in NAMES {
+        for (words, text) in help_texts(program) {
+            let is_prose = |line: &&str| !line.is_empty() && !line.starts_with(' ') && !line.starts_with("Usage:");
+            for line in text.lines().skip(1).filter(is_prose) {
+                assert!(line.ends_with(['.', ':']), "{program} {words:?}: {line}");
+            }
+        }
+    }
+}
+
+#[test]
+fn commands_in_help_begin_with_tally() {
+    for program in NAMES {
+        for (words, text) in help_texts(program) {
+            for name in NAMES {
+                let is_bare = text.contains(&format!("`{name} ")) || text.contains(&format!("\n  {name} -"));
+                assert!(!is_bare, "{program} {words:?} names `{name}` without `tally`:\n{text}");
+            }
         }
     }
 }

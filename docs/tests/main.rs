@@ -5,5 +5,6 @@ mod book;
 mod checks;
 mod command_lines;
 mod manifests;
+mod reference;
 mod site;
 mod tidy;

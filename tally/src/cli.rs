@@ -16,13 +16,13 @@ use clap_complete::Shell;
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, roman};
 use tally_process::tally::TALLY;
-use tally_process::{arguments, lines};
+use tally_process::{arguments, help, lines};
 
 const EXAMPLES: &str = "\
 Examples:
   tally testnet up                 start a network on this machine, and a page that shows it
+  tally wallet --wallet alice send bob 12.5   pay in that network
   tally node --network devnet      start a node of the development network
-  tally wallet create              make a wallet
   tally help wallet send           explain a command
   tally completions bash > ~/.local/share/bash-completion/completions/tally
 
@@ -140,6 +140,9 @@ fn write_pages(command: &Command, directory: &Path) -> io::Result<()> {
         .try_for_each(|command| write_pages(command, directory))
 }
 
+/// A manual page indents its text, and is usually read in 80 columns.
+const NOTES_WIDTH: usize = 72;
+
 fn page(command: &Command) -> io::Result<Vec<u8>> {
     let notes = command.get_after_long_help().or_else(|| command.get_after_help()).map(ToString::to_string);
     let nothing = || Resettable::<StyledStr>::Reset;
@@ -149,7 +152,7 @@ fn page(command: &Command) -> io::Result<Vec<u8>> {
     // Without the quotation marks, the next field would take the place of the empty date.
     Man::new(command).date("\"\"").source(source).manual("Tallystick").render(&mut page)?;
     if let Some(notes) = notes {
-        as_written(&notes).to_writer(&mut page)?;
+        as_written(&help::notes(&notes, NOTES_WIDTH)).to_writer(&mut page)?;
     }
     Ok(page)
 }

@@ -103,6 +103,7 @@ fn help_shows_commands_that_can_be_typed() {
     for (arguments, expected) in [
         (&["node", "--help"][..], ["Usage: tally node ", "  tally node rpc getblockchaininfo"]),
         (&["help", "testnet"], ["Usage: tally testnet ", "  tally testnet down --delete"]),
+        (&["-h"], ["\nCommands:\n  testnet ", "\n  wallet  "]),
         (&["--version"], ["tally 0.", "\nwallet file "]),
         (&["completions", "bash"], ["speed-up", "stop-attack"]),
     ] {
@@ -154,7 +155,7 @@ fn texts_of_the_user_stay_as_they_are() {
         stdout
     };
     let created = wallet(&["create", "--network", "devnet", "--no-passphrase"]);
-    assert!(created.contains("only `tally wallet restore` with these words"), "{created}");
+    assert!(created.contains("only `tally wallet restore` with this phrase"), "{created}");
     let address = created.lines().last().and_then(|line| line.split(' ').next_back()).expect("an address");
     wallet(&["label", address, "rent of `node 7`"]);
     assert!(wallet(&["labels", "export"]).contains("\"rent of `node 7`\""));

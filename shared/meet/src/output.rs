@@ -48,10 +48,12 @@ pub enum NoWay {
     NobodyToAsk,
     #[error("none of the public nodes that were asked ({asked}) knows it: it may be offline, or have another identity")]
     Unknown { asked: usize },
-    #[error("it waits at {meeting_point}, but has not agreed to a call: it may have just left, or too many call it")]
+    #[error(
+        "it waits at the rendezvous node {meeting_point}, but has not agreed to a connection: it may have just left, or too many peers connect to it"
+    )]
     NotAgreed { meeting_point: SocketAddr },
     #[error(
-        "it waits at {meeting_point} and has agreed, but the routers let no packet through to {address}{}. Forwarding a UDP port on one of them helps, if --external-address names it",
+        "it waits at the rendezvous node {meeting_point} and has agreed, but the routers let no packet through to {address}{}. Forwarding a UDP port on one of them helps, if --external-address names it",
         if *is_own_symmetric { ": the router here gives each destination another port (symmetric NAT)" } else { "" }
     )]
     Routers { meeting_point: SocketAddr, address: SocketAddr, is_own_symmetric: bool },
@@ -63,7 +65,7 @@ pub enum NoWay {
     )]
     NoRoute { to: SocketAddr, is_loopback: bool },
     #[error(
-        "it waits at {meeting_point} from {address}, and this node asks there from the other address family: both need IPv4, or both IPv6"
+        "it waits at the rendezvous node {meeting_point} from {address}, and this node asks there from the other address family: both need IPv4, or both IPv6"
     )]
     OtherFamily { meeting_point: SocketAddr, address: SocketAddr },
     #[error(

@@ -39,7 +39,7 @@ fn warn_of_twin(params: &Params, others: impl IntoIterator<Item = (String, Param
 /// The warning about a network and its twin.
 pub fn twin_warning(name: &str, twin: &str) -> String {
     format!(
-        "the network {name} has the same genesis block as {twin}, so each accepts the other's signed payments: give one of them another genesis_message before it is used"
+        "the network {name} has the same genesis block as {twin}, so each accepts the other's signed transactions: give one of them another genesis_message before it is used"
     )
 }
 

@@ -14,7 +14,7 @@ use clap_complete::Shell;
 use tally_primitives::printable::{is_misleading, one_line};
 use tally_primitives::text::plain_hyphen;
 
-use crate::{home, shell, tally};
+use crate::{help, home, shell, tally};
 
 /// Reads this process's command line. Wrong usage ends the program with code 2, and `--help` with code 0.
 pub fn parse<C: Parser>() -> C {
@@ -50,8 +50,21 @@ fn checked<T>(
     if let Some(error) = find_dash(&mut command, arguments) {
         return Err(error);
     }
-    let explain = |error| explain_hyphen(&mut command, arguments, error);
-    read(arguments).map_err(|error| harmless(arguments, error, |clean| read(clean).err())).map_err(explain)
+    match read(arguments) {
+        Err(error) if is_help(&error) => Err(help_for(command, arguments).unwrap_or(error)),
+        result => result.map_err(|error| {
+            explain_hyphen(&mut command, arguments, harmless(arguments, error, |clean| read(clean).err()))
+        }),
+    }
+}
+
+fn is_help(error: &Error) -> bool {
+    matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand)
+}
+
+/// The help that a command line asks for, in our layout. Other command lines do not pay for laying it out.
+fn help_for(command: Command, arguments: &[OsString]) -> Option<Error> {
+    help::laid_out(prepared(command), arguments, help::width()).try_get_matches_from(arguments).err().filter(is_help)
 }
 
 fn read<C: Parser>(arguments: &[OsString]) -> Result<C, Error> {

@@ -19,6 +19,7 @@
 //! | [`server`] | addresses of servers to call, as people write them |
 //! | `proxy` | SOCKS5 proxies, as people write them, and connections through them (feature `proxy`) |
 //! | [`tally`] | the program that contains all others, and how it shows commands |
+//! | [`help`] | the layout of `-h` and `--help` |
 //! | [`arguments`] | the command line and the environment |
 //! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
@@ -29,6 +30,7 @@
 pub mod arguments;
 pub mod disks;
 pub mod files;
+pub mod help;
 pub mod home;
 pub mod lines;
 pub mod listen;

@@ -152,7 +152,7 @@ impl Finding {
                 let (sessions, inputs) = (self.sessions.clone(), self.inputs.clone());
                 tokio::spawn(async move {
                     let called = sessions.call(address, TALK, None).await;
-                    let called = called.inspect_err(|error| tracing::debug!(%address, %error, "no talk"));
+                    let called = called.inspect_err(|error| tracing::debug!(%address, %error, "no control connection"));
                     let input = called.map_or(Input::OpenFailed(address), |session| Input::Opened(Box::new(session)));
                     let _ = inputs.send(input).await;
                 });

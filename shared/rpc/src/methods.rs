@@ -1,7 +1,8 @@
 //! The table of all methods. To add one:
 //! 1. Add it here, with the [`Group`] of users who may call it.
 //! 2. Handle it in `node/daemon/src/rpc/methods`: a line in `call`, and a function in the file of its area.
-//! 3. Describe it in `docs/src/rpc.md`, and test it in `node/daemon/tests/daemon/methods.rs`.
+//! 3. Test it in `node/daemon/tests/daemon/methods.rs`.
+//! 4. Write `docs/src/rpc-methods.md` again from this table: `docs/tests/reference.rs` has the command.
 
 /// How far `setclockahead` moves a node's date at most: ten years. The times of headers end in 2106.
 pub const MAX_CLOCK_AHEAD_SECONDS: u32 = 10 * 365 * 86_400;
@@ -18,9 +19,9 @@ pub struct Param {
 /// Which part of the node a method is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Area {
-    /// Blocks and the coin set.
+    /// Blocks and the UTXO set.
     Blockchain,
-    /// Waiting transactions.
+    /// Unconfirmed transactions.
     Mempool,
     /// Single transactions.
     RawTransactions,
@@ -28,7 +29,7 @@ pub enum Area {
     Network,
     /// Templates, hash rates, and the Stratum server.
     Mining,
-    /// Coins and payments of addresses.
+    /// Coins and transactions of addresses.
     Address,
     /// The node itself.
     Control,
@@ -54,7 +55,7 @@ impl Area {
 pub enum Group {
     /// Everybody: it only looks.
     Read,
-    /// Wallets: it sends payments.
+    /// Wallets: it sends transactions.
     Wallet,
     /// Miners: it makes blocks.
     Mining,
@@ -135,64 +136,64 @@ macro_rules! methods {
 methods! {
     Blockchain {
         Read "getbestblockhash" [] "The tip's hash."
-        Read "getblock" [required("blockhash"), optional("verbosity")] "A block: 0 hex, 1 (default) with transaction ids, 2 with transactions."
+        Read "getblock" [required("blockhash"), optional("verbosity")] "A block: 0 hex, 1 (default) with transaction ids, 2 with transactions, each also as `hex`."
         Read "getblockchaininfo" [] "The state of the chain: height, tip, difficulty, progress."
         Read "getblockcount" [] "The tip's height."
         Read "getblockhash" [required("height")] "The hash of the active chain's block at a height."
         Read "getblockheader" [required("blockhash"), optional("verbose")] "A header: fields (default) or 80 bytes in hex."
-        Read "getdeploymentinfo" [optional("blockhash")] "Which changes of the rules are signalled or active, after a block or the tip."
-        Read "getchaintips" [] "Every branch that the node knows, with its status."
+        Read "getdeploymentinfo" [optional("blockhash")] "Which rule changes are signalled or active, for the block after `blockhash` or after the tip."
+        Read "getchaintips" [] "Every branch that the node knows. `status` is that of its last block, and `connectedlen` says how many of its blocks were once in the active chain."
         Read "getdifficulty" [] "The network's easiest target divided by the tip's."
-        Read "gettxout" [required("txid"), required("n"), optional("include_mempool")] "An unspent coin, or null."
-        Read "gettxoutsetinfo" [] "Count, sum and hash of all unspent coins."
-        Operator "invalidateblock" [required("blockhash")] "Treats a block as invalid, and its descendants with it."
-        Operator "reconsiderblock" [required("blockhash")] "Undoes invalidateblock for a block, its ancestors and its descendants."
-        Operator "verifychain" [optional("checklevel"), optional("nblocks")] "Checks the last blocks of the store again."
+        Read "gettxout" [required("txid"), required("n"), optional("include_mempool")] "An unspent output (UTXO), or null."
+        Read "gettxoutsetinfo" [] "Count, sum and hash of the UTXO set."
+        Operator "invalidateblock" [required("blockhash")] "Treats a block and its descendants as invalid. A rebuilt index does not remember this, nor does the store that replaces a verified snapshot. Refused if a block that would leave the chain is pruned."
+        Operator "reconsiderblock" [required("blockhash")] "Undoes `invalidateblock` for a block, its ancestors and its descendants."
+        Operator "verifychain" [optional("checklevel"), optional("nblocks")] "Checks the last `nblocks` blocks of the store again (default 6; 0 means all), at a level from 0 to 4."
     }
     Mempool {
-        Read "estimatesmartfee" [required("conf_target"), optional("estimate_mode")] "The fee rate with which a payment should confirm within conf_target blocks."
-        Read "getmempoolcluster" [required("txid")] "The cluster of waiting transactions that depend on one or that it needs, in the order of mining."
-        Read "getmempoolentry" [required("txid")] "One waiting transaction: fees, size, ancestors and descendants."
-        Read "getmempoolinfo" [] "Size of the mempool, its limit and least fee rate."
-        Read "getrawmempool" [optional("verbose")] "Ids of all waiting transactions, or their entries."
+        Read "estimatesmartfee" [required("conf_target"), optional("estimate_mode")] "The fee rate with which a transaction should confirm within `conf_target` blocks."
+        Read "getmempoolcluster" [required("txid")] "The transactions of its cluster (those connected to it as parents or children), in the order of mining."
+        Read "getmempoolentry" [required("txid")] "One unconfirmed transaction: fees, size, ancestors and descendants."
+        Read "getmempoolinfo" [] "Size of the mempool, its limit and its minimum fee rate."
+        Read "getrawmempool" [optional("verbose")] "Ids of all unconfirmed transactions, or their entries."
         Operator "savemempool" [] "Saves the mempool and the fee estimator's record for the next start."
-        Wallet "testmempoolaccept" [required("rawtxs"), optional("maxfeerate")] "Checks whether the mempool would accept these transactions together, parents first, without adding them."
+        Wallet "testmempoolaccept" [required("rawtxs"), optional("maxfeerate")] "Checks whether the mempool would accept these transactions together, without adding them. One may spend outputs of those before it, and is refused if it conflicts with them."
     }
     RawTransactions {
         Read "decoderawtransaction" [required("hexstring")] "The fields of an encoded transaction."
-        Read "getlosttransaction" [required("txid")] "A transaction that has lately left the chain or was replaced, with the winner of the double spend; null if there is none."
+        Read "getlosttransaction" [required("txid")] "A transaction that recently left the chain or was replaced, with `replaced_by`, the winner of the double spend; null if there is none."
         Read "getrawtransaction" [required("txid"), optional("verbosity"), optional("blockhash")] "A transaction: 0 (default) hex, 1 fields, 2 with fee and spent coins."
         Wallet "sendrawtransaction" [required("hexstring"), optional("maxfeerate")] "Adds a transaction to the mempool, relays it, and returns its id."
     }
     Network {
-        Operator "addnode" [required("node"), required("command")] "command: add (keep connected), remove, or onetry; node is host:port, or an identity."
-        Operator "disconnectnode" [optional("address"), optional("nodeid")] "Ends the connection to ip:port, or to a peer by its id."
+        Operator "addnode" [required("node"), required("command")] "`command` is `add` (stay connected), `remove` or `onetry`; `node` is `host:port` or an identity."
+        Operator "disconnectnode" [optional("address"), optional("nodeid")] "Disconnects the peer at `ip:port`, or the one with this id."
         Read "getconnectioncount" [] "How many peers are connected."
         Read "getnetworkinfo" [] "Version, connections, relay fees."
-        Read "getpeerinfo" [] "Every peer: address, versions, traffic, what it has."
-        Read "listbanned" [] "Banned addresses, and those that the node avoids because a peer there broke a rule."
-        Operator "setban" [required("subnet"), required("command"), optional("bantime"), optional("absolute")] "command: add or remove; subnet is ip or ip:port."
+        Read "getpeerinfo" [] "Every peer: address, version, traffic, what it has, what was negotiated, `carrier` (`tcp`, `quic`), `reached_by` (`address`, `proxy`, `identity`, `meeting`) and `meeting_point` (the rendezvous node)."
+        Read "listbanned" [] "Banned addresses, and until when. Also those that the node avoids automatically because a peer there broke a rule, with the reason in `avoided_for`."
+        Operator "setban" [required("subnet"), required("command"), optional("bantime"), optional("absolute")] "`command` is `add` or `remove`; `subnet` is `ip` or `ip:port`. An absolute time in the past is refused (-8)."
     }
     Mining {
-        Mining "generateblock" [required("output"), required("transactions"), optional("submit")] "Mines a block with exactly these transactions, given as txid or hex, and pays the address output. With submit false, it returns the block as hex and does not add it."
-        Mining "generatetoaddress" [required("nblocks"), required("address"), optional("maxtries")] "Mines blocks at once, with real work, and returns their hashes. With maxtries, the list is shorter if that many hashes for a block were not enough: [] if there is no block."
-        Mining "getblocktemplate" [optional("template_request")] "What to mine (BIP 22, 23); with longpollid it waits for something new."
+        Mining "generateblock" [required("output"), required("transactions"), optional("submit")] "Mines a block with exactly these transactions, in this order, and pays the address `output`. Each is a txid of the mempool, or hex. As in Bitcoin Core, the miner does not claim their fees. With `submit` false, it returns the block as `hex` and does not add it."
+        Mining "generatetoaddress" [required("nblocks"), required("address"), optional("maxtries")] "Mines blocks at once, with real work, and returns their hashes. With `maxtries`, the call ends without an error if that many hashes for a block were not enough: the list is then shorter, or `[]`, as in Bitcoin Core."
+        Mining "getblocktemplate" [optional("template_request")] "What to mine (BIP 22, 23). With `longpollid` it waits for something new. With `\"mode\": \"proposal\"` it checks the block in `data`, except its proof of work."
         Read "getmininginfo" [] "Difficulty, hash rate, the node's own miner."
         Read "getnetworkhashps" [optional("nblocks"), optional("height")] "The network's hash rate, estimated from the last blocks' work and times."
         Read "getstratuminfo" [] "The Stratum server's miners: shares, hash rates, blocks."
-        Mining "setmininglimit" [optional("hashespersec")] "Changes the highest hash rate of the node's own miner: 0 pauses it, null removes the limit."
+        Mining "setmininglimit" [optional("hashespersec")] "Limits the hash rate of the node's own miner: 0 pauses it, null removes the limit. Returns what `getmininginfo` has as `miner`."
         Mining "submitblock" [required("hexdata"), optional("dummy")] "Adds a block to the chain. Returns null, or why it is refused."
     }
     Address {
-        Read "getaddresshistory" [required("query")] "Transactions of addresses: query is {\"addresses\": […]}, with \"since\": BLOCKHASH only later ones, in parts as coins."
-        Read "getaddressutxos" [required("query")] "Coins of addresses: query is {\"addresses\": […]}; with \"limit\": N in parts, the next with \"after\": NEXT."
-        Read "validateaddress" [required("address")] "Whether text is an address of this network."
+        Read "getaddresshistory" [required("query")] "Transactions of addresses, each with the addresses that it touches. `query` is as for `getaddressutxos`. With `\"since\": BLOCKHASH` only those after that block, or error -5 if the active chain no longer has it."
+        Read "getaddressutxos" [required("query")] "UTXOs of addresses, including unconfirmed ones. `query` is `{\"addresses\": […]}`. With `\"limit\": N` the answer has about that many; if there are more, put its `next` into the next query as `\"after\"`."
+        Read "validateaddress" [required("address")] "Whether a text is an address of this network, and if not, why."
     }
     Control {
         Read "help" [optional("command")] "Lists all methods, or explains one."
-        Operator "setclockahead" [required("seconds")] "Moves the node's date ahead of the machine's clock, never back. Only on devnet and private networks."
+        Operator "setclockahead" [required("seconds")] "Moves the node's date that far ahead of the machine's clock, never back, so that a time lock opens at once. Only on devnet and private networks; every node of the network needs the same value."
         Operator "stop" [] "Stops the node cleanly."
-        Read "subscribe" [required("topics")] "WebSocket only: events of blocks, transactions, peers."
+        Read "subscribe" [required("topics")] "WebSocket only: events of `blocks`, `transactions`, `peers`."
         Read "unsubscribe" [] "WebSocket only: no more events."
         Read "uptime" [] "Seconds since the node started."
     }

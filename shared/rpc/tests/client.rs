@@ -235,7 +235,7 @@ fn other_servers_are_recognised() {
 fn a_proxys_page_is_explained() {
     let scripts: [(Script, &str); 3] = [
         (|_| (413, "<html>413 Request Entity Too Large</html>".to_owned()), "client_max_body_size"),
-        (|_| (502, String::new()), "check the address that the proxy calls"),
+        (|_| (502, String::new()), "check the address that the proxy connects to"),
         (|_| (504, "<html>504 Gateway Time-out</html>".to_owned()), "proxy_read_timeout"),
     ];
     for (script, way_out) in scripts {

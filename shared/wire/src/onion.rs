@@ -32,7 +32,7 @@ pub struct OnionRecord {
 
 /// A text is not the name of a hidden service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the name of a hidden service has 56 letters and digits before .onion")]
+#[error("the name of an onion service has 56 letters and digits before .onion")]
 pub struct OnionAddressError;
 
 const SUFFIX: &str = ".onion";

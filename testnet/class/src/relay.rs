@@ -54,13 +54,13 @@ Examples:
 
 Then start the class with `testnet up --class --relay http://SERVER:8080`. Open the port for TCP and for UDP.")]
 pub struct RelayArgs {
-    /// Accept calls at this address, port or both; port 0 means any free port
+    /// Accept connections at this address, port or both; port 0 means any free port
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:8080")]
     pub listen: ListenAddress,
     /// Host name under which browsers may open the page, beside addresses and localhost; may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub allow_host: Vec<String>,
-    /// The whole address at which phones open the page, if a proxy is in front, such as `https://example.org/relay/`
+    /// Public URL of the page for phones, if a proxy is in front, such as `https://example.org/relay/`
     #[arg(long, value_name = "URL")]
     pub public_url: Option<SiteUrl>,
     /// Classes at the same time
@@ -241,10 +241,7 @@ fn routes(relay: Relay) -> Router {
         code(&site, &format!("/{class}"), &name)
     };
     Router::new()
-        .route(
-            "/",
-            get(|| async { "A meeting point for Tallystick classes. Open the address that your lecturer shows.\n" }),
-        )
+        .route("/", get(|| async { "A relay for Tallystick classes. Open the address that your lecturer shows.\n" }))
         .route("/{class}", get(open))
         .route("/{class}/socket", get(phone))
         .route("/{class}/class", get(lecturer))

@@ -35,9 +35,9 @@ pub enum Router {
     None,
     /// Lets everybody in
     Cone,
-    /// Lets in the addresses that the computer has called
+    /// Lets in the addresses that the computer has contacted
     Address,
-    /// Lets in only the ports that the computer has called
+    /// Lets in only the ports that the computer has contacted
     Port,
     /// The same, and shows each destination another port
     Symmetric,

@@ -584,7 +584,8 @@ impl Controls {
         match self.wallet(&signer.name).sign(&unsigned) {
             Ok(signed) => {
                 let signed = encode::decode_hex(&signed, MAX_ENCODED_SIZE);
-                let signed = signed.map_err(|error| Error::bad(format!("cannot read the signed payment: {error}")))?;
+                let signed =
+                    signed.map_err(|error| Error::bad(format!("cannot read the signed transaction: {error}")))?;
                 Ok(model::describe_signed(&signed, receiver.address.lock))
             }
             // Signing needs no node, so the only thing that can be missing is the key.

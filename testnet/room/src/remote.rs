@@ -120,7 +120,7 @@ pub struct WatchArgs {
     /// Host name under which browsers may open the page, beside addresses and localhost; may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub allow_host: Vec<String>,
-    /// The whole address at which people open the page, if a proxy is in front, such as `https://example.org/stage/`
+    /// Public URL of the page, if a proxy is in front, such as `https://example.org/stage/`
     #[arg(long, value_name = "URL")]
     pub public_url: Option<SiteUrl>,
     #[command(flatten)]

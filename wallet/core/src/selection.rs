@@ -86,7 +86,7 @@ pub enum SelectionError {
         /// Added later by `WalletError::with_frozen` in the wallet, because frozen coins are not candidates.
         frozen: Amount,
     },
-    #[error("the payment needs so many small coins that it would have {size} bytes; nodes relay up to {max}{}", enough_for(*most))]
+    #[error("the transaction needs so many small coins that it would have {size} bytes; nodes relay up to {max}{}", enough_for(*most))]
     TooLarge {
         size: usize,
         max: usize,

@@ -302,7 +302,7 @@ pub enum ContractError {
     #[error("{amount} TALLY is too little: nodes relay no output below {DUST} TALLY")]
     TooLittle { amount: Amount },
     /// Names the file, because a swap has two wallets.
-    #[error("the wallet {} only watches: it has no secret keys and cannot sign", wallet.display())]
+    #[error("the wallet {} is watch-only: it has no private keys and cannot sign", wallet.display())]
     WatchOnly { wallet: PathBuf },
     /// Not [`crate::files::wallet_file::FileError::Missing`]: a new wallet has other keys, so creating one does not help.
     #[error("there is no wallet file {}", wallet.display())]

@@ -368,11 +368,11 @@ pub fn check_time(offer: &Offer, first: &Chain, second: &Chain) -> Result<(), Co
     let too_little = |problem| Err(ContractError::TooLittleTime { problem });
     if second_left < 2 * second.margin {
         let needed = 2 * second.margin;
-        return too_little(format!("the second payment is locked for {second_left} more blocks; {needed} are needed"));
+        return too_little(format!("the second HTLC is locked for {second_left} more blocks; {needed} are needed"));
     }
     let needed = blocks_needed(second_left, first, second);
     if first_left < needed {
-        return too_little(format!("the first payment is locked for {first_left} more blocks; {needed} are needed"));
+        return too_little(format!("the first HTLC is locked for {first_left} more blocks; {needed} are needed"));
     }
     Ok(())
 }

@@ -43,7 +43,7 @@ pub enum FileError {
     Corrupt { path: PathBuf, problem: String },
     #[error("the wallet file {} has format version {found}; this program knows up to {known}", path.display())]
     NewerVersion { path: PathBuf, found: u64, known: u64 },
-    #[error("{} is missing, damaged or older than its wallet file, so the wallet cannot tell which purposes it has paid", path.display())]
+    #[error("{} is missing, damaged or older than its wallet file, so the wallet cannot tell which purposes (idempotency keys) it has paid", path.display())]
     ReceiptsMissing { path: PathBuf },
     #[error("wrong passphrase for {}", path.display())]
     WrongPassphrase { path: PathBuf },

@@ -89,7 +89,7 @@ impl Wallet {
     fn address_to_show(&mut self, index: u32) -> Result<Address> {
         if index >= self.reach(Keychain::Receive) {
             notice::warning(format_args!(
-                "{GAP_LIMIT} addresses before this one are unused; a wallet restored from the words \
+                "{GAP_LIMIT} addresses before this one are unused; a wallet restored from the recovery phrase \
                  would not look this far until one of them is paid"
             ));
         }

@@ -114,7 +114,7 @@ pub fn parse_rate(text: &str) -> Result<FeeRate, RateParseError> {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WaitingError {
-    #[error("neither the node nor this wallet knows a payment {txid}")]
+    #[error("neither the node nor this wallet knows a transaction {txid}")]
     Unknown { txid: Txid },
     #[error("{txid} is gone: {}", by.map_or_else(|| "a coin that it spends does not exist now".to_owned(), |by| format!("{by} replaced it")))]
     Ended { txid: Txid, by: Option<Txid> },
@@ -127,11 +127,11 @@ pub enum WaitingError {
         list(payments)
     )]
     Replaces { payments: Vec<Txid> },
-    #[error("{txid} has no output that this wallet could spend to speed it up")]
+    #[error("{txid} has no output that this wallet could spend to speed it up (CPFP)")]
     NothingForUs { txid: Txid },
     #[error("the output of {txid} is already spent by {by}")]
     SpentBy { txid: Txid, by: Txid },
-    #[error("{txid} already pays {rate}, with everything it waits for: {wanted} would not speed it up")]
+    #[error("{txid} already pays {rate}, with its unconfirmed ancestors: {wanted} would not speed it up")]
     FastEnough { txid: Txid, rate: FeeRate, wanted: FeeRate },
     /// Change and other coins are not enough for a higher fee. The recipient's amount would be: see `--from-payment`.
     #[error(transparent)]

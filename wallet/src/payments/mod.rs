@@ -145,7 +145,7 @@ impl Wallet {
         snapshot.is_behind = before > Some(snapshot.height);
         if let Some(before) = before.filter(|before| *before > snapshot.height.saturating_add(USUAL_LAG)) {
             notice::warning(format_args!(
-                "the node's chain ends at block {}, but this wallet has seen block {before}. Until the node has caught up, payments and coins are \
+                "the node's chain ends at block {}, but this wallet has seen block {before}. Until the node has caught up, transactions and coins are \
                  missing here",
                 snapshot.height
             ));

@@ -83,7 +83,7 @@ impl Wallet {
         let what = match review.fate(txid) {
             Fate::Replaced(by) => format!("has lost its coins to another transaction, {by}"),
             Fate::Held if attempt.is_withdrawn => "has left the mempool".to_owned(),
-            Fate::Held => "is lost: it spends from a payment that this wallet does not send again".to_owned(),
+            Fate::Held => "is lost: it spends from a transaction that this wallet does not send again".to_owned(),
             _ => "is lost: a coin that it spends does not exist now".to_owned(),
         };
         let payees = self.payees(&txid);
@@ -148,7 +148,7 @@ impl Wallet {
                 (_, NodesError::Refused { source, .. }) if source.code == FORBIDDEN => {
                     "the node lets this user only read, and another one must send it".to_owned()
                 }
-                _ if !self.account.can_sign() => "the wallet that has the words can take it back".to_owned(),
+                _ if !self.account.can_sign() => "the wallet that has the recovery phrase can take it back".to_owned(),
                 _ => format!("`wallet cancel {txid}` takes it back"),
             };
             notice::warning(format_args!(

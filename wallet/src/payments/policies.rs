@@ -228,7 +228,7 @@ impl Wallet {
         let first_beyond = in_use.map_or(0, |last| last.saturating_add(1)).saturating_add(POLICY_GAP);
         if index >= first_beyond {
             notice::warning(format_args!(
-                "no remembered policy has any of the {POLICY_GAP} policy keys before this one; a wallet restored from the words would only \
+                "no remembered policy has any of the {POLICY_GAP} policy keys before this one; a wallet restored from the recovery phrase would only \
                  look this far with `wallet restore --gap {}`",
                 index.saturating_add(1)
             ));

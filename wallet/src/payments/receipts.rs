@@ -33,7 +33,7 @@ impl Wallet {
         if archived.is_some() && is_first {
             let path = self.file.path.display();
             notice::warning(format_args!(
-                "this wallet keeps its older purposes in {path}.receipts: back up both files"
+                "this wallet keeps its older purposes (idempotency keys) in {path}.receipts: back up both files"
             ));
         }
         Ok(())

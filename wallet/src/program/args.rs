@@ -7,6 +7,7 @@ use std::str::FromStr;
 use clap::{Args, Parser, Subcommand};
 use clap_complete::Shell;
 use tally_primitives::units::{Amount, AmountParseError, FeeRate};
+use tally_process::help::{self, Groups};
 use tally_process::proxy::ProxyAddress;
 use tally_wire::peer_address::PeerAddress;
 
@@ -20,7 +21,7 @@ use crate::payments::plan::{FeeLimit, SendAmount};
 
 /// The wallet of Tallystick
 #[derive(Debug, Parser)]
-#[command(name = "wallet", version, about, after_help = EXAMPLES, max_term_width = 110)]
+#[command(name = "wallet", version, about, after_help = EXAMPLES, mut_subcommands = help::group_commands(GROUPS))]
 pub struct Arguments {
     #[command(flatten)]
     pub global: Global,
@@ -28,28 +29,44 @@ pub struct Arguments {
     pub command: Command,
 }
 
+/// Every command is in one group.
+const GROUPS: &Groups = &[
+    ("Every day", &["balance", "send", "receive", "history", "transaction", "coins"]),
+    ("Start and back up", &["create", "restore", "words", "passphrase", "xpub", "sweep"]),
+    ("A payment is stuck", &["orders", "bump", "speed-up", "cancel"]),
+    (
+        "Addresses and records",
+        &["address", "addresses", "name", "label", "labels", "dump", "sign-message", "verify-message"],
+    ),
+    ("Together with others", &["policy", "partial", "sign", "combine", "broadcast", "swap", "channel"]),
+    ("Help", &["completions"]),
+];
+
 const EXAMPLES: &str = "\
 Examples:
-  wallet create --network testnet
-  wallet receive
-  wallet balance
-  wallet send ttally1… 12.5
-  wallet --wallet alice send bob 12.5
-  wallet --wallet alice.wallet --rpc http://127.0.0.1:19741 --cookie node/.cookie history
+  testnet person carol             make a wallet with 100 TALLY in the local testnet, while `testnet up` runs
+  wallet --wallet carol balance    show its balance
+  wallet --wallet carol receive    show one of its addresses
+  testnet pay 2.5 --to carol       pay it from the wallet of alice
+  wallet --wallet carol send bob 12.5
+  wallet create --network devnet   make your default wallet, for a node of your own (`node --network devnet`)
+  wallet --wallet shop.wallet --rpc http://127.0.0.1:19741 --cookie node/.cookie history
 
-Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not enough funds, 4 refused by the node, 5 no node reachable (a payment may have
-been sent: repeating its `wallet send` is safe).";
+Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not enough funds, 4 refused by the node, 5 no node reachable (a payment \
+may have been sent: repeating its `wallet send` is safe).";
 
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Options of every command")]
+#[command(mut_args = |option| option.help_heading("Options of every command"))]
 pub struct Global {
     /// Wallet file, or a person of the local testnet, such as alice [default: ~/.tallystick/wallet]
     #[arg(long, global = true, value_name = "FILE", env = "TALLY_WALLET", hide_env_values = true)]
     pub wallet: Option<PathBuf>,
-    /// Node to ask, as URL, host or port; of several the first that answers is used [default: those in FILE.toml, else this machine's]
+    /// Node to ask, as URL, host or port; if repeated, the first that answers is used [default: those in the wallet's
+    /// settings (FILE.toml), else this machine's]
     #[arg(long, global = true, value_name = "URL")]
     pub rpc: Vec<String>,
-    /// Cookie file of the node: one for all --rpc, or one for each in the same order
+    /// Cookie file of the node: one for all --rpc, or one for each in the same order [default: as in the wallet's
+    /// settings, else ~/.tallystick/NETWORK/.cookie]
     #[arg(long, global = true, value_name = "FILE", conflicts_with = "rpc_user")]
     pub cookie: Vec<PathBuf>,
     /// User that the nodes are configured with, instead of a cookie
@@ -64,13 +81,16 @@ pub struct Global {
     /// File with your certificate and its key, instead of a cookie, for nodes with https:// (or set TALLY_RPC_CERTIFICATE)
     #[arg(long, global = true, value_name = "FILE", conflicts_with_all = ["cookie", "rpc_user", "token_file"])]
     pub certificate: Option<PathBuf>,
-    /// Trust no node: follow the chain through this peer, as HOST:PORT, ID@HOST:PORT, or ID alone for a node behind a router; several peers are compared
+    /// Light mode, which needs no node of your own: follow the chain through this peer, given as HOST:PORT,
+    /// ID@HOST:PORT, or ID alone for a node behind NAT. If repeated, the peers are compared
     #[arg(long, global = true, value_name = "PEER", conflicts_with_all = ["rpc", "cookie", "rpc_user", "token_file", "certificate"])]
     pub light: Vec<PeerAddress>,
-    /// A public node that is asked for the way to --light ID, as HOST:PORT, in addition to the network's seeds; may be repeated
+    /// Public node that helps to find the peer of --light ID, as HOST:PORT, in addition to the network's seeds; may be
+    /// repeated
     #[arg(long, global = true, value_name = "HOST")]
     pub seed: Vec<PeerAddress>,
-    /// Connect to the peers of light mode only through this SOCKS5 proxy, such as Tor's at 127.0.0.1:9050; an account there is better kept in FILE.toml
+    /// Connect to the peers of light mode only through this SOCKS5 proxy, such as Tor's at 127.0.0.1:9050; keep its
+    /// user and password in the wallet's settings
     #[arg(long, global = true, value_name = "ADDR")]
     pub proxy: Option<ProxyAddress>,
     /// mainnet, testnet, devnet, or a network file [default: the wallet's own; mainnet for a new one]
@@ -79,7 +99,7 @@ pub struct Global {
     /// Read the wallet's passphrase from the first line of a file (or set TALLY_PASSPHRASE)
     #[arg(long, global = true, value_name = "FILE")]
     pub passphrase_file: Option<PathBuf>,
-    /// For programs that look without being asked: warnings that the wallet gives only once wait for the next command without this option
+    /// For programs that poll the wallet: keep one-time warnings for the next command without this option
     #[arg(long, global = true)]
     pub background: bool,
     /// Print JSON, with all amounts in notches
@@ -89,9 +109,9 @@ pub struct Global {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Make a new wallet and show its backup words
+    /// Make a new wallet and show its recovery phrase
     Create(create::Create),
-    /// Make a wallet from the backup words of another one
+    /// Restore a wallet from its recovery phrase (BIP 39)
     Restore(create::Restore),
     /// Show an address where others can pay you, with a QR code
     Receive(addresses::Receive),
@@ -112,47 +132,47 @@ pub enum Command {
     Send(send::Send),
     /// List what you have asked the wallet to pay, with the status of each order; sends nothing
     Orders(orders::OrdersArgs),
-    /// Raise the fee of an unconfirmed payment by replacing it
+    /// Raise the fee of an unconfirmed transaction by replacing it (RBF)
     Bump(replacing::Bump),
-    /// Speed up an unconfirmed payment, yours or one to you, by spending from it with a higher fee
+    /// Speed up an unconfirmed transaction, from you or to you, with a child that pays for its parent (CPFP)
     SpeedUp(replacing::ChangeWaiting),
-    /// Cancel an unconfirmed payment by replacing it with one to yourself
+    /// Cancel an unconfirmed transaction by replacing it with one to yourself
     Cancel(replacing::ChangeWaiting),
-    /// Move everything here that belongs to other backup words, another wallet file or loose keys
+    /// Move all coins of another recovery phrase, wallet file or private keys into this wallet
     Sweep(sweep::Sweep),
-    /// List all payments, newest first
+    /// List the transactions, newest first
     History(history::HistoryArgs),
-    /// Show the coins that a transaction spends and makes, and its fee
+    /// Show the inputs, outputs and fee of a transaction
     Transaction(transaction::TransactionArgs),
-    /// List the coins, freeze some, or merge small ones
+    /// List the coins (UTXOs), freeze some, or merge small ones
     Coins(coins::CoinsArgs),
-    /// Print all payments for accounting
+    /// Export all transactions for accounting
     Dump(history::DumpArgs),
-    /// Send a finished transaction to the network, also one that several people have signed
+    /// Send a fully signed transaction to the network
     Broadcast(partial::Broadcast),
-    /// Say in words who may spend coins, and get the address for it
+    /// Spending policies (multisig, time locks, HTLCs): say who may spend coins, and get the address
     #[command(subcommand)]
     Policy(policy::PolicyCommand),
-    /// Sign together with others: create, inspect, sign, combine, finalise, broadcast
+    /// Partially signed transactions (like Bitcoin's PSBT): sign together with others
     #[command(subcommand)]
     Partial(partial::PartialCommand),
     /// Short for `wallet partial sign`
     Sign(partial::SignPartial),
     /// Short for `wallet partial combine`
     Combine(partial::CombinePartials),
-    /// Swap coins of two networks with a partner, without having to trust each other
+    /// Atomic swap: trade coins of two networks with a partner that you need not trust
     #[command(subcommand)]
     Swap(swap::SwapCommand),
-    /// Pay one receiver many times with only two transactions
+    /// Payment channel: pay one receiver many times with only two transactions
     #[command(subcommand)]
     Channel(channel::ChannelCommand),
     /// Sign a message to prove that an address is yours
     SignMessage(messages::SignMessage),
     /// Check a signed message
     VerifyMessage(messages::VerifyMessage),
-    /// Show the backup words
+    /// Show the recovery phrase
     Words(create::WordsArgs),
-    /// Show the account's public key, with which others can watch the wallet
+    /// Show the extended public key, for a watch-only wallet
     Xpub,
     /// Change, set or remove the passphrase of the wallet file
     Passphrase(create::PassphraseArgs),
@@ -174,7 +194,7 @@ pub struct Paying {
 
 #[derive(Debug, Args)]
 pub struct FeeOptions {
-    /// Fee rate in notches per byte
+    /// Fee rate in notches per byte [default: by --confirm-within]
     #[arg(long, value_name = "NOTCH_PER_BYTE", value_parser = parse_rate, conflicts_with = "confirm_within")]
     pub fee_rate: Option<FeeRate>,
     /// Use the node's estimate for a confirmation within N blocks [default: 6]
@@ -200,7 +220,7 @@ impl FeeOptions {
 
 #[derive(Clone, Copy, Debug, Args)]
 pub struct Consent {
-    /// Show the payment, but send nothing
+    /// Show the transaction, but send nothing
     #[arg(long)]
     pub dry_run: bool,
     /// Do not ask before sending

@@ -241,7 +241,7 @@ impl ProgramError {
                 "write texts in quotation marks, such as network = 'testnet'; for each node a line [[rpc]] comes before \
                  its url = '127.0.0.1:19741' and cookie = 'FILE'"
             }
-            ProgramError::Contract(ContractError::WatchOnly { .. }) => "use the wallet that has the words",
+            ProgramError::Contract(ContractError::WatchOnly { .. }) => "use the wallet that has the recovery phrase",
             ProgramError::Contract(ContractError::CoinGone) => {
                 "if the payer has replaced it, ask for the new opening, and accept it with `wallet channel accept STATE OPENING`; if a reorganisation \
                  removed it, try again when there is a new block"
@@ -250,7 +250,7 @@ impl ProgramError {
                 "`wallet channel close STATE --every 60` tries again until a node accepts it"
             }
             ProgramError::Contract(ContractError::WalletGone { .. }) => {
-                "if it is lost, restore it from its words with `wallet restore`; then name it with --wallet FILE"
+                "if it is lost, restore it from its recovery phrase with `wallet restore`; then name it with --wallet FILE"
             }
             ProgramError::Name { .. } => {
                 "`wallet name` lists the names, `wallet name NAME ADDRESS` adds one, and `wallet name NAME --remove` removes one"
@@ -310,7 +310,7 @@ fn hint_for(error: &WalletError) -> Option<&'static str> {
         WalletError::Nodes(error) => return for_nodes(error),
         WalletError::Waiting(error) => return for_waiting(error),
         WalletError::Keys(KeysError::WatchOnly) | WalletError::Payment(PaymentError::Keys(KeysError::WatchOnly)) => {
-            "use the wallet that has the words"
+            "use the wallet that has the recovery phrase"
         }
         WalletError::NoSuchCoin { .. } => "`wallet coins` lists them",
         WalletError::Network(NetworkError::WrongWallet { .. } | NetworkError::Unknown { .. }) => {
@@ -324,7 +324,7 @@ fn hint_for(error: &WalletError) -> Option<&'static str> {
             "`wallet policy list` shows them, `wallet policy add NAME POLICY` adds one"
         }
         WalletError::Policy(PolicyUseError::NotAlone { .. }) => {
-            "`wallet partial create ADDRESS AMOUNT --from POLICY --output FILE` writes a file for the others to sign"
+            "`wallet partial create ADDRESS AMOUNT --from POLICY --output FILE` writes a partially signed transaction for the others to sign"
         }
         WalletError::Partial(PartialError::Armour(_)) => {
             "copy everything from the line that begins with -----BEGIN to the one that begins with -----END"
@@ -374,10 +374,10 @@ fn for_file(error: &FileError) -> Option<&'static str> {
         FileError::Exists { .. } => "name another file with --wallet FILE",
         FileError::Occupied { .. } => "name a file that does not exist yet",
         FileError::Corrupt { .. } => {
-            "restore the file from a copy, or make it again from its words with `wallet restore`"
+            "restore the file from a copy, or make it again from its recovery phrase with `wallet restore`"
         }
         FileError::WrongPassphrase { .. } => {
-            "capitals and spaces count; without the passphrase only the words help: `wallet restore`"
+            "capitals and spaces count; without the passphrase only the recovery phrase helps: `wallet restore`"
         }
         FileError::ReceiptsMissing { .. } => {
             "restore it from the same backup as the wallet file; payments without --purpose still work"
@@ -392,7 +392,7 @@ fn for_file(error: &FileError) -> Option<&'static str> {
 fn for_nodes(error: &NodesError) -> Option<&'static str> {
     Some(match error {
         NodesError::Unanswered { .. } => {
-            "repeat this command now: the wallet does not send this transaction again by itself, and a time lock does not wait"
+            "repeat this command now: the wallet does not send this transaction again automatically, and a time lock does not wait"
         }
         NodesError::Unreachable { is_testnet: true, .. } => "start it again with `testnet up --dir` and that directory",
         NodesError::Unreachable { .. } => "start a node, or name one with --rpc URL --cookie FILE",
@@ -419,8 +419,8 @@ fn for_nodes(error: &NodesError) -> Option<&'static str> {
 
 fn for_waiting(error: &WaitingError) -> Option<&'static str> {
     Some(match error {
-        WaitingError::NotOurs { .. } => "if it pays this wallet, `wallet speed-up` can speed it up",
-        WaitingError::NothingForUs { .. } => "if this wallet made the payment, `wallet bump` can replace it",
+        WaitingError::NotOurs { .. } => "if it pays this wallet, `wallet speed-up` can speed it up (CPFP)",
+        WaitingError::NothingForUs { .. } => "if this wallet made the transaction, `wallet bump` can replace it (RBF)",
         WaitingError::Ended { .. } => {
             "`wallet orders` shows the status of its order; if that is blocked or failed, repeat its `wallet send` without --again"
         }

@@ -189,7 +189,7 @@ const MOST_WORDS: usize = 24;
 
 /// Asks for the words, and reads until they are complete. The shell would take the rest of a paste for commands, and keep the words in its history.
 pub fn ask_words(instead: &'static str) -> Result<Zeroizing<String>, PromptError> {
-    let mut line = ask_line("The words, on one line or several: ", "the words", instead)?;
+    let mut line = ask_line("The recovery phrase, on one line or several: ", "the recovery phrase", instead)?;
     let mut text = Zeroizing::new(String::with_capacity(4096));
     let mut is_typed_in_parts = false;
     loop {

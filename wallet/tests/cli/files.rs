@@ -53,7 +53,7 @@ fn wrong_words_are_refused_and_not_shown() {
         assert!(!outcome.stderr.contains("secretword"));
     }
     assert!(!home.path("w").exists());
-    home.run(&restore[..3]).fails_with(2, "no terminal to ask for the words");
+    home.run(&restore[..3]).fails_with(2, "no terminal to ask for the recovery phrase");
 }
 
 #[test]

@@ -31,7 +31,7 @@ fn a_watch_only_wallet_signs_nothing() {
         let run = |wallet| home.run(&[&["--wallet", wallet, "--json"], command].concat()).json();
         assert_eq!(run("watch"), run("alice"), "{command:?}");
     }
-    let only_watches = "this wallet only watches";
+    let only_watches = "this wallet is watch-only";
     home.run(&["--wallet", "watch", "words", "--yes"]).fails_with(1, only_watches);
     home.run(&["--wallet", "watch", "sign-message", &alice, "x"]).fails_with(1, only_watches);
     // A payment can still be planned, for another wallet to sign.

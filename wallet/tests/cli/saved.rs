@@ -107,11 +107,11 @@ fn words_pasted_on_several_lines_are_all_read() {
         crate::contracts::terminal::Terminal::start(&command)
     };
     let mut pasted = start("pasted");
-    pasted.answer("The words, on one line or several", &lines(4).join("\n"));
+    pasted.answer("The recovery phrase, on one line or several", &lines(4).join("\n"));
     pasted.finish();
     let mut typed = start("typed");
     let parts = lines(6);
-    typed.answer("The words, on one line or several", &parts[0]);
+    typed.answer("The recovery phrase, on one line or several", &parts[0]);
     typed.answer("6 words so far", &parts[1]);
     typed.answer("12 words so far", &parts[2]);
     typed.answer("18 words so far", &parts[3]);
@@ -128,7 +128,7 @@ fn an_answer_that_the_terminal_cuts_is_refused() {
     home.create("any", &node);
     let restore = home.command(&["--wallet", "new", "restore", "--network", "network.toml", "--no-passphrase"]);
     let mut words = crate::contracts::terminal::Terminal::start(&restore);
-    words.answer("The words, on one line or several", &"é".repeat(3_000));
+    words.answer("The recovery phrase, on one line or several", &"é".repeat(3_000));
     assert!(words.finish_with(1).contains("error: the terminal cut the answer after 4095 bytes"));
 }
 

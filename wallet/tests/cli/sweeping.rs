@@ -120,7 +120,7 @@ fn a_sweep_collects_from_single_keys() {
     assert_eq!(balance(&home, "new")["pending"], 6 * TALLY - (28 + 3 * 152 + 40));
     fs::write(home.path("keys"), lines.replacen("02", "xy", 1)).unwrap();
     let outcome = home.run(&["--wallet", "new", "sweep", "--keys-file", "keys", "--yes"]);
-    outcome.fails_with(2, "line 3 is not a secret key");
+    outcome.fails_with(2, "line 3 is not a private key");
     assert!(!outcome.stderr.contains("0202"), "{outcome:?}");
     fs::write(home.path("keys"), "\n").unwrap();
     home.run(&["--wallet", "new", "sweep", "--keys-file", "keys", "--yes"]).fails_with(2, "the file holds no keys");

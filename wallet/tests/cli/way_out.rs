@@ -349,7 +349,7 @@ fn many_purposes_move_to_a_second_file() {
     assert_eq!(orders(&["--purpose", "OLD-449"])[0]["status"], "settled");
     assert_eq!(orders(&["--purpose", "OLD-450"]), json!([]));
     fs::remove_file(home.path("alice.receipts")).unwrap();
-    pay("OLD-17").fails_with(1, "cannot tell which purposes it has paid");
+    pay("OLD-17").fails_with(1, "cannot tell which purposes (idempotency keys) it has paid");
     assert_eq!(alice(&home, &["send", &bob, "2", "--yes"]).code, 0);
     assert_eq!(node.ledger().mempool.len(), 2);
 }

@@ -107,7 +107,7 @@ fn an_offline_wallet_signs_for_a_watching_one() {
     let [made, signed] = [cold.path("made"), cold.path("signed")];
     let bob = network.wallet("bob");
     watching.json(&["partial", "create", &bob.address(), "12.5", "--output", &made]);
-    assert!(watching.error(1, &["partial", "sign", &made, "--yes"]).contains("only watches"));
+    assert!(watching.error(1, &["partial", "sign", &made, "--yes"]).contains("is watch-only"));
     let offline = ["--rpc", "http://127.0.0.1:9"];
     let seen = cold.json(&[&["partial", "sign", &made, "--yes", "--output", &signed][..], &offline].concat());
     let own = seen["outputs"].as_array().unwrap().iter().filter(|output| output["label"] == "this wallet").count();

@@ -30,7 +30,7 @@ impl Machine {
         let place: Vec<&str> = place.iter().map(String::as_str).collect();
         let mut terminal = self.start(&[&[command], &place[..]].concat());
         if let Some(words) = words {
-            terminal.answer("The words, on one line", words);
+            terminal.answer("The recovery phrase, on one line", words);
         }
         // The first attempt has a typing error.
         for again in ["corect horse", PASSPHRASE] {

@@ -42,17 +42,17 @@ fn a_wallet_that_only_watches_is_refused() {
     let offer = ["swap", "offer", "trap", "--give", "1", "--get", "1", "--other-wallet"];
     let [good, bad] = [there, &second].map(|other| [&offer[..], &[other.file.to_str().unwrap()]].concat());
     // The message says which of the two it is.
-    assert!(alice.error(1, &bad).contains(&format!("{} only watches", second.file.display())));
+    assert!(alice.error(1, &bad).contains(&format!("{} is watch-only", second.file.display())));
     let offer = here.receive("trap", &alice.text(&good));
     let accept = ["swap", "accept", "trapped", &offer, "--yes", "--other-wallet", first.file.to_str().unwrap()];
-    assert!(here.error(1, &accept).contains("only watches"));
+    assert!(here.error(1, &accept).contains("is watch-only"));
 
     let (key, address) = (bob.key(), bob.address());
     let open = ["channel", "open", "pay", &key, &address, "1", "--yes"];
-    assert!(first.error(1, &open).contains("only watches"));
+    assert!(first.error(1, &open).contains("is watch-only"));
     let opening = bob.receive("opening", &alice.text(&open));
     let accept = ["channel", "accept", "earn", &opening, "--confirmations", "0"];
-    assert!(first.error(1, &accept).contains("only watches"));
+    assert!(first.error(1, &accept).contains("is watch-only"));
     assert_eq!(bob.json(&accept)["state"], "open");
 }
 

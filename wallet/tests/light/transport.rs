@@ -170,7 +170,7 @@ fn a_peer_that_hung_up_is_called_again() {
     let (liar, honest) = (serve(liar).0.to_string(), serve(honest).0.to_string());
     let balance = wallet(directory.path(), &["balance", "--light", &honest, "--light", &liar]);
     assert_eq!(json(&balance)["confirmed"], 5_000_000);
-    assert!(String::from_utf8_lossy(&balance.stderr).contains("HIDES PAYMENTS"), "{balance:?}");
+    assert!(String::from_utf8_lossy(&balance.stderr).contains("HIDES TRANSACTIONS"), "{balance:?}");
     let to = Address::new(params().address_prefix, LockHash::from_bytes([4; 32])).to_string();
     json(&wallet(directory.path(), &["send", &to, "0.01", "--yes", "--light", &honest]));
 }
@@ -228,7 +228,7 @@ fn peers_come_from_settings_and_lies_are_reported() {
     assert_eq!(json(&balance)["confirmed"], 7);
     let told = String::from_utf8(balance.stderr).unwrap();
     assert_eq!(told.lines().count(), 1, "{told}");
-    assert!(told.starts_with(&format!("warning: the peer {liar} HIDES PAYMENTS")), "{told}");
+    assert!(told.starts_with(&format!("warning: the peer {liar} HIDES TRANSACTIONS")), "{told}");
 }
 
 #[test]

@@ -6,15 +6,17 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
 use tally_kernels::{BIP_320_MASK, Kernel, kernel};
+use tally_process::help::{self, Groups};
 
 const EXAMPLES: &str = "\
 Examples:
+  miner bench
   miner run --rpc http://127.0.0.1:29741 --cookie ~/.tallystick/devnet/.cookie --address dtally1…
   miner run --rpc 127.0.0.1:19741 --cookie node-0/.cookie --address ttally1… --threads 1 --limit 25k
   miner bench --kernel sha2 --threads 1 --seconds 5 --json
   miner kernels
 
-Exit codes: 2 wrong usage, 4 refused by the node, 5 node unreachable, 1 anything else";
+Exit codes: 0 done, 1 failed, 2 wrong usage, 4 refused by the node, 5 no node reachable.";
 
 /// A miner for Tallystick: gets work from a node or a pool, and hashes it on all cores.
 #[derive(Parser)]
@@ -61,12 +63,21 @@ Examples:
   miner run --stratum 127.0.0.1:9743 --user tally1…
   MINER_STRATUM_PASSWORD=secret miner run --stratum stratum+tcp://pool.example:3333 --user me.desk --threads 2
 
-With several --rpc or --stratum the miner uses the first that answers, moves on to the next when it fails,
+With several --rpc or --stratum the miner uses the first that answers, moves on to the next when it fails, \
 and returns when it is back.
-With --json each line is an object with an `event`: started, connected, work, block, share, no_work, lost, notice,
+
+With --json each line is an object with an `event`: started, connected, work, block, share, no_work, lost, notice, \
 fault, status, stopping, ended.";
 
+/// The options that `miner run -h` only names.
+const RUN_HEADINGS: &Groups = &[
+    ("Authentication", &["password", "rpc-user", "rpc-password", "token-file", "certificate"]),
+    ("Tuning", &["kernel", "pin", "refresh"]),
+    ("Start and stop", &["wait", "blocks", "shares"]),
+];
+
 #[derive(Args)]
+#[command(mut_args = help::group_options(RUN_HEADINGS))]
 pub struct RunArgs {
     /// URL of a node's RPC; its host or port is enough. May be repeated
     #[arg(
@@ -107,14 +118,14 @@ pub struct RunArgs {
     /// Number of hashing threads [default: all cores]
     #[arg(long, value_name = "N")]
     pub threads: Option<usize>,
-    /// Maximum hash rate of all threads together in H/s, such as 25k or 1.5M
+    /// Maximum hash rate of all threads together in H/s, such as 25k or 1.5M [default: no limit]
     #[arg(long, value_name = "H/s", value_parser = parse_rate)]
     pub limit: Option<f64>,
     /// Bind each thread to its own processor (Linux)
     #[arg(long)]
     pub pin: bool,
-    /// Kernel to hash with; auto chooses the fastest
-    #[arg(long, value_name = "NAME", default_value = "auto", value_parser = kernel_parser())]
+    /// Kernel to hash with; auto chooses the fastest, and `miner kernels` lists all
+    #[arg(long, value_name = "NAME", default_value = "auto", value_parser = kernel_parser(), hide_possible_values = true)]
     pub kernel: &'static dyn Kernel,
     /// Stop after N accepted blocks
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
@@ -148,17 +159,18 @@ Examples:
   miner bench --versions off
   miner bench --limit 25k --threads 2
 
-Other programs change the absolute hash rates. The kernels are measured in turns, so compare their ratios.
-The same run measures the processor's clock by a chain of dependent operations. Clock and CPU time give the
+Other programs change the absolute hash rates. The kernels are measured in turns, so compare their ratios. \
+The same run measures the processor's clock by a chain of dependent operations. Clock and CPU time give the \
 cycles per hash. `of bound` compares a kernel with the best that its instructions allow, if the processor is known.
-With --json each line is an object: kernel, threads, versions, hashes, seconds, mhs, mhs_per_core, cpu_seconds,
-mhs_per_cpu_second, ratio_to_scalar (to scalar on as many threads in this run, by CPU time; null without it), clock_ghz,
+
+With --json each line is an object: kernel, threads, versions, hashes, seconds, mhs, mhs_per_core, cpu_seconds, \
+mhs_per_cpu_second, ratio_to_scalar (to scalar on as many threads in this run, by CPU time; null without it), clock_ghz, \
 cycles_per_hash, share_of_bound, limit, over_limit (a fraction; both null without --limit).";
 
 #[derive(Args)]
 pub struct BenchArgs {
-    /// Kernel to measure; may be repeated [default: all that run here]
-    #[arg(long, value_name = "NAME", value_parser = kernel_parser())]
+    /// Kernel to measure; may be repeated, and `miner kernels` lists all [default: all that run here]
+    #[arg(long, value_name = "NAME", value_parser = kernel_parser(), hide_possible_values = true)]
     pub kernel: Vec<&'static dyn Kernel>,
     /// Number of hashing threads; may be repeated [default: one, and all cores]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
@@ -169,7 +181,8 @@ pub struct BenchArgs {
     /// Bind each thread to its own processor (Linux)
     #[arg(long)]
     pub pin: bool,
-    /// Maximum hash rate of all threads together in H/s, such as 25k, to test how exactly the miner keeps it
+    /// Maximum hash rate of all threads together in H/s, such as 25k, to test how exactly the miner keeps it [default:
+    /// no limit]
     #[arg(long, value_name = "H/s", value_parser = parse_rate)]
     pub limit: Option<f64>,
     /// Time for each kernel with each number of threads, in seconds [default: ten seconds for all together]

@@ -166,7 +166,7 @@ impl Chain {
         for (outpoint, coin) in expected {
             if self.coin_in(rewind, &outpoint)? != coin {
                 let what = if coin.is_some() { "does not have what it made" } else { "still has what it spent" };
-                return Err(inconsistent(&hash, format!("the coin set {what}: {outpoint}")));
+                return Err(inconsistent(&hash, format!("the UTXO set {what}: {outpoint}")));
             }
         }
         rewind.change(&changes);

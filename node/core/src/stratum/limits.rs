@@ -70,10 +70,10 @@ pub const MAX_RATE_FACTOR: f64 = 64.0;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TurnedAway {
-    #[error("all places are taken")]
+    #[error("all connection slots are taken")]
     Full,
     /// The last places are kept for other addresses.
-    #[error("few places are left, and this address has as many connections already")]
+    #[error("few connection slots are left, and this address has as many connections already")]
     NearlyFull,
     #[error("there are {MAX_CONNECTIONS_PER_ADDRESS} connections from this address already")]
     FullForAddress,

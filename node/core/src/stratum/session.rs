@@ -535,7 +535,7 @@ pub enum DisconnectReason {
     #[error("it does not read what the node sends")]
     SlowReader,
     /// The miner closed the connection, or the network failed.
-    #[error("it hung up")]
+    #[error("it disconnected")]
     Gone,
     #[error("the node stops")]
     Stopping,

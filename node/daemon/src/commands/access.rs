@@ -23,11 +23,11 @@ use crate::store::directory::belongs_to_node;
 const USER_EXAMPLES: &str = "\
 Examples:
   node user alice                        make a user who may call everything, and a password
-  node user class --methods read         a user who only looks
+  node user class --methods read         a read-only user
   node user shop --methods wallet --ask  with a password of your own
   node user bob --certificate bob.pem    with a certificate in place of a password; needs --tls
 
-The command prints the line for `rpc-auth` in the configuration file. Restart the node to let the user in:
+The command prints the line for `rpc-auth` in the configuration file. Add it, and restart the node:
   rpc-auth = ['alice:…$…', 'class:…$… read']";
 
 #[derive(Debug, Args)]
@@ -113,12 +113,12 @@ fn unreadable(error: io::Error) -> CommandError {
 
 const TOKEN_EXAMPLES: &str = "\
 Examples:
-  node token                                   a token that may look at everything for 8 hours
+  node token                                   a read-only token for 8 hours
   node token --for 90m --methods wallet > t    for a wallet: `wallet --token-file t balance`
   node token --explain t                       show what a token may do, and until when
-  node token --revoke-all                      end all tokens of this node
+  node token --revoke-all                      revoke all tokens of this node
 
-Programs find a token in TALLY_RPC_TOKEN or in the file of --token-file, and send it as `Authorization: Bearer …`.
+Programs find a token in TALLY_RPC_TOKEN or in the file of --token-file, and send it as `Authorization: Bearer …`. \
 The node need not run, and a running one need not restart.";
 
 #[derive(Debug, Args)]
@@ -132,13 +132,13 @@ pub struct TokenArgs {
     /// What it allows: read, wallet, mining, all, pages, or names of methods with commas between
     #[arg(long, value_name = "WORDS", default_value = "read")]
     pub methods: Rights,
-    /// Who uses it; messages to them and the log show this name
+    /// Name of the token's user, for messages and the log
     #[arg(long, value_name = "NAME", default_value = "guest")]
     pub user: String,
     /// Show what a token allows and until when; read it from this file, or from standard input
     #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-", conflicts_with_all = ["valid_for", "methods", "user", "revoke_all"])]
     pub explain: Option<PathBuf>,
-    /// End all tokens of this node, also while it runs
+    /// Revoke all tokens of this node, also while it runs
     #[arg(long, conflicts_with_all = ["valid_for", "methods", "user"])]
     pub revoke_all: bool,
 }

@@ -71,7 +71,7 @@ pub enum InspectCommand {
         /// The file; - reads standard input
         file: PathBuf,
     },
-    /// The ASERT difficulty rule: reads lines of `time_difference height_difference`, and prints a compact target for
+    /// The ASERT difficulty rule; reads lines of `time_difference height_difference`, and prints a compact target for
     /// each
     NextBits(NextBitsArgs),
 }

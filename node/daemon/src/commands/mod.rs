@@ -41,8 +41,9 @@ Examples:
   node inspect address tally1…                 decode an address
   node check --repair                          check the data directory, and repair it
 
-Every option of `run` can also be set in the environment (TALLY_NETWORK, TALLY_DATA_DIR, …) or in the
-configuration file (DATA_DIR/node.toml). Options win over the environment, and the environment over the file.";
+Every option of `run` can also be set in the environment (TALLY_NETWORK, TALLY_DATA_DIR, …) or in the configuration \
+file (DATA_DIR/node.toml). Options override the environment, and the environment overrides the file. An option with \
+`[<BOOL>]` is false by default, and true if it has no value.";
 
 /// A full node of Tallystick.
 #[derive(Debug, Parser)]
@@ -59,23 +60,23 @@ pub struct Cli {
 pub enum Command {
     /// Run a node until it is stopped (the default)
     Run(Box<RunArgs>),
-    /// Decode a block, a transaction, an address and the like, and print every field as JSON
+    /// Decode a block, a transaction or an address; prints every field as JSON
     #[command(subcommand)]
     Inspect(InspectCommand),
     /// Check everything on disk, offline
     Check(CheckArgs),
     /// Rebuild the index from the block files, offline
     Reindex(ReindexArgs),
-    /// Write the coin set into a file, or begin a new data directory with such a file, offline
+    /// Write a snapshot of the UTXO set, or load one, offline
     #[command(subcommand)]
     Snapshot(SnapshotCommand),
-    /// Call a method of a running node (`node rpc help` lists them)
+    /// Call an RPC method of a running node; `node rpc help` lists them
     Rpc(RpcArgs),
-    /// Show the identity of a running node, its peers, and how each connection came about
+    /// Show the identity and the peers of a running node
     Peers(NodeArgs),
-    /// Make a line of the settings that lets another user in, with limits
+    /// Make an RPC user with limited rights; prints a line for the configuration file
     User(UserArgs),
-    /// Make a token that lets somebody in for some hours, or end all tokens
+    /// Make an access token that expires, or revoke all tokens
     Token(TokenArgs),
     /// Print a completion script for a shell
     Completions {

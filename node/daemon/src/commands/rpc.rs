@@ -74,13 +74,13 @@ pub fn peers(args: &NodeArgs) -> Result<()> {
     let width = peers.iter().map(|peer| field(peer, "addr").len()).fold("address".len(), usize::max);
     text += &match peers {
         [] => "no peers are connected\n".to_owned(),
-        _ => format!("{:width$}  identity  caller     connection\n", "address"),
+        _ => format!("{:width$}  identity  direction  connection\n", "address"),
     };
     for peer in peers {
         let (address, id) = (field(peer, "addr"), field(peer, "node_id"));
-        let caller = if peer["inbound"] == true { "the peer" } else { "this node" };
+        let direction = if peer["inbound"] == true { "inbound" } else { "outbound" };
         let route = Route::deserialize(peer).unwrap_or_default();
-        text += &format!("{address:width$}  {id:8.8}  {caller:9}  {route}\n");
+        text += &format!("{address:width$}  {id:8.8}  {direction:9}  {route}\n");
     }
     print(printable::lines(&text).as_bytes())
 }

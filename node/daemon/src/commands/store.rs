@@ -414,19 +414,19 @@ fn refuse_to_lose_blocks(config: &StoreConfig, bar: &Bar) -> Result<()> {
 
 #[derive(Debug, Subcommand)]
 pub enum SnapshotCommand {
-    /// Write the coin set of a block below the tip into a new file
+    /// Write the UTXO set of a block below the tip into a new file
     #[command(after_help = "\
 Examples:
-  node snapshot write coins.snapshot              the coin set of the mainnet node, which must be stopped
+  node snapshot write coins.snapshot              the UTXO set of the mainnet node, which must be stopped
   node snapshot write coins.snapshot --depth 10   closer to the tip, for a network that hardly reorganises
 
 Give the digest that is printed to those who load the file, in a way that nobody else can change.")]
     Write(SnapshotWriteArgs),
-    /// Begin a new data directory with the coin set of a file
+    /// Start a new data directory from the UTXO set of a file
     #[command(after_help = "\
 Examples:
-  node snapshot load coins.snapshot --expect 66cc…      only if it is the coin set with this digest
-  node snapshot load coins.snapshot --trust-the-file    accept any coin set
+  node snapshot load coins.snapshot --expect 66cc…      only if it is the UTXO set with this digest
+  node snapshot load coins.snapshot --trust-the-file    accept any UTXO set
 
 Only the digest protects you from invented coins: get it from a node that you trust, not from the source of the file.")]
     Load(SnapshotLoadArgs),
@@ -454,7 +454,7 @@ pub struct SnapshotLoadArgs {
     pub store: StoreArgs,
     /// The file
     pub file: PathBuf,
-    /// Digest of the coin set, from a node that you trust
+    /// Digest of the UTXO set, from a node that you trust
     #[arg(long, value_name = "DIGEST", required_unless_present = "trust_the_file")]
     pub expect: Option<String>,
     /// Accept any coins that are in the file

@@ -43,7 +43,7 @@ pub enum OnionError {
     #[error("the program at the control port does not know its own cookie: is it Tor?")]
     Stranger,
     #[error(
-        "Tor runs on another machine or in another container, where nobody can call {listen}: add --listen {reachable}, or name another way with --onion-target"
+        "Tor runs on another machine or in another container, where nobody can connect to {listen}: add --listen {reachable}, or name another way with --onion-target"
     )]
     OutOfReach { listen: SocketAddr, reachable: SocketAddr },
     #[error("{reason}")]
@@ -86,14 +86,14 @@ pub async fn keep_open(config: OnionConfig, node: NodeHandle) {
                     return;
                 }
                 tokio::select! {
-                    () = connection.ended() => tracing::warn!("Tor has hung up: the node asks again for its hidden service"),
+                    () = connection.ended() => tracing::warn!("Tor has disconnected: the node asks again for its onion service"),
                     () = node.ended() => return,
                 }
             }
             Err(error) if trouble.replace(discriminant(&error)) != Some(discriminant(&error)) => {
-                tracing::warn!(control, "peers cannot call this node through Tor, until this changes: {error}");
+                tracing::warn!(control, "peers cannot reach this node through Tor, until this changes: {error}");
             }
-            Err(error) => tracing::debug!(control, %error, "still no hidden service"),
+            Err(error) => tracing::debug!(control, %error, "still no onion service"),
         }
         tokio::select! {
             () = sleep(pause) => pause = MAX_PAUSE.min(pause * 2),

@@ -251,7 +251,7 @@ impl Refusals {
             tracing::info!(%address, %reason, "peer refused; {hint}");
         } else if address.ip().to_canonical().is_loopback() && is_fault(reason) {
             // Somebody writes a program here, and must learn each time what is wrong with it.
-            tracing::info!(%address, %reason, "hanging up");
+            tracing::info!(%address, %reason, "disconnecting");
         } else {
             tracing::debug!(peer = peer.0, %address, %reason, "disconnecting");
         }
@@ -366,7 +366,7 @@ pub fn describe_warning(warning: &Warning) -> String {
             )
         }
         Warning::UnknownRules(UnknownChange { bit, noticed_at }) => format!(
-            "most miners have signalled new rules that this node does not know (bit {bit}, noticed at block {noticed_at}): they may be in force, so this node may accept blocks and payments that others refuse. Get a newer version, or a newer network file"
+            "most miners have signalled new rules that this node does not know (bit {bit}, noticed at block {noticed_at}): they may be in force, so this node may accept blocks and transactions that others refuse. Get a newer version, or a newer network file"
         ),
         Warning::HistoryMissing { peers } => {
             let command = commands_in("`node snapshot load`");

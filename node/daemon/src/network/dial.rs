@@ -44,7 +44,7 @@ pub enum DialError {
     NoAnswer(String),
     #[error("an onion service can only be reached through Tor: give --proxy")]
     NoProxy,
-    #[error("a call by identity needs a UDP port, and this node has none")]
+    #[error("a connection by identity needs a UDP port, and this node has none")]
     NoPort,
     #[error(transparent)]
     Quic(#[from] QuicError),

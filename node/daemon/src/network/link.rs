@@ -210,7 +210,7 @@ impl fmt::Display for Route {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if self.carrier == Carrier::Quic { "QUIC" } else { "TCP" })?;
         match (self.meeting_point, self.reached_by) {
-            (Some(meeting_point), _) => write!(f, ", introduced by {meeting_point}"),
+            (Some(meeting_point), _) => write!(f, ", through rendezvous node {meeting_point}"),
             (None, ReachedBy::Identity) => f.write_str(", found by its identity"),
             (None, ReachedBy::Proxy) => f.write_str(", through the proxy"),
             (None, _) => Ok(()),

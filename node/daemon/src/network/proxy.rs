@@ -50,7 +50,7 @@ impl Proxy {
             }
         };
         let hint = if let Target::Onion(..) = target { "; at first, Tor may need two minutes for this" } else { "" };
-        report(Progress::Calling, format!("calling {target} through the proxy{hint}"));
+        report(Progress::Calling, format!("connecting to {target} through the proxy{hint}"));
         let patience = if target.ip().is_some() { ADDRESS_PATIENCE } else { PATIENCE };
         let connected = self.address.connect(&target.to_string(), patience).await;
         self.report_trouble(connected.as_ref().err().filter(|error| error.is_general()));
@@ -80,7 +80,7 @@ impl Proxy {
             return;
         }
         match error {
-            Some(error) => tracing::warn!("no peer can be called: {error}"),
+            Some(error) => tracing::warn!("no peer can be reached: {error}"),
             None => tracing::info!("the proxy {} answers again", self.address.place()),
         }
     }

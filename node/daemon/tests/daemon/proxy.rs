@@ -51,9 +51,9 @@ fn a_missing_proxy_is_reported_once() {
     let proxy = format!("localhost:{}", closed.address.port());
     let node = place.start("node", &["--proxy", &proxy, "--connect", "node.example:7"]);
     let log = wait_for_log(&node, "cannot connect", 4);
-    let warning = format!("no peer can be called: the proxy {proxy} cannot be reached");
+    let warning = format!("no peer can be reached: the proxy {proxy} cannot be reached");
     assert_eq!(log.matches(&warning).count(), 1, "{log}");
-    assert_eq!(log.matches("calling node.example:7 through the proxy").count(), 1, "{log}");
+    assert_eq!(log.matches("connecting to node.example:7 through the proxy").count(), 1, "{log}");
     SocksServer::start_at(closed.listen(), Guests::All, &[("node.example", peer.file.listen)]).unwrap();
     wait_for_log(&node, "the proxy has reached node.example:7", 1);
     assert!(node.log().contains(&format!("the proxy {proxy} answers again")));
@@ -164,8 +164,8 @@ fn a_missing_tor_is_reported_once() {
     let (nobody, proxy) = (Closed::new(), SocksServer::start(&[]).unwrap().address.to_string());
     let control = nobody.address.to_string();
     let node = place.start("node", &["--proxy", &proxy, "--onion", "--tor-control", &control]);
-    let log = wait_for_log(&node, "still no hidden service", 2);
-    assert_eq!(log.matches("peers cannot call this node through Tor").count(), 1, "{log}");
+    let log = wait_for_log(&node, "still no onion service", 2);
+    assert_eq!(log.matches("peers cannot reach this node through Tor").count(), 1, "{log}");
     assert!(log.contains("does Tor run, with ControlPort in its torrc?"), "{log}");
     drop(nobody);
 }

@@ -40,7 +40,7 @@ fn blocks_and_payments_cross_over_quic() {
     let listed = String::from_utf8(place.offline("peers", "second", &[]).stdout).unwrap();
     let lines: Vec<&str> = listed.lines().collect();
     assert_eq!(lines[0], format!("this node is {}", id_of(&second)));
-    assert_eq!(lines[2], format!("{}  {}  this node  QUIC", first.listen(), &id_of(&first)[..8]));
+    assert_eq!(lines[2], format!("{}  {}  outbound   QUIC", first.listen(), &id_of(&first)[..8]));
 }
 
 #[test]

@@ -10,11 +10,11 @@ pub(super) fn explain(status: u16, answer: &[u8], request_bytes: usize) -> Optio
              such as with client_max_body_size 8m in nginx"
         ),
         502 => {
-            "a proxy in front of it does not reach it (502): start the node, or check the address that the proxy calls"
+            "a proxy in front of it does not reach it (502): start the node, or check the address that the proxy connects to"
                 .to_owned()
         }
         503 if is_page || answer.is_empty() => {
-            "a proxy in front of it has no place for the request (503): try again later, or check the proxy".to_owned()
+            "a proxy in front of it has no capacity for the request (503): try again later, or check the proxy".to_owned()
         }
         504 => "a proxy in front of it did not wait for the answer (504): let it wait longer, \
                 such as with proxy_read_timeout 10m in nginx"

@@ -36,7 +36,7 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
             }
             Err(Error::Refused {
                 message: format!("no node has answered: the payment {} may have been sent", payment.txid),
-                hint: Some("do not pay again: the wallet sends it again by itself until a node answers".to_owned()),
+                hint: Some("do not pay again: the wallet sends it again automatically until a node answers".to_owned()),
                 code: NO_ANSWER,
             })
         }
@@ -58,7 +58,7 @@ fn in_words(action: &Action, answer: &Answer) -> String {
         Answer::Paid(payment) if payment.obstacles.attack_waits => say(ATTACK_WAITS),
         Answer::Speed { obstacles, .. } if obstacles.attack_waits => say(ATTACK_WAITS),
         Answer::Paid(payment) if payment.obstacles.nobody_mines => {
-            say("note: no miner works, so the payment waits; `testnet mine node-1` makes a block");
+            say("note: no miner works, so the transaction stays unconfirmed; `testnet mine node-1` makes a block");
         }
         _ => {}
     }

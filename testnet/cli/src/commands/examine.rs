@@ -26,7 +26,7 @@ const LOOK: Duration = Duration::from_secs(2);
 #[command(group = ArgGroup::new("node").required(true).args(["address", "program", "write_network"]))]
 #[command(after_help = "\
 In the program's arguments, {network} stands for the network file, {port} for the port at which it must listen, {peers} for \
-the addresses that it must call (HOST:PORT,HOST:PORT), and {mine} for the address that its blocks must pay. The last two \
+the addresses that it must connect to (HOST:PORT,HOST:PORT), and {mine} for the address that its blocks must pay. The last two \
 may be empty; then an option such as --mine={mine} is left out, and the node must not mine.
 
 Examples:
@@ -58,7 +58,7 @@ pub struct ExamineArgs {
     /// Write the network file, and ask nothing
     #[arg(long, requires = "network")]
     pub write_network: bool,
-    /// The same seed makes the same blocks and payments
+    /// The same seed makes the same blocks and transactions
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
     /// How long an answer may take

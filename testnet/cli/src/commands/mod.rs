@@ -28,6 +28,7 @@ use tally_labs::worksheet::{self, WorksheetArgs};
 use tally_net::files::{Error, Layout};
 use tally_net::network::MAX_RATE;
 use tally_net::terminal::written;
+use tally_process::help::{self, Groups};
 use tally_process::{arguments, lines};
 use tally_room::remote::{self, WatchArgs};
 use tally_testnet_core::controls::Action;
@@ -54,19 +55,32 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     }
 }
 
+/// Every command is in one group.
+const GROUPS: &Groups = &[
+    ("Run a network", &["up", "status", "down", "reset", "save"]),
+    ("Pay and mine", &["pay", "person", "mine", "speed", "limit"]),
+    (
+        "Break it and mend it",
+        &["attack", "stop-attack", "partition", "cut", "slow", "heal", "kill", "start", "restart", "upgrade"],
+    ),
+    ("Teach", &["mission", "worksheet", "join", "relay", "token", "watch"]),
+    ("Measure and check", &["lab", "timings", "examine"]),
+    ("Help", &["completions"]),
+];
+
 const EXAMPLES: &str = "\
 Examples:
   testnet up                       start four nodes and two wallets; Ctrl-C stops them
+  testnet pay 2.5                  alice pays bob 2.5 TALLY, from another terminal
+  testnet attack                   show a 51 % attack on a network made for it
   testnet up --nodes 8 --for 60    run eight nodes for a minute
-  testnet status                   show the state of the nodes, from another terminal
-  testnet pay 2.5                  alice pays bob 2.5 TALLY
+  testnet status                   show the state of the nodes
   testnet person carol --with 50   add a person with a wallet and 50 TALLY
   testnet mine node-1 100          mine 100 blocks now
   testnet partition node-1 node-2  split the network; each side mines its own chain until `testnet heal`
   testnet reset                    start a new chain for the same people
   testnet save lesson.tar.gz       save everything as one file; `testnet up --from` continues it
   testnet down --delete            stop the network and delete its chain
-  testnet attack                   show a 51 % attack on a network made for it
   testnet mission                  list tasks to try, and check them
   testnet lab worlds               simulate 200 random networks with faults
 
@@ -74,7 +88,7 @@ Exit codes: 0 done, 1 any other error, such as a failed lab, 2 wrong usage, 5 no
 
 /// Run a whole Tallystick network on this machine: real nodes, real mining, wallets with coins
 #[derive(Debug, Parser)]
-#[command(name = "testnet", version, after_help = EXAMPLES)]
+#[command(name = "testnet", version, after_help = EXAMPLES, mut_subcommands = help::group_commands(GROUPS))]
 pub struct Args {
     #[command(subcommand)]
     pub command: Command,
@@ -95,8 +109,8 @@ Examples:
   testnet mine 2                   the same with node-2
   testnet mine node-1 100          mine 100 blocks
 
-With each of these blocks the date of all nodes moves on by the usual time between blocks. So the difficulty does not rise, and a payment that is locked for
-1,000 blocks can be spent within a minute or two.")]
+With each of these blocks the date of all nodes moves on by the usual time between blocks. So the difficulty does \
+not rise, and a coin that is locked for 1,000 blocks can be spent within a minute or two.")]
     Mine {
         /// The node's name or number, e.g. node-2 or 2
         #[arg(value_parser = parse_node)]
@@ -134,7 +148,7 @@ Exit codes: 3 not enough funds, 4 refused by the node, 5 no node reachable.")]
     Person(PersonArgs),
     /// Start a new chain with the same people, addresses and settings
     Reset(ResetArgs),
-    /// Print an address for people who only look at a closed network
+    /// Print a read-only URL for a closed network
     Token(TokenArgs),
     /// Save the whole network as one file, to continue it later or on another machine
     Save(SaveArgs),
@@ -148,7 +162,7 @@ Examples:
         /// The node's name or number, e.g. node-2 or 2
         #[arg(value_parser = parse_node)]
         node: String,
-        /// Maximum hashes a second of its miner, e.g. 100k or 2M; 0 pauses it
+        /// Maximum hash rate of its miner in H/s, e.g. 100k or 2M; 0 pauses it
         #[arg(value_name = "RATE", value_parser = parse_hash_rate)]
         rate: u64,
         #[command(flatten)]
@@ -248,7 +262,7 @@ Examples:
     Mission(MissionArgs),
     /// Show nodes that run elsewhere, in containers or on other machines, in the browser
     Watch(WatchArgs),
-    /// Let phones and a class meet that cannot reach each other directly (`up --class --relay`)
+    /// Relay between phones and a class that cannot reach each other directly (`up --class --relay`)
     Relay(RelayArgs),
     /// Take part in a class with this computer: a real node and a wallet in the lecturer's network
     Join(JoinArgs),
@@ -262,7 +276,7 @@ Examples:
     Worksheet(WorksheetArgs),
     /// Print a completion script for a shell
     Completions {
-        /// The shell.
+        /// The shell
         shell: Shell,
     },
 }

@@ -13,6 +13,7 @@ use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 use tally_process::lines::say;
 use tally_process::shell;
+use tally_process::tally::typed;
 
 use super::CommonArgs;
 
@@ -23,8 +24,8 @@ Examples:
   testnet person carol --with 50   add her with 50 TALLY, or give her 50 more
   testnet pay 2.5 --to carol
 
-The money comes from the miners' wallet, or from alice or bob while that has too little. If the network's directory already contains a wallet
-carol.wallet without a passphrase, carol gets that one.")]
+The money comes from the miners' wallet, or from alice or bob while that has too little. If the network's directory already \
+contains a wallet carol.wallet without a passphrase, carol gets that one.")]
 pub struct PersonArgs {
     /// Name, of small letters, digits and hyphens
     #[arg(value_parser = parse_name)]
@@ -107,7 +108,7 @@ fn give(programs: &Programs, layout: &Layout, to: &Address, amount: Amount) -> R
             Ok(sent) => {
                 if sent.may_be_sent() {
                     say(
-                        "note: no node has answered, so the money may have been sent; the wallet sends it again by itself",
+                        "note: no node has answered, so the money may have been sent; the wallet sends it again automatically",
                     );
                 }
                 return Ok((from, sent.txid));
@@ -189,5 +190,8 @@ pub fn reset(args: &ResetArgs) -> Result<(), Error> {
     }
     let dir = shell::word(layout.dir());
     let names = people.join(", ");
-    print_line(&format!("the chain in {dir} is deleted; the next `testnet up` starts a new one for {names}"))
+    print_line(&format!(
+        "the chain in {dir} is deleted; the next `{} up` starts a new one for {names}",
+        typed("testnet")
+    ))
 }

@@ -14,18 +14,18 @@ use super::CommonArgs;
 #[command(after_help = "\
 Examples:
   testnet up --closed              start a network that only people with a token see
-  testnet token --for 90m          print an address for them, which works for 90 minutes
-  testnet token --revoke-all       end all these addresses
+  testnet token --for 90m          print a URL for them, which works for 90 minutes
+  testnet token --revoke-all       revoke all these URLs
 
-With the address, people see the control room and the explorers of the nodes. They cannot change anything.")]
+With the URL, people see the control room and the explorers of the nodes. They cannot change anything.")]
 pub struct TokenArgs {
-    /// How long the address works: a number with s, m, h or d, such as 90m; at most 366d
+    /// How long the URL works: a number with s, m, h or d, such as 90m; at most 366d
     #[arg(long = "for", value_name = "TIME", default_value = "8h", value_parser = parse_time)]
     pub valid_for: u32,
-    /// Who gets the address
+    /// Who gets the URL
     #[arg(long, value_name = "NAME", default_value = "guest")]
     pub user: String,
-    /// End all addresses of this network
+    /// Revoke all URLs of this network
     #[arg(long, conflicts_with_all = ["valid_for", "user"])]
     pub revoke_all: bool,
     #[command(flatten)]

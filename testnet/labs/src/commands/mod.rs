@@ -18,6 +18,7 @@ use clap::{Args as ClapArgs, Subcommand, ValueEnum};
 use serde::Serialize;
 use tally_net::files::Error;
 use tally_net::terminal::{number_in, print_json, print_line};
+use tally_process::help::{self, Groups};
 use tally_process::lines::note_slow_build;
 use tally_testnet_core::attack::formula::{Race, Rule};
 
@@ -49,8 +50,17 @@ use encodings::EncodingsArgs;
 use measure::MeasureArgs;
 use worlds::{ReplayArgs, WorldsArgs};
 
+/// Every lab is in one group.
+const GROUPS: &Groups = &[
+    ("Run and replay", &["list", "all", "worlds", "replay"]),
+    ("Network", &["gossip", "latency", "line", "churn", "routers", "lookup", "balancer"]),
+    ("Mining", &["pow", "intervals", "retarget", "upgrade"]),
+    ("Transactions", &["fees", "utxo", "accounts", "spv", "encodings"]),
+    ("Faults and attacks", &["partition", "cap", "votes", "bitflip", "eclipse", "double-spend", "selfish"]),
+];
+
 #[derive(Clone, Debug, ClapArgs)]
-#[command(after_help = "\
+#[command(mut_subcommands = help::group_commands(GROUPS), after_help = "\
 Examples:
   testnet lab list                            list all labs
   testnet lab latency                         measure stale blocks
@@ -80,15 +90,15 @@ pub enum LabCommand {
     Worlds(WorldsArgs),
     /// Run the world of a playground link, and print what happened in it
     Replay(ReplayArgs),
-    /// Gossip: the messages that it takes to spread a payment to every node
+    /// Gossip: the messages that it takes to spread a transaction to every node
     Gossip(MeasureArgs),
     /// Stale blocks: how many are lost because blocks take time to reach the miners
     Latency(MeasureArgs),
-    /// Network partition: which blocks and payments are lost when both sides reconnect
+    /// Network partition: which blocks and transactions are lost when both sides reconnect
     Partition(MeasureArgs),
     /// Eclipse attack: how often an attacker controls all peers of a node
     Eclipse(MeasureArgs),
-    /// Churn: how well nodes stay in step if they are often offline
+    /// Churn: how well nodes stay in sync if they are often offline
     Churn(MeasureArgs),
     /// One line: how slow start, old blocks and congestion control delay a new block
     #[command(after_help = "\
@@ -109,7 +119,7 @@ Examples:
         #[command(flatten)]
         measure: MeasureArgs,
     },
-    /// Hole punching: which nodes at home can call each other through their routers (NAT)
+    /// Hole punching: which nodes behind NAT can connect to each other
     #[command(after_help = "\
 Examples:
   testnet lab routers
@@ -209,20 +219,20 @@ Examples:
         /// Headers that the client downloads [default: one year of mainnet]
         #[arg(long, value_name = "N", default_value_t = 525_600, value_parser = clap::value_parser!(u32).range(1..), hide_default_value = true)]
         headers: u32,
-        /// Payments for which the client gets a proof
+        /// Transactions for which the client gets a proof
         #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
         payments: u32,
         #[command(flatten)]
         measure: MeasureArgs,
     },
-    /// Fee market: the price of block space, replace-by-fee, child pays for parent
+    /// Fee market: the price of block space, replace by fee (RBF), child pays for parent (CPFP)
     #[command(after_help = "\
 Examples:
   testnet lab fees
   testnet lab fees --load 1.05,8 --worlds 10
   testnet lab fees --seed 7 --plot fees.svg --json")]
     Fees {
-        /// Size of all waiting payments, in full blocks, a row for each
+        /// Size of all unconfirmed transactions, in full blocks, a row for each
         #[arg(long, value_name = "L,…", value_delimiter = ',', default_value = "1.25,1.5,2,3", value_parser = load())]
         load: Vec<f64>,
         #[command(flatten)]
@@ -283,7 +293,7 @@ Examples:
         #[command(flatten)]
         measure: MeasureArgs,
     },
-    /// Coins (UTXO): how many payments of a block can be checked at the same time
+    /// Coins (UTXO): how many transactions of a block can be checked at the same time
     #[command(after_help = "\
 Examples:
   testnet lab utxo
@@ -293,7 +303,7 @@ Examples:
         /// Number of people who pay each other
         #[arg(long, value_name = "N", default_value_t = 50, value_parser = count(2..=500))]
         people: usize,
-        /// Payments in a block
+        /// Transactions in a block
         #[arg(long, value_name = "N", default_value_t = 100, value_parser = count(1..=500))]
         payments: usize,
         /// Confirmed coins of each person before the block, a row for each
@@ -302,7 +312,7 @@ Examples:
         #[command(flatten)]
         measure: MeasureArgs,
     },
-    /// Accounts: how many payments must wait for each other, and replay attacks
+    /// Accounts: how many transactions must wait for each other, and replay attacks
     #[command(after_help = "\
 Examples:
   testnet lab accounts
@@ -312,13 +322,13 @@ Examples:
         /// Number of accounts
         #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = count(4..=10_000_000))]
         people: usize,
-        /// Payments in a block
+        /// Transactions in a block
         #[arg(long, value_name = "B,…", value_delimiter = ',', default_value = "5,10,20,50,100,200", value_parser = count(1..=100_000))]
         payments: Vec<usize>,
         /// Blocks in each world
         #[arg(long, value_name = "N", default_value_t = 200, value_parser = count(1..=1_000_000))]
         blocks: usize,
-        /// How often each payment is replayed
+        /// How often each transaction is replayed
         #[arg(long, value_name = "K", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=1_000))]
         replays: u32,
         #[command(flatten)]
@@ -373,7 +383,7 @@ Examples:
         #[command(flatten)]
         measure: MeasureArgs,
     },
-    /// Encodings: how many ways there are to write one payment in Protobuf, CBOR, JSON and Tallystick
+    /// Encodings: how many ways there are to write one transaction in Protobuf, CBOR, JSON and Tallystick
     Encodings(EncodingsArgs),
     /// Load balancing: three real nodes behind one address, with health checks and a blue-green upgrade (needs Caddy)
     Balancer(BalancerArgs),

@@ -80,7 +80,7 @@ Examples:
   testnet lab replay \"v1&seed=7&nodes=20&at=120\"
   testnet lab replay \"v1&do=30:partition-1..5,90:heal&at=100\" --json
 
-Put the link in quotes: a shell gives & another meaning. The same link gives the same hash in the
+Put the link in quotes: a shell gives & another meaning. The same link gives the same hash in the \
 page and here, if both are of the same version.")]
 pub struct ReplayArgs {
     /// The link, or the part of it behind the #

@@ -105,14 +105,14 @@ impl fmt::Display for Traversal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let how = match self.reached_by.as_deref() {
             Some("address") => "by its address",
-            Some("meeting") => "by its identity, after a meeting",
+            Some("meeting") => "by its identity, after hole punching",
             Some(_) => "by its identity",
-            None if self.is_blocked() => "not connected: these routers let no call through",
+            None if self.is_blocked() => "not connected: these routers let no connection through",
             None => "not connected",
         };
         let [one, other] =
             self.routers.map(|router| if router == Router::None { "public".to_owned() } else { router.to_string() });
-        write!(f, "{} ({one}) calls {} ({other}): {how}", self.from, self.to)
+        write!(f, "{} ({one}) connects to {} ({other}): {how}", self.from, self.to)
     }
 }
 

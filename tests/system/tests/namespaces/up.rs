@@ -33,7 +33,8 @@ fn a_network_behind_routers_works_as_usual() {
         net.report
     );
     wait_for(json!("meeting"));
-    let blocked = "node-4 (port) calls node-3 (symmetric): not connected: these routers let no call through";
+    let blocked =
+        "node-4 (port) connects to node-3 (symmetric): not connected: these routers let no connection through";
     until("the table says why", || control(&["status"]).contains(blocked).then_some(()));
     until("the stage shows the links that exist", || {
         let mut answer = ureq::get(format!("{}/api/state", net.report["web"].as_str()?)).call().ok()?;

@@ -195,9 +195,9 @@ const PURPOSE: u32 = 86;
 pub enum KeysError {
     #[error("there is no key {path}: indexes end at 2147483647")]
     IndexOutOfRange { path: KeyPath },
-    #[error("these words have no key at this place of the tree (this happens once in 2^127 keys): make new ones")]
+    #[error("this recovery phrase has no key at this path (this happens once in 2^127 keys): make a new one")]
     NoSuchKey,
-    #[error("this wallet only watches: it has no secret keys and cannot sign")]
+    #[error("this wallet is watch-only: it has no private keys and cannot sign")]
     WatchOnly,
 }
 

@@ -21,13 +21,13 @@ hide_in_debug!(Words, Seed);
 /// No message contains what was typed: it may be a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WordsError {
-    #[error("a backup has 12, 15, 18, 21 or 24 words, not {count}")]
+    #[error("a recovery phrase has 12, 15, 18, 21 or 24 words, not {count}")]
     Count { count: usize },
     #[error("word {position} is not in the BIP 39 list of words")]
     Unknown { position: usize },
     #[error("word {position} is not in the BIP 39 list of words: is it '{nearest}'?")]
     Misspelt { position: usize, nearest: &'static str },
-    #[error("the words do not fit together (checksum): one is wrong, or two are swapped")]
+    #[error("the checksum of the recovery phrase is wrong: a word is wrong, or two are swapped")]
     Checksum,
     #[error("the operating system returns no random numbers: {reason}")]
     NoRandomness { reason: String },

@@ -40,7 +40,7 @@ Examples:
   wallet receive
   wallet receive 12.5 --label \"rent of May\"")]
 pub struct Receive {
-    /// Amount to ask for: becomes part of the QR code
+    /// Amount to ask for; it becomes part of the QR code
     #[arg(value_name = "AMOUNT")]
     pub amount: Option<String>,
     /// Programs print `12.50000000 TALLY`, and people paste that without quotes.
@@ -91,10 +91,12 @@ pub(super) fn find_payments(online: &mut OnlineWallet, gap: u32) -> Result<bool>
     match online.sync(Scope::Coins) {
         Err(WalletError::Nodes(error)) if error.is_unreachable() => {
             notice::warning(
-                "no node can be reached, so the payments and the used addresses of this wallet are not known: run `wallet balance` when one can",
+                "no node can be reached, so the transactions and the used addresses of this wallet are not known: run `wallet balance` when one can",
             );
             if gap > GAP_LIMIT {
-                notice::warning(format_args!("without a node, payments beyond {gap} unused addresses cannot be found"));
+                notice::warning(format_args!(
+                    "without a node, transactions beyond {gap} unused addresses cannot be found"
+                ));
             }
             return Ok(false);
         }
@@ -106,7 +108,7 @@ pub(super) fn find_payments(online: &mut OnlineWallet, gap: u32) -> Result<bool>
     let rows = &online.wallet.file.state().rows;
     if rows.receive.used == 0 && rows.change.used == 0 {
         notice::note(
-            "no payment to this wallet was found. If there should be one: do the words have an extension, is it the right network, \
+            "no payment to this wallet was found. If there should be one: does the recovery phrase have a BIP 39 passphrase (--extension), is it the right network, \
              and were many addresses given out that nobody has paid (`--gap 1000` looks beyond them)?",
         );
     }
@@ -118,7 +120,7 @@ pub(super) fn find_payments(online: &mut OnlineWallet, gap: u32) -> Result<bool>
 fn learn_used(online: &mut OnlineWallet) -> Result<()> {
     match online.sync(Scope::Coins) {
         Err(WalletError::Nodes(error)) if error.is_unreachable() => {
-            notice::note("no node can be reached; payments since the last command are not known");
+            notice::note("no node can be reached; transactions since the last command are not known");
         }
         result => drop(result?),
     }

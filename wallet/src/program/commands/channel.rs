@@ -32,14 +32,18 @@ use crate::sources::Scope;
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
-The steps:
-  receiver  wallet policy key; wallet address      gives both to the payer
-  payer     wallet channel open pay.channel KEY ADDRESS 10 > opening
-  receiver  wallet channel accept earn.channel opening
-  payer     wallet channel pay pay.channel 0.25 > payment      as often as needed
-  receiver  wallet channel receive earn.channel payment
-  receiver  wallet channel close earn.channel      before the time lock ends
-  payer     wallet channel refund pay.channel      if the receiver never closes it")]
+The receiver gives the payer a key and an address:
+  wallet policy key
+  wallet address
+The payer opens the channel, and pays as often as needed:
+  wallet channel open pay.channel KEY ADDRESS 10 > opening
+  wallet channel pay pay.channel 0.25 > payment
+The receiver checks these messages, and closes before the time lock ends:
+  wallet channel accept earn.channel opening
+  wallet channel receive earn.channel payment
+  wallet channel close earn.channel
+If the receiver never closes it, the payer takes everything back:
+  wallet channel refund pay.channel")]
 pub enum ChannelCommand {
     /// Lock an amount for payments to one receiver, and print the message for them
     Open(OpenChannelArgs),
@@ -102,7 +106,7 @@ pub struct PayChannel {
     pub state: PathBuf,
     /// Amount to pay now; without it the last message is printed again
     pub amount: Option<Amount>,
-    /// Pay what the receiver lacks to this sum of all payments: if an earlier message never arrived, it does not count
+    /// Bring the sum of all payments to this amount; an earlier message that never arrived does not count
     #[arg(long, value_name = "AMOUNT", conflicts_with = "amount")]
     pub total: Option<Amount>,
 }
@@ -122,7 +126,7 @@ pub struct EndChannel {
     /// File that remembers the channel
     #[arg(value_name = "STATE")]
     pub state: PathBuf,
-    /// Look again every N seconds until the channel is over, whatever disks or nodes fail
+    /// Check again every SECONDS until the channel is closed, even if disks or nodes fail [default: check once]
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=3600))]
     pub every: Option<u64>,
 }
@@ -275,7 +279,7 @@ fn check_coin(state: &ChannelState, view: &ContractView, margin: u32) -> Result<
     let found = view.unspent.iter().find(|input| input.outpoint == *coin && input.spent.value == terms.capacity);
     let depth = match found {
         None => {
-            let problem = "its coin is not on the chain, or spent (a new payment takes a moment to arrive)";
+            let problem = "its coin is not on the chain, or spent (a new transaction takes a moment to arrive)";
             return Err(ContractError::Unacceptable { problem: problem.to_owned() });
         }
         Some(input) => confirmations(input.height, view.tip),

@@ -32,11 +32,12 @@ pub struct CoinsArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum CoinsAction {
-    /// Keep coins from being spent
+    /// Exclude coins from spending
     Freeze(CoinList),
     /// Let coins be spent again
     Unfreeze(CoinList),
-    /// Merge many small coins into a few large ones, so that one payment can spend them all. Everybody can see then that they belong together
+    /// Merge many small coins into a few large ones, so that one transaction can spend them all. Everybody can see then
+    /// that they belong together
     Merge(Paying),
 }
 
@@ -70,7 +71,7 @@ pub(super) fn show_balance(context: &Context) -> Result<Printed> {
     let far = wallet.out_of_reach(&snapshot);
     if far > Amount::ZERO {
         notice::warning(format_args!(
-            "a wallet restored from the words would not find {far} TALLY of this, because more than {GAP_LIMIT} unused addresses come before \
+            "a wallet restored from the recovery phrase would not find {far} TALLY of this, because more than {GAP_LIMIT} unused addresses come before \
              them. Send them to yourself, or restore with `--gap 1000`"
         ));
     }
@@ -166,7 +167,7 @@ fn set_frozen(context: &Context, wallet: &mut Wallet, coins: &[OutPoint], frozen
     coins.iter().for_each(|coin| changes.merge(ChangeSet::freeze(*coin, frozen)));
     wallet.file.update(&changes)?;
     let coins: Vec<String> = coins.iter().map(OutPoint::to_string).collect();
-    let what = if frozen { "is frozen: no payment will spend it" } else { "may be spent" };
+    let what = if frozen { "is frozen: no transaction will spend it" } else { "may be spent" };
     let lines: Vec<String> = coins.iter().map(|coin| format!("{coin} {what}")).collect();
     Ok(Printed::new(context, &json!({ "coins": coins, "frozen": frozen }), lines.join("\n")))
 }
@@ -204,7 +205,7 @@ fn show(
 /// A coin must be worth this many times its own fee. Otherwise merging could cost more than it brings.
 const LEAST_WORTH: u64 = 3;
 
-const WAIT: &str = "A payment that spends several of the merged coins may have to wait for the next block.";
+const WAIT: &str = "A transaction that spends several of the merged coins may have to wait for the next block.";
 
 /// Merges many small coins into a few large ones. Nodes limit the size of a transaction, and so the number of coins that one payment can spend.
 fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {

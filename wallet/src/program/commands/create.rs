@@ -29,19 +29,22 @@ use crate::sources::{Nodes, Scope, look_at_chain};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  wallet create --network testnet
+  wallet create --network devnet
   wallet create --words 24 --extension
-  wallet --wallet watch.wallet create --network testnet --watch tpub…")]
+  wallet --wallet watch.wallet create --network testnet --watch tpub…
+
+A wallet belongs to one network. The local testnet is a network of its own: `testnet person NAME` makes a wallet there.")]
 pub struct Create {
-    /// Number of backup words
+    /// Number of words in the recovery phrase
     #[arg(long, value_name = "COUNT", default_value = "12", value_parser = ["12", "24"])]
     pub words: String,
     #[command(flatten)]
     pub extension: ExtensionArgs,
-    /// Only watch the account of this extended public key (see `wallet xpub`): no words, no signing
+    /// Make a watch-only wallet for this extended public key (see `wallet xpub`); it has no recovery phrase and cannot
+    /// sign
     #[arg(long, value_name = "XPUB", conflicts_with_all = ["words", "extension", "extension_file"])]
     pub watch: Option<String>,
-    /// Look for payments beyond this many unused addresses in a row
+    /// Gap limit: the search for transactions ends after this many unused addresses in a row
     #[arg(long, value_name = "COUNT", requires = "watch", default_value_t = GAP_LIMIT, value_parser = gap_parser())]
     pub gap: u32,
     /// Leave the file unencrypted: anybody who can read it can take the money
@@ -51,12 +54,12 @@ pub struct Create {
 
 #[derive(Debug, Args)]
 pub struct Restore {
-    /// Read the words from a file (`-` is standard input) instead of asking for them
+    /// Read the recovery phrase from a file instead of asking for it; `-` is standard input
     #[arg(long, value_name = "FILE")]
     pub words_file: Option<PathBuf>,
     #[command(flatten)]
     pub extension: ExtensionArgs,
-    /// Look for payments beyond this many unused addresses in a row
+    /// Gap limit: the search for transactions ends after this many unused addresses in a row
     #[arg(long, value_name = "COUNT", default_value_t = GAP_LIMIT, value_parser = gap_parser())]
     pub gap: u32,
     /// Leave the file unencrypted: anybody who can read it can take the money
@@ -66,10 +69,10 @@ pub struct Restore {
 
 #[derive(Debug, Args)]
 pub struct ExtensionArgs {
-    /// Ask for an extension of the words (BIP 39's passphrase, the "25th word"): each one leads to another wallet
+    /// Ask for a BIP 39 passphrase (the "25th word"); each one leads to another wallet
     #[arg(long, conflicts_with = "extension_file")]
     pub extension: bool,
-    /// Read that extension from the first line of a file
+    /// Read the BIP 39 passphrase from the first line of a file
     #[arg(long, value_name = "FILE")]
     pub extension_file: Option<PathBuf>,
 }
@@ -120,14 +123,14 @@ pub(super) fn create(context: &Context, options: &Create) -> Result<Printed> {
     let extension = match backup.extension.is_empty() {
         true => "",
         false => {
-            "\nYou also need the extension: without it these words lead to another, empty wallet. Keep it in another place.\n"
+            "\nYou also need the BIP 39 passphrase: without it this phrase leads to another, empty wallet. Keep it in another place.\n"
         }
     };
     let words = backup.words.reveal();
     let text = format!(
         "{begin}.\n\n\
-         Write these words on paper, in this order. Anybody who has them can take the money. If you lose\n\
-         the file or forget its passphrase, only `{} restore` with these words brings the money back.\n\n\
+         Write this recovery phrase on paper, in this order. Anybody who has it can take the money. If you lose\n\
+         the file or forget its passphrase, only `{} restore` with this phrase brings the money back.\n\n\
          {}{extension}\nThe first address: {address}",
         typed("wallet"),
         in_rows(&words)
@@ -220,7 +223,7 @@ fn of_new_words(options: &ExtensionArgs) -> Result<Zeroizing<String>> {
     let typed = read(options)?;
     let meant = Zeroizing::new(without_margins(&typed).to_owned());
     if meant != typed {
-        notice::note("spaces and byte order marks around the extension are ignored");
+        notice::note("spaces and byte order marks around the BIP 39 passphrase are ignored");
     }
     Ok(meant)
 }
@@ -240,20 +243,20 @@ pub(super) fn of_used_words(
     }
     match find_payments(&mut backup, earlier_extensions(&typed), is_used) {
         Ok(true) if backup.extension != meant => notice::note(
-            "a space or byte order mark around the extension counts as a part of it: there are payments to that wallet",
+            "a space or byte order mark around the BIP 39 passphrase counts as a part of it: there are payments to that wallet",
         ),
         Ok(_) if is_clear => {}
         Ok(true) => notice::note(
-            "spaces and byte order marks around the extension are ignored: there are payments to the wallet without them",
+            "spaces and byte order marks around the BIP 39 passphrase are ignored: there are payments to the wallet without them",
         ),
         Ok(false) => notice::note(
-            "spaces and byte order marks around the extension are ignored: there are no payments with or without them",
+            "spaces and byte order marks around the BIP 39 passphrase are ignored: there are no payments with or without them",
         ),
         Err(ProgramError::Wallet(WalletError::Nodes(error))) if error.is_unreachable() => {
             backup.extension = meant;
             notice::note(
-                "spaces and byte order marks around the extension are ignored, because no node could be asked whether there are payments \
-                 with them; if payments are missing later, restore the words again, to another file",
+                "spaces and byte order marks around the BIP 39 passphrase are ignored, because no node could be asked whether there are payments \
+                 with them; if payments are missing later, restore the recovery phrase again, to another file",
             );
         }
         Err(error) => return Err(error),
@@ -293,7 +296,7 @@ fn read(options: &ExtensionArgs) -> Result<Zeroizing<String>> {
     match &options.extension_file {
         Some(path) => Ok(first_line(path)?),
         None if options.extension => {
-            Ok(prompt::ask_secret_twice("The extension of the words", "give --extension-file FILE")?)
+            Ok(prompt::ask_secret_twice("The BIP 39 passphrase", "give --extension-file FILE")?)
         }
         None => Ok(Zeroizing::default()),
     }
@@ -301,7 +304,7 @@ fn read(options: &ExtensionArgs) -> Result<Zeroizing<String>> {
 
 #[derive(Debug, Args)]
 pub struct WordsArgs {
-    /// Do not ask before showing them
+    /// Do not ask before showing it
     #[arg(long, short)]
     pub yes: bool,
 }
@@ -327,12 +330,12 @@ struct ShownWords {
 pub(super) fn show_words(context: &Context, options: &WordsArgs) -> Result<Printed> {
     let wallet = context.open()?;
     let Backup { words, extension } = wallet.file.keys.backup().ok_or(KeysError::WatchOnly)?;
-    let question = "Anybody who sees the words can take all the money. Are you alone?";
-    prompt::agree(question, options.yes, "the words stay hidden")?;
+    let question = "Anybody who sees the recovery phrase can take all the money. Are you alone?";
+    prompt::agree(question, options.yes, "the recovery phrase stays hidden")?;
     let extension = Some(extension.clone()).filter(|extension| !extension.is_empty());
     let words = words.reveal();
     let text = match &extension {
-        Some(extension) => format!("{}\nand the extension: {}", *words, **extension),
+        Some(extension) => format!("{}\nand the BIP 39 passphrase: {}", *words, **extension),
         None => words.to_string(),
     };
     Ok(Printed::new(context, &ShownWords { words, extension }, text))

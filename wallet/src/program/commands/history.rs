@@ -21,7 +21,7 @@ use crate::sources::{NodesError, Scope};
 
 #[derive(Debug, Args)]
 pub struct HistoryArgs {
-    /// List only the newest N payments
+    /// List only the newest COUNT transactions [default: all]
     #[arg(long, value_name = "COUNT")]
     pub limit: Option<usize>,
 }
@@ -32,9 +32,8 @@ Examples:
   wallet dump --format spreadsheet > payments.csv
   wallet dump --format spreadsheet-comma > Zahlungen.csv")]
 pub struct DumpArgs {
-    /// csv for programs, with amounts in TALLY; spreadsheet, or spreadsheet-comma if your language writes 12,5; json for programs, in notches (as
-    /// --json)
-    #[arg(long, value_enum, default_value_t = DumpFormat::Csv, hide_possible_values = true)]
+    /// Format of the export
+    #[arg(long, value_enum, default_value_t = DumpFormat::Csv)]
     pub format: DumpFormat,
 }
 

@@ -3,7 +3,7 @@
 //!
 //! To add a command:
 //! 1. Add a file here, with its arguments first and a function that returns [`Printed`]. `messages.rs` is a short example.
-//! 2. Name the command in [`Command`] (`args.rs`), and call the function in [`run`] below.
+//! 2. Name the command in [`Command`] and in a group of the help (`args.rs`), and call the function in [`run`] below.
 //! 3. Test it in `wallet/tests/cli`, and describe it in `docs/src/wallet.md`.
 //!
 //! What a command decides about coins and payments belongs to the library, outside of `program`.

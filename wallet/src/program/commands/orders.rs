@@ -19,7 +19,7 @@ use crate::sources::Scope;
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Statuses:
-  settled     a block that is 100 deep has the payment
+  settled     a block that is 100 deep has the transaction
   paid        a newer block has it
   pending     the mempool has it
   unsent      the node lacks it, and the wallet sends it again
@@ -31,10 +31,10 @@ Statuses:
   cancelled   you have cancelled it, and it cannot confirm
   unknown     this wallet cannot tell; light mode does not see the coins of policies")]
 pub struct OrdersArgs {
-    /// Show only the order with this purpose. The list is empty if there is none
+    /// Show only the order with this purpose (idempotency key). The list is empty if there is none
     #[arg(long, value_name = "TEXT")]
     pub purpose: Option<Label>,
-    /// List only the newest N orders
+    /// List only the newest COUNT orders [default: all]
     #[arg(long, value_name = "COUNT")]
     pub limit: Option<usize>,
 }

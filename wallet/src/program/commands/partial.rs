@@ -42,15 +42,15 @@ use crate::sources::{Nodes, Scope, coins_at};
 
 #[derive(Debug, Subcommand)]
 pub enum PartialCommand {
-    /// Create an unsigned payment for several signers
+    /// Create an unsigned transaction, such as one from a multisig policy
     #[command(after_help = "\
 Examples:
   wallet partial create ttally1… 12.5 --from family --output rent.partial
   wallet partial create ttally1… max --from savings --way 2")]
     Create(CreatePartial),
-    /// Show the payment, its fee, and who has signed; needs no node
+    /// Show the transaction, its fee, and who has signed; needs no node
     Inspect(PartialFile),
-    /// Show the payment, ask, and add this wallet's signatures; needs no node
+    /// Show the transaction, ask, and add this wallet's signatures; needs no node
     Sign(SignPartial),
     /// Combine the signatures of several copies
     Combine(CombinePartials),
@@ -104,7 +104,7 @@ pub struct PartialFile {
 pub struct SignPartial {
     #[command(flatten)]
     pub file: PartialFile,
-    /// Add the secret in this file, for a hash(…) condition
+    /// Add the secret (preimage) in this file, for a hash(…) condition
     #[arg(long, value_name = "FILE")]
     pub secret_file: Option<PathBuf>,
     /// Do not ask before signing
@@ -142,7 +142,7 @@ pub struct BroadcastPartial {
 
 #[derive(Clone, Copy, Debug, Args)]
 pub struct Replacement {
-    /// Replace an unconfirmed payment that spends the same coins: its recipient gets nothing
+    /// Replace an unconfirmed transaction that spends the same coins: its recipient gets nothing
     #[arg(long)]
     pub replace: bool,
 }

@@ -264,7 +264,9 @@ impl Sent {
             let replace = if self.replaces.is_some() { " --replace" } else { "" };
             let (why, who) = match &self.missing {
                 Some(missing) => (format!("others must sign too ({missing})"), "They sign"),
-                None => ("this wallet only watches and cannot sign".to_owned(), "The wallet with the words signs"),
+                None => {
+                    ("this wallet only watches and cannot sign".to_owned(), "The wallet with the recovery phrase signs")
+                }
             };
             return format!(
                 "{}\nNothing was sent: {why}. Put these lines into a file. {who} it with `{wallet} sign FILE --output SIGNED`, and \

@@ -36,19 +36,18 @@ use crate::sources::Nodes;
 const EXAMPLES: &str = "\
 The language:
   alice                              a signature of the key called alice
-  2 of (alice, bob, carol)           two of three signatures
-  me and after(height 200000)        savings that open at a height; `me` is this wallet
-  me or (heir and older(52560 blocks))
-                                     me at any time, my heir if the coins have not moved for that many blocks
-  (shop and hash(SHA256)) or (buyer and after(height 9000))
-                                     a payment against a secret, or back to the buyer
+  2 of (alice, bob, carol)           multisig: two of three signatures
+  me and after(height 200000)        a time lock: savings that open at a height; `me` is this wallet
+  me or (heir and older(52560 blocks))   me at any time, my heir if the coins have not moved for that many blocks
+  (shop and hash(SHA256)) or (buyer and after(height 9000))   an HTLC: to the shop with the secret, or back to the buyer
+
 Keys are 64 hexadecimal digits (`wallet policy key`). Name them in the text (alice=KEY) or with --key alice=KEY.";
 
 #[derive(Debug, Subcommand)]
 pub enum PolicyCommand {
     /// Show a new public key of this wallet, for a policy with others
     Key,
-    /// Make a secret for a hash(…) condition, and show its hash
+    /// Make a secret (preimage) for a hash(…) condition, and show its hash
     Secret {
         /// New file to write the secret to
         #[arg(value_name = "FILE")]
@@ -64,7 +63,7 @@ pub enum PolicyCommand {
     List,
     /// List the coins of the remembered policies
     Coins,
-    /// List the payments to and from the remembered policies, newest first
+    /// List the transactions of the remembered policies, newest first
     History,
     /// Forget a policy; its coins stay where they are
     Forget(ForgetPolicy),
@@ -257,7 +256,7 @@ fn add(context: &Context, options: &AddPolicy) -> Result<Printed> {
     prompt::accept_risks(&risks_of(context, &wallet, &named), options.yes, "nothing was remembered")?;
     wallet.remember_policy(&lock, &options.name, &named)?;
     let title = format!(
-        "Remembered as {}. The backup words are not enough to find it again: keep its text (below) with them.\n",
+        "Remembered as {}. The recovery phrase is not enough to find it again: keep its text (below) with the phrase.\n",
         options.name
     );
     show(context, &mut wallet, named, &title)

@@ -27,7 +27,7 @@ use crate::sources::{Parents, Scope};
 
 #[derive(Debug, Args)]
 pub struct ChangeWaiting {
-    /// The unconfirmed payment, as `wallet history` shows it
+    /// The unconfirmed transaction, as `wallet history` shows it
     #[arg(value_name = "TXID", value_parser = pasted::<Txid>)]
     pub payment: Txid,
     #[command(flatten)]
@@ -382,7 +382,7 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     let payment = planned.map_err(|error| WalletError::from(error).with_frozen(frozen))?;
     let summary = [
         format!("Speed up {}", waiting.txid),
-        format!("from {paid}, with everything it waits for, to {}: {}", rate.rate, rate.source),
+        format!("from {paid}, with its unconfirmed ancestors, to {}: {}", rate.rate, rate.source),
         format!("Fee     {:>17} TALLY  (for {} bytes more)", payment.fee, payment.size),
         format!("Back    {:>17} TALLY", payment.amount()),
     ];

@@ -29,7 +29,7 @@ use crate::sources::{Parents, Scope};
 #[command(after_help = "\
 Examples:
   wallet send ttally1… 12.5
-  wallet send bob 12.5
+  wallet --wallet alice send bob 12.5
   wallet send ttally1… 1250000000notch --fee-rate 2.5
   wallet send ttally1… 12.5 ttally1… 3 ttally1… max
   wallet send \"tallystick:ttally1…?amount=12.5\"
@@ -39,28 +39,29 @@ Examples:
   wallet send ttally1… max --confirm-within 2 --yes --json
   wallet send ttally1… max --from savings")]
 pub struct Send {
-    /// Recipient address and amount: TALLY as 12.5, notches as 1250000000notch, or max (everything that is left). A name from `wallet name`
-    /// can take the place of an address, and so can a link from `wallet receive`, which may include the amount. Several recipients are paid in one transaction
+    /// Recipient address and amount. Write TALLY as 12.5, notches as 1250000000notch, or max (everything that is left).
+    /// A name from `wallet name` can take the place of an address, and so can a link from `wallet receive`, which may
+    /// include the amount. Several recipients are paid in one transaction
     #[arg(value_name = "ADDRESS AMOUNT|max", required_unless_present = "from_csv")]
     pub recipients: Vec<String>,
-    /// Pay everybody in a spreadsheet table with the columns address, amount and (optional) label for the address. With
-    /// headings, they may be in any order. If a line is wrong, nothing is sent; `-` is standard input
+    /// Pay everybody in a CSV file. Its columns are address, amount and (optional) label for the address; with
+    /// headings, they may be in any order. If a line is wrong, nothing is sent. `-` is standard input
     #[arg(long, value_name = "FILE", conflicts_with = "recipients")]
     pub from_csv: Option<PathBuf>,
     /// Label for the payment; only this wallet remembers it
     #[arg(long, short, value_name = "TEXT")]
     pub label: Option<Label>,
-    /// What the payment is for (an idempotency key), such as ORDER-17: this wallet pays each purpose at most once
+    /// Idempotency key, such as ORDER-17; this wallet pays each purpose at most once
     #[arg(long, value_name = "TEXT")]
     pub purpose: Option<Label>,
     /// Make a second payment, even if an equal one is in doubt. Both may confirm
     #[arg(long, conflicts_with = "purpose")]
     pub again: bool,
-    /// Spend exactly these coins: TXID:N, as `wallet coins` shows them
+    /// Spend exactly these coins: TXID:N, as `wallet coins` shows them [default: the wallet selects them]
     #[arg(long, value_name = "TXID:N", value_delimiter = ',', value_parser = pasted::<OutPoint>)]
     pub coins: Vec<OutPoint>,
-    /// Pay from a policy that this wallet's keys can spend alone, such as savings or an inheritance after their time lock [default: the
-    /// wallet's own coins]
+    /// Pay from a policy that this wallet's keys can spend alone; for example savings or an inheritance after their
+    /// time lock [default: the wallet's own coins]
     #[arg(long, value_name = "POLICY")]
     pub from: Option<String>,
     /// Public text in the transaction: at most 80 bytes

@@ -34,12 +34,18 @@ use crate::sources::Scope;
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
-The steps, for Alice (who has coins of one network) and Bob (who has coins of another):
-  Alice  wallet --wallet a1 swap offer  swap.alice --other-wallet a2 --give 10 --get 25 > offer
-  Bob    wallet --wallet b2 swap accept swap.bob   --other-wallet b1 offer > acceptance
-  Alice  wallet swap begin swap.alice acceptance
-  both   wallet swap next swap.…         again and again, until it says that the swap is over
-You cannot lose coins if you call `next` often enough: at least once in the time that each step names.")]
+Alice has coins of one network, and Bob has coins of another. Each locks them in an HTLC.
+
+Alice offers:
+  wallet --wallet a1 swap offer swap.alice --other-wallet a2 --give 10 --get 25 > offer
+Bob accepts:
+  wallet --wallet b2 swap accept swap.bob --other-wallet b1 offer > acceptance
+Alice reads his answer:
+  wallet swap begin swap.alice acceptance
+Both repeat this until it says that the swap is over:
+  wallet swap next swap.…
+
+You cannot lose coins if you run `next` often enough: at least once in the time that each step names.")]
 pub enum SwapCommand {
     /// Offer a swap, and print the message for the partner
     Offer(OfferSwap),
@@ -47,7 +53,7 @@ pub enum SwapCommand {
     Accept(AcceptSwap),
     /// Read the partner's acceptance
     Begin(BeginSwap),
-    /// Look at both networks and take the next step: pay, claim, or refund
+    /// Check both networks and take the next step: pay, claim, or refund
     Next(NextSwap),
 }
 
@@ -65,10 +71,10 @@ pub struct OfferSwap {
     /// Amount to get in the other wallet
     #[arg(long, value_name = "AMOUNT")]
     pub get: Amount,
-    /// Time lock of the partner's payment, in blocks of the other network [default: about 12 hours]
+    /// Time lock of the partner's HTLC, in blocks of the other network [default: about 12 hours]
     #[arg(long, value_name = "BLOCKS")]
     pub lock: Option<u32>,
-    /// Confirmations that the partner's payment needs
+    /// Confirmations that the partner's HTLC needs
     #[arg(long, value_name = "BLOCKS", default_value_t = 6)]
     pub confirmations: u32,
     /// Do not ask about a long time lock or a small amount
@@ -87,7 +93,7 @@ pub struct AcceptSwap {
     /// Your wallet on the network where the partner pays, with its nodes in the settings beside it
     #[arg(long, value_name = "FILE")]
     pub other_wallet: PathBuf,
-    /// Confirmations that the partner's payment needs
+    /// Confirmations that the partner's HTLC needs
     #[arg(long, value_name = "BLOCKS", default_value_t = 6)]
     pub confirmations: u32,
     /// Do not ask before accepting
@@ -116,7 +122,7 @@ pub struct NextSwap {
     /// Do not ask before paying
     #[arg(long, short)]
     pub yes: bool,
-    /// Look again every N seconds until the swap is over, whatever disks or nodes fail
+    /// Check again every SECONDS until the swap is over, even if disks or nodes fail [default: check once]
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=3600), requires = "yes")]
     pub every: Option<u64>,
 }
@@ -394,7 +400,7 @@ impl Swap<'_> {
             SwapWait::PartnersPayment => (
                 "waiting_for_payment",
                 format!(
-                    "Wait for the partner's payment of {} TALLY with {} confirmations. So far there are {} TALLY.",
+                    "Wait for the partner's HTLC of {} TALLY with {} confirmations. So far there are {} TALLY.",
                     partners.amount,
                     self.file.state.confirmations,
                     get.view.funds(self.file.state.confirmations)

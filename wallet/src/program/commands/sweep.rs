@@ -13,6 +13,7 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_primitives::{encode, text};
 use tally_process::shell;
+use tally_process::tally::examples_in;
 use zeroize::Zeroizing;
 
 use super::create::{self, ExtensionArgs};
@@ -37,12 +38,12 @@ use crate::sources::{Nodes, NodesError, Parents, Scope, look_at_chain};
 
 #[derive(Debug, Args)]
 pub struct Sweep {
-    /// Read the other words from a file (`-` is standard input) instead of asking for them
+    /// Read the other recovery phrase from a file instead of asking for it; `-` is standard input
     #[arg(long, value_name = "FILE", group = "source")]
     pub words_file: Option<PathBuf>,
     #[command(flatten)]
     pub extension: ExtensionArgs,
-    /// Look for payments to the words beyond this many unused addresses in a row
+    /// Gap limit: the search for transactions ends after this many unused addresses in a row
     #[arg(long, value_name = "COUNT", default_value_t = GAP_LIMIT, value_parser = gap_parser(), conflicts_with_all = ["from_wallet", "keys_file"])]
     pub gap: u32,
     /// Take the coins of another wallet file
@@ -51,7 +52,7 @@ pub struct Sweep {
     /// File with that wallet's passphrase, if it differs from this one's
     #[arg(long, value_name = "FILE", requires = "from_wallet")]
     pub from_passphrase_file: Option<PathBuf>,
-    /// Take the coins of loose secret keys: a file (`-` is standard input) with 64 hexadecimal digits on each line
+    /// Take the coins of the private keys in a file; each line has 64 hexadecimal digits, and `-` is standard input
     #[arg(long, value_name = "FILE", group = "source")]
     pub keys_file: Option<PathBuf>,
     #[command(flatten)]
@@ -67,7 +68,7 @@ pub enum SweepError {
     NothingToMerge,
     #[error("the file holds no keys: write each on its own line, as 64 hexadecimal digits")]
     NoKeys,
-    #[error("line {line} is not a secret key: a key has 64 hexadecimal digits")]
+    #[error("line {line} is not a private key: a key has 64 hexadecimal digits")]
     NotAKey { line: usize },
     #[error("that is this wallet itself: its coins are here already")]
     SameWallet,
@@ -223,7 +224,7 @@ fn reasons(coins: &[OwnedCoin], frozen: &BTreeSet<OutPoint>, tip: Height, params
     let reasons = [
         (
             sum(coins.iter().filter(is_frozen)),
-            "are frozen (`wallet coins unfreeze TXID:INDEX` in that wallet releases them)".to_owned(),
+            examples_in("are frozen (`wallet coins unfreeze TXID:INDEX` in that wallet releases them)"),
         ),
         (sum(immature), format!("were mined: the last of them can be spent from block {last} on")),
         (sum(unconfirmed), "wait for a block".to_owned()),
@@ -316,7 +317,7 @@ impl Holding {
 
     pub fn text(&self) -> String {
         let Holding { policy, amount, reason, command, .. } = self;
-        format!("{amount} TALLY stay under the policy {policy}: {reason}. To get them:\n  {command}")
+        examples_in(&format!("{amount} TALLY stay under the policy {policy}: {reason}. To get them:\n  {command}"))
     }
 }
 

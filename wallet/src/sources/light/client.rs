@@ -305,7 +305,9 @@ impl Calls {
         let is_shown = self.shown.is_some() && self.ways.proxy.is_some();
         if is_shown {
             let address = &self.addresses[peer];
-            notice::progress(format_args!("calling {address} through the proxy; Tor may need two minutes at first"));
+            notice::progress(format_args!(
+                "connecting to {address} through the proxy; Tor may need two minutes at first"
+            ));
         }
         let connected = Link::connect(&self.addresses[peer], &self.ways, &self.params, now());
         if is_shown {
@@ -464,7 +466,7 @@ impl LightClient {
             Some(height) => format!("everything after block {height} comes from a single peer"),
             None => "only one peer could be asked".to_owned(),
         };
-        Some(format!("{what}, which could hide payments: {}", self.reasons(|_| true).join("; ")))
+        Some(format!("{what}, which could hide transactions: {}", self.reasons(|_| true).join("; ")))
     }
 
     /// The wallet's transactions, after a synchronisation.

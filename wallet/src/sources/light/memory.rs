@@ -137,7 +137,7 @@ impl Memory {
             file.take(MAX_BYTES as u64).read_to_end(&mut bytes)?;
             Ok(checked(&bytes).is_some())
         };
-        check_place(&self.findings, "light mode's list of payments", is_ours)?;
+        check_place(&self.findings, "light mode's list of transactions", is_ours)?;
         let (owner, genesis, tip) = (self.owner, self.genesis, chain.tip());
         let content = encode::encode(&Content { format: FORMAT, owner, genesis, tip, findings: findings.clone() });
         write_atomically(&self.findings, &[FINDINGS_MARK, &sha256(&content), &content].concat())

@@ -64,10 +64,10 @@ pub enum PeerFault {
     LessWork { fork: Height },
     #[error("is behind: it knows the chain up to block {height}")]
     Behind { height: Height },
-    #[error("HIDES PAYMENTS: its filter of block {height} does not match the block")]
+    #[error("HIDES TRANSACTIONS: its filter of block {height} does not match the block")]
     FalseFilter { height: Height },
     #[error(
-        "names other filters than miners commit to, up to block {height}: it hides payments, or follows a block that breaks a rule"
+        "names other filters than miners commit to, up to block {height}: it hides transactions, or follows a block that breaks a rule"
     )]
     AgainstMiners { height: Height },
     #[error("contradicts itself about the filters up to block {height}")]

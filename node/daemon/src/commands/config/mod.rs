@@ -286,7 +286,7 @@ fn onion(given: &Given<'_>) -> Result<Option<TorControl>> {
     }
     if peers.proxy.is_none() {
         return Err(given
-            .wrong("onion", "without a proxy, peers see this machine's own address beside the hidden one")
+            .wrong("onion", "without a proxy, peers see this machine's own address beside the onion address")
             .with_hint(format!("give {USE_TOR} too")));
     }
     let control = peers.tor_control.as_ref().map(|address| address.place(TOR_CONTROL_PORT));

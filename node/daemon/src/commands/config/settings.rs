@@ -2,7 +2,7 @@
 //! configuration file.
 //!
 //! A doc comment here is the option's text in `--help`. A new setting also needs an example in `FORMS` of
-//! [`file`](super::file), which a test checks, and a place in
+//! [`file`](super::file), which a test checks, a heading in [`HEADINGS`], and a place in
 //! [`Config::resolve`](crate::commands::config::Config::resolve), where it gets its default.
 
 use std::convert::Infallible;
@@ -19,6 +19,7 @@ use tally_node_core::node::discovery::buckets::AddressGroups;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::Work;
+use tally_process::help::{self, Groups};
 use tally_process::listen::ListenAddress;
 use tally_process::proxy::ProxyAddress;
 use tally_process::server::ServerAddress;
@@ -27,6 +28,42 @@ use tally_wire::peer_address::PeerAddress;
 use crate::network::AcceptPlaintext;
 use crate::network::quic::UseQuic;
 use crate::store::index::Engine;
+
+/// The headings of the help. Only the options of [`LocationArgs`] have none.
+const HEADINGS: &Groups = &[
+    (
+        "Peers",
+        &[
+            "listen",
+            "connect",
+            "seed",
+            "discover-lan",
+            "max-outbound",
+            "max-inbound",
+            "max-inbound-per-group",
+            "address-groups",
+            "max-upload",
+            "trickle",
+            "plaintext-peers",
+            "accept-plaintext",
+        ],
+    ),
+    (
+        "NAT and Tor",
+        &["external-address", "quic", "meeting-point", "proxy", "onion", "onion-target", "tor-control", "tor-password"],
+    ),
+    (
+        "RPC and TLS",
+        &["rpc-listen", "rpc-user", "rpc-password", "rpc-auth", "rpc-allow-host", "tls", "tls-certificate", "tls-key"],
+    ),
+    ("Explorer", &["web-listen", "web-closed", "web-names", "public-url"]),
+    ("Mining", &["mine", "mine-threads", "mine-limit", "mine-name", "stratum-listen", "payout", "no-signal"]),
+    (
+        "Chain",
+        &["prune", "index-engine", "cache", "mempool", "no-persist-mempool", "assume-valid", "minimum-chain-work"],
+    ),
+    ("Log", &["log", "log-json"]),
+];
 
 /// All settings of `node run`.
 #[derive(Clone, Debug, Default, Args, Deserialize)]
@@ -57,7 +94,7 @@ pub struct Settings {
     /// File with names that the explorer shows for addresses, in lines such as bob = "ADDRESS"; it is read for each page
     #[arg(long, value_name = "FILE", env = "TALLY_WEB_NAMES")]
     pub web_names: Option<PathBuf>,
-    /// The whole address at which people open the explorer, if a proxy is in front or the address has a name, such as
+    /// Public URL of the explorer, if a proxy is in front or the address has a name, such as
     /// `https://node.example.org/tally/`. The explorer's links lead there, and RPC accepts its host name, too
     #[arg(long, value_name = "URL", env = "TALLY_PUBLIC_URL")]
     pub public_url: Option<String>,
@@ -67,7 +104,7 @@ pub struct Settings {
     /// Address that is paid for blocks of miners that name no address of their own [default: the address of --mine]
     #[arg(long, value_name = "ADDRESS", env = "TALLY_PAYOUT")]
     pub payout: Option<String>,
-    /// A peer to stay connected to, as HOST:PORT, ID@HOST:PORT, or ID alone for a node behind a router; may be repeated.
+    /// A peer to stay connected to, as HOST:PORT, ID@HOST:PORT, or ID alone for a node behind NAT; may be repeated.
     /// With a HOST, the node looks for no other peers, unless --max-outbound is given
     #[arg(long, value_name = "PEER", env = "TALLY_CONNECT", value_delimiter = ',')]
     pub connect: Vec<PeerAddress>,
@@ -85,11 +122,11 @@ pub struct Settings {
     /// all]; may be repeated
     #[arg(long, value_name = "LINE", env = "TALLY_RPC_AUTH", hide_env_values = true, value_delimiter = ',', value_parser = item)]
     pub rpc_auth: Vec<String>,
-    /// Speak TLS in RPC and the explorer (https://), with a certificate that the node makes in its data directory; clients
-    /// remember it
+    /// Use TLS for RPC and the explorer (https://), with a certificate that the node makes in its data directory;
+    /// clients remember it
     #[arg(long, value_name = "BOOL", env = "TALLY_TLS", num_args = 0..=1, default_missing_value = "true")]
     pub tls: Option<bool>,
-    /// Speak TLS with the certificate in this PEM file; when the file is renewed, the node reads it again
+    /// Use TLS with the certificate in this PEM file; when the file is renewed, the node reads it again
     #[arg(long, value_name = "FILE", env = "TALLY_TLS_CERTIFICATE")]
     pub tls_certificate: Option<PathBuf>,
     /// PEM file with the key of that certificate, without a passphrase [default: the certificate's file]
@@ -114,11 +151,11 @@ pub struct Settings {
     /// Size at which a block file is closed and the next one begins, in bytes; for tests
     #[arg(long, value_name = "BYTES", env = "TALLY_BLOCK_FILE_SIZE", hide = true)]
     pub block_file_size: Option<u64>,
-    /// Mean delay before a payment is announced to a peer, in milliseconds; it hides where the payment came from
-    /// [default: 2000, and 5000 for inbound peers, where blocks are a minute apart; else 50]
+    /// Mean delay before a transaction is announced to a peer, in milliseconds; it hides where the transaction came
+    /// from [default: 2000, and 5000 for inbound peers, where blocks are a minute apart; else 50]
     #[arg(long, value_name = "MS", env = "TALLY_TRICKLE")]
     pub trickle: Option<u64>,
-    /// Mine to this address
+    /// Mine, and pay the rewards to this address [default: no mining]
     #[arg(long, value_name = "ADDRESS", env = "TALLY_MINE")]
     pub mine: Option<String>,
     /// Number of mining threads [default: 1]
@@ -140,7 +177,7 @@ pub struct Settings {
 #[derive(Clone, Debug, Default, Args, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct LocationArgs {
-    /// mainnet, testnet, devnet, or a network file
+    /// mainnet, testnet, devnet, or a network file [default: mainnet]
     #[arg(long, value_name = "NAME|FILE", env = "TALLY_NETWORK")]
     pub network: Option<String>,
     /// Data directory of the node [default: ~/.tallystick/NETWORK]
@@ -180,7 +217,6 @@ pub struct LogArgs {
 
 /// How peers are found, and how many there may be.
 #[derive(Clone, Debug, Default, Args, Deserialize)]
-#[command(next_help_heading = "Peers")]
 #[serde(default, rename_all = "kebab-case")]
 pub struct PeerArgs {
     /// Number of outbound peers, in addition to two that only relay blocks [default: 8; 0 with --connect]
@@ -202,17 +238,17 @@ pub struct PeerArgs {
     /// Address at which other nodes can reach this one, if it differs from the one that its connections come from
     #[arg(long, value_name = "ADDR", env = "TALLY_EXTERNAL_ADDRESS")]
     pub external_address: Option<ListenAddress>,
-    /// Connect to peers only through this SOCKS5 proxy, such as Tor's at 127.0.0.1:9050; with an account there,
-    /// USER:PASSWORD@HOST:PORT. The proxy looks up names, peers do not learn where this node is, and --listen is 127.0.0.1
-    /// if it names no address
+    /// Connect to peers only through this SOCKS5 proxy, such as Tor's at 127.0.0.1:9050; with credentials,
+    /// USER:PASSWORD@HOST:PORT. The proxy looks up names, peers do not learn where this node is, and --listen is
+    /// 127.0.0.1 if it names no address
     #[arg(long, value_name = "ADDR", env = "TALLY_PROXY", hide_env_values = true)]
     pub proxy: Option<ProxyAddress>,
-    /// Let peers call this node through Tor, at an address that stays the same and does not show where the node is; needs
-    /// --proxy
+    /// Accept inbound peers through a Tor onion service, whose address stays the same and hides where the node is;
+    /// needs --proxy
     #[arg(long, value_name = "BOOL", env = "TALLY_ONION", num_args = 0..=1, default_missing_value = "true")]
     pub onion: Option<bool>,
-    /// Address at which Tor reaches this node, for --onion, if it runs in a container or on another machine [default: the
-    /// one from which the node calls Tor]
+    /// Address at which Tor reaches this node, for --onion, if it runs in a container or on another machine [default:
+    /// the one from which the node connects to Tor]
     #[arg(long, value_name = "ADDR", env = "TALLY_ONION_TARGET")]
     pub onion_target: Option<ServerAddress>,
     /// Address of Tor's control port, for --onion [default: 127.0.0.1:9051]
@@ -236,18 +272,20 @@ pub struct PeerArgs {
     /// everything else is still checked [default: none, check all]
     #[arg(long, value_name = "HASH", env = "TALLY_ASSUME_VALID")]
     pub assume_valid: Option<BlockHash>,
-    /// Use of QUIC, at the UDP port with the number of --listen: accept (others can call by it, also through routers),
-    /// prefer (also call by it, before TCP) or off [default: accept; off with --proxy, --plaintext-peers or --max-inbound 0]
+    /// Use of QUIC, on the UDP port with the number of --listen: accept (inbound connections, also by hole punching),
+    /// prefer (outbound ones too, before TCP) or off [default: accept; off with --proxy, --plaintext-peers or
+    /// --max-inbound 0]
     #[arg(long, value_name = "USE", env = "TALLY_QUIC", value_parser = word::<UseQuic>(["accept", "prefer", "off"]))]
     pub quic: Option<UseQuic>,
-    /// Wait for callers at this UDP address, as IP:PORT, and ask it for identities: a public node, or a `testnet relay`
-    /// [default: up to three outbound peers]
+    /// Rendezvous node for hole punching and for finding peers by identity, as IP:PORT (UDP): a public node, or a
+    /// `testnet relay` [default: up to three outbound peers]
     #[arg(long, value_name = "ADDR", env = "TALLY_MEETING_POINT")]
     pub meeting_point: Option<SocketAddr>,
-    /// Do not encrypt connections, so that everybody can read them; other nodes accept such callers only from their own machine
+    /// Do not encrypt connections, so that everybody can read them; other nodes accept such peers only from their own
+    /// machine
     #[arg(long, value_name = "BOOL", env = "TALLY_PLAINTEXT_PEERS", num_args = 0..=1, default_missing_value = "true")]
     pub plaintext_peers: Option<bool>,
-    /// Which callers need not encrypt: local (programs on this machine), all or none [default: local]
+    /// Which inbound peers need not encrypt: local (programs on this machine), all or none [default: local]
     #[arg(long, value_name = "WHO", env = "TALLY_ACCEPT_PLAINTEXT", value_parser = word::<AcceptPlaintext>(["local", "all", "none"]))]
     pub accept_plaintext: Option<AcceptPlaintext>,
 }
@@ -329,7 +367,7 @@ impl FromArgMatches for RunArgs {
 
 impl Args for RunArgs {
     fn augment_args(command: Command) -> Command {
-        Settings::augment_args(command)
+        Settings::augment_args(command).mut_args(help::group_options(HEADINGS))
     }
 
     fn augment_args_for_update(command: Command) -> Command {

@@ -76,7 +76,7 @@ async fn verify_and_report(
             store.note_snapshot_verified();
             tracing::info!(
                 height = base.height.get(),
-                "the snapshot is verified; the next start adds the history before it"
+                "the snapshot is verified; the next start adds the blocks before it"
             );
         }
         Ok(Some(Verdict::Wrong)) => {
@@ -84,7 +84,7 @@ async fn verify_and_report(
                 height = base.height.get(),
                 block = %base.block,
                 "THE SNAPSHOT WAS WRONG: its coins are not those of the blocks. Do not trust anything that this node reported about coins. The node \
-                 stops; start it again, and it continues with the history that it has verified"
+                 stops; start it again, and it continues with the chain that it has verified"
             );
             stop.send_replace(true);
         }
@@ -219,7 +219,7 @@ pub fn fail_if_snapshot_was_wrong(data_dir: &Path) -> Result<()> {
     let verdict = std::fs::read_to_string(data_dir.join(DIRECTORY).join(VERDICT_FILE)).unwrap_or_default();
     if verdict.trim_end().ends_with(WRONG) {
         return Err(CommandError::failure(verdict.trim_end())
-            .with_hint("start the node again: it continues with the history that it has verified"));
+            .with_hint("start the node again: it continues with the chain that it has verified"));
     }
     Ok(())
 }

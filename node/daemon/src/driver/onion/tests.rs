@@ -20,5 +20,5 @@ fn tor_is_told_an_address_that_it_reaches() {
     let error = hidden.unwrap_err();
     assert!(matches!(error, OnionError::OutOfReach { .. }));
     let text = error.to_string();
-    assert!(text.contains("nobody can call 127.0.0.1:7: add --listen 172.18.0.3:7"), "{text}");
+    assert!(text.contains("nobody can connect to 127.0.0.1:7: add --listen 172.18.0.3:7"), "{text}");
 }

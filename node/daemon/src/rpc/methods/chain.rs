@@ -90,11 +90,11 @@ fn snapshot_warning(base: &SnapshotBase, verified: bool) -> String {
     let height = base.height;
     if verified {
         return format!(
-            "this node began with a snapshot of block {height}, which it has verified; the next start adds the history before it"
+            "this node began with a snapshot of block {height}, which it has verified; the next start adds the blocks before it"
         );
     }
     format!(
-        "this node began with a snapshot of block {height}: it has not verified the history up to there yet, and does not have its transactions"
+        "this node began with a snapshot of block {height}: it has not verified the blocks up to there yet, and does not have their transactions"
     )
 }
 

@@ -25,6 +25,7 @@ use tally_net::terminal::{Interrupts, warnings};
 use tally_net::web::{CertificateArgs, THIS_MACHINE, parse_url};
 use tally_primitives::params::Params;
 use tally_primitives::sync::lock;
+use tally_process::help::{self, Groups};
 use tally_process::listen::ListenAddress;
 use tally_room::access::{self, ControlFile};
 use tally_room::{ControlRoom, Opening, visitors};
@@ -36,10 +37,19 @@ use super::status::Report;
 use super::{DirArgs, parse_hash_rate};
 use output::Output;
 
+/// The options that `testnet up -h` only names.
+const HEADINGS: &Groups = &[
+    ("Experiments", &["made-for", "old-rules", "routers", "stratum-listen"]),
+    ("Control room", &["web", "no-web", "closed", "tls", "tls-certificate", "tls-key", "public-url"]),
+    ("Class", &["class", "relay"]),
+    ("Scripts", &["base-port", "until-eof", "delete", "json"]),
+];
+
 #[derive(Clone, Debug, ClapArgs)]
-#[command(after_help = "\
+#[command(mut_args = help::group_options(HEADINGS), after_help = "\
 Examples:
-  testnet up --dir /tmp/net
+  testnet up
+  testnet up --dir net
   testnet up --nodes 8 --hashrate 1M
   testnet up --for 120 --json
   testnet up --from lesson.tar.gz            continue a network that `testnet save` saved, also on another machine
@@ -47,7 +57,7 @@ Examples:
   testnet up --routers cone,port,symmetric   put three nodes behind home routers
   testnet up --open                          open the control room in a browser, too
   testnet up --web 8080                      serve the control room on a fixed port
-  testnet up --web 0.0.0.0:8080 --closed     let others look, but only with a token; with --tls, nobody can listen
+  testnet up --web 0.0.0.0:8080 --closed     let others look, but only with a token; --tls encrypts the connection
   testnet up --class Networks                let people join with their phones
   testnet up --hashrate 0 --stratum-listen 127.0.0.1:3333    let only Stratum miners mine
 
@@ -61,10 +71,10 @@ pub struct UpArgs {
     /// Number of nodes, 1 to 30 [default: as last time, else 4]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=i64::from(MAX_NODES)))]
     pub nodes: Option<u8>,
-    /// Hashes a second of all nodes together, e.g. 400k or 2M; 0 pauses all miners [default: as last time, else 400k]
+    /// Hash rate of all nodes together in H/s, e.g. 400k or 2M; 0 pauses all miners [default: as last time, else 400k]
     #[arg(long, value_name = "H", value_parser = parse_hash_rate)]
     pub hashrate: Option<u64>,
-    /// Hash rate for which the difficulty of a new network is chosen: with little, blocks on demand are there at once
+    /// Hash rate for which the difficulty of a new network is chosen; with a low one, `testnet mine` is instant
     /// [default: --hashrate, or 400k if that is 0]
     #[arg(long, value_name = "H", value_parser = parse_hash_rate, env = "TALLY_TESTNET_MADE_FOR")]
     pub made_for: Option<u64>,
@@ -85,10 +95,12 @@ pub struct UpArgs {
     #[arg(long, value_name = "KIND,…", value_delimiter = ',', value_parser = router_kind(), hide_possible_values = true)]
     #[arg(conflicts_with_all = ["nodes", "from", "stratum_listen"])]
     pub routers: Vec<Router>,
-    /// Let people join with their phones: serves the control room and a page for phones in the local network
+    /// Let people join with their phones: serves the control room and a page for phones in the local network [default
+    /// name: Tallystick]
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "Tallystick", conflicts_with = "no_web")]
     pub class: Option<String>,
-    /// Let phones call this relay (`testnet relay`) instead of this machine, because the Wi-Fi keeps devices apart
+    /// Let phones connect to this relay (`testnet relay`) instead of this machine, because the Wi-Fi keeps devices
+    /// apart
     #[arg(long, value_name = "URL", requires = "class", value_parser = parse_url)]
     pub relay: Option<String>,
     /// Let Stratum miners connect to the first node at this address, e.g. 127.0.0.1:3333; port 0 means any free port
@@ -102,7 +114,7 @@ pub struct UpArgs {
     /// Open the control room in a browser
     #[arg(long, conflicts_with = "no_web")]
     pub open: bool,
-    /// Show the control room and the explorers only to people with a token: `testnet token` prints an address for them
+    /// Show the control room and the explorers only to people with a token: `testnet token` prints a URL for them
     #[arg(long)]
     pub closed: bool,
     /// Encrypt the control room (https://) with a certificate that is made in the network's directory
@@ -110,14 +122,14 @@ pub struct UpArgs {
     pub tls: bool,
     #[command(flatten)]
     pub certificate: CertificateArgs,
-    /// The whole address at which others open the control room, if a proxy is in front or this machine has a name, such
-    /// as `https://example.org/room/`
+    /// Public URL of the control room, if a proxy is in front or this machine has a name, such as
+    /// `https://example.org/room/`
     #[arg(long, value_name = "URL", conflicts_with = "no_web")]
     pub public_url: Option<SiteUrl>,
     /// Run without the control room: no page and no controls
     #[arg(long, conflicts_with = "web")]
     pub no_web: bool,
-    /// Stop this many seconds after all nodes are in step
+    /// Stop this many seconds after all nodes are in sync [default: run until Ctrl-C]
     #[arg(long = "for", value_name = "SECONDS")]
     pub for_seconds: Option<u64>,
     /// Stop when standard input ends, for programs that start a network: it then ends with them, even if they crash
@@ -126,7 +138,7 @@ pub struct UpArgs {
     /// Delete the network after it has stopped, as `testnet down --delete --yes` does
     #[arg(long)]
     pub delete: bool,
-    /// When all nodes are in step, print what `status --json` prints, and nothing else on standard output
+    /// When all nodes are in sync, print what `status --json` prints, and nothing else on standard output
     #[arg(long)]
     pub json: bool,
 }
@@ -280,7 +292,7 @@ impl Run {
         self.output.in_sync(&report, page.as_deref(), &words)?;
         self.output.class(self.room.as_ref().and_then(ControlRoom::class));
         if args.closed && page.is_some() {
-            self.output.notice("others need a token to look: `testnet token` prints an address for them");
+            self.output.notice("others need a token to look: `testnet token` prints a URL for them");
         }
         if let Some(page) = page.filter(|_| args.open)
             && let Err(error) = access::open_in_browser(&self.layout, &page)

@@ -96,7 +96,7 @@ impl Output {
     pub(super) fn in_sync(&mut self, report: &Report, page: Option<&str>, words: &[String]) -> Result<(), Error> {
         let took = self.started.elapsed().as_secs_f64();
         let mut lines =
-            vec![self.colours.strong(&format!("{} nodes are in step after {took:.1} s.", report.nodes.len()))];
+            vec![self.colours.strong(&format!("{} nodes are in sync after {took:.1} s.", report.nodes.len()))];
         lines.extend(report.call_lines());
         lines.extend_from_slice(words);
         if let Some(page) = page {
