@@ -30,7 +30,7 @@ the addresses that it must connect to (HOST:PORT,HOST:PORT), and {mine} for the 
 may be empty; then an option such as --mine={mine} is left out, and the node must not mine.
 
 Examples:
-  testnet examine -- python3 node.py --network {network} --listen 127.0.0.1:{port} --mine={mine} --peer={peers}
+  testnet examine -- python3 node.py --network {network} --listen 127.0.0.1:{port} --peer={peers} --mine={mine}
   testnet examine --stage 1 --stage 2 -- ./my-node {network} {port} {peers}
   testnet examine --network exam.toml --write-network       write the network file for a node that runs already
   testnet examine --network exam.toml 127.0.0.1:9000        examine that node
