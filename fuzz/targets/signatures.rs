@@ -11,6 +11,9 @@ use super::Bytes;
 /// Enough for one sum. Fewer are not verified together.
 const SIGNATURES: u8 = 20;
 
+/// Enough for several sizes of digits, and for several shared divisions.
+const MAX_CLAIMS: usize = 150;
+
 /// A public key, a message, and the two halves of a signature.
 type Claim = [[u8; 32]; 4];
 
@@ -23,17 +26,22 @@ fn signed(number: u8) -> Claim {
     [*secret.public_key().as_bytes(), message, *nonce, *s]
 }
 
-/// Each step damages one claim: flips bits, replaces a part, or exchanges it with that of another claim.
+/// Each step flips bits of a claim, replaces a part, exchanges it with that of another claim, or repeats the claim. The
+/// points of repeated claims meet their equals and their opposites in the sum.
 pub fn signatures(data: &[u8]) {
     let (mut steps, mut claims) = (Bytes::new(data), SIGNED.clone());
     while !steps.is_empty() {
         let (kind, place, part) = (steps.byte(), usize::from(steps.byte()) % claims.len(), steps.byte() % 4);
         let part = usize::from(part);
-        match kind % 3 {
+        match kind % 4 {
             0 => claims[place][part][usize::from(steps.byte()) % 32] ^= steps.byte(),
             1 => {
                 let bytes = steps.take(32);
                 claims[place][part][..bytes.len()].copy_from_slice(bytes);
+            }
+            2 => {
+                let copies = usize::from(steps.byte()).min(MAX_CLAIMS - claims.len());
+                claims.extend(vec![claims[place]; copies]);
             }
             _ => {
                 let other = usize::from(steps.byte()) % claims.len();

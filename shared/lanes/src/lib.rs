@@ -1,8 +1,9 @@
 //! SHA-256 of many messages at once. Each lane of a processor's vectors has its own message, so eight hashes take hardly
 //! longer than one. The ids of a block's transactions, the rows of a Merkle tree, the coins that a block changes and the
-//! hashes in a batch of signatures are such messages.
+//! hashes in a batch of signatures are such messages. Two other jobs of a node repeat the same steps on many values, and
+//! use lanes too: the keystreams in the hash of the UTXO set, and the square roots in a batch of signatures.
 //!
-//! It **forbids** itself to know what it hashes, and all other crates but the miner's kernels to use vectors.
+//! It **forbids** itself to know what the values mean, and all other crates but the miner's kernels to use vectors.
 //!
 //! [`Prefix`] hashes messages, together or one by one, after blocks that all of them begin with.
 //!
@@ -11,6 +12,8 @@
 //! | module | what |
 //! |---|---|
 //! | [`avx2`] | operations on vectors of words, for this crate and for the miner's kernel |
+//! | [`chacha`] | the sum of many ChaCha20 keystreams |
+//! | [`modular`] | products modulo the prime of secp256k1 |
 //! | `many` | hands messages to lanes until all are hashed |
 //!
 //! Where the processor has instructions for SHA-256 or no AVX2, the sha2 crate hashes one message after the other. Sixteen
@@ -20,7 +23,11 @@
 #[cfg(target_arch = "x86_64")]
 pub mod avx2;
 #[cfg(target_arch = "x86_64")]
+pub mod chacha;
+#[cfg(target_arch = "x86_64")]
 mod many;
+#[cfg(target_arch = "x86_64")]
+pub mod modular;
 
 use sha2::block_api::compress256;
 use sha2::{Digest, Sha256};

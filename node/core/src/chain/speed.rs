@@ -133,8 +133,10 @@ impl Chain {
     }
 }
 
-/// Inputs handed to another thread at a time. Up to this number, each signature costs less if there are more.
-const BATCH_INPUTS: usize = 512;
+/// Inputs handed to another thread at a time. The more there are, the less each signature costs. So a batch is as large as
+/// it can be while every processor has one.
+const MIN_BATCH_INPUTS: usize = 512;
+const MAX_BATCH_INPUTS: usize = 2048;
 
 /// Fewer inputs are checked on the spot: a block whose payments are known, or a small one.
 const PARALLEL_FROM: usize = 16;
@@ -197,8 +199,9 @@ impl Verdicts {
             self.check_places(number, &unchecked, &unchecked.places);
             return;
         }
+        let share = unchecked.inputs().div_ceil(rayon::current_num_threads());
         let unchecked = Arc::new(unchecked);
-        for batch in unchecked.batches(BATCH_INPUTS) {
+        for batch in unchecked.batches(share.clamp(MIN_BATCH_INPUTS, MAX_BATCH_INPUTS)) {
             let unchecked = Arc::clone(&unchecked);
             scope.spawn(move |_| self.check_places(number, &unchecked, &batch));
         }

@@ -1,11 +1,12 @@
 use primitive_types::{U256, U512};
+use proptest::collection::vec;
 use proptest::prelude::{Just, Strategy, any, prop_oneof, proptest};
-use proptest::sample::select;
+use proptest::sample::{Index, select};
 use secp256k1::Keypair;
 
-use super::{
-    Claim, Field, MIN_TOGETHER, Point, SignatureBatch, challenges, factors, is_sum_right, square_roots, sum_of, words,
-};
+use super::field::{Field, invert_all, square_roots, words};
+use super::sum::{Point, sum_of};
+use super::{Claim, MIN_TOGETHER, SignatureBatch, challenges, factors, is_sum_right};
 use crate::hash::SigHash;
 use crate::keys::{PublicKey, SecretKey, Signature};
 
@@ -35,7 +36,28 @@ fn modulo(number: U512) -> [u64; 4] {
     U256::try_from(number % U512::from(PRIME)).expect("below p").0
 }
 
+/// The vectors' limbs end at other bits than words do. Squaring again shows whether a result is a valid input.
+#[cfg(target_arch = "x86_64")]
+fn check_vectors(a: [u64; 4], b: [u64; 4]) {
+    use tally_lanes::modular::Numbers;
+    let (left, right) = ([a, b, b, a, b, a, a, b], [b, b, a, a, a, a, b, b]);
+    let Some((x, y)) = Numbers::new(left).zip(Numbers::new(right)) else { return };
+    for times in [0, 1, 3] {
+        for (lane, (words, carry)) in x.multiply(&y).squared(times).to_words().into_iter().enumerate() {
+            let product = U256(modulo(U256(left[lane]).full_mul(U256(right[lane]))));
+            let expected = (0..times).fold(product, |number, _| U256(modulo(number.full_mul(number))));
+            assert_eq!(
+                modulo(U512::from(U256(words)) + (U512::from(u8::from(carry)) << 256)),
+                expected.0,
+                "{a:x?} {b:x?}"
+            );
+        }
+    }
+}
+
 fn check_arithmetic(a: [u64; 4], b: [u64; 4]) {
+    #[cfg(target_arch = "x86_64")]
+    check_vectors(a, b);
     let (x, y) = (Field::from_words(a), Field::from_words(b));
     let [a, b, prime] = [U256(a), U256(b), PRIME].map(U512::from);
     assert_eq!(x.add(&y).reduced(), modulo(a + b), "{a:x} + {b:x}");
@@ -45,6 +67,7 @@ fn check_arithmetic(a: [u64; 4], b: [u64; 4]) {
     assert_eq!(x.square().reduced(), modulo(a * a), "{a:x} squared");
     assert_eq!(x.is_zero(), modulo(a) == [0; 4], "{a:x}");
     assert_eq!(x.is_odd(), modulo(a)[0] % 2 == 1, "{a:x}");
+    assert_eq!(x.equals(&y), modulo(a) == modulo(b), "{a:x} = {b:x}");
 }
 
 /// Chance finds numbers of which several words are at a limit too rarely.
@@ -74,30 +97,90 @@ proptest! {
     }
 
     #[test]
-    fn a_square_has_a_root_and_its_negative_has_none(a in number(), b in number()) {
-        let squares = [a, b].map(|words| Field::from_words(words).square());
-        let roots = square_roots(squares).expect("these are squares");
-        for (root, square) in roots.iter().zip(&squares) {
-            assert_eq!(root.square().reduced(), square.reduced());
-        }
+    fn a_square_has_a_root_and_its_negative_has_none(numbers in vec(number(), 1..20), place: Index) {
+        let mut squares: Vec<_> = numbers.into_iter().map(|words| Field::from_words(words).square()).collect();
+        let roots = square_roots(&squares).expect("these are squares");
+        let squared: Vec<_> = roots.iter().map(|root| root.square().reduced()).collect();
+        assert_eq!(squared, squares.iter().map(Field::reduced).collect::<Vec<_>>());
         // Modulo p, −1 is not a square.
-        assert!(squares[1].is_zero() || square_roots([squares[0], squares[1].negate()]).is_none());
+        let square = place.get_mut(&mut squares);
+        *square = square.negate();
+        assert!(square.is_zero() || square_roots(&squares).is_none());
+    }
+
+    #[test]
+    fn numbers_times_their_inverses_are_one(numbers in vec(number(), 0..9)) {
+        let numbers: Vec<_> = numbers.into_iter().map(Field::from_words).filter(|number| !number.is_zero()).collect();
+        let mut inverses = numbers.clone();
+        invert_all(&mut inverses);
+        assert!(numbers.iter().zip(&inverses).all(|(number, inverse)| number.multiply(inverse).equals(&Field::ONE)));
     }
 
     #[test]
     fn multiples_agree_with_the_library(secret: [u8; 32], copies in 1..40usize, bits in 2..=12u32) {
-        let Ok(pair) = Keypair::from_secret_bytes(secret) else { return Ok(()) };
-        let public = pair.public_key().serialize_uncompressed();
-        let [x, y] = [1, 33].map(|from| {
-            let bytes = public[from..from + 32].try_into().expect("32 bytes");
-            Field::from_bytes(bytes).expect("below p")
-        });
+        let Some(public) = multiple_of_generator(U256::from_big_endian(&secret)) else { return Ok(()) };
         // The secret key's multiple of G is the public key. Copies of a point meet in one bucket.
-        let mut terms = vec![([1, 0, 0, 0], Point { x, y }.negate()); copies];
+        let mut terms = vec![([1, 0, 0, 0], public.negate()); copies];
         terms.extend(vec![(words(&secret), Point::GENERATOR); copies]);
         assert!(sum_of(&terms, bits).is_zero());
         terms.pop();
         assert!(!sum_of(&terms, bits).is_zero());
+    }
+}
+
+/// By libsecp256k1. `None` for the neutral element, and for a number out of range.
+fn multiple_of_generator(factor: U256) -> Option<Point> {
+    let public = Keypair::from_secret_bytes(factor.to_big_endian()).ok()?.public_key().serialize_uncompressed();
+    let [x, y] = public[1..].as_chunks().0 else { unreachable!("two coordinates") };
+    Some(Point { x: Field::from_bytes(x)?, y: Field::from_bytes(y)? })
+}
+
+/// Checks the sum of the terms factor·(multiple·G) against libsecp256k1's single multiple of G.
+fn check_sum(small_terms: &[(u64, i8)], bits: u32) {
+    let point = |multiple: i128| {
+        let point = multiple_of_generator(multiple.unsigned_abs().into())?;
+        Some(if multiple < 0 { point.negate() } else { point })
+    };
+    let terms =
+        small_terms.iter().filter_map(|(factor, multiple)| Some(([*factor, 0, 0, 0], point((*multiple).into())?)));
+    let mut terms: Vec<_> = terms.collect();
+    let total: i128 = small_terms.iter().map(|(factor, multiple)| i128::from(*factor) * i128::from(*multiple)).sum();
+    assert_eq!(sum_of(&terms, bits).is_zero(), total == 0, "{small_terms:?} with {bits} bits");
+    terms.extend(point(-total).map(|point| ([1, 0, 0, 0], point)));
+    assert!(sum_of(&terms, bits).is_zero(), "{small_terms:?} with {bits} bits");
+}
+
+#[test]
+fn equal_and_opposite_points_meet_in_one_bucket() {
+    let cases: [&[(u64, i8)]; 8] = [
+        &[],
+        &[(0, 1)],
+        &[(5, 1), (5, 1)],
+        &[(5, 1), (5, -1)],
+        // The bucket is empty in between.
+        &[(5, 1), (5, -1), (5, 3)],
+        // Only the sums of pairs are equal, or opposite.
+        &[(5, 1), (5, 4), (5, 2), (5, 3)],
+        &[(5, 1), (5, 4), (5, -2), (5, -3)],
+        // They meet when 3·P becomes 2·P + 1·P.
+        &[(3, 1), (2, -1), (1, 1)],
+    ];
+    for bits in 2..=12 {
+        cases.iter().for_each(|terms| check_sum(terms, bits));
+    }
+}
+
+/// More additions than share one division, all in the same few buckets.
+#[test]
+fn thousands_of_equal_terms_add_up() {
+    check_sum(&[(0x1234_5678_9abc, 1), (0x1234_5678_9abc, 2), (0x1234_5678_9abc, -1)].repeat(1500), 5);
+}
+
+proptest! {
+    /// Small multiples of one point are often equal or opposite, and so are their sums.
+    #[test]
+    fn sums_of_small_multiples_agree_with_the_library(terms in vec((0..40u64, -3..=3i8), 0..30), bits in 2..=6u32) {
+        check_sum(&terms, bits);
     }
 }
 
@@ -156,6 +239,18 @@ fn one_wrong_signature_spoils_a_batch_of_any_size() {
 }
 
 #[test]
+fn a_wrong_signature_is_found_at_each_place() {
+    let good: Vec<_> = (0..45).map(signed).collect();
+    for place in 0..good.len() {
+        let mut all = good.clone();
+        all[place].signature = step(&good[place].signature, true);
+        assert!(!is_valid(&all), "another s at {place}");
+        all[place] = Claim { key: signed(240).key, ..good[place].clone() };
+        assert!(!is_valid(&all), "another key at {place}");
+    }
+}
+
+#[test]
 fn wrong_signatures_do_not_cancel_out() {
     let mut all: Vec<_> = (0..40).map(signed).collect();
     all[3].signature = step(&all[3].signature, true);
@@ -206,7 +301,7 @@ proptest! {
     #[test]
     fn a_batch_agrees_with_single_checks(
         size in MIN_TOGETHER..40,
-        damages in proptest::collection::vec((0..40usize, 0..4usize, 0..32usize, 0..8u32, select(limits()), 0..4u32), 0..3),
+        damages in vec((0..40usize, 0..4usize, 0..32usize, 0..8u32, select(limits()), 0..4u32), 0..3),
     ) {
         let mut all: Vec<_> = (0..size).map(|number| signed(u8::try_from(number).expect("small"))).collect();
         for (place, part, byte, bit, limit, kind) in damages {
