@@ -30,7 +30,7 @@ fn schnorr_verify_with_key_parsing(bencher: Bencher<'_, '_>) {
 }
 
 /// The same for many signatures together. Compare the items per second.
-#[divan::bench(args = [16, 64, 512])]
+#[divan::bench(args = [16, 64, 512, 2048])]
 fn schnorr_verify_together(bencher: Bencher<'_, '_>, count: u32) {
     let mut batch = SignatureBatch::default();
     for number in 0..count {
@@ -82,11 +82,11 @@ fn ids_together(bencher: Bencher<'_, '_>) {
         .bench(|| Transaction::ids(black_box(&block.transactions)));
 }
 
-/// The hash of the coin set needs this for each new and each spent coin. A coin and its outpoint have 81 bytes.
+/// The hash of the UTXO set needs this for each new and each spent coin. A coin and its outpoint have 81 bytes.
 #[divan::bench]
 fn lattice_hash_insert(bencher: Bencher<'_, '_>) {
     let mut set = LatticeHash::EMPTY;
-    bencher.counter(ItemsCount::new(1_u32)).bench_local(|| set.insert(black_box(&[7; 81])));
+    bencher.counter(ItemsCount::new(256_u32)).bench_local(|| set.insert_each(black_box(&[[7; 81]; 256])));
 }
 
 #[divan::bench]

@@ -38,9 +38,7 @@ impl LatticeHash {
 
     /// Adds elements that are not in the set. Many together take less time than one by one.
     pub fn insert_each<E: AsRef<[u8]>>(&mut self, elements: &[E]) {
-        for digest in sha256_each(elements) {
-            self.combine(&vector(digest), u16::wrapping_add);
-        }
+        self.combine(&sum_of_vectors(&sha256_each(elements)), u16::wrapping_add);
     }
 
     /// Removes an element that is in the set.
@@ -50,16 +48,12 @@ impl LatticeHash {
 
     /// Removes elements that are in the set.
     pub fn remove_each<E: AsRef<[u8]>>(&mut self, elements: &[E]) {
-        for digest in sha256_each(elements) {
-            self.combine(&vector(digest), u16::wrapping_sub);
-        }
+        self.combine(&sum_of_vectors(&sha256_each(elements)), u16::wrapping_sub);
     }
 
     /// Adds all elements of another set, which has none in common with this one.
     pub fn insert_all(&mut self, other: &LatticeHash) {
-        for (lane, number) in self.0.iter_mut().zip(&other.0) {
-            *lane = lane.wrapping_add(*number);
-        }
+        self.combine(other, u16::wrapping_add);
     }
 
     /// A short name for the set: a tagged hash of the whole state.
@@ -88,20 +82,31 @@ impl LatticeHash {
         LatticeHash(lanes)
     }
 
-    fn combine(&mut self, vector: &[u8; STATE_SIZE], operation: impl Fn(u16, u16) -> u16) {
-        let (numbers, _) = vector.as_chunks::<2>();
-        for (lane, number) in self.0.iter_mut().zip(numbers) {
-            *lane = operation(*lane, u16::from_le_bytes(*number));
+    fn combine(&mut self, other: &LatticeHash, operation: impl Fn(u16, u16) -> u16) {
+        for (lane, number) in self.0.iter_mut().zip(&other.0) {
+            *lane = operation(*lane, *number);
         }
     }
 }
 
 /// The vector of the element with this SHA-256.
-fn vector(digest: [u8; 32]) -> [u8; STATE_SIZE] {
-    let mut vector = [0; STATE_SIZE];
+fn vector(digest: [u8; 32]) -> LatticeHash {
+    let mut stream = [0; STATE_SIZE];
     // The key is used once, so the nonce may be the same for all.
-    ChaCha20::new(&digest.into(), &[0; 12].into()).apply_keystream(&mut vector);
-    vector
+    ChaCha20::new(&digest.into(), &[0; 12].into()).apply_keystream(&mut stream);
+    LatticeHash::from_bytes(&stream)
+}
+
+fn sum_of_vectors(digests: &[[u8; 32]]) -> LatticeHash {
+    #[cfg(target_arch = "x86_64")]
+    if digests.len() > 1
+        && let Some(sum) = tally_lanes::chacha::sum_of_keystreams(digests)
+    {
+        return LatticeHash(sum);
+    }
+    let mut sum = LatticeHash::EMPTY;
+    digests.iter().for_each(|digest| sum.insert_all(&vector(*digest)));
+    sum
 }
 
 impl Default for LatticeHash {

@@ -60,6 +60,18 @@ proptest! {
         prop_assert_eq!(without, LatticeHash::EMPTY);
     }
 
+    /// One element takes the library's cipher, and several take the processor's vectors.
+    #[test]
+    fn many_together_equal_one_by_one(elements in proptest::collection::vec(any::<[u8; 20]>(), 0..70)) {
+        let start = hash_of(&[b"abc"]);
+        let (mut together, mut one_by_one) = (start, start);
+        together.insert_each(&elements);
+        elements.iter().for_each(|element| one_by_one.insert(element));
+        prop_assert_eq!(together, one_by_one);
+        together.remove_each(&elements);
+        prop_assert_eq!(together, start);
+    }
+
     #[test]
     fn different_sets_have_different_hashes(a in proptest::collection::btree_set(0u8..20, 0..10), b in proptest::collection::btree_set(0u8..20, 0..10)) {
         let hash = |set: &BTreeSet<u8>| set.iter().fold(LatticeHash::EMPTY, |mut hash, element| {
