@@ -217,7 +217,7 @@ impl Incoming {
     #[allow(clippy::result_large_err)]
     pub fn parse(body: &[u8], max_batch: usize) -> Result<Incoming, Response> {
         // Each of these marks begins a value, except in a string.
-        if body.iter().filter(|byte| b",:[{".contains(byte)).count() > MAX_VALUES {
+        if count_marks(body) > MAX_VALUES {
             let error = RpcError::new(INVALID_REQUEST, format!("a request or batch holds at most {MAX_VALUES} values"));
             return Err(Response::failure(Version::of_text(body), Value::Null, error));
         }
@@ -234,4 +234,13 @@ impl Incoming {
         }
         Ok(Incoming::Batch(items.into_iter().map(Request::from_value).collect()))
     }
+}
+
+fn count_marks(body: &[u8]) -> usize {
+    // A long request is mostly the digits of a block, and the library searches many bytes at once.
+    let count = |mark: &u8| {
+        let parts = body.chunks(4096).filter(|part| part.contains(mark));
+        parts.flatten().filter(|byte| *byte == mark).count()
+    };
+    b",:[{".iter().map(count).sum()
 }
