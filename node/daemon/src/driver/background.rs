@@ -15,9 +15,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tally_node_core::chain::store::ChainStore;
 use tally_node_core::mempool::KeptTransaction;
 use tally_node_core::node::Node;
+use tally_node_core::node::limits::RELAY_FIRST_TRANSACTIONS;
 use tally_primitives::encode;
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::{BlockHash, Wtxid};
@@ -31,8 +31,8 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use super::{NodeHandle, Stopped, WorkStamp};
 use crate::machine::task::{blocking, boxed};
 use crate::machine::{FEES_FILE, MEMPOOL_FILE, refusal_to_read};
-use crate::store::Store;
 use crate::store::filters::Filters;
+use crate::store::{DELAY, Store};
 
 const INTERVAL: Duration = Duration::from_secs(5 * 60);
 
@@ -41,7 +41,7 @@ const WRITTEN_AT_A_TIME: usize = 2_000;
 /// Number of transactions in one part when the mempool is loaded: checking their signatures takes a few milliseconds.
 const READ_AT_A_TIME: usize = 50;
 
-/// How long to wait for a new tip before checking again whether all stored blocks are connected.
+/// How long to wait for a new tip before looking again.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 /// How long to wait if the system refuses to read a file.
@@ -450,7 +450,7 @@ pub fn start_filters(store: &Store, node: &NodeHandle, tasks: &mut JoinSet<()>) 
 }
 
 /// Makes compact filters for light wallets, so that no block has to wait for its filter. After the initial sync it makes
-/// the filters of all blocks, and from then on each filter some milliseconds after its block.
+/// the filters of all blocks, and from then on each filter a moment after its block.
 async fn follow(store: Store, node: NodeHandle) {
     let mut glances = node.glances();
     loop {
@@ -458,6 +458,8 @@ async fn follow(store: Store, node: NodeHandle) {
         if glances.wait_for(|glance| !glance.initial_sync).await.is_err() {
             return;
         }
+        // Blocks that are on their way go first, but they may never come.
+        let _ = timeout(ASK_AGAIN, glances.wait_for(|glance| glance.tip.height >= glance.headers)).await;
         if let Err(error) = make_filters(&store, &node).await {
             tracing::warn!(%error, "cannot make compact filters any more");
             return;
@@ -474,12 +476,18 @@ async fn make_filters(store: &Store, node: &NodeHandle) -> io::Result<()> {
         let next = node.call(move |core, _| {
             let chain = core.node.chain();
             let active = |height: Height| chain.block_at(height);
-            reader.filters().map(|filters| next_blocks(filters, active)).transpose()
+            let blocks = reader.filters().map_or(Ok(Vec::new()), |filters| next_blocks(filters, active))?;
+            let newest = if let [hash] = &blocks[..] { chain.block(hash).ok().flatten() } else { None };
+            io::Result::Ok((blocks, newest.is_some_and(|block| block.transactions.len() > RELAY_FIRST_TRANSACTIONS)))
         });
-        let Ok(blocks) = next.await else {
+        let Ok(next) = next.await else {
             return Ok(());
         };
-        let blocks = blocks?.unwrap_or_default();
+        let (blocks, is_being_relayed) = next?;
+        if is_being_relayed {
+            // Right after a large block, the processors are needed for that.
+            let _ = timeout(DELAY, node.ended()).await;
+        }
         let asked = blocks.len();
         let made = blocking(move || make_batch(&from, &blocks)).await.map_err(io::Error::other)??;
         // If a block is missing, the node is downloading it again. The next attempt is after the next block.
@@ -511,7 +519,7 @@ fn make_batch(store: &Store, blocks: &[BlockHash]) -> io::Result<usize> {
         return Ok(0);
     };
     for (made, hash) in blocks.iter().enumerate() {
-        let Some(block) = store.block(hash).map_err(io::Error::other)? else {
+        let Some(block) = store.block_once(hash).map_err(io::Error::other)? else {
             return Ok(made);
         };
         filters.append(*hash, &BlockFilter::of(&block, hash))?;
