@@ -23,7 +23,7 @@ mod writer;
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError, RwLock};
 
 use serde::de::DeserializeOwned;
@@ -53,7 +53,7 @@ pub use writer::{DELAY, StoreWriter};
 pub type Result<T, E = StoreError> = std::result::Result<T, E>;
 
 /// Number of recent blocks in memory: peers and the chain often ask for them again.
-const RECENT_BLOCKS: usize = 16;
+const RECENT_BLOCKS: usize = 4;
 
 /// A handle to the store; all clones use the same store. Readers do not wait for writes.
 #[derive(Clone)]
@@ -76,6 +76,8 @@ struct Inner {
     buffers: Mutex<Buffers>,
     /// Maximum memory of `buffers`, in bytes.
     cache_bytes: usize,
+    /// The size of the index on disk after the last flush.
+    index_bytes: AtomicUsize,
     /// Maximum size of the flat files in bytes. Above it, the oldest are deleted.
     prune_target: Option<u64>,
     file_heights: Mutex<prune::FileHeights>,
@@ -106,6 +108,11 @@ impl Store {
         self.inner.filters.get()
     }
 
+    /// A block that will not be asked for again soon, and so does not replace a recent one in memory.
+    pub fn block_once(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>> {
+        self.inner.block_once(hash)
+    }
+
     pub fn meta(&self) -> Meta {
         self.inner.read_meta().clone()
     }
@@ -122,7 +129,11 @@ impl Store {
     pub fn bytes_on_disk(&self) -> u64 {
         let files = [&self.inner.blocks, &self.inner.undo];
         let flat: u64 = files.iter().filter_map(|files| files.bytes().ok()).sum();
-        flat + directory_bytes(&self.inner.directory.join(directory::INDEX_DIRECTORY))
+        flat + self.index_bytes_on_disk()
+    }
+
+    fn index_bytes_on_disk(&self) -> u64 {
+        directory_bytes(&self.inner.directory.join(directory::INDEX_DIRECTORY))
     }
 }
 
@@ -198,6 +209,10 @@ impl Inner {
     }
 
     fn block(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>> {
+        Ok(self.block_once(hash)?.inspect(|block| self.remember(*hash, Arc::clone(block))))
+    }
+
+    fn block_once(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>> {
         let known = lock(&self.recent).iter().find(|(known, _)| known == hash).map(|(_, block)| Arc::clone(block));
         if known.is_some() {
             return Ok(known);
@@ -205,11 +220,8 @@ impl Inner {
         let Some(payload) = self.payload(Kind::Block, hash)? else {
             return Ok(None);
         };
-        let block: Block =
-            encode::decode(&payload, MAX_PAYLOAD_SIZE).map_err(|error| damaged_body("block", hash, &error))?;
-        let block = Arc::new(block);
-        self.remember(*hash, Arc::clone(&block));
-        Ok(Some(block))
+        let block = encode::decode(&payload, MAX_PAYLOAD_SIZE).map_err(|error| damaged_body("block", hash, &error))?;
+        Ok(Some(Arc::new(block)))
     }
 
     fn undo(&self, hash: &BlockHash) -> Result<Option<BlockUndo>> {

@@ -34,7 +34,7 @@ use super::writer::{DELAY, StoreWriter};
 use super::{Inner, Result, Store};
 use crate::machine::failpoint;
 
-/// Default memory for changes that are not in the index yet, in bytes.
+/// The default limit of the memory for changes that are not in the index yet, in bytes.
 const DEFAULT_CACHE_BYTES: u64 = 128 * 1024 * 1024;
 const ENGINE_CACHE_BYTES: u64 = 16 * 1024 * 1024;
 
@@ -45,7 +45,7 @@ pub struct StoreConfig {
     pub genesis: BlockHash,
     /// Storage engine of the index; `None` for the engine of the existing index, or the default for a new one.
     pub engine: Option<Engine>,
-    /// Memory for changes that are not in the index yet, in bytes.
+    /// Maximum memory for changes that are not in the index yet, in bytes.
     pub cache_bytes: u64,
     pub engine_cache_bytes: u64,
     pub file_limit: u64,
@@ -355,6 +355,7 @@ impl Store {
             news: Default::default(),
             buffers: Default::default(),
             cache_bytes: usize::try_from(config.cache_bytes).unwrap_or(usize::MAX),
+            index_bytes: Default::default(),
             prune_target: config.prune_target,
             file_heights: Default::default(),
             filters: Default::default(),

@@ -5,11 +5,10 @@
 //! [`Meta`].
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tally_node_core::chain::store::{CoinStats, StoreError};
+use tally_node_core::chain::store::{BlockUndo, CoinStats, StoreError};
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, SetDigest, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
@@ -189,15 +188,11 @@ pub fn history_place(key: &[u8]) -> Option<TransactionPlace> {
 pub(super) fn write_block_rows(batch: &mut IndexBatch, store: &Inner, step: &Move) -> Result<()> {
     let hash = &step.hash;
     let missing = |what: &str| damaged(&format!("the {what} of block {hash} is not in the store"));
-    let block = match &step.block {
-        Some(block) => Arc::clone(block),
-        None => store.block(hash)?.ok_or_else(|| missing("body"))?,
-    };
-    let undo = match &step.undo {
-        Some(undo) => Arc::clone(undo),
+    let block = store.block_once(hash)?.ok_or_else(|| missing("body"))?;
+    let undo = match block.transactions.len() {
         // A block with nothing but a coinbase spends no coins.
-        None if block.transactions.len() == 1 => Arc::default(),
-        None => Arc::new(store.undo(hash)?.ok_or_else(|| missing("undo"))?),
+        1 => BlockUndo::default(),
+        _ => store.undo(hash)?.ok_or_else(|| missing("undo"))?,
     };
     let height = block.transactions.first().and_then(Transaction::coinbase_height);
     let height = height.ok_or_else(|| damaged(&format!("block {hash} has no coinbase with a height")))?;

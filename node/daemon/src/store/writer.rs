@@ -13,14 +13,15 @@
 //! a flush at once.
 //!
 //! So a coin is in the buffer, in that of the last flush, or in the index. One that is made and spent between two
-//! flushes never reaches the index. The rows by address and by transaction are made only during the flush, because they
-//! take more memory than the blocks.
+//! flushes never reaches the index. The rows by address and by transaction are made only during the flush, from the flat
+//! files, because they take much memory.
 //!
 //! The core has a cache of coins too (`tally_node_core::chain::coins`): while it connects a block, it needs the coins of
 //! the block before, which has not left the core yet.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::thread::JoinHandle;
@@ -28,7 +29,7 @@ use std::time::{Duration, Instant};
 
 use tally_node_core::chain::coins::CoinFigures;
 use tally_node_core::chain::ids::{BlockIds, IdMap};
-use tally_node_core::chain::store::{BlockUndo, ChangeSet, CoinChange, IndexRecord, StoreError};
+use tally_node_core::chain::store::{ChangeSet, CoinChange, IndexRecord, StoreError};
 use tally_primitives::block::Block;
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
@@ -45,8 +46,13 @@ use super::{Inner, Result, Store, records};
 
 /// Memory of a coin's change in bytes, including its share of the map's empty places, and its rows during a flush.
 const COIN_BYTES: usize = 350;
-/// Memory of a transaction, and of its rows during a flush.
+/// Memory of a transaction's ids, and of its rows during a flush.
 const TRANSACTION_BYTES: usize = 600;
+
+/// A larger buffer saves merging and reading of the index, and both cost little while the index is small. So the buffer
+/// grows with the index, from the first size up to half of `--cache`.
+const MIN_BUFFER_BYTES: usize = 8 << 20;
+const INDEX_PER_BUFFER: usize = 8;
 
 /// Another thread only reads the index for this many coins.
 const COINS_PER_THREAD: usize = 128;
@@ -91,12 +97,11 @@ impl Change {
     }
 }
 
-/// A block that joined the active chain or left it. What is not given here is in the flat files.
+/// A block that joined the active chain or left it. The flush reads it and its undo data from the flat files: kept
+/// here, they would take as much memory as their rows.
 pub(super) struct Move {
     pub hash: BlockHash,
     pub is_connected: bool,
-    pub block: Option<Arc<Block>>,
-    pub undo: Option<Arc<BlockUndo>>,
     pub ids: Option<Arc<BlockIds>>,
 }
 
@@ -168,27 +173,14 @@ impl Log {
     }
 
     fn add(&mut self, changes: &ChangeSet) {
-        let blocks = by_hash(&changes.blocks);
-        let (undo, ids) = (by_hash(&changes.undo), by_hash(&changes.ids));
-        let moves = |is_connected| {
-            let (blocks, undo, ids) = (&blocks, &undo, &ids);
-            move |hash: &BlockHash| Move {
-                hash: *hash,
-                is_connected,
-                block: blocks.get(hash).cloned(),
-                undo: undo.get(hash).cloned(),
-                ids: ids.get(hash).cloned(),
-            }
-        };
+        let ids: &HashMap<_, _> = &changes.ids.iter().cloned().collect();
+        let moves =
+            |is_connected| move |hash: &BlockHash| Move { hash: *hash, is_connected, ids: ids.get(hash).cloned() };
         self.moves.extend(changes.disconnected.iter().map(moves(false)));
         self.moves.extend(changes.connected.iter().map(moves(true)));
         self.transactions += changes.ids.iter().map(|(_, ids)| ids.txids.len()).sum::<usize>();
         self.headers.extend_from_slice(&changes.index);
     }
-}
-
-fn by_hash<T>(list: &[(BlockHash, Arc<T>)]) -> HashMap<BlockHash, Arc<T>> {
-    list.iter().cloned().collect()
 }
 
 /// What readers search before the index.
@@ -197,7 +189,6 @@ pub(super) struct Buffers {
     pub current: Buffer,
     /// That of the last flush. When it is in the index, it still saves reads of young coins, which are spent most.
     flushed: Option<Arc<Buffer>>,
-    pub is_flushing: bool,
 }
 
 impl Buffers {
@@ -263,9 +254,12 @@ impl Store {
             let mut buffer = std::mem::take(&mut buffers.current);
             let log = std::mem::take(&mut buffer.log);
             let buffer = Arc::new(buffer);
-            (buffers.flushed, buffers.is_flushing) = (Some(Arc::clone(&buffer)), true);
+            buffers.flushed = Some(Arc::clone(&buffer));
             (buffer, log)
         };
+        // `put` may wait for the empty buffer. It holds the lock from its look at the buffer until it waits.
+        drop(lock(&inner.progress));
+        inner.changed.notify_all();
         // The files must have the records before the index refers to them.
         inner.blocks.sync()?;
         inner.undo.sync()?;
@@ -277,7 +271,7 @@ impl Store {
             meta.stats = buffer.stats.as_ref().map_or(meta.stats, CoinFigures::get);
         }
         inner.commit(batch, meta)?;
-        lock(&inner.buffers).is_flushing = false;
+        inner.index_bytes.store(usize::try_from(self.index_bytes_on_disk()).unwrap_or(usize::MAX), Ordering::Relaxed);
         Ok(())
     }
 }
@@ -291,7 +285,6 @@ impl Inner {
         for record in &log.headers {
             batch.put_record(Table::Headers, record.header.hash().as_bytes(), record);
         }
-        // Each block is dropped as soon as its rows are there.
         for step in log.moves {
             records::write_block_rows(&mut batch, self, &step)?;
         }
@@ -381,6 +374,10 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(10);
 /// How long the index waits after the last change set.
 pub const DELAY: Duration = Duration::from_millis(250);
 
+/// The flush computes the figures of the UTXO set, because hashing a new block's coins at once would delay its relay. But
+/// until then the change sets stay in memory. So this many changes, or 16 change sets, are hashed without a flush.
+const MAX_UNCOUNTED: usize = 10_000;
+
 /// Sends a reply when the changes are safe.
 type Answer = Box<dyn FnOnce() + Send>;
 
@@ -396,8 +393,8 @@ pub(super) struct Progress {
     handed_over: u64,
     synced: u64,
     stored: u64,
-    /// The figures of the coin set are known after this many.
-    counted: u64,
+    /// The size of the change sets since the figures of the coin set were last computed: see [`MAX_UNCOUNTED`].
+    uncounted: usize,
     /// This many must be in the index without delay.
     wanted: u64,
     /// Replies to send when this many are synced, or in the index.
@@ -411,7 +408,7 @@ enum Step {
     /// Sync the block files, which then have this many change sets.
     Sync(u64),
     /// Compute the figures of the coin set. Until then they hold all change sets in memory.
-    Count(u64),
+    Count,
     /// Write the buffer into the index, which then has this many change sets.
     Flush(u64),
     Answer(Answer),
@@ -431,8 +428,9 @@ impl Progress {
         if self.synced < self.handed_over {
             return Ok(Step::Sync(self.handed_over));
         }
-        if self.counted < self.synced {
-            return Ok(Step::Count(self.synced));
+        if self.uncounted >= MAX_UNCOUNTED {
+            self.uncounted = 0;
+            return Ok(Step::Count);
         }
         if self.closed || self.failed { Ok(Step::End) } else { Err(None) }
     }
@@ -451,6 +449,7 @@ impl Progress {
         let wait = self.delay.max(self.gap.saturating_mul(2).min(FLUSH_INTERVAL));
         let rest = self.came.map_or(Duration::ZERO, |came| wait.saturating_sub(came.elapsed()));
         if store.is_due() || self.closed || self.stored < self.wanted || rest.is_zero() {
+            self.uncounted = 0;
             return Ok(Step::Flush(self.handed_over));
         }
         Err(Some(rest.min(FLUSH_INTERVAL / 4)))
@@ -470,10 +469,9 @@ fn work(store: &Store, next: Next) -> Result<()> {
                 lock(&inner.progress).synced = upto;
                 inner.changed.notify_all();
             }
-            Step::Count(upto) => {
+            Step::Count => {
                 let stats = lock(&inner.buffers).stats();
                 stats.map(|stats| stats.get());
-                lock(&inner.progress).counted = upto;
             }
             Step::Flush(upto) => {
                 store.flush()?;
@@ -546,14 +544,15 @@ impl StoreWriter {
     }
 
     /// Hands over a change set. On return readers see it, and its blocks survive a kill of this process. The rest
-    /// follows in the background. Waits if the buffer is full while the one before is being written.
+    /// follows in the background. Waits while the buffer is full.
     pub fn put(&self, changes: ChangeSet) -> Result<()> {
         let inner = &self.store.inner;
-        let is_full = |progress: &mut Progress| !progress.failed && inner.is_blocked();
+        let is_full = |progress: &mut Progress| !progress.failed && inner.is_full(&lock(&inner.buffers).current);
         drop(inner.changed.wait_while(lock(&inner.progress), is_full));
         self.store.add(&changes)?;
         let mut progress = lock(&inner.progress);
         progress.handed_over += 1;
+        progress.uncounted += changes.coins.len().max(MAX_UNCOUNTED / 16);
         progress.gap = progress.came.map_or(Duration::ZERO, |came| came.elapsed());
         progress.came = Some(Instant::now());
         inner.changed.notify_all();
@@ -645,15 +644,10 @@ impl Inner {
         since.is_some_and(|since| is_first || since.elapsed() >= FLUSH_INTERVAL) || self.is_full(&buffers.current)
     }
 
-    /// Whether the buffer is full while the one before is being written.
-    fn is_blocked(&self) -> bool {
-        let buffers = lock(&self.buffers);
-        buffers.is_flushing && self.is_full(&buffers.current)
-    }
-
     fn is_full(&self, buffer: &Buffer) -> bool {
+        let useful = (self.index_bytes.load(Ordering::Relaxed) / INDEX_PER_BUFFER).max(MIN_BUFFER_BYTES);
         // The other half of the memory is for the buffer that is being written.
-        buffer.bytes() >= self.cache_bytes / 2 || buffer.writes() >= self.index.batch_limit()
+        buffer.bytes() > useful.min(self.cache_bytes / 2) || buffer.writes() >= self.index.batch_limit()
     }
 }
 

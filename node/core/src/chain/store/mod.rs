@@ -130,7 +130,7 @@ pub struct ChangeSet {
     pub undo: Vec<(BlockHash, Arc<BlockUndo>)>,
     /// New or changed headers; a record replaces the one with the same hash.
     pub index: Vec<IndexRecord>,
-    /// At most about 20,000 changes, or those of one block.
+    /// At most about 14,000 changes, or those of one block.
     pub coins: Arc<CoinChanges>,
     /// The block that the coin set belongs to afterwards.
     pub tip: Option<BlockHash>,
@@ -229,8 +229,9 @@ impl CoinStats {
 const MAX_BODY_BYTES: usize = 8 << 20;
 /// The same for index records.
 const MAX_INDEX_RECORDS: usize = 4_000;
-/// Most coin operations of a change set with several blocks: this bounds the store's memory and time.
-pub(crate) const MAX_COIN_OPERATIONS: usize = 20_000;
+/// Most coin operations of a change set with several blocks: this bounds the store's memory and time. With a few more,
+/// their map would double.
+pub(crate) const MAX_COIN_OPERATIONS: usize = 14_000;
 
 pub(crate) struct SealedCoins {
     pub coins: Arc<CoinChanges>,

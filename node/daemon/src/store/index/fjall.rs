@@ -66,8 +66,9 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// The overlay then takes up to 15 MB of memory, and 30 ms to read from the journal.
-    pub const USUAL: Self = Self { run: 4 * 1024 * 1024, overlay: 8 * 1024 * 1024 };
+    /// The overlay then takes up to 15 MB of memory, and 30 ms to read from the journal. A full buffer of the store is
+    /// a run, even the smallest.
+    pub const USUAL: Self = Self { run: 3 * 1024 * 1024, overlay: 8 * 1024 * 1024 };
 }
 
 pub struct FjallIndex {

@@ -293,8 +293,9 @@ impl IndexBatch {
         self.entries.extend(other.entries.iter().map(|entry| Entry { offset: entry.offset + shift, ..*entry }));
     }
 
-    pub fn iter(&self) -> impl ExactSizeIterator<Item = Write<'_>> {
-        self.entries.iter().map(|entry| self.write(entry))
+    pub fn iter(&self) -> impl Iterator<Item = Write<'_>> {
+        // After sorting, the writes lie all over the memory. The processor fetches several in the time of one.
+        self.entries.chunks(32).flat_map(|some| some.iter().map(|entry| self.write(entry)).collect::<Vec<_>>())
     }
 
     /// Sorts the writes by table and key. Of several writes to the same key, the last one remains.

@@ -1,5 +1,6 @@
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use tally_primitives::sync::lock;
 use tally_primitives::transaction::OutPoint;
 use tempfile::TempDir;
 
-use super::{Progress, StoreWriter};
+use super::{Buffer, Log, Progress, StoreWriter, TRANSACTION_BYTES};
 use crate::store::Store;
 use crate::store::open::StoreConfig;
 
@@ -139,6 +140,32 @@ fn a_full_buffer_is_flushed() {
     let block = written.mine();
     written.wait_for(|progress| progress.stored == progress.handed_over);
     assert_eq!(written.indexed_tip(), Some(block));
+}
+
+/// Each block waits until the flush has taken the one before.
+#[test]
+fn the_smallest_cache_stores_every_block() {
+    let directory = TempDir::new().unwrap();
+    let config = StoreConfig { cache_bytes: 1, ..config(directory.path()) };
+    let mut written = Written::open_with(&config, NEVER);
+    let last = (0..20).map(|_| written.mine()).last();
+    assert!(written.store.settle());
+    assert_eq!(written.indexed_tip(), last);
+    assert_eq!(written.store.check_index().unwrap().coins, written.chain.coin_stats().count);
+}
+
+#[test]
+fn the_buffer_grows_with_the_index() {
+    let directory = TempDir::new().unwrap();
+    let store = Store::open(&StoreConfig { cache_bytes: 60_000_000, ..config(directory.path()) }).unwrap().store;
+    let is_full = |index_megabytes: usize, megabytes: usize| {
+        store.inner.index_bytes.store(index_megabytes * 1_000_000, Ordering::Relaxed);
+        let log = Log { transactions: megabytes * 1_000_000 / TRANSACTION_BYTES, ..Log::default() };
+        store.inner.is_full(&Buffer { log, ..Buffer::default() })
+    };
+    for (index, limit) in [(0, 8), (60, 8), (160, 20), (5_000, 30)] {
+        assert_eq!((is_full(index, limit), is_full(index, limit + 1)), (false, true), "an index of {index} MB");
+    }
 }
 
 #[test]
