@@ -19,7 +19,7 @@ use tokio::runtime::{Builder, Handle};
 use tokio::sync::mpsc;
 
 /// Blocks sent in one round.
-const TCP: Hints = Hints { may_speak_quic: false, is_rumour: false };
+const TCP: Hints = Hints { may_speak_quic: false, is_rumour: false, is_added: false };
 const BLOCKS: usize = 300;
 
 /// Connections opened in one round.

@@ -77,8 +77,9 @@ impl Loop {
         let services = key.and_then(|key| node.address_book().services_if_tried(key));
         let may_speak_quic = services.is_none_or(|services| services.contains(Services::QUIC));
         let is_heard_of = key.is_some_and(|key| node.address_book().onion(key).is_some());
-        let is_rumour = is_heard_of && node.added_nodes().all(|added| *added != target);
-        tokio::spawn(boxed(dial(self.transport.clone(), target, Hints { may_speak_quic, is_rumour })));
+        let is_added = node.added_nodes().any(|added| *added == target);
+        let hints = Hints { may_speak_quic, is_rumour: is_heard_of && !is_added, is_added };
+        tokio::spawn(boxed(dial(self.transport.clone(), target, hints)));
     }
 
     /// The node asks its seeds when it knows no address, or when none answers.

@@ -33,6 +33,8 @@ pub struct Hints {
     pub may_speak_quic: bool,
     /// Only other peers have named it. There are many of those, so the log does not say how attempts go.
     pub is_rumour: bool,
+    /// The operator has named it, and wants to know why it cannot be reached.
+    pub is_added: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -61,7 +63,7 @@ pub async fn dial(transport: Transport, target: Target, hints: Hints) {
             connection::start(transport, line, Remote::Outbound(target, found_at), None).await;
         }
         Err(error) => {
-            transport.attempts.failed(&target, &error);
+            transport.attempts.failed(&target, &error, hints);
             let _ = transport.inbox.send(PeerEvent::DialFailed { target }).await;
         }
     }
@@ -139,7 +141,7 @@ pub async fn resolve_seeds(transport: Transport, names: Vec<String>) {
     }
 }
 
-/// How attempts have gone for the names and identities that the operator gave. The node tries again and again, so the
+/// How attempts have gone for the peers that the operator named. The node tries again and again, so the
 /// log says each reason once.
 #[derive(Debug, Default)]
 pub(super) struct Attempts(Mutex<BTreeMap<Target, Attempt>>);
@@ -181,11 +183,11 @@ impl Attempts {
         }
     }
 
-    fn failed(&self, target: &Target, error: &DialError) {
+    fn failed(&self, target: &Target, error: &DialError, hints: Hints) {
         let no_way = if let DialError::Quic(QuicError::NoWay(reason)) = error { Some(reason) } else { None };
         let kind = Some((discriminant(error), no_way.map(discriminant)));
         let is_news = || std::mem::replace(&mut lock(&self.0).entry(target.clone()).or_default().logged, kind) != kind;
-        if target.ip().is_none() && !matches!(error, DialError::Proxy(_)) && is_news() {
+        if (hints.is_added || target.ip().is_none()) && !matches!(error, DialError::Proxy(_)) && is_news() {
             tracing::warn!("cannot reach {target}: {error}. The node keeps trying, and uses its other peers");
         } else {
             tracing::debug!(address = %target, reason = %error, "cannot connect");

@@ -26,7 +26,7 @@ use super::{
 };
 
 const MAGIC: u32 = 0x1234_5678;
-const TCP: Hints = Hints { may_speak_quic: false, is_rumour: false };
+const TCP: Hints = Hints { may_speak_quic: false, is_rumour: false, is_added: false };
 const LIMIT: Duration = Duration::from_secs(30);
 
 fn local() -> SocketAddr {

@@ -87,6 +87,13 @@ fn an_unknown_identity_is_explained() {
     wait_for("the reason", || caller.log().contains(&reason).then_some(()));
 }
 
+#[test]
+fn an_unreachable_address_is_explained() {
+    let place = Place::new(&params());
+    let node = place.start("node", &["--connect", "127.0.0.1:1"]);
+    wait_for("the reason", || node.log().contains("cannot reach 127.0.0.1:1: ").then_some(()));
+}
+
 /// The UDP sockets of a process, by the system's own list.
 #[cfg(target_os = "linux")]
 fn udp_sockets(node: &TestNode) -> usize {
