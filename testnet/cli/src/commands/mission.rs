@@ -83,7 +83,8 @@ pub fn run(args: &MissionArgs) -> Result<(), Error> {
         print_line(&Colours::of_stdout().strong(&report.task))?;
         if args.hint {
             print_line(&report.hint)?;
-            commands(mission.name).iter().try_for_each(|command| print_line(&format!("  testnet {command}")))?;
+            let program = tally_process::tally::typed("testnet");
+            commands(mission.name).iter().try_for_each(|command| print_line(&format!("  {program} {command}")))?;
         }
     }
     while args.wait && !report.done {
