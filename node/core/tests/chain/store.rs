@@ -20,7 +20,7 @@ use super::damage::Watched;
 use super::{assert_same_as_fresh, height};
 
 /// Most coin operations of one change set.
-const MAX_OPERATIONS: usize = 20_000;
+const MAX_OPERATIONS: usize = 14_000;
 
 fn figures(coins: &BTreeMap<OutPoint, Coin>) -> CoinStats {
     coins.iter().fold(CoinStats::default(), |stats, (outpoint, coin)| stats.with(outpoint, coin))
@@ -143,7 +143,7 @@ fn change_sets_are_bounded_when_a_gap_closes() {
     let mut blocks: Vec<Block> = Vec::new();
     let mut parent = params.genesis();
     for (height, coin) in (0u32..8).zip(&coins) {
-        let block = wide_block(&params, &parent, height, coin, 7_000);
+        let block = wide_block(&params, &parent, height, coin, 5_000);
         parent = block.clone();
         blocks.push(block);
     }

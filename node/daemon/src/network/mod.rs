@@ -47,7 +47,7 @@ pub use dial::{dial, resolve_seeds};
 pub use link::{Backlog, Link, SendError, Traffic};
 
 /// Maximum size of one peer's messages that wait for the driver. Above it, its connection is not read for a while.
-pub const INBOX_BYTES_PER_PEER: usize = 2 << 20;
+pub const INBOX_BYTES_PER_PEER: usize = 1 << 20;
 
 /// Maximum size of messages that wait to be written to one peer. Above it, the peer is disconnected. This is enough for
 /// 16 full blocks to a slow peer.
