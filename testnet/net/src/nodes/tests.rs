@@ -14,15 +14,17 @@ use super::processes::our_processes;
 use super::{MAX_PAUSE, Notice, PAUSE, Supervisor};
 use crate::files::Layout;
 
-/// Writes `node.json`, then waits. Removes the file when asked to end.
+/// Writes `node.json`, then waits. Removes the file when asked to end. It waits for a `cat` that ends with it, because
+/// `read` would miss a signal that comes just before it.
 const GOOD: &str = r#"
 trap 'rm -f "$dir/node.json"; exit 0' TERM
 rm -f "$dir/nothing"
 mkfifo "$dir/nothing"
-exec 3<> "$dir/nothing"
+cat "$dir/nothing" &
+exec 3> "$dir/nothing"
 echo "{\"pid\":$$,\"listen\":\"127.0.0.1:4242\",\"rpc\":\"127.0.0.1:1\"}" > "$dir/node.json.new"
 mv "$dir/node.json.new" "$dir/node.json"
-while :; do read -r _ <&3; done
+while :; do wait; done
 "#;
 
 /// The start of every script.

@@ -349,8 +349,8 @@ fn the_wallet_pays_and_its_refusal_is_passed_on() {
 #[test]
 fn only_one_attack_runs_at_a_time() {
     let fixture = fixture(
-        "trap 'echo stopped > \"$network/end\"; exit 0' TERM\nmkfifo \"$network/nothing\"\nexec 3<> \"$network/nothing\"\n\
-         echo $$ > \"$network/pid\"\nwhile :; do read -r _ <&3; done",
+        "trap 'echo stopped > \"$network/end\"; exit 0' TERM\nmkfifo \"$network/nothing\"\ncat \"$network/nothing\" &\n\
+         exec 3> \"$network/nothing\"\necho $$ > \"$network/pid\"\nwhile :; do wait; done",
     );
     let attack = json!({ "action": "attack", "share": 0.6, "confirmations": 3 });
     let (status, answer) = fixture.control(&attack);
