@@ -98,6 +98,8 @@ impl Transport {
         for address in addresses.into_iter().take(ADDRESSES_PER_ATTEMPT) {
             match self.open_line_at(target, address, hints).await {
                 Ok(line) => return Ok((line, Some(address))),
+                // The log names the target, which is this address.
+                Err(reason) if target.ip().is_some() => failures.push(reason),
                 Err(reason) => failures.push(format!("{address}: {reason}")),
             }
         }

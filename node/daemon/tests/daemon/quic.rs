@@ -92,6 +92,7 @@ fn an_unreachable_address_is_explained() {
     let place = Place::new(&params());
     let node = place.start("node", &["--connect", "127.0.0.1:1"]);
     wait_for("the reason", || node.log().contains("cannot reach 127.0.0.1:1: ").then_some(()));
+    assert!(!node.log().contains("127.0.0.1:1: 127.0.0.1:1"), "{}", node.log());
 }
 
 /// The UDP sockets of a process, by the system's own list.
