@@ -485,7 +485,7 @@ async fn make_filters(store: &Store, node: &NodeHandle) -> io::Result<()> {
         };
         let (blocks, is_being_relayed) = next?;
         if is_being_relayed {
-            // Right after a large block, the processors are needed for that.
+            // Leave the processors to the relay of the new block.
             let _ = timeout(DELAY, node.ended()).await;
         }
         let asked = blocks.len();

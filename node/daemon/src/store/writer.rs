@@ -393,7 +393,7 @@ pub(super) struct Progress {
     handed_over: u64,
     synced: u64,
     stored: u64,
-    /// The size of the change sets since the figures of the coin set were last computed: see [`MAX_UNCOUNTED`].
+    /// Changes that the figures of the UTXO set do not include yet: see [`MAX_UNCOUNTED`].
     uncounted: usize,
     /// This many must be in the index without delay.
     wanted: u64,
