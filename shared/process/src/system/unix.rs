@@ -189,10 +189,15 @@ pub fn forbid_core_dumps() {
 }
 
 /// Lowers the priority of this thread and of those that it starts, as `nice` does, if the system allows it.
+#[cfg(target_os = "linux")]
 pub fn be_less_urgent(niceness: i32) {
     let usual = rustix::process::getpriority_process(None).unwrap_or(0);
     let _ = rustix::process::setpriority_process(None, usual + niceness);
 }
+
+/// Changes nothing: only Linux has a niceness for each thread. Elsewhere the whole process would get the lower priority.
+#[cfg(not(target_os = "linux"))]
+pub fn be_less_urgent(_: i32) {}
 
 /// Whether an output leads to a file, and not to a terminal, a pipe or a socket.
 pub fn is_regular_file(output: &impl AsFd) -> bool {
