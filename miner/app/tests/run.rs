@@ -8,6 +8,7 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
+use tally_testing::unix::{failing_output, in_new_session};
 
 /// Transactions that look like payments.
 fn payments(count: u32) -> Vec<Transaction> {
@@ -191,9 +192,7 @@ fn a_block_that_pays_nothing_is_mined() {
 #[test]
 fn without_a_terminal_it_survives_a_hangup() {
     let (node, (_, address)) = (FakeNode::start(HARD), payout());
-    // The tests may run under `nohup`, and programs inherit what it ignores.
-    let mut command = std::process::Command::new("env");
-    command.args(["--default-signal=HUP", "setsid", env!("CARGO_BIN_EXE_miner")]);
+    let command = in_new_session(env!("CARGO_BIN_EXE_miner"));
     let miner = Miner::run_by(command, &["--rpc", &node.url(), "--address", &address]);
     miner.wait_for("work");
     miner.signal("HUP");
@@ -231,10 +230,9 @@ fn signals_stop_it_despite_a_silent_node() {
 #[test]
 fn mining_goes_on_when_nobody_reads() {
     let (node, (_, address)) = (FakeNode::start(EASY), payout());
-    let full = fs::File::options().write(true).open("/dev/full").expect("there is one");
     let url = node.url();
     let arguments = ["run", "--threads", "1", "--rpc", &url, "--address", &address, "--blocks", "2"];
-    let status = command(&arguments).stdout(full.try_clone().expect("copied")).stderr(full).status();
+    let status = command(&arguments).stdout(failing_output()).stderr(failing_output()).status();
     assert_eq!(status.expect("it runs").code(), Some(0));
     assert_eq!(node.state().blocks.len(), 2);
 }

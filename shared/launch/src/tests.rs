@@ -27,9 +27,11 @@ fn a_node_ends_with_its_owner() {
     let file = node.wait_until_ready(LIMIT).expect("it answers");
     assert_eq!((file.pid, file.rpc.port()), (node.pid(), 2));
     assert!(node.status().expect("a status").is_none() && node.wait(Duration::ZERO).is_none());
-    let process = format!("/proc/{}", node.pid());
+    let probe = format!("kill -0 {}", node.pid());
+    let is_running = || Command::new("sh").args(["-c", &probe]).output().expect("a shell").status.success();
+    assert!(is_running());
     drop(node);
-    assert!(!Path::new(&process).exists(), "it outlives its owner");
+    assert!(!is_running(), "it outlives its owner");
     let mut next = start(directory.path(), "test -e node.json && echo stale; exit 3");
     assert_eq!(next.wait(LIMIT).and_then(|status| status.code()), Some(3));
     assert_eq!(next.log(), "", "the old file is removed, and the old log is not this one's");

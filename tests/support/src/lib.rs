@@ -7,12 +7,15 @@
 //! | [`programs`] | the workspace's programs, built from today's source |
 //! | [`node`] | nodes as processes |
 //! | [`saved`] | one text in the encodings of editors and shells |
+//! | `unix` | sessions and full disks |
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests stop a test as the tests themselves do")]
 
 pub mod node;
 pub mod programs;
 pub mod saved;
+#[cfg(unix)]
+pub mod unix;
 
 /// How many rounds a random test runs: all where `CI` is set, as in `.ci/run`, and otherwise a quarter.
 pub fn rounds(full: u32) -> u32 {

@@ -181,8 +181,9 @@ fn bash_completes_file_names_with_spaces() {
     for name in ["My first wallet", "My second wallet"] {
         fs::write(home.path(name), "").unwrap();
     }
-    // As bash calls it, but `compopt` works only while somebody types.
+    // As bash calls it, but `compopt` works only while somebody types. The old bash of macOS does not have it.
     let script = "compopt() { echo \"$@\"; }; . ./completions; COMP_WORDS=(wallet --wallet My); COMP_CWORD=2; \
+                  ((BASH_VERSINFO >= 4)) || compopt -o filenames; \
                   _wallet wallet My --wallet; printf '%s\\n' \"${COMPREPLY[@]}\" | sort";
     let output = std::process::Command::new("bash").args(["-c", script]).current_dir(home.directory.path()).output();
     let text = String::from_utf8(output.unwrap().stdout).unwrap();

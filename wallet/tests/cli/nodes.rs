@@ -124,7 +124,6 @@ fn something_else_than_a_node_is_skipped() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn a_cookie_may_come_from_a_pipe() {
     let (home, node) = (Home::new(), MockNode::start("pipe"));
     home.create("w", &node);

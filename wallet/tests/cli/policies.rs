@@ -110,7 +110,6 @@ fn a_policy_with_coins_is_not_forgotten_unasked() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn at_a_terminal_the_owner_decides() {
     let (home, node) = (Home::new(), MockNode::start("terminal"));
     home.create("alice", &node);

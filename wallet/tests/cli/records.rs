@@ -43,7 +43,6 @@ fn a_request_has_an_address_amount_and_label() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn only_terminals_with_colours_get_a_code() {
     let (home, _node, alice, _) = home();
     let shown = |kind: &str| {

@@ -86,7 +86,6 @@ fn restore_reads_what_create_prints() {
 
 /// Words that a program does not read from a paste would be run by the shell, and stay in its history.
 #[test]
-#[cfg(target_os = "linux")]
 fn words_pasted_on_several_lines_are_all_read() {
     let (home, node) = (Home::new(), MockNode::start("paste"));
     home.create("any", &node);
@@ -121,6 +120,7 @@ fn words_pasted_on_several_lines_are_all_read() {
     }
 }
 
+/// Only Linux cuts a long line. Other systems accept no more keys.
 #[test]
 #[cfg(target_os = "linux")]
 fn an_answer_that_the_terminal_cuts_is_refused() {

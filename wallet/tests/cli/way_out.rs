@@ -193,16 +193,13 @@ fn a_look_comes_from_one_node() {
 }
 
 /// Runs a command while no file can have more than this many blocks of 512 bytes, as on a full disk.
-#[cfg(target_os = "linux")]
-fn alice_with_room(home: &Home, blocks: u32, arguments: &[&str]) -> std::process::Output {
-    let mut command = std::process::Command::new("sh");
-    let line = format!(r#"ulimit -f {blocks}; trap '' XFSZ; exec "$0" --wallet alice "$@""#);
-    command.args(["-c", &line, env!("CARGO_BIN_EXE_wallet")]).args(arguments).current_dir(home.directory.path());
+fn alice_with_room(home: &Home, blocks: u64, arguments: &[&str]) -> std::process::Output {
+    let mut command = tally_testing::unix::with_file_limit(blocks * 512, env!("CARGO_BIN_EXE_wallet"));
+    command.args(["--wallet", "alice"]).args(arguments).current_dir(home.directory.path());
     command.env("HOME", home.directory.path()).output().unwrap()
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn nothing_leaves_that_cannot_be_written_down() {
     let (home, node, address, bob) = two_wallets("full disk");
     node.pay(&address, 10 * TALLY, Some(40), false);
@@ -275,7 +272,6 @@ fn a_warning_waits_until_a_person_looks() {
 
 /// The disk has room for the cache, but not for the wallet's file with its many labels.
 #[test]
-#[cfg(target_os = "linux")]
 fn a_warning_survives_a_file_that_cannot_be_written() {
     let (home, node, address, _) = two_wallets("little room");
     let label = |number: u32| json!({"type": "tx", "ref": format!("{number:064x}"), "label": "x".repeat(200)});

@@ -322,7 +322,6 @@ fn only_the_channels_own_coin_ends_it() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn a_late_answer_locks_nothing() {
     let network = Network::start("patience");
     let [payer, receiver] = ["payer", "receiver"].map(|name| network.wallet(name));

@@ -230,7 +230,6 @@ fn a_refund_takes_all_that_was_paid_in() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn a_passphrase_is_typed_once_for_all_rounds() {
     let channel = Channel::open();
     let passphrase = channel.payer.receive("passphrase", "correct horse");

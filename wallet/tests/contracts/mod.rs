@@ -6,11 +6,9 @@ mod channel;
 mod deadlines;
 mod moved;
 mod partial;
-#[cfg(target_os = "linux")]
 mod session;
 mod support;
 mod swap;
-#[cfg(target_os = "linux")]
 pub mod terminal;
 mod traps;
 mod twins;

@@ -15,7 +15,6 @@ use tally_rpc::client::{Client, Timeouts};
 use tally_rpc::testing::mine_above;
 use tempfile::TempDir;
 
-#[cfg(target_os = "linux")]
 use super::terminal::Terminal;
 
 pub const TALLY: u64 = 100_000_000;
@@ -175,7 +174,6 @@ impl Person {
     }
 
     /// Starts a command in a terminal, so that it can ask questions.
-    #[cfg(target_os = "linux")]
     pub fn terminal(&self, arguments: &[&str]) -> Terminal {
         Terminal::start(&self.command(arguments))
     }

@@ -313,7 +313,6 @@ fn time_locks_that_are_too_near_are_refused() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn a_late_answer_pays_nothing() {
     let swap = Swap::agree();
     let mut terminal = swap.alice[0].terminal(&["swap", "next", &swap.state(0)]);

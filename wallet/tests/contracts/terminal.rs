@@ -1,13 +1,14 @@
 //! A person at a terminal: the program runs in a pseudo-terminal, so that it asks questions and reads the answers.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{Read, Write};
 use std::process::{Child, Command};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{LocalModes, tcgetattr};
+use tally_process::system::open_output;
+use tally_testing::unix::in_new_session;
 
 /// Only a program that hangs takes longer.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -23,14 +24,12 @@ pub struct Terminal {
 
 impl Terminal {
     pub fn start(program: &Command) -> Terminal {
-        let master = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
-        grantpt(&master).unwrap();
-        unlockpt(&master).unwrap();
-        let path = ptsname(&master, Vec::new()).unwrap().into_string().unwrap();
-        let line = || OpenOptions::new().read(true).write(true).open(&path).unwrap();
+        let (keyboard, line) = open_output().unwrap();
+        let line = || line.try_clone().unwrap();
+
         // Passphrases are read from the controlling terminal, which only a session of its own has.
-        let mut command = Command::new("setsid");
-        command.args(["--ctty", "--wait"]).arg(program.get_program()).args(program.get_args());
+        let mut command = in_new_session(program.get_program());
+        command.args(program.get_args());
         command.current_dir(program.get_current_dir().unwrap());
         for (name, value) in program.get_envs() {
             match value {
@@ -39,7 +38,7 @@ impl Terminal {
             };
         }
         let child = command.stdin(line()).stdout(line()).stderr(line()).spawn().unwrap();
-        let keyboard = File::from(master);
+
         let mut output = keyboard.try_clone().unwrap();
         let (sender, screen) = channel();
         std::thread::spawn(move || {

@@ -69,7 +69,6 @@ fn a_channel_locked_for_years_is_shown() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn a_terminal_asks_before_a_trap() {
     let swap = Swap::agree();
     let there = swap.alice[1].file.to_str().unwrap();

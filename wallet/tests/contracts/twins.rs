@@ -1,7 +1,6 @@
 //! Money that exists in two places: a file, a wallet or a payment has a copy, and one side does not know of the other.
 
 use std::fs;
-use std::process::Stdio;
 
 use serde_json::Value;
 
@@ -179,13 +178,12 @@ fn more_coins_in_a_finished_swap_come_with_a_command() {
 
 /// The result cannot be printed, as on a full disk.
 #[test]
-#[cfg(target_os = "linux")]
 fn an_unprinted_payment_is_no_failure() {
     let network = Network::start("full");
     let [alice, bob] = ["alice", "bob"].map(|name| network.wallet(name));
     network.fund(&alice);
     let to = bob.address();
-    let full = || Stdio::from(fs::OpenOptions::new().write(true).open("/dev/full").unwrap());
+    let full = tally_testing::unix::failing_output;
     let sent = alice.command(&["send", &to, "1", "--yes"]).stdout(full()).output().unwrap();
     let said = String::from_utf8(sent.stderr).unwrap();
     let waiting = || network.client.mempool_ids().unwrap();

@@ -196,7 +196,6 @@ fn a_peer_that_hung_up_has_not_refused() {
 
 /// The disk has room for everything but the payment's copy among the findings, which is written last.
 #[test]
-#[cfg(target_os = "linux")]
 fn a_full_disk_does_not_deny_a_sent_payment() {
     let directory = tempfile::tempdir().unwrap();
     let lock = created(directory.path(), &[]);
@@ -206,9 +205,8 @@ fn a_full_disk_does_not_deny_a_sent_payment() {
     json(&wallet(directory.path(), &["balance", "--light", &peer]));
     let blocks = directory.path().join("w.light").metadata().unwrap().len().div_ceil(512);
     let to = Address::new(params().address_prefix, LockHash::from_bytes([4; 32]));
-    let line = format!(r#"ulimit -f {blocks}; trap '' XFSZ; exec "$0" --wallet w --json send {to} 0.5 --yes "$@""#);
-    let mut command = Command::new("sh");
-    command.args(["-c", &line, env!("CARGO_BIN_EXE_wallet"), "--light", &peer]);
+    let mut command = tally_testing::unix::with_file_limit(blocks * 512, env!("CARGO_BIN_EXE_wallet"));
+    command.args(["--wallet", "w", "--json", "send", &to.to_string(), "0.5", "--yes", "--light", &peer]);
     let sent = command.env("HOME", directory.path()).current_dir(directory.path()).output().unwrap();
     assert!(String::from_utf8_lossy(&sent.stderr).contains("note: cannot use"), "{sent:?}");
     assert_eq!(json(&wallet(directory.path(), &["history", "--light", &peer]))[0]["txid"], json(&sent)["txid"]);

@@ -6,7 +6,6 @@ use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use serde_json::Value;
 use tally_benches::tools::Usage;
 use tally_launch::{NodeProcess, without_settings};
@@ -50,6 +49,24 @@ pub struct Node {
     pub first_height: u64,
 }
 
+/// Binds this thread to the last processors that it may use.
+#[cfg(target_os = "linux")]
+fn use_last_processors(count: usize) -> Result<(), Failure> {
+    use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
+
+    let allowed = sched_getaffinity(None)?;
+    let mut wanted = CpuSet::new();
+    for processor in (0..CpuSet::MAX_CPU).rev().filter(|processor| allowed.is_set(*processor)).take(count) {
+        wanted.set(processor);
+    }
+    Ok(sched_setaffinity(None, &wanted)?)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn use_last_processors(_: usize) -> Result<(), Failure> {
+    Err("this measurement limits a node to some processors, which works only on Linux".into())
+}
+
 impl Program {
     /// Starts a process on the chosen processors. It inherits them from the thread that starts it, so this takes a new thread.
     fn start(&self, command: Command, data: &Path, log: &str) -> Result<NodeProcess, Failure> {
@@ -58,11 +75,7 @@ impl Program {
             return Ok(NodeProcess::start(command, data, &log)?);
         };
         let start = move || -> Result<NodeProcess, Failure> {
-            let allowed = sched_getaffinity(None)?;
-            let mut wanted = CpuSet::new();
-            let last = (0..CpuSet::MAX_CPU).rev().filter(|cpu| allowed.is_set(*cpu)).take(count);
-            last.for_each(|cpu| wanted.set(cpu));
-            sched_setaffinity(None, &wanted)?;
+            use_last_processors(count)?;
             Ok(NodeProcess::start(command, data, &log)?)
         };
         thread::scope(|scope| scope.spawn(start).join()).unwrap_or_else(|_| Err("a thread ended".into()))

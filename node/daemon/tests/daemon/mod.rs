@@ -25,3 +25,8 @@ mod template;
 mod tls;
 mod twins;
 mod websocket;
+
+/// Linux has all of 127.0.0.0/8. Other systems have only 127.0.0.1.
+fn has_many_loopback_addresses() -> bool {
+    std::net::TcpListener::bind("127.0.0.2:0").is_ok()
+}

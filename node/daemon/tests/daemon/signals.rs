@@ -1,13 +1,19 @@
 //! Signals, and the end of a terminal.
 
 use std::collections::BTreeSet;
-use std::os::fd::OwnedFd;
+use std::fs::File;
+use std::io::Write;
+use std::path::PathBuf;
 use std::process::Command;
 
-use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
+use rustix::fs::{Mode, OFlags, open};
+use rustix::pty::ptsname;
 use tally_launch::NodeProcess;
 use tally_node_core::testing::params;
+use tally_process::shell;
+use tally_process::system::open_output;
 use tally_testing::node::{DEADLINE, Place, in_shell, start};
+use tally_testing::programs::path_of;
 
 use super::kept::{payment, send, wait_until_loaded, waiting};
 
@@ -16,6 +22,18 @@ fn start_by(place: &Place, script: &str) -> NodeProcess {
     let mut node = start(place, "node", tally_launch::run(in_shell(script), &place.network, &place.data_dir("node")));
     node.wait_until_ready(DEADLINE).unwrap();
     node
+}
+
+/// Starts a node in a session of its own, with this file as its standard input.
+fn start_in_session(place: &Place, input: &str) -> NodeProcess {
+    let launcher = shell::word(path_of("test-launcher"));
+    start_by(place, &format!("exec {launcher} session \"$0\" \"$@\" <{input}"))
+}
+
+fn make_pipe(place: &Place) -> PathBuf {
+    let path = place.directory.path().join("pipe");
+    assert!(Command::new("mkfifo").arg(&path).status().unwrap().success());
+    path
 }
 
 /// A hang-up must not stop it: a second signal would end it with code 1.
@@ -53,17 +71,20 @@ fn signals_stop_it_cleanly() {
 #[test]
 fn a_node_survives_a_lost_log() {
     let place = Place::new(&params());
-    // As `nohup` starts it, with a log that takes nothing.
-    let node = start_by(&place, "trap '' HUP; exec \"$0\" \"$@\" 2>/dev/full");
+    let pipe = shell::word(make_pipe(&place));
+    // As `nohup` starts it, with a log whose only reader has left.
+    let node = start_by(&place, &format!("trap '' HUP; exec \"$0\" \"$@\" 3<>{pipe} 2>{pipe} 3<&-"));
     assert_survives_a_hangup(&place, node);
 }
 
 #[test]
 fn a_node_survives_an_unread_log() {
-    let (place, directory) = (Place::new(&params()), tempfile::tempdir().unwrap());
-    let pipe = directory.path().join("pipe").display().to_string();
-    let fill = format!("mkfifo {pipe}; exec 3<>{pipe}; dd if=/dev/zero of={pipe} bs=4k oflag=nonblock 2>/dev/null");
-    let node = start_by(&place, &format!("trap '' HUP; {fill}; exec \"$0\" \"$@\" 2>&3"));
+    let place = Place::new(&params());
+    let pipe = make_pipe(&place);
+    let mut full = File::from(open(&pipe, OFlags::RDWR | OFlags::NONBLOCK | OFlags::CLOEXEC, Mode::empty()).unwrap());
+    while full.write(&[0; 64]).is_ok() {}
+
+    let node = start_by(&place, &format!("trap '' HUP; exec \"$0\" \"$@\" 2>{}", shell::word(&pipe)));
     assert_survives_a_hangup(&place, node);
 }
 
@@ -71,19 +92,16 @@ fn a_node_survives_an_unread_log() {
 #[test]
 fn a_service_survives_a_hangup() {
     let place = Place::new(&params());
-    let node = start_by(&place, "exec setsid \"$0\" \"$@\"");
+    let node = start_in_session(&place, "/dev/null");
     assert_survives_a_hangup(&place, node);
 }
 
 #[test]
 fn the_end_of_its_terminal_stops_it() {
     let place = Place::new(&params());
-    let terminal: OwnedFd = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC).unwrap();
-    grantpt(&terminal).unwrap();
-    unlockpt(&terminal).unwrap();
+    let (terminal, _line) = open_output().unwrap();
     let name = ptsname(&terminal, Vec::new()).unwrap().into_string().unwrap();
-    // The tests may run under `nohup`, and programs inherit what it ignores.
-    let mut node = start_by(&place, &format!("exec env --default-signal=HUP setsid --ctty \"$0\" \"$@\" <{name}"));
+    let mut node = start_in_session(&place, &name);
     drop(terminal);
     assert_eq!(node.wait(DEADLINE).expect("the node ends").code(), Some(0), "{}", node.log());
 }

@@ -199,20 +199,20 @@ fn a_nuisance_is_cut_off_and_others_are_not() {
     let address = node.file.stratum.unwrap();
     let mut honest = Miner::ready(&node, "x", EASIEST);
     // An endless line.
-    let mut endless = connect_from(2, address, None);
+    let mut endless = connect_from(1, address, None);
     // The server may hang up while this is still being written.
     let _ = endless.write_all(&vec![b'a'; 100_000]);
     assert!(is_closed(endless));
-    let mut neighbour = Miner::connect_from(2, &node);
+    let mut neighbour = Miner::connect(&node);
     neighbour.subscribe();
     assert_eq!(neighbour.authorize("x")["result"], json!(true), "others may share the address");
     drop(neighbour);
     // Garbage.
-    let mut rubbish = connect_from(3, address, None);
+    let mut rubbish = connect_from(1, address, None);
     let _ = rubbish.write_all("GET / HTTP/1.1\r\n".repeat(60).as_bytes());
     assert!(is_closed(rubbish));
     // Endless bad shares: nonces that were never tried.
-    let mut bad = Miner::connect_from(4, &node);
+    let mut bad = Miner::connect(&node);
     bad.ask("mining.suggest_difficulty", json!([1.0]));
     bad.subscribe();
     bad.authorize("x");
@@ -226,7 +226,7 @@ fn a_nuisance_is_cut_off_and_others_are_not() {
     wait_for("it is counted", || (info(&node).connections == 1).then_some(()));
     assert!((51..300).contains(&info(&node).rejected), "fifty are forgiven, and one every two seconds");
     // Far too many requests.
-    let mut flood = connect_from(5, address, None);
+    let mut flood = connect_from(1, address, None);
     let _ = flood.write_all("{\"id\":null,\"method\":\"mining.extranonce.subscribe\"}\n".repeat(4_000).as_bytes());
     assert!(is_closed(flood));
     // Neither the honest miner nor the node is affected.
@@ -239,7 +239,38 @@ fn a_nuisance_is_cut_off_and_others_are_not() {
 }
 
 #[test]
-fn so_many_connections_and_no_more() {
+fn one_address_gets_only_its_share() {
+    let place = Place::new(&params());
+    let node = start(&place, &["--payout", &somebody().to_string()]);
+
+    // The share is 64 connections, or less if the node may open only few files.
+    let mut inside = Vec::new();
+    let mut refused = loop {
+        let mut miner = Miner::connect(&node);
+        let arrived = inside.len() as u64 + 1;
+        let counts = wait_for("it is counted", || {
+            Some(info(&node)).filter(|counts| counts.connections + counts.turned_away == arrived)
+        });
+        if counts.turned_away == 1 {
+            break miner;
+        }
+        miner.subscribe();
+        miner.authorize("x");
+        inside.push(miner);
+        assert!(inside.len() <= 64);
+    };
+    while refused.read().is_some() {}
+
+    inside.pop().expect("at least one is accepted");
+    wait_for("one leaves", || (info(&node).connections == inside.len() as u64).then_some(()));
+    Miner::connect(&node).subscribe();
+}
+
+#[test]
+fn many_addresses_share_the_connection_slots() {
+    if !super::has_many_loopback_addresses() || tally_process::system::raise_open_files(4_096).is_some() {
+        return eprintln!("skipped: this test needs all of 127.0.0.0/8, and 4,096 open files");
+    }
     let place = Place::new(&params());
     let node = start(&place, &["--payout", &somebody().to_string()]);
     let address = node.file.stratum.unwrap();
@@ -285,7 +316,7 @@ fn so_many_connections_and_no_more() {
 fn a_miner_that_does_not_read_is_cut_off() {
     let place = Place::new(&params());
     let node = start(&place, &[]);
-    let mut stream = connect_from(2, node.file.stratum.unwrap(), Some(4_096));
+    let mut stream = connect_from(1, node.file.stratum.unwrap(), Some(4_096));
     let names: Vec<String> = (0..16).map(|number| format!("{number:0>230}")).collect();
     let line = json!({"id": 1, "method": "mining.configure", "params": [names, {}]}).to_string() + "\n";
     // Eight megabytes, within the limit on simultaneous requests. Writing fails once the server has hung up.
@@ -303,7 +334,7 @@ fn a_stop_does_not_wait_for_miners() {
     let place = Place::new(&params());
     let node = start(&place, &["--payout", &somebody().to_string()]);
     let mut miner = Miner::ready(&node, "x", EASIEST);
-    let silent = connect_from(2, node.file.stratum.unwrap(), None);
+    let silent = connect_from(1, node.file.stratum.unwrap(), None);
     assert_eq!(node.stop(), Some(0));
     while miner.read().is_some() {}
     assert!(is_closed(silent));

@@ -165,10 +165,12 @@ fn shows_good_certificate(node: &TestNode, name: &'static str) -> Result<Fingerp
 #[test]
 fn the_certificate_names_what_people_use() {
     let place = Place::new(&params());
-    let start = |more: &[&str]| place.start("node", &[&["--tls", "--web-listen", "127.0.0.2:0"], more].concat());
+    let web_host = if super::has_many_loopback_addresses() { "127.0.0.2" } else { "127.0.0.1" };
+    let web = format!("{web_host}:0");
+    let start = |more: &[&str]| place.start("node", &[&["--tls", "--web-listen", &web], more].concat());
     let node = start(&[]);
     let first = node.file.certificate.unwrap();
-    for name in ["127.0.0.1", "127.0.0.2", "localhost"] {
+    for name in ["127.0.0.1", web_host, "localhost"] {
         assert_eq!(shows_good_certificate(&node, name), Ok(first), "{name}");
     }
     assert!(shows_good_certificate(&node, "node.example").is_err());
@@ -176,7 +178,7 @@ fn the_certificate_names_what_people_use() {
 
     let node = start(&["--rpc-allow-host", "node.example", "--public-url", "https://front.example/tally/"]);
     assert_eq!(node.file.certificate, Some(first), "clients know it");
-    assert_eq!(shows_good_certificate(&node, "127.0.0.2"), Ok(first));
+    assert_eq!(shows_good_certificate(&node, web_host), Ok(first));
     for name in ["node.example", "front.example"] {
         assert!(shows_good_certificate(&node, name).is_ok_and(|shown| shown != first), "{name}");
     }

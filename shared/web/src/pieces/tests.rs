@@ -52,7 +52,12 @@ fn unsent_texts_have_a_common_limit() {
 
 /// The resident memory of this process in kilobytes.
 fn resident() -> usize {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap();
+    // macOS has no /proc, and a small Linux has no `ps`.
+    let Ok(status) = std::fs::read_to_string("/proc/self/status") else {
+        let pid = std::process::id().to_string();
+        let output = std::process::Command::new("ps").args(["-o", "rss=", "-p", &pid]).output().unwrap();
+        return String::from_utf8(output.stdout).unwrap().trim().parse().unwrap();
+    };
     let line = status.lines().find(|line| line.starts_with("VmRSS:")).unwrap();
     line.split_whitespace().nth(1).unwrap().parse().unwrap()
 }

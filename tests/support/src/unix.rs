@@ -1,0 +1,28 @@
+//! Sessions and full disks, made in ways that Linux and macOS both have.
+
+use std::ffi::OsStr;
+use std::net::UdpSocket;
+use std::os::fd::OwnedFd;
+use std::process::{Command, Stdio};
+
+use crate::programs::path_of;
+
+/// Runs a program in a session of its own. It has a controlling terminal only if its standard input is a terminal.
+pub fn in_new_session(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(path_of("test-launcher"));
+    command.arg("session").arg(program);
+    command
+}
+
+/// Runs a program whose writes fail beyond this size of a file, as on a full disk. Shells differ in the unit of `ulimit -f`.
+pub fn with_file_limit(bytes: u64, program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new("sh");
+    command.args(["-c", r#"trap '' XFSZ; exec "$0" file-limit "$@""#]);
+    command.arg(path_of("test-launcher")).arg(bytes.to_string()).arg(program);
+    command
+}
+
+/// An output on which every write fails, and not because a reader has left: a socket without a destination.
+pub fn failing_output() -> Stdio {
+    OwnedFd::from(UdpSocket::bind("127.0.0.1:0").unwrap()).into()
+}
