@@ -3,6 +3,8 @@
 //! After a crash or a power cut, a file that [`NewFile`] replaces is either the old or the new one, complete. The
 //! system releases a [`FileLock`] when the process ends, however it ends.
 
+mod clutter;
+
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind, Read, Seek, Write};
@@ -14,6 +16,8 @@ use tally_primitives::params::Params;
 use tally_primitives::text;
 
 use crate::system::{DirBuilderExt, OpenOptionsExt, close_to_others, is_locked, replace_file, sync_directory};
+
+pub use clutter::{is_clutter, list_directory, remove_empty_directory};
 
 /// Digits in the name of a temporary file: `savings.0123456789abcdef.tmp`.
 const RANDOM_DIGITS: usize = 16;
@@ -180,9 +184,8 @@ const MAX_BESIDE_BYTES: u64 = 1 << 20;
 
 /// The network files in the directory of a file that have the same ending, each with its path.
 pub fn networks_beside(path: &Path) -> impl Iterator<Item = (String, Params)> + use<> {
-    let entries = fs::read_dir(directory_of(path)).into_iter().flatten().flatten().map(|entry| entry.path());
-    let mut alike: Vec<PathBuf> = entries.filter(|other| other.extension() == path.extension()).collect();
-    alike.sort();
+    let entries = list_directory(directory_of(path)).into_iter().flatten().map(|entry| entry.path());
+    let alike: Vec<PathBuf> = entries.filter(|other| other.extension() == path.extension()).collect();
     alike.into_iter().take(MAX_BESIDE).filter_map(|path| {
         let mut bytes = Vec::new();
         // Opening a pipe would wait for its other end.

@@ -173,3 +173,28 @@ fn a_lock_leaves_the_locked_file_unchanged() {
         assert_eq!(fs::read_to_string(&path).unwrap(), content);
     }
 }
+
+#[test]
+fn a_listing_leaves_out_clutter() {
+    let directory = TempDir::new().unwrap();
+    let clutter = [".DS_Store", "._a.wallet", "Thumbs.db", "Desktop.ini", "a~", ".a.swp", "#a#", ".#a", "a.bak"];
+    for name in clutter.into_iter().chain(["a.wallet", ".lock"]) {
+        fs::write(directory.path().join(name), "x").unwrap();
+    }
+
+    let listed = super::list_directory(directory.path()).unwrap();
+    assert_eq!(listed.iter().map(fs::DirEntry::file_name).collect::<Vec<_>>(), [".lock", "a.wallet"]);
+}
+
+#[test]
+fn a_backup_keeps_its_directory() {
+    let directory = TempDir::new().unwrap();
+    let backup = directory.path().join("a.wallet~");
+    fs::write(&backup, "keys").unwrap();
+    fs::write(directory.path().join(".DS_Store"), "x").unwrap();
+    assert!(super::remove_empty_directory(directory.path()).is_err());
+
+    fs::remove_file(backup).unwrap();
+    super::remove_empty_directory(directory.path()).unwrap();
+    assert!(!directory.path().exists());
+}

@@ -116,9 +116,24 @@ pub fn can_write(directory: &Path) -> bool {
     access(directory, Access::WRITE_OK).is_ok()
 }
 
-/// Writes the names in a directory to disk, so that a new file is still there after a power failure.
+/// Writes the names in a directory to disk, so that a new file is still there after a power failure. A drive that
+/// cannot do this, such as a virtual machine's shared folder, writes them in its own time: that is not an error.
 pub fn sync_directory(directory: &Path) -> io::Result<()> {
-    File::open(directory)?.sync_all()
+    match File::open(directory)?.sync_all() {
+        Err(error) if is_unsupported(&error) => Ok(()),
+        synced => synced,
+    }
+}
+
+/// False if the drive of this directory does not support syncing it.
+pub fn can_sync_directory(directory: &Path) -> bool {
+    !File::open(directory).is_ok_and(|opened| opened.sync_all().is_err_and(|error| is_unsupported(&error)))
+}
+
+/// Whether a sync failed because the file system has no such operation.
+fn is_unsupported(error: &io::Error) -> bool {
+    let unsupported = [Errno::INVAL, Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOSYS, Errno::NOTTY, Errno::BADF];
+    Errno::from_io_error(error).is_some_and(|errno| unsupported.contains(&errno))
 }
 
 /// Where the disk is mounted that has this path, or would have it.
@@ -146,9 +161,14 @@ pub fn replace_file(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)
 }
 
-/// Gives a file that does not change a second name, without copying it.
+/// Gives a file that does not change a second name. On a drive without links it is copied.
 pub fn link_file(original: &Path, link: &Path) -> io::Result<()> {
-    symlink(original, link)
+    match symlink(original, link) {
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => {
+            io::copy(&mut File::open(original)?, &mut File::create_new(link)?).map(drop)
+        }
+        linked => linked,
+    }
 }
 
 /// Time since some moment before the process began. It never jumps.

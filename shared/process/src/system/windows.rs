@@ -195,6 +195,11 @@ pub fn can_write(directory: &Path) -> bool {
     !fs::metadata(directory).is_ok_and(|metadata| metadata.permissions().readonly())
 }
 
+/// Always true, because nothing syncs a directory here.
+pub fn can_sync_directory(_: &Path) -> bool {
+    true
+}
+
 /// Changes nothing: the file system keeps names durable itself.
 pub fn sync_directory(_: &Path) -> io::Result<()> {
     Ok(())

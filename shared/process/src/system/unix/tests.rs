@@ -1,4 +1,4 @@
-use super::closing_command;
+use super::{Errno, closing_command, is_unsupported};
 
 #[test]
 fn a_closed_file_stays_readable_for_its_reader() {
@@ -8,4 +8,12 @@ fn a_closed_file_stays_readable_for_its_reader() {
     assert_eq!(command(0o100_600, true), None);
     assert_eq!(command(0o100_644, false).unwrap(), "chgrp 998 node.toml && chmod g=r,o= node.toml");
     assert_eq!(command(0o100_640, false), None, "the advice was followed");
+}
+
+#[test]
+fn a_failing_disk_is_not_an_unsupported_sync() {
+    assert!(is_unsupported(&Errno::INVAL.into()));
+    assert!(is_unsupported(&Errno::NOTSUP.into()));
+    assert!(!is_unsupported(&Errno::IO.into()));
+    assert!(!is_unsupported(&Errno::NOSPC.into()));
 }
