@@ -126,7 +126,7 @@ pub fn refuse_to_change_engine(config: &StoreConfig) -> Result<()> {
 }
 
 /// The hint for errors of the system, such as a full disk.
-pub(super) const REFUSED: &str = "nothing is lost: make room on the disk, check its permissions, or raise the limits of open files and of their size (ulimit -n and -f), and try again";
+pub(super) const REFUSED: &str = "nothing is lost: make room on the disk, check its permissions, or raise the limits of open files, of their size and of threads (ulimit -n, -f and -u), and try again";
 
 /// The error of a service that systemd keeps from its data directory. Only other settings help, and the unit names this exit
 /// code, so that systemd does not start the service again.
@@ -167,6 +167,9 @@ impl From<OpenError> for CommandError {
             | OpenError::Index(IndexError::Io { .. })
             | OpenError::Flat(FlatError::Io { .. })
             | OpenError::Store(StoreError::Io { .. }) => failure.with_hint(REFUSED),
+            OpenError::NoDirectorySync { .. } => failure.with_hint(
+                "nothing is lost: move the directory from this shared folder to a local drive, or begin a new one with --index-engine redb",
+            ),
             OpenError::NotANodes { .. } => failure.with_hint("give an empty directory with --data-dir"),
             OpenError::OtherChain { .. } => failure.with_hint("give another --data-dir for this network"),
             OpenError::Io { .. } => failure.with_hint("check the path and its permissions, or give another --data-dir"),

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tally_primitives::hash::BlockHash;
 use tally_process::disks;
-use tally_process::files::{self, FileLock, create_directory, is_lock_file, open_lock_file};
+use tally_process::files::{self, FileLock, create_directory, is_lock_file, list_directory, open_lock_file};
 use tally_process::system::{
     DirBuilderExt, can_write, close_to_others, close_tree_to_others, command_to_close, link_file, rights_of_others,
 };
@@ -100,6 +100,9 @@ pub const RULES_FILE: &str = "rules.json";
 /// Directory of the second store, which verifies a snapshot.
 pub const SECOND_DIRECTORY: &str = "verify";
 
+/// Directory of old indexes that could not be rebuilt from the block files.
+pub const SET_ASIDE_DIRECTORY: &str = "set-aside";
+
 /// Names that a node replaces or removes in its data directory.
 const NAMES: [&str; 13] = [
     GENESIS_FILE,
@@ -118,7 +121,8 @@ const NAMES: [&str; 13] = [
 ];
 
 /// Names that a node uses there, and never replaces.
-const KEPT_NAMES: [&str; 5] = [BLOCKS_DIRECTORY, KEY_FILE, TOKEN_KEY_FILE, CERTIFICATE_FILE, CERTIFICATE_KEY_FILE];
+const KEPT_NAMES: [&str; 6] =
+    [BLOCKS_DIRECTORY, SET_ASIDE_DIRECTORY, KEY_FILE, TOKEN_KEY_FILE, CERTIFICATE_FILE, CERTIFICATE_KEY_FILE];
 
 /// Whether a node uses this name in its data directory. While it writes a file, the name also ends in `.new`.
 pub fn is_node_file_name(name: &str) -> bool {
@@ -175,8 +179,8 @@ fn text_of(directory: &Path, name: &str) -> Result<String, OpenError> {
 /// Whether a file or directory has content. A node that was killed during its first start leaves empty files and a lock
 /// with its process id: they do not count.
 fn holds_something(path: &Path) -> bool {
-    if let Ok(mut entries) = fs::read_dir(path) {
-        return entries.next().is_some();
+    if let Ok(entries) = list_directory(path) {
+        return !entries.is_empty();
     }
     let is_lock = path.ends_with(LOCK_FILE) && is_lock_file(path);
     path.exists() && !is_lock && !fs::read(path).is_ok_and(|content| content.is_empty())
@@ -291,8 +295,7 @@ pub fn check_password_file(path: &Path) {
 /// Returns the name of a file that may be shared on purpose, if there is one. Then only the node's files are closed.
 fn close_directory(data_dir: &Path) -> io::Result<Option<String>> {
     let (mut outcome, mut shared) = (Ok(()), None);
-    for entry in fs::read_dir(data_dir)? {
-        let entry = entry?;
+    for entry in list_directory(data_dir)? {
         if entry.file_name().to_str().is_some_and(is_node_file_name) {
             outcome = outcome.and(close_tree_to_others(&entry.path()));
         } else if may_be_shared(&entry) {
@@ -305,8 +308,8 @@ fn close_directory(data_dir: &Path) -> io::Result<Option<String>> {
     outcome.map(|()| shared)
 }
 
-/// Whether somebody else may need a file that is not the node's. Nobody shares configuration files, logs, hidden files
-/// (`.DS_Store`), and what others cannot read anyway (`nohup.out`).
+/// Whether somebody else may need a file that is not the node's. Nobody shares configuration files, logs, hidden files,
+/// and what others cannot read anyway (`nohup.out`).
 fn may_be_shared(entry: &DirEntry) -> bool {
     let path = entry.path();
     let is_hidden = entry.file_name().to_string_lossy().starts_with('.') && path.is_file();
@@ -404,8 +407,8 @@ fn copy_tree(from: &Path, to: &Path, is_finished: &dyn Fn(&Path) -> bool) -> io:
         return Ok(());
     }
     fs::create_dir(to)?;
-    for entry in fs::read_dir(from)? {
-        let path = entry?.path();
+    for entry in list_directory(from)? {
+        let path = entry.path();
         let copy = to.join(path.file_name().unwrap_or_default());
         if path.is_dir() {
             copy_tree(&path, &copy, is_finished)?;

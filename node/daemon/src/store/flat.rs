@@ -385,6 +385,21 @@ impl FlatFiles {
         Ok(hashes)
     }
 
+    /// Whether any good record matches. It reads no further than the first file that has one.
+    pub fn any(&self, matches: impl Fn(&Found) -> bool) -> Result<bool> {
+        for number in self.numbers()? {
+            let mut has_match = false;
+            self.scan_file(number, 0, &mut ScanReport::default(), &mut |found: Found| {
+                has_match |= matches(&found);
+                Ok::<_, FlatError>(())
+            })?;
+            if has_match {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// The block of the very first record, if that is good.
     pub fn first(&self) -> Result<Option<BlockHash>> {
         if self.length_of(0)? == 0 {

@@ -17,6 +17,7 @@ pub mod open;
 pub mod prune;
 pub mod query;
 pub mod records;
+mod set_aside;
 pub mod snapshot;
 mod writer;
 

@@ -2,7 +2,7 @@
 //!
 //! The index is dropped and rebuilt from the flat files if it is missing, unreadable, unfinished, of another version,
 //! ahead of the files, or marked as damaged by an earlier process. If the system refuses to read the index, it may be
-//! sound: then it stays, and the directory does not open.
+//! sound: then it stays, and the directory does not open. An index that the files cannot replace is kept (`set_aside`).
 //!
 //! The flat files may have records that the index does not know: after a crash the newest, and for a new index all of
 //! them. [`Store::recover`] adds complete ones to the index, and removes a torn one at the end. Their blocks then count as
@@ -30,6 +30,7 @@ use super::directory::{
 use super::flat::{FILE_SIZE_LIMIT, FlatError, FlatFiles, Found, Kind, Place, ScanReport};
 use super::index::{Engine, IndexBatch, IndexError, IndexStore, MemoryIndex, Table};
 use super::records::{self, INDEX_VERSION, META_KEY, Meta, Rebuilding};
+use super::set_aside::keep_if_irreplaceable;
 use super::writer::{DELAY, StoreWriter};
 use super::{Inner, Result, Store};
 use crate::machine::failpoint;
@@ -94,6 +95,8 @@ pub enum OpenError {
         /// The name that a node would use itself.
         found: &'static str,
     },
+    #[error("the drive of {} cannot sync a directory, which the index engine {engine} needs", directory.display())]
+    NoDirectorySync { directory: PathBuf, engine: Engine },
     #[error(transparent)]
     Index(#[from] IndexError),
     #[error(transparent)]
@@ -159,6 +162,7 @@ fn open_index(config: &StoreConfig) -> Result<(Box<dyn IndexStore>, Meta), Unusa
     let Some(engine) = Engine::found_in(&path) else {
         return Err(if path.exists() { Unusable::Empty } else { Unusable::Missing });
     };
+    check_drive(config, engine)?;
     let index = engine.open(&path, config.engine_cache_bytes).map_err(|error| OpenError::Store(error.into()))?;
     let meta = records::read::<Meta>(index.as_ref(), Table::Meta, META_KEY).map_err(OpenError::Store)?;
     match meta {
@@ -172,6 +176,26 @@ fn open_index(config: &StoreConfig) -> Result<(Box<dyn IndexStore>, Meta), Unusa
         Some(meta) if meta.rebuilding != Rebuilding::No => Err(Unusable::Unfinished),
         Some(meta) => Ok((index, meta)),
     }
+}
+
+/// Fails if the engine does not work on this drive. The engine's own error would look like damage.
+fn check_drive(config: &StoreConfig, engine: Engine) -> Result<(), OpenError> {
+    if engine.works_in(&config.directory) {
+        return Ok(());
+    }
+    Err(OpenError::NoDirectorySync { directory: config.directory.clone(), engine })
+}
+
+/// Sets the index aside if the block files cannot replace it.
+fn keep_index(config: &StoreConfig) -> Result<(), OpenError> {
+    let is_marked_damaged = config.directory.join(REBUILD_FILE).exists();
+    let meta = match (!is_marked_damaged).then(|| open_index(config)) {
+        Some(Ok((_, meta))) => Some(meta),
+        // It never had a complete UTXO set.
+        Some(Err(Unusable::Unfinished)) => return Ok(()),
+        _ => None,
+    };
+    keep_if_irreplaceable(config, meta.as_ref())
 }
 
 /// The description of a usable index; `None` if there is no index, or a damaged one.
@@ -214,7 +238,7 @@ impl Store {
             Ok(opened) => return Ok(opened),
             Err(Unusable::Refused(error)) => return Err(error),
             Err(Unusable::Missing | Unusable::Empty) if !has_blocks(config)? => {
-                let store = Self::begin(config, &lock, Rebuilding::No).map_err(StoreError::from)?;
+                let store = Self::begin(config, &lock, Rebuilding::No)?;
                 let recovered = store.recover()?;
                 return Ok(Opened { store, rebuild: None, interrupted: false, recovered });
             }
@@ -231,6 +255,12 @@ impl Store {
 
     pub fn open_for_reindex(config: &StoreConfig) -> Result<Opened, OpenError> {
         Self::start_over(config, &Arc::new(prepare(config)?), "asked for".to_owned())
+    }
+
+    /// Before another store replaces this one: sets the index aside if the block files cannot replace it.
+    pub fn keep_irreplaceable_index(config: &StoreConfig) -> Result<(), OpenError> {
+        let _lock = prepare(config)?;
+        keep_index(config)
     }
 
     /// Opens a store whose index is in memory, for tests. The flat files are in `config.directory`.
@@ -318,11 +348,17 @@ impl Store {
     /// Drops the index and begins a new one, in which all blocks of the files are stored but not connected.
     fn start_over(config: &StoreConfig, lock: &Arc<FileLock>, reason: String) -> Result<Opened, OpenError> {
         hit("rebuild.begin")?;
+        if let Some(engine) = config.engine {
+            check_drive(config, engine)?;
+        }
+
+        keep_index(config)?;
         let path = config.directory.join(INDEX_DIRECTORY);
         if path.exists() {
             std::fs::remove_dir_all(&path).map_err(|source| OpenError::Io { action: "remove", path, source })?;
         }
         hit("rebuild.removed")?;
+
         let reason = drop_pruned(config, reason)?;
         let store = Self::begin(config, lock, Rebuilding::Searching)?;
         store.inner.commit(IndexBatch::default(), store.meta())?;
@@ -335,10 +371,12 @@ impl Store {
     }
 
     /// A store with a new index, or with the empty one that is there.
-    fn begin(config: &StoreConfig, lock: &Arc<FileLock>, rebuilding: Rebuilding) -> Result<Self, IndexError> {
+    fn begin(config: &StoreConfig, lock: &Arc<FileLock>, rebuilding: Rebuilding) -> Result<Self, OpenError> {
         let path = config.directory.join(INDEX_DIRECTORY);
-        let engine = config.engine.or(Engine::found_in(&path)).unwrap_or_default();
-        let index = engine.open(&path, config.engine_cache_bytes)?;
+        let engine = config.engine.or(Engine::found_in(&path)).unwrap_or_else(|| Engine::default_in(&config.directory));
+        check_drive(config, engine)?;
+
+        let index = engine.open(&path, config.engine_cache_bytes).map_err(StoreError::from)?;
         Ok(Self::assemble(config, index, lock, new_meta(config, rebuilding)))
     }
 

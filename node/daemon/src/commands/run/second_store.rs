@@ -20,7 +20,7 @@ use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::peers::peer::PeerInfo;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_primitives::pow::Work;
-use tally_process::files::{Readers, replace};
+use tally_process::files::{Readers, list_directory, replace};
 use tally_wire::peer_address::Target;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -268,6 +268,7 @@ pub fn take_over(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Re
         wait_until_released(second.data_dir())?;
         // Opening it repairs it, if needed.
         drop(open_store(&second, bar, go_on)?);
+        Store::keep_irreplaceable_index(&location.store)?;
         write_verdict(location, "the store that began with a snapshot was damaged").map_err(CommandError::failure)?;
     }
     let verdict = std::fs::read_to_string(&verdict_file).map_err(CommandError::failure)?;
@@ -300,8 +301,8 @@ fn move_parts(from: &Path, to: &Path) -> std::io::Result<()> {
     if mark.exists() {
         std::fs::remove_file(mark)?;
     }
-    for entry in std::fs::read_dir(from)? {
-        let name = entry?.file_name();
+    for entry in list_directory(from)? {
+        let name = entry.file_name();
         if name.to_str().is_some_and(|name| name == BLOCKS || name.starts_with("index")) {
             let place = to.join(&name);
             if place.exists() {

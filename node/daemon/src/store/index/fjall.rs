@@ -30,9 +30,11 @@ use fjall::config::{
 };
 use fjall::{AbstractTree, CompressionType, Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 use tally_primitives::sync::lock;
+use tally_process::files::list_directory;
 use tally_process::system::be_less_urgent;
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::strays::move_strays;
 use super::{
     Cause, IndexBatch, IndexError, IndexStore, NICENESS, Range, Result, Table, Visitor, drop_guarded, guarded,
     guarded_by, io_error, prefixed, read_error, sync_with_parent, without_table,
@@ -40,6 +42,8 @@ use super::{
 use crate::machine::{self, failpoint};
 
 const KEYSPACE: &str = "index";
+/// fjall's directory that has a numbered directory for each keyspace.
+const KEYSPACES: &str = "keyspaces";
 const JOURNAL: &str = "recent.log";
 /// The epoch: how often the tables have been written. This key is after those of all tables.
 const EPOCH_KEY: [u8; 1] = [u8::MAX];
@@ -100,6 +104,7 @@ struct Writer {
 impl FjallIndex {
     /// Opens the index in `directory`, or makes an empty one; `cache_bytes` is fjall's cache of blocks.
     pub fn open(directory: &Path, cache_bytes: u64, limits: Limits) -> Result<Self> {
+        move_all_strays(directory)?;
         check_versions(directory)?;
         let (tables, epoch) = open_tables_less_urgently(directory, cache_bytes)?;
         let path = directory.join(JOURNAL);
@@ -291,7 +296,7 @@ fn open_tables_less_urgently(directory: &Path, cache_bytes: u64) -> Result<(Tabl
             be_less_urgent(NICENESS);
             guarded_by(|| open_tables(directory, cache_bytes), cause_of)
         });
-        let opening = opening.map_err(|source| io_error("opening", directory, source))?;
+        let opening = opening.map_err(|source| io_error("starting a thread for", directory, source))?;
         opening.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     })
 }
@@ -516,6 +521,43 @@ fn split_write<'a>(bytes: &'a [u8], writes: &mut IndexBatch) -> Option<&'a [u8]>
     Some(rest)
 }
 
+/// Moves the files that fjall would mistake for its own. Its journals, keyspaces and tables have numbers as names.
+fn move_all_strays(directory: &Path) -> Result<()> {
+    move_strays(directory, directory, |name| {
+        name.to_ascii_lowercase().ends_with(".jnl") && !name.strip_suffix(".jnl").is_some_and(is_number)
+    })?;
+
+    let keyspaces = directory.join(KEYSPACES);
+    move_strays(directory, &keyspaces, |name| {
+        let is_file = keyspaces.join(name).symlink_metadata().is_ok_and(|found| found.is_file());
+        !is_number(name) && !is_file
+    })?;
+
+    for keyspace in list_keyspaces(directory)? {
+        // fjall would delete these as old lists of tables.
+        move_strays(directory, &keyspace, |name| name.strip_prefix('v').is_some_and(|rest| !is_number(rest)))?;
+        move_strays(directory, &keyspace.join("tables"), |name| {
+            let is_skipped_by_fjall = name == ".DS_Store" || name.starts_with("._");
+            !is_number(name) && !is_skipped_by_fjall
+        })?;
+    }
+    Ok(())
+}
+
+fn is_number(name: &str) -> bool {
+    name.parse::<u64>().is_ok()
+}
+
+fn list_keyspaces(directory: &Path) -> Result<Vec<PathBuf>> {
+    let keyspaces = directory.join(KEYSPACES);
+    let mut entries = match list_directory(&keyspaces) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries.map_err(|source| read_error(&keyspaces, source))?,
+    };
+    entries.retain(|entry| entry.file_name().to_str().is_some_and(is_number));
+    Ok(entries.iter().map(fs::DirEntry::path).collect())
+}
+
 /// Compares the newest list of tables of every keyspace with its checksum, before fjall reads it. A directory without
 /// lists is sound.
 ///
@@ -523,13 +565,7 @@ fn split_write<'a>(bytes: &'a [u8], writes: &mut IndexBatch) -> Option<&'a [u8]>
 /// (lsm-tree 3.1, `src/version/recovery.rs`). After a flipped bit, fjall may ask for more memory than there is. That
 /// ends the process, while a panic could be caught.
 pub(super) fn check_versions(directory: &Path) -> Result<()> {
-    let keyspaces = directory.join("keyspaces");
-    let entries = match fs::read_dir(&keyspaces) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
-        entries => entries.map_err(|source| read_error(&keyspaces, source))?,
-    };
-    for entry in entries {
-        let keyspace = entry.map_err(|source| read_error(&keyspaces, source))?.path();
+    for keyspace in list_keyspaces(directory)? {
         let current = keyspace.join("current");
         match fs::read(&current) {
             // The process ended while it made the keyspace.

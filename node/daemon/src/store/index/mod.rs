@@ -9,6 +9,7 @@
 pub mod fjall;
 pub mod redb;
 pub mod sled;
+mod strays;
 
 use std::any::Any;
 use std::cmp::Ordering;
@@ -24,7 +25,7 @@ use std::{fmt, io};
 
 use serde::Deserialize;
 use tally_primitives::sync::lock;
-use tally_process::system::sync_directory;
+use tally_process::system::{can_sync_directory, sync_directory};
 
 use self::fjall::{FjallIndex, Limits};
 use self::redb::{FILE, RedbIndex};
@@ -191,6 +192,16 @@ impl Engine {
     /// The engine that made the index in `directory`; `None` if there is no index.
     pub fn found_in(directory: &Path) -> Option<Self> {
         Self::ALL.into_iter().find(|engine| directory.join(engine.mark()).exists())
+    }
+
+    /// Whether the engine works on the drive of `directory`. fjall fails where it cannot sync a directory.
+    pub fn works_in(self, directory: &Path) -> bool {
+        self != Self::Fjall || can_sync_directory(directory)
+    }
+
+    /// The engine of a new index on the drive of `directory`, unless another is asked for.
+    pub fn default_in(directory: &Path) -> Self {
+        if Self::default().works_in(directory) { Self::default() } else { Self::Redb }
     }
 
     /// Opens the index in `directory`, or makes an empty one; `cache_bytes` is the engine's own cache.

@@ -5,6 +5,8 @@
 //!   they are made.
 //! - Values have at most 4 KB, because larger ones go to blob files that sled never syncs.
 //! - An unfinished `snap.*.generating` is removed before opening.
+//! - Other files named `snap.*`, such as an editor's backup, are moved: sled would read them as its newest snapshot.
+//! - Opening fails if no thread can start: sled would wait forever for its pool of threads.
 //! - Opening waits a moment if the database was just closed, because sled's own threads release it a little later than
 //!   its last handle.
 //! - Every call runs under `catch_unwind`: a single flipped bit can make sled panic, and that counts as damage.
@@ -18,6 +20,7 @@ use std::time::{Duration, Instant};
 use sled::Transactional;
 use sled::transaction::{ConflictableTransactionError, TransactionError, TransactionalTree};
 
+use super::strays::move_strays;
 use super::{
     Cause, IndexBatch, IndexError, IndexStore, Range, Result, Table, Visitor, drop_guarded, guarded_by, io_error,
     sync_with_parent,
@@ -47,6 +50,11 @@ impl SledIndex {
     /// Opens the index in `directory`, or makes an empty one; `cache_bytes` is sled's page cache.
     pub fn open(directory: &Path, cache_bytes: u64) -> Result<Self> {
         remove_half_made_snapshots(directory).map_err(|source| io_error("cleaning", directory, source))?;
+        move_strays(directory, directory, |name| {
+            name.strip_prefix("snap.").is_some_and(|number| u64::from_str_radix(number, 16).is_err())
+        })?;
+        require_thread().map_err(|source| io_error("starting a thread for", directory, source))?;
+
         let (database, trees) = guarded(|| {
             let database = open_database(directory, cache_bytes)?;
             let trees =
@@ -65,6 +73,10 @@ impl SledIndex {
     fn tree(&self, table: Table) -> &sled::Tree {
         &self.trees[table as usize]
     }
+}
+
+fn require_thread() -> io::Result<()> {
+    std::thread::Builder::new().spawn(|| ()).map(|thread| drop(thread.join()))
 }
 
 fn open_database(directory: &Path, cache_bytes: u64) -> Result<sled::Db, sled::Error> {

@@ -71,3 +71,13 @@ fn blocks_dated_ahead_survive_a_rebuild() {
     let store = rebuilt(Store::open_for_reindex(&config(directory.path())).unwrap());
     assert_eq!(store.tip().unwrap(), Some(block.hash()));
 }
+
+#[test]
+fn a_replaceable_index_is_not_set_aside() {
+    let directory = TempDir::new().unwrap();
+    let (tip, _) = busy_chain(directory.path());
+    open(directory.path()).store.mark_damaged("a flipped bit").unwrap();
+
+    assert_eq!(rebuilt(open(directory.path())).tip().unwrap(), Some(tip));
+    assert!(!directory.path().join("set-aside").exists());
+}

@@ -63,6 +63,19 @@ fn pruning_keeps_blocks_for_a_reorganisation() {
 }
 
 #[test]
+fn a_pruned_index_is_set_aside() {
+    let directory = TempDir::new().unwrap();
+    let disk = pruned_chain(directory.path());
+    let tip = disk.chain.tip().hash;
+    disk.store.mark_damaged("a false alarm").unwrap();
+    drop(disk);
+    assert!(open(directory.path()).rebuild.is_some());
+
+    let rescued = open(&directory.path().join("set-aside/1"));
+    assert_eq!(rescued.store.meta().tip, Some(tip));
+}
+
+#[test]
 fn a_pruned_directory_opens_again() {
     let directory = TempDir::new().unwrap();
     let disk = pruned_chain(directory.path());

@@ -15,7 +15,7 @@ use super::{
     COINS, ChunkKind, ChunkReader, ChunkWriter, END, HEAD, HEADERS, Head, SnapshotError, coins_at, load, write,
 };
 use crate::store::Store;
-use crate::store::index::IndexBatch;
+use crate::store::index::{Engine, IndexBatch};
 use crate::store::open::StoreConfig;
 use crate::store::tests::{DiskChain, busy_chain, config};
 
@@ -111,6 +111,54 @@ fn a_loaded_node_writes_the_same_snapshot() {
     // Further down, its blocks are missing.
     let refused = write(&store, &bench.path("third"), 1, &mut |_, _| {});
     assert!(matches!(refused, Err(SnapshotError::NoHistory { .. })), "{refused:?}");
+}
+
+/// Adds what file managers and editors leave, to a directory and all below it.
+fn add_clutter(directory: &Path) {
+    for entry in tally_process::files::list_directory(directory).unwrap() {
+        if entry.path().is_dir() {
+            add_clutter(&entry.path());
+        }
+        let name = entry.file_name().into_string().unwrap();
+        for other in [format!("._{name}"), format!("{name}~"), format!("{name} copy")] {
+            std::fs::write(directory.join(other), "another program's").unwrap();
+        }
+    }
+
+    for name in [".DS_Store", "Thumbs.db", "desktop.ini", "snap.FFFF~"] {
+        std::fs::write(directory.join(name), "another program's").unwrap();
+    }
+    std::fs::create_dir(directory.join("untitled folder")).unwrap();
+}
+
+#[test]
+fn other_programs_files_are_not_damage() {
+    let bench = Bench::new();
+    let (file, head) = bench.write("coins", 5);
+    for engine in Engine::ALL {
+        let config = StoreConfig { engine: Some(engine), ..bench.config(engine.name()) };
+        load(&config, &testing::params(), &file, None, now(), &mut |_, _| {}).unwrap();
+        add_clutter(&config.directory);
+
+        let opened = Store::open(&config).unwrap();
+        assert_eq!(opened.rebuild, None, "{engine}");
+        assert_eq!(opened.store.tip().unwrap(), Some(head.block), "{engine}");
+    }
+    assert!(bench.path("fjall/index/strays/1/Thumbs.db").exists());
+}
+
+#[test]
+fn an_unreadable_snapshot_index_is_set_aside() {
+    let bench = Bench::new();
+    let (file, head) = bench.write("coins", 5);
+    bench.load(&file, "loaded").unwrap();
+    let version = std::fs::read(bench.path("loaded/index/version")).unwrap();
+    std::fs::write(bench.path("loaded/index/version"), "spoiled").unwrap();
+    assert!(Store::open(&bench.config("loaded")).unwrap().rebuild.is_some());
+
+    std::fs::write(bench.path("loaded/set-aside/1/index/version"), version).unwrap();
+    let rescued = Store::open(&bench.config("loaded/set-aside/1")).unwrap();
+    assert_eq!(rescued.store.tip().unwrap(), Some(head.block));
 }
 
 fn is_empty(directory: &Path) -> bool {

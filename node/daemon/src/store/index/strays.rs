@@ -1,0 +1,48 @@
+//! Other programs' files among an engine's own.
+//!
+//! fjall and sled list their directories, and fail on a name that they cannot parse, such as `Thumbs.db` among the tables.
+//! That would count as damage. So such files move to `strays/` in the index before the engine opens it.
+
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+use super::{Result, io_error, read_error};
+
+const DIRECTORY: &str = "strays";
+
+/// Moves the entries of `directory` whose names `is_stray` accepts. `index` is the top directory of the index.
+pub(super) fn move_strays(index: &Path, directory: &Path, is_stray: impl Fn(&str) -> bool) -> Result<()> {
+    let entries = match fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+        entries => entries.map_err(|source| read_error(directory, source))?,
+    };
+
+    for entry in entries.iter().filter(|entry| entry.file_name().to_str().is_none_or(&is_stray)) {
+        match move_stray(index, entry) {
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(io_error("moving", &entry.path(), error)),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+fn move_stray(index: &Path, entry: &fs::DirEntry) -> io::Result<()> {
+    let name = entry.file_name();
+    // The attributes that macOS gave one of the engine's files. They come back in every run, and would pile up.
+    if name.as_encoded_bytes().starts_with(b"._") && entry.file_type()?.is_file() {
+        return fs::remove_file(entry.path());
+    }
+
+    let directory = |number: u64| index.join(DIRECTORY).join(number.to_string());
+    let mut number = 1;
+    while directory(number).join(&name).symlink_metadata().is_ok() {
+        number += 1;
+    }
+
+    fs::create_dir_all(directory(number))?;
+    let target = directory(number).join(&name);
+    fs::rename(entry.path(), &target)?;
+    tracing::info!(from = %entry.path().display(), to = %target.display(), "moved another program's file");
+    Ok(())
+}
