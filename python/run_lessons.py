@@ -109,7 +109,7 @@ def show(output: Any) -> str:
 
 async def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0] if __doc__ else None)
-    parser.add_argument("notebooks", nargs="*", type=Path, default=sorted(NOTEBOOKS.glob("*.ipynb")), help="all if none is named")
+    parser.add_argument("notebooks", nargs="*", type=Path, default=sorted(NOTEBOOKS.glob("[!.]*.ipynb")), help="all if none is named")
     parser.add_argument("--pages", type=Path, metavar="DIR", help="write pages for the book, which `docs/build --lessons DIR` shows")
     parser.add_argument("--clean", action="store_true", help="do not run them, but remove their outputs")
     options = parser.parse_args()

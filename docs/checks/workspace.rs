@@ -45,6 +45,10 @@ fn collect(folder: &str, extensions: &[&str], found: &mut Vec<SourceFile>) {
         let name = entry.file_name().to_string_lossy().into_owned();
         let path = if folder.is_empty() { name.clone() } else { format!("{folder}/{name}") };
         let kind = entry.file_type().expect("an entry has a type");
+        // macOS keeps a file's attributes in `._NAME` on some drives.
+        if name.starts_with("._") {
+            continue;
+        }
         if kind.is_dir() {
             if !name.starts_with('.') && !SKIPPED.contains(&path.as_str()) {
                 collect(&path, extensions, found);

@@ -14,7 +14,7 @@ from tallystick import Network
 from tallystick.lessons import Verdict
 from tallystick.lessons.__main__ import NOTEBOOKS
 
-LESSONS = sorted(NOTEBOOKS.glob("*.ipynb"))
+LESSONS = sorted(NOTEBOOKS.glob("[!.]*.ipynb"))
 SOLUTION = re.compile(r"<details>\n<summary>Solution</summary>\n\n```python\n(.*?)\n```\n", re.DOTALL)
 
 

@@ -141,8 +141,8 @@ def test_lessons_have_pages_with_their_titles() -> None:
     def title(notebook: Path) -> str:
         return str(json.loads(notebook.read_text())["cells"][0]["source"][0]).strip()
 
-    titles = {notebook.stem: title(notebook) for notebook in NOTEBOOKS.glob("*.ipynb")}
-    assert titles == {page.stem: page.read_text().partition("\n")[0] for page in PAGES.glob("*.md") if page.stem in titles}
+    titles = {notebook.stem: title(notebook) for notebook in NOTEBOOKS.glob("[!.]*.ipynb")}
+    assert titles == {page.stem: page.read_text().partition("\n")[0] for page in PAGES.glob("[!.]*.md") if page.stem in titles}
 
 
 def write_handout(folder: Path) -> subprocess.CompletedProcess[str]:
@@ -151,7 +151,7 @@ def write_handout(folder: Path) -> subprocess.CompletedProcess[str]:
 
 def test_handout_has_everything_but_solutions(tmp_path: Path) -> None:
     assert write_handout(tmp_path).returncode == 0
-    for notebook in NOTEBOOKS.glob("*.ipynb"):
+    for notebook in NOTEBOOKS.glob("[!.]*.ipynb"):
         whole, handout = (json.loads(path.read_text())["cells"] for path in (notebook, tmp_path / notebook.name))
         kept = [cell for cell in whole if cell["source"][0] != "<details>\n"]
         assert len(kept) < len(whole) and handout[:-1] == kept[:-1]

@@ -15,8 +15,8 @@ fn folder(target: &str) -> PathBuf {
 }
 
 fn kept(target: &str) -> Vec<Vec<u8>> {
-    let entries = fs::read_dir(folder(target)).into_iter().flatten();
-    entries.map(|entry| fs::read(entry.unwrap().path()).unwrap()).collect()
+    let entries = tally_process::files::list_directory(&folder(target)).into_iter().flatten();
+    entries.map(|entry| fs::read(entry.path()).unwrap()).collect()
 }
 
 #[test]

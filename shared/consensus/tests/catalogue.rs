@@ -24,7 +24,8 @@ fn read(path: &Path) -> String {
 fn rust_files(folder: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(crate_folder().join(folder)).expect("the crate's own folder is there");
     let files = entries.map(|entry| entry.expect("a readable entry").path());
-    files.filter(|path| path.extension().is_some_and(|extension| extension == "rs")).collect()
+    let visible = files.filter(|path| !path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.')));
+    visible.filter(|path| path.extension().is_some_and(|extension| extension == "rs")).collect()
 }
 
 fn all_ids() -> BTreeSet<String> {

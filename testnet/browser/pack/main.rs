@@ -47,7 +47,9 @@ fn read_all(folder: &Path, extension: &str) -> Result<Vec<Script>, String> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder).map_err(cannot("read", folder))? {
         let path = entry.map_err(cannot("read", folder))?.path();
-        if path.extension().is_some_and(|found| found == extension) {
+        // Such as `._NAME` of macOS, and `.#NAME` of Emacs.
+        let is_hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
+        if !is_hidden && path.extension().is_some_and(|found| found == extension) {
             let text = fs::read_to_string(&path).map_err(cannot("read", &path))?;
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             files.push(Script { name, text });

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use tally_process::files::FileLock;
+use tally_process::files::{FileLock, remove_empty_directory};
 use tally_process::system::End;
 use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 
@@ -45,7 +45,7 @@ pub fn delete_all(layout: &Layout) -> Result<(), Error> {
 /// Removes the network's directory, unless it holds other files.
 fn remove_if_empty(layout: &Layout) {
     // Fails if there are files, which stay.
-    let _ = fs::remove_dir(layout.dir());
+    let _ = remove_empty_directory(layout.dir());
 }
 
 /// Stops the `up` that uses the directory, if there is one, and locks the directory.

@@ -153,7 +153,8 @@ fn worlds_use_no_platform_dependent_functions() {
     for directory in [source.clone(), source.join("network"), source.join("world")] {
         for entry in fs::read_dir(directory).expect("a directory") {
             let path = entry.expect("an entry").path();
-            if path.is_file() {
+            let is_hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
+            if !is_hidden && path.extension().is_some_and(|extension| extension == "rs") {
                 let text = fs::read_to_string(&path).expect("text");
                 let found = FORBIDDEN.iter().find(|function| text.contains(**function));
                 assert_eq!(found, None, "{}", path.display());

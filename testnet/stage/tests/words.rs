@@ -19,7 +19,7 @@ fn sources() -> Vec<(String, String)> {
         for entry in fs::read_dir(folder).expect("a folder") {
             let path = entry.expect("a file").path();
             let name = path.file_name().expect("a name").to_string_lossy().into_owned();
-            let is_source = [".js", ".rs"].iter().any(|extension| name.ends_with(extension));
+            let is_source = !name.starts_with('.') && [".js", ".rs"].iter().any(|extension| name.ends_with(extension));
             if path.is_dir() && !["tests", "target", "student"].contains(&&*name) {
                 folders.push(path);
             } else if is_source && !["en.js", "de.js", "tests.rs"].contains(&&*name) {

@@ -67,8 +67,8 @@ fn bitcoins_first_headers_prove_their_work() {
 #[test]
 fn the_published_asert_vectors_are_reproduced() {
     let mut rows_checked = 0;
-    for entry in std::fs::read_dir(vectors().join("asert")).unwrap() {
-        let path = entry.unwrap().path();
+    for entry in tally_process::files::list_directory(&vectors().join("asert")).unwrap() {
+        let path = entry.path();
         // Ours have other limits; the consensus crate's own tests read them.
         if !path.file_name().unwrap().to_str().unwrap().starts_with("run") {
             continue;

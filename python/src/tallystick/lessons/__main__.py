@@ -13,6 +13,9 @@ from pathlib import Path
 
 NOTEBOOKS = Path(__file__).with_name("notebooks")
 
+# Not hidden files: on some drives, macOS keeps the attributes of a file in `._NAME`.
+NOTEBOOK_NAMES = "[!.]*.ipynb"
+
 
 # The solution of a question, or the answer to "Try more".
 COLLAPSED = re.compile(r"\s*<details>.*?</details>", re.DOTALL)
@@ -30,7 +33,7 @@ def remove_solutions(text: str) -> str:
 def copy_lessons(folder: Path, *, with_solutions: bool = True) -> None:
     """Copies the notebooks that are not there yet. Those with a student's answers stay."""
     folder.mkdir(parents=True, exist_ok=True)
-    for notebook in sorted(NOTEBOOKS.glob("*.ipynb")):
+    for notebook in sorted(NOTEBOOKS.glob(NOTEBOOK_NAMES)):
         if not (folder / notebook.name).exists():
             text = notebook.read_text(encoding="utf-8")
             (folder / notebook.name).write_text(text if with_solutions else remove_solutions(text), encoding="utf-8")
@@ -38,7 +41,7 @@ def copy_lessons(folder: Path, *, with_solutions: bool = True) -> None:
 
 def write_handout(folder: Path) -> int:
     """Copies the notebooks without solutions, and returns the exit code."""
-    for notebook in sorted(folder.glob("*.ipynb")):
+    for notebook in sorted(folder.glob(NOTEBOOK_NAMES)):
         if b"<summary>Solution</summary>" in notebook.read_bytes():
             print(f"{notebook} has solutions, and may have your answers too\nhint: name a new folder", file=sys.stderr)
             return 1

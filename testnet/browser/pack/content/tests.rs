@@ -9,7 +9,8 @@ use super::content;
 fn files(extension: &str) -> Vec<(String, String)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/page");
     let paths = fs::read_dir(folder).expect("the scripts").map(|entry| entry.expect("a file").path());
-    let chosen = paths.filter(|path| path.extension().is_some_and(|found| found == extension));
+    let visible = paths.filter(|path| !path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.')));
+    let chosen = visible.filter(|path| path.extension().is_some_and(|found| found == extension));
     let read = |path: std::path::PathBuf| {
         let text = fs::read_to_string(&path).expect("text");
         (path.file_name().expect("a name").to_string_lossy().into_owned(), text)

@@ -19,6 +19,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
+use tally_process::files::list_directory;
 use tally_process::lines::say;
 use tally_rpc::client::{Client, ClientError};
 use tally_sim::testing;
@@ -230,8 +231,8 @@ fn crashed(what: &str, ended: &Ended) -> Judgement {
 fn copy(from: &Path, to: &Path) -> Result<(), Error> {
     if from.is_dir() {
         fs::create_dir_all(to).map_err(Error::file("make the directory", to))?;
-        for entry in fs::read_dir(from).map_err(Error::file("read", from))? {
-            let name = entry.map_err(Error::file("read", from))?.file_name();
+        for entry in list_directory(from).map_err(Error::file("read", from))? {
+            let name = entry.file_name();
             copy(&from.join(&name), &to.join(&name))?;
         }
         return Ok(());
@@ -241,8 +242,8 @@ fn copy(from: &Path, to: &Path) -> Result<(), Error> {
 
 /// Adds all files of a directory that are not empty, with their lengths.
 fn list(root: &Path, dir: &Path, files: &mut BTreeMap<PathBuf, u64>) -> Result<(), Error> {
-    for entry in fs::read_dir(dir).map_err(Error::file("read", dir))? {
-        let path = entry.map_err(Error::file("read", dir))?.path();
+    for entry in list_directory(dir).map_err(Error::file("read", dir))? {
+        let path = entry.path();
         if path.is_dir() {
             list(root, &path, files)?;
             continue;

@@ -80,18 +80,16 @@ impl Layout {
         &self.dir
     }
 
-    /// The names of everything in the directory, sorted.
+    /// The names of everything in the directory except the clutter of file managers and editors, sorted.
     pub fn names(&self) -> Result<Vec<String>, Error> {
-        let entries = fs::read_dir(&self.dir).map_err(Error::file("read", &self.dir))?;
-        let mut names: Vec<String> = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok()).collect();
-        names.sort_unstable();
-        Ok(names)
+        let entries = files::list_directory(&self.dir).map_err(Error::file("read", &self.dir))?;
+        Ok(entries.iter().filter_map(|entry| entry.file_name().into_string().ok()).collect())
     }
 
-    /// The name of something in the directory that is neither its lock nor allowed.
+    /// The name of something in the directory that is not its lock, not clutter, and not allowed.
     pub fn find_other_file(&self, is_allowed: fn(&str) -> bool) -> Result<Option<String>, Error> {
-        let entries = fs::read_dir(&self.dir).map_err(Error::file("read", &self.dir))?;
-        for entry in entries.flatten() {
+        let entries = files::list_directory(&self.dir).map_err(Error::file("read", &self.dir))?;
+        for entry in entries {
             let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
             let is_lock = path == self.lock_file() && is_lock_file(&path);
             if !is_lock && !is_allowed(&name) {

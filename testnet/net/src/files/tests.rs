@@ -113,3 +113,17 @@ fn only_one_process_holds_the_lock() {
     assert!(!layout.is_locked().expect("readable"));
     layout.lock(Duration::ZERO).expect("free again");
 }
+
+#[test]
+fn a_directory_with_clutter_counts_as_empty() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let layout = Layout::open(Some(dir.path())).expect("there");
+    for name in [".DS_Store", "._alice.wallet", "Thumbs.db", "desktop.ini", "network.toml~"] {
+        std::fs::write(dir.path().join(name), "x").expect("written");
+    }
+    assert_eq!(layout.find_other_file(|_| false).expect("readable"), None);
+
+    std::fs::write(dir.path().join("thesis.tex"), "x").expect("written");
+    assert_eq!(layout.names().expect("readable"), ["thesis.tex"]);
+    assert_eq!(layout.find_other_file(|_| false).expect("readable").as_deref(), Some("thesis.tex"));
+}

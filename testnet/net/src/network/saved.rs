@@ -17,7 +17,7 @@ use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tally_primitives::date::utc;
-use tally_process::files::{NewFile, beside};
+use tally_process::files::{NewFile, beside, is_clutter, list_directory};
 use tally_process::shell;
 use tally_process::system::OpenOptionsExt;
 use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
@@ -202,7 +202,7 @@ pub fn save(
     while let Some(next) = inside.pop() {
         go_on()?;
         if next.is_dir() {
-            let entries = fs::read_dir(&next).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+            let entries = list_directory(&next);
             inside.extend(entries.map_err(Error::file("read", &next))?.into_iter().map(|entry| entry.path()));
             continue;
         }
@@ -289,7 +289,7 @@ fn unpack_into(path: &Path, dir: &Path, go_on: impl Fn() -> Result<(), Error>) -
         let full_name = entry.path().map_err(bad)?.into_owned();
         let name = full_name.strip_prefix(&root).unwrap_or(&full_name);
         let kind = entry.header().entry_type();
-        if kind.is_dir() || kind.is_pax_global_extensions() || is_of_system(name) || name == Path::new(HEAD) {
+        if kind.is_dir() || kind.is_pax_global_extensions() || name.iter().any(is_clutter) || name == Path::new(HEAD) {
             continue;
         }
         let foreign = || not_saved(path, format!("{:?} does not belong into a network", name.display().to_string()));
@@ -348,13 +348,6 @@ fn open(path: &Path) -> Result<Archive<Box<dyn Read>>, Error> {
     }
     file.rewind().map_err(cannot_read())?;
     Ok(Archive::new(Box::new(file)))
-}
-
-/// Whether an operating system adds a file of this name when people pack a directory. Macs write `._NAME` beside each
-/// file.
-fn is_of_system(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    name.starts_with("._") || [".DS_Store", "desktop.ini", "Thumbs.db"].contains(&&*name)
 }
 
 /// Finds the head of a saved network, and the directory in the archive that has it and all other files.
@@ -429,7 +422,7 @@ fn check(path: &Path, dir: &Path, conditions: &Conditions) -> Result<(), Error> 
 
 /// Moves everything to its place. The settings come last: a directory that has them holds a complete network.
 fn move_all(from: &Path, layout: &Layout) -> Result<(), Error> {
-    let entries = fs::read_dir(from).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+    let entries = list_directory(from);
     let mut paths: Vec<PathBuf> =
         entries.map_err(Error::file("read", from))?.into_iter().map(|entry| entry.path()).collect();
     paths.sort_by_key(|path| path.ends_with("settings.json"));

@@ -26,8 +26,9 @@ const NAME: &str = "node.example.org";
 
 /// The block of the book with this mark.
 fn example(mark: &str) -> String {
-    let pages = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/src")).unwrap();
-    let pages = pages.map(|page| page.unwrap().path()).filter(|path| path.extension().is_some_and(|kind| kind == "md"));
+    let pages =
+        tally_process::files::list_directory(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/src").as_ref()).unwrap();
+    let pages = pages.iter().map(fs::DirEntry::path).filter(|path| path.extension().is_some_and(|kind| kind == "md"));
     let found = pages.filter_map(|path| {
         let text = fs::read_to_string(path).unwrap();
         let (_, block) = text.split_once(&format!("```{mark},check\n"))?;

@@ -10,7 +10,8 @@ const { addressOfStep, decodePlan, readNotes, readPlan } = await import("../plan
 const { scenesFor } = await import("../scenes.js");
 
 const folder = new URL("../plans/", import.meta.url);
-const shipped = readdirSync(folder).map((name) => ({ name, text: readFileSync(new URL(name, folder), "utf8") }));
+const names = readdirSync(folder).filter((name) => name.endsWith(".md") && !name.startsWith("."));
+const shipped = names.map((name) => ({ name, text: readFileSync(new URL(name, folder), "utf8") }));
 
 const PLAN = `# How strangers agree
 
