@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use std::{env, thread};
 
+use axum::http::HeaderMap;
 use maud::{DOCTYPE, html};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -123,6 +124,11 @@ pub fn lasting_token(layout: &Layout) -> Result<String, Error> {
 pub fn same_token(given: &str, right: &str) -> bool {
     let differences = given.bytes().zip(right.bytes()).fold(0, |sum, (a, b)| sum | (a ^ b));
     given.len() == right.len() && differences == 0
+}
+
+pub(crate) fn has_token(headers: &HeaderMap, token: &str) -> bool {
+    let given = headers.get(TOKEN_HEADER).and_then(|value| value.to_str().ok());
+    given.is_some_and(|given| same_token(given, token))
 }
 
 /// For a whole request. A block on demand may take two minutes.

@@ -13,6 +13,7 @@
 //! | [`observe`] | feeds that state from the nodes |
 //! | [`attack`] | the attack that the room starts, and what an attack reports |
 //! | [`controls`] | carries out each control |
+//! | [`explorers`] | the nodes' explorers below the room's address |
 //! | [`server`] | the HTTP routes |
 //! | [`room`] | [`ControlRoom`], which `testnet up` opens |
 //! | [`remote`] | `testnet watch`: the page for nodes that run elsewhere |
@@ -20,6 +21,7 @@
 pub mod access;
 mod attack;
 mod controls;
+mod explorers;
 mod hub;
 mod observe;
 pub mod remote;

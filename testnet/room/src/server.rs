@@ -12,6 +12,7 @@ use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::extract::{DefaultBodyLimit, FromRequest, Path, Request, State};
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
@@ -36,8 +37,9 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast, oneshot};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-use super::access::{TOKEN_HEADER, same_token};
+use super::access::has_token;
 use super::controls::{self, Controls};
+use super::explorers::{self, Audience, ForwardedLinks};
 use super::visitors::Visitors;
 use crate::hub::Hub;
 
@@ -89,6 +91,7 @@ pub struct Server {
 
 #[derive(Clone)]
 struct App {
+    address: SocketAddr,
     hub: Arc<Hub>,
     /// `None` if the nodes run elsewhere.
     controls: Option<Arc<Controls>>,
@@ -141,11 +144,18 @@ impl Server {
         let places = |count| Arc::new(Semaphore::new(count));
         let (pages, controls_at_once) = (places(MAX_PAGES), places(CONTROLS_AT_ONCE));
         let (hub, blocks_at_once) = (Arc::clone(hub), places(BLOCKS_AT_ONCE));
-        let app = App { hub, controls, hosts, token, door, pages, controls_at_once, blocks_at_once };
+
         let failed = |source| Error::Web { address, source };
         let listener = TcpListener::bind(address).map_err(failed)?;
         listener.set_nonblocking(true).map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
+
+        let audience = match &controls {
+            Some(controls) if door.is_some() => Audience::Visitors { key: controls.layout.token_key() },
+            _ => Audience::of_open_room(address, &token)?,
+        };
+        let app = App { address, hub, controls, hosts, token, door, pages, controls_at_once, blocks_at_once };
+
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
         let url = format!("{}://{address}", if certificate.is_some() { "https" } else { "http" });
         let encryption = certificate.map(|own| Encryption { certificate: Arc::new(own), asks_clients: false });
@@ -153,7 +163,7 @@ impl Server {
         let thread = std::thread::spawn(move || {
             runtime.block_on(async {
                 tokio::select! {
-                    () = serve(listener, app, encryption) => {}
+                    () = serve(listener, app, audience, encryption) => {}
                     _ = stopped => {}
                 }
             });
@@ -178,7 +188,7 @@ impl Drop for Server {
     }
 }
 
-async fn serve(listener: TcpListener, app: App, encryption: Option<Encryption>) {
+async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: Option<Encryption>) {
     let Ok(listener) = tokio::net::TcpListener::from_std(listener) else {
         return;
     };
@@ -194,7 +204,8 @@ async fn serve(listener: TcpListener, app: App, encryption: Option<Encryption>) 
         .route("/api/attack", post(attack))
         .route("/api/save", post(save))
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
-        .with_state(app);
+        .with_state(app)
+        .merge(explorers::routes(Arc::clone(&hub), audience));
     let routes = match door {
         Some(door) => door.close(routes),
         None => routes,
@@ -235,8 +246,15 @@ async fn serve(listener: TcpListener, app: App, encryption: Option<Encryption>) 
     }
 }
 
-async fn state(State(app): State<App>) -> Response {
-    Json(app.hub.with(|room, now_ms| room.snapshot(now_ms))).into_response()
+async fn state(State(app): State<App>, request: Parts) -> Response {
+    let mut state = app.hub.with(|room, now_ms| room.snapshot(now_ms));
+
+    if let Some(links) = ForwardedLinks::for_request(&request, app.address) {
+        for node in state.nodes.iter_mut().filter(|node| node.web.is_some()) {
+            node.web = Some(links.url_of(&node.name));
+        }
+    }
+    Json(state).into_response()
 }
 
 /// The bytes that a block's hash is made of. Like the explorer, this is for everybody.
@@ -264,6 +282,7 @@ struct Watcher {
     batches: broadcast::Receiver<Arc<str>>,
     /// What a visitor of a closed room has shown.
     pass: Option<(Door, Pass)>,
+    links: Option<ForwardedLinks>,
     _place: OwnedSemaphorePermit,
 }
 
@@ -272,6 +291,7 @@ struct Watcher {
 async fn events(
     State(app): State<App>,
     pass: Option<Extension<Pass>>,
+    request: Parts,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Response {
     let Ok(place) = Arc::clone(&app.pages).try_acquire_owned() else {
@@ -279,7 +299,8 @@ async fn events(
     };
     let (first, batches) = app.hub.join();
     let pass = app.door.zip(pass.map(|Extension(pass)| pass));
-    let watcher = Watcher { hub: app.hub, next: Some(first), batches, pass, _place: place };
+    let links = ForwardedLinks::for_request(&request, app.address);
+    let watcher = Watcher { hub: app.hub, next: Some(first), batches, pass, links, _place: place };
     if let Ok(upgrade) = upgrade {
         let upgrade = upgrade.max_message_size(MAX_RECEIVED_BYTES).max_frame_size(MAX_RECEIVED_BYTES);
         return upgrade.on_upgrade(|socket| watcher.send_all(socket));
@@ -306,7 +327,11 @@ enum News {
 impl Watcher {
     /// What to send next; `None` when the room closes, or when the visitor's token has ended.
     async fn next(&mut self) -> Option<News> {
-        let news = self.wait().await?;
+        let mut news = self.wait().await?;
+        if let (News::Batch(batch), Some(links)) = (&mut news, &self.links) {
+            *batch = links.rewrite(batch, &self.hub.nodes()).into();
+        }
+
         self.pass.as_ref().is_none_or(|(door, pass)| door.is_open_for(pass)).then_some(news)
     }
 
@@ -346,11 +371,6 @@ impl Watcher {
             }
         }
     }
-}
-
-fn has_token(headers: &HeaderMap, token: &str) -> bool {
-    let given = headers.get(TOKEN_HEADER).and_then(|value| value.to_str().ok());
-    given.is_some_and(|given| same_token(given, token))
 }
 
 /// The controls, for a client that has the token.

@@ -63,11 +63,13 @@ export class Connection {
         let isOpen = false;
         source.addEventListener("open", () => {
             isOpen = true;
+            this.logInToExplorers();
         });
         source.addEventListener("message", (/** @type {MessageEvent} */ message) => {
             const events = JSON.parse(message.data);
             const state = events.findLast((event) => event.type === "state");
             if (state) this.offset = state.time_ms - performance.now();
+            for (const event of events) linkExplorers(event);
             take(events);
         });
         source.addEventListener(
@@ -87,6 +89,13 @@ export class Connection {
             },
             { once: true },
         );
+    }
+
+    /** A link cannot send the token. If the explorers need it, the server exchanges it for a cookie. */
+    logInToExplorers() {
+        if (!this.token) return;
+        // If this fails, the connection is lost too, and the next one tries again.
+        fetch(at("explorer/log-in"), { method: "POST", headers: { "X-Tally-Token": this.token } }).catch(() => null);
     }
 
     /**
@@ -128,6 +137,15 @@ export class Connection {
             return null;
         }
     }
+}
+
+/** Links to the explorers below this page's address. The server cannot always see that its port is forwarded. */
+function linkExplorers(event) {
+    const link = (node) => {
+        node.web &&= at(`explorer/${node.name}`);
+    };
+    if (event.type === "state") event.nodes.forEach(link);
+    if (event.type === "node") link(event.node);
 }
 
 /** Whether the server is there. If it is closed now, the page gives way to the form for a token. */

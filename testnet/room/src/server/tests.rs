@@ -30,6 +30,8 @@ use crate::controls::Controls;
 use crate::hub::Hub;
 use crate::visitors;
 
+mod explorers;
+
 #[test]
 fn the_server_has_all_scripts_once() {
     // axum panics on two routes with one path.

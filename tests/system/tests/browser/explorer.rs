@@ -57,3 +57,18 @@ fn links_lead_from_an_address_to_a_block() {
     room.sees("and back", || room.browser.texts("h1") == ["alice pays 12.5 TALLY"]);
     room.browser.no_complaints();
 }
+
+#[test]
+fn the_explorer_works_below_the_room() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]);
+    assert_eq!(room.browser.eval("document.querySelector('#nodes a').href"), format!("{}/explorer/node-1", room.web));
+
+    room.browser.open(&format!("{}/explorer/node-1/search?q=0", room.web));
+    assert_eq!(room.browser.texts("h1"), ["Block 0"]);
+    assert_eq!(room.browser.eval("[...document.styleSheets].filter((sheet) => sheet.cssRules.length).length"), 2);
+
+    room.browser.eval("document.querySelector('nav a[href$=peers]').click()");
+    until("the link stays below the room", || {
+        (room.browser.eval("location.pathname") == "/explorer/node-1/peers").then_some(())
+    });
+}

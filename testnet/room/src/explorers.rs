@@ -1,0 +1,319 @@
+//! A reverse proxy that shows each node's explorer at `/explorer/NODE/`, so that one forwarded port is enough.
+//!
+//! These pages share their origin with the page that holds the control token, and students change their nodes. So the
+//! proxy trusts no node. It builds each request and each response itself, and copies only the parts that it knows.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::http::request::Parts;
+use axum::http::{Extensions, HeaderMap, HeaderValue, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, post};
+use serde::Deserialize;
+use tally_net::files::Error;
+use tally_net::network::{NodeState, now_seconds};
+use tally_net::web::new_token;
+use tally_rpc::rights::Rights;
+use tally_rpc::token::{Claims, TokenKey};
+use tally_web::site::SiteUrl;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+use crate::access::{has_token, same_token};
+use crate::hub::Hub;
+
+const MAX_PAGE_BYTES: u64 = 8 << 20;
+
+/// A request waits this long for its turn, and then this long for the node's whole response.
+const TIME_LIMIT: Duration = Duration::from_secs(10);
+
+const FETCHES_AT_ONCE: usize = 8;
+
+/// Includes the requests that wait. It leaves most connections to the control room itself.
+const MAX_REQUESTS: usize = 48;
+
+/// How long the token is valid with which the proxy opens a closed explorer.
+const TOKEN_SECONDS: u32 = 60;
+
+/// Both `sandbox` and `default-src` forbid scripts. Without `allow-same-origin`, the server would refuse the page's
+/// stylesheets as requests of another site.
+const CONTENT_SECURITY_POLICY: &str = "sandbox allow-forms allow-same-origin; default-src 'none'; style-src 'self'; \
+    img-src data:; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+
+/// Anything else becomes plain text. The room's page may load scripts from its whole origin, so no response of a node
+/// may have the type of a script.
+const CONTENT_TYPES: [&str; 5] = [
+    "text/html; charset=utf-8",
+    "text/css; charset=utf-8",
+    "application/json",
+    "text/plain; version=0.0.4; charset=utf-8",
+    "application/openmetrics-text; version=1.0.0; charset=utf-8",
+];
+
+/// Who may see the explorers.
+pub enum Audience {
+    /// The room listens on loopback, as the explorers themselves do.
+    ThisMachine,
+    /// The room is closed, and its door has checked each visitor's token. The explorers have the same key.
+    Visitors { key: PathBuf },
+    /// The room is open to other machines, but the explorers are not. A link cannot send a header, so the owner's page
+    /// exchanges the control token for a cookie (`NAME=VALUE`) that opens only the explorers.
+    Owner { token: Arc<str>, cookie: String },
+}
+
+impl Audience {
+    pub fn of_open_room(room: SocketAddr, token: &Arc<str>) -> Result<Audience, Error> {
+        if room.ip().is_loopback() {
+            return Ok(Audience::ThisMachine);
+        }
+        // All ports of a host share their cookies, so each room needs its own name.
+        let cookie = format!("tally-explorers-{}={}", room.port(), new_token()?);
+        Ok(Audience::Owner { token: Arc::clone(token), cookie })
+    }
+
+    fn admits(&self, headers: &HeaderMap) -> bool {
+        let Audience::Owner { token, cookie } = self else { return true };
+        let lines = headers.get_all(header::COOKIE).into_iter().filter_map(|line| line.to_str().ok());
+        has_token(headers, token) || lines.flat_map(|line| line.split("; ")).any(|given| same_token(given, cookie))
+    }
+
+    /// The proxy's own token for a closed explorer. The node has the key, so it learns nothing from this token.
+    fn token_for_node(&self) -> Option<String> {
+        let Audience::Visitors { key } = self else { return None };
+        let end = now_seconds().saturating_add(TOKEN_SECONDS);
+        TokenKey::read(key)?.sign(&Claims { user: "control-room".to_owned(), rights: Rights::pages(), end }).ok()
+    }
+}
+
+struct Proxy {
+    hub: Arc<Hub>,
+    audience: Audience,
+    requests: Semaphore,
+    fetches: Arc<Semaphore>,
+}
+
+pub fn routes(hub: Arc<Hub>, audience: Audience) -> Router {
+    let fetches = Arc::new(Semaphore::new(FETCHES_AT_ONCE));
+    let proxy = Proxy { hub, audience, requests: Semaphore::new(MAX_REQUESTS), fetches };
+
+    Router::new()
+        .route("/explorer/log-in", post(log_in))
+        .route("/explorer/{node}", get(show_page))
+        .route("/explorer/{node}/", get(show_page))
+        .route("/explorer/{node}/{*page}", get(show_page))
+        .with_state(Arc::new(proxy))
+}
+
+fn path_of(node: &str) -> String {
+    format!("/explorer/{node}")
+}
+
+/// Sets the cookie of [`Audience::Owner`]. It has no `Path`, so browsers send it only below `/explorer`.
+async fn log_in(State(proxy): State<Arc<Proxy>>, headers: HeaderMap) -> Response {
+    match &proxy.audience {
+        Audience::Owner { token, cookie } if has_token(&headers, token) => {
+            let is_encrypted = SiteUrl::of(&headers, &Extensions::new()).is_encrypted();
+            let cookie = format!("{cookie}; HttpOnly; SameSite=Lax{}", if is_encrypted { "; Secure" } else { "" });
+            (StatusCode::NO_CONTENT, [(header::SET_COOKIE, cookie)]).into_response()
+        }
+        _ => StatusCode::NO_CONTENT.into_response(),
+    }
+}
+
+#[derive(Deserialize)]
+struct Route {
+    node: String,
+}
+
+async fn show_page(
+    State(proxy): State<Arc<Proxy>>,
+    Path(Route { node }): Path<Route>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Response {
+    proxy.forward(&node, &uri, &headers).await.unwrap_or_else(|failure| failure.response(&node))
+}
+
+impl Proxy {
+    async fn forward(&self, node: &str, uri: &Uri, headers: &HeaderMap) -> Result<Response, Failure> {
+        if !self.audience.admits(headers) {
+            return Err(Failure::NoToken);
+        }
+
+        let _request = self.requests.try_acquire().map_err(|_| Failure::Busy)?;
+        let Ok(Ok(turn)) = timeout(TIME_LIMIT, Arc::clone(&self.fetches).acquire_owned()).await else {
+            return Err(Failure::Busy);
+        };
+
+        let prefix = path_of(node);
+        let page = uri.path_and_query().and_then(|asked| asked.as_str().strip_prefix(&prefix));
+        let page = page.ok_or(Failure::UnknownNode)?.trim_start_matches('/');
+        let request = PageRequest {
+            url: format!("http://{}/{page}", self.address_of(node)?),
+            prefix,
+            accept: headers.get(header::ACCEPT).cloned(),
+            token: self.audience.token_for_node(),
+        };
+
+        let fetched = tokio::task::spawn_blocking(move || {
+            // The turn lasts as long as the thread works, also if the browser disconnects.
+            let _turn = turn;
+            request.fetch(TIME_LIMIT)
+        });
+        fetched.await.map_err(|error| Failure::Unreadable(error.to_string()))?
+    }
+
+    fn address_of(&self, name: &str) -> Result<SocketAddr, Failure> {
+        let node = self.hub.nodes().into_iter().find(|node| node.name == name).ok_or(Failure::UnknownNode)?;
+        local_explorer(&node)
+    }
+}
+
+/// A node reports its address itself, and must not send the proxy to another machine.
+fn local_explorer(node: &NodeState) -> Result<SocketAddr, Failure> {
+    let addresses = node.reachable().ok_or(Failure::Stopped)?;
+    addresses.web.filter(|web| web.ip().is_loopback()).ok_or(Failure::NoExplorer)
+}
+
+/// Everything that a node learns about a request.
+struct PageRequest {
+    url: String,
+    /// The node begins its links with this path. The room's server adds the path of `--public-url` in front.
+    prefix: String,
+    accept: Option<HeaderValue>,
+    token: Option<String>,
+}
+
+impl PageRequest {
+    fn fetch(&self, limit: Duration) -> Result<Response, Failure> {
+        let config = ureq::Agent::config_builder().proxy(None).http_status_as_error(false).max_redirects(0);
+        let agent = config.timeout_global(Some(limit)).build().new_agent();
+
+        let mut request = agent.get(&self.url).header("x-forwarded-prefix", &self.prefix);
+        if let Some(accept) = &self.accept {
+            request = request.header(header::ACCEPT, accept);
+        }
+        if let Some(token) = &self.token {
+            request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
+        }
+
+        let mut answer = request.call()?;
+        let headers = self.safe_headers(answer.status(), answer.headers())?;
+        let body = answer.body_mut().with_config().limit(MAX_PAGE_BYTES).read_to_vec()?;
+        Ok((answer.status(), headers, Body::from(body)).into_response())
+    }
+
+    fn safe_headers(&self, status: StatusCode, sent: &HeaderMap) -> Result<HeaderMap, Failure> {
+        if status.is_informational() {
+            return Err(Failure::Unreadable(format!("unexpected status {status}")));
+        }
+
+        let kind =
+            sent.get(header::CONTENT_TYPE).and_then(|kind| CONTENT_TYPES.into_iter().find(|known| kind == known));
+        let mut headers = HeaderMap::new();
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(kind.unwrap_or("text/plain; charset=utf-8")));
+        headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(CONTENT_SECURITY_POLICY));
+
+        if status.is_redirection() {
+            let location = sent.get(header::LOCATION).filter(|location| is_below(&self.prefix, location));
+            headers.insert(header::LOCATION, location.ok_or(Failure::ForeignRedirect)?.clone());
+        }
+        Ok(headers)
+    }
+}
+
+/// Browsers also read `%2e%2e` as `..` and `\` as `/`, so the path may have only plain characters.
+fn is_below(prefix: &str, location: &HeaderValue) -> bool {
+    let path = location.to_str().ok().and_then(|location| location.split(['?', '#']).next());
+    let Some(page) = path.and_then(|path| path.strip_prefix(prefix)) else { return false };
+
+    let is_plain = page.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte));
+    is_plain && page.starts_with('/') && !page.contains("..")
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum Failure {
+    NoToken,
+    Busy,
+    UnknownNode,
+    Stopped,
+    NoExplorer,
+    TooSlow,
+    TooLarge,
+    ForeignRedirect,
+    Unreadable(String),
+}
+
+impl From<ureq::Error> for Failure {
+    fn from(error: ureq::Error) -> Failure {
+        match error {
+            ureq::Error::Timeout(_) => Failure::TooSlow,
+            ureq::Error::BodyExceedsLimit(_) => Failure::TooLarge,
+            error => Failure::Unreadable(error.to_string()),
+        }
+    }
+}
+
+impl Failure {
+    fn response(&self, node: &str) -> Response {
+        let (status, reason) = match self {
+            Failure::NoToken => (
+                StatusCode::UNAUTHORIZED,
+                "it needs a token. Open the address that `testnet up` printed, or start the network with --closed and \
+                 invite visitors with `testnet token`",
+            ),
+            Failure::Busy => (StatusCode::TOO_MANY_REQUESTS, "too many requests at the same time; try again"),
+            Failure::UnknownNode => (StatusCode::NOT_FOUND, "this network has no such node"),
+            Failure::Stopped => (StatusCode::SERVICE_UNAVAILABLE, "the node is not running"),
+            Failure::NoExplorer => (StatusCode::NOT_FOUND, "the node has no explorer on this machine"),
+            Failure::TooSlow => (StatusCode::GATEWAY_TIMEOUT, "the node did not answer in time"),
+            Failure::TooLarge => (StatusCode::BAD_GATEWAY, "the page is too large"),
+            Failure::ForeignRedirect => (StatusCode::BAD_GATEWAY, "the node redirects to a page outside its explorer"),
+            Failure::Unreadable(reason) => (StatusCode::BAD_GATEWAY, reason.as_str()),
+        };
+        (status, format!("cannot show the explorer of {node}: {reason}\n")).into_response()
+    }
+}
+
+/// The addresses of the explorers for a client that cannot reach the nodes' own ports.
+pub struct ForwardedLinks(SiteUrl);
+
+impl ForwardedLinks {
+    /// `None` if the client called the room's own port on this machine.
+    pub fn for_request(request: &Parts, room: SocketAddr) -> Option<ForwardedLinks> {
+        // Without the extensions, this ignores `--public-url`.
+        let called = SiteUrl::of(&request.headers, &Extensions::new());
+        let is_local = ["localhost", "127.0.0.1", "[::1]"].contains(&called.host())
+            || called.host_in_certificate().parse() == Ok(room.ip());
+
+        let is_direct = is_local && called.port() == room.port();
+        (!is_direct).then(|| ForwardedLinks(SiteUrl::of(&request.headers, &request.extensions)))
+    }
+
+    pub fn url_of(&self, node: &str) -> String {
+        format!("{}{}", self.0, path_of(node))
+    }
+
+    /// Replaces each node's `web` in JSON that was written once for all clients. No string in it can match, because
+    /// the quotes in strings are escaped.
+    pub fn rewrite(&self, json: &str, nodes: &[NodeState]) -> String {
+        let field = |url: &str| format!("\"web\":\"{url}\"");
+        let mut json = json.to_owned();
+
+        for node in nodes {
+            if let Some(direct) = node.addresses.and_then(|addresses| addresses.web_url()) {
+                json = json.replace(&field(&direct), &field(&self.url_of(&node.name)));
+            }
+        }
+        json
+    }
+}
+
+#[cfg(test)]
+mod tests;
