@@ -54,7 +54,8 @@ const SEND_LIMIT: Duration = Duration::from_secs(30);
 /// Pages send nothing through their WebSocket.
 const MAX_RECEIVED_BYTES: usize = 1 << 10;
 
-const MAX_PAGES: usize = 64;
+/// A test fills the room and holds both ends of each connection, within the 256 open files that macOS allows.
+const MAX_PAGES: usize = if cfg!(test) { 8 } else { 64 };
 
 /// One connection for every page, and as many for other requests. When all are in use, the one that was idle for
 /// longest is closed.

@@ -201,7 +201,8 @@ fn a_visitors_events_end_with_the_token() {
     let key = TokenKey::read(&fixture.layout.token_key()).expect("a key");
     let claims = Claims { user: "class".to_owned(), rights: Rights::pages(), end: u32::MAX };
     let cookie = format!("cookie: {}={}\r\n", key.cookie_name(), key.sign(&claims).expect("a token"));
-    let head = format!("GET /api/events HTTP/1.1\r\nhost: {}\r\n{cookie}", fixture.server.address());
+    let head =
+        format!("GET /api/events HTTP/1.1\r\nhost: {}\r\nconnection: close\r\n{cookie}", fixture.server.address());
     let mut events = BufReader::new(fixture.request(&head, "")).lines().map(|line| line.expect("a line"));
     assert!(events.any(|line| line.starts_with("data: [")));
     visitors::revoke_all(&fixture.layout, 0).expect("a new key");
