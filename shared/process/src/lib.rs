@@ -13,16 +13,18 @@
 //! | [`system`] | what Unix and Windows do differently: all code for a single system is here |
 //! | [`files`] | replaces files in one step, and locks them |
 //! | [`disks`] | remembers which directories are on another disk, and notices when that is missing |
-//! | `signals` | Ctrl-C, SIGTERM and SIGHUP (feature `signals`) |
-//! | [`system_manager`] | tells systemd that a program is ready |
-//! | [`listen`] | addresses to listen on, as people write them |
-//! | [`server`] | addresses of servers to call, as people write them |
-//! | `proxy` | SOCKS5 proxies, as people write them, and connections through them (feature `proxy`) |
 //! | [`tally`] | the program that contains all others, and how it shows commands |
 //! | [`help`] | the layout of `-h` and `--help` |
 //! | [`arguments`] | the command line and the environment |
 //! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
+//! | [`threads`] | starts threads on a system that may refuse them |
+//! | [`lookup`] | looks up the names of hosts and of network interfaces |
+//! | `signals` | Ctrl-C, SIGTERM and SIGHUP (feature `signals`) |
+//! | [`system_manager`] | tells systemd that a program is ready |
+//! | [`listen`] | addresses to listen on, as people write them |
+//! | [`server`] | addresses of servers to call, as people write them |
+//! | `proxy` | SOCKS5 proxies, as people write them, and connections through them (feature `proxy`) |
 //! | [`log`] | an output that never makes a running program wait for its reader |
 
 #![warn(missing_docs)]
@@ -35,6 +37,7 @@ pub mod home;
 pub mod lines;
 pub mod listen;
 pub mod log;
+pub mod lookup;
 #[cfg(feature = "proxy")]
 pub mod proxy;
 pub mod server;
@@ -45,3 +48,4 @@ pub mod signs;
 pub mod system;
 pub mod system_manager;
 pub mod tally;
+pub mod threads;

@@ -7,11 +7,15 @@ use std::str::FromStr;
 
 use serde::de::{Deserialize, Deserializer, Error, Visitor};
 
+use crate::lookup::with_interface_number;
+
 /// An address to listen on. [`ListenAddress::or`] fills in a part that is missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ListenAddress {
     ip: Option<IpAddr>,
     port: Option<u16>,
+    /// The interface of a link-local address, or 0.
+    scope_id: u32,
 }
 
 /// A text is not an address to listen on.
@@ -22,13 +26,18 @@ pub struct ListenAddressError;
 impl ListenAddress {
     /// The whole address. What is missing comes from `usual`.
     pub fn or(self, usual: SocketAddr) -> SocketAddr {
-        SocketAddr::new(self.ip.unwrap_or(usual.ip()), self.port.unwrap_or(usual.port()))
+        let mut address = SocketAddr::new(self.ip.unwrap_or(usual.ip()), self.port.unwrap_or(usual.port()));
+        if let SocketAddr::V6(address) = &mut address {
+            address.set_scope_id(self.scope_id);
+        }
+        address
     }
 }
 
 impl From<SocketAddr> for ListenAddress {
     fn from(address: SocketAddr) -> ListenAddress {
-        ListenAddress { ip: Some(address.ip()), port: Some(address.port()) }
+        let scope_id = if let SocketAddr::V6(address) = address { address.scope_id() } else { 0 };
+        ListenAddress { ip: Some(address.ip()), port: Some(address.port()), scope_id }
     }
 }
 
@@ -36,22 +45,26 @@ impl FromStr for ListenAddress {
     type Err = ListenAddressError;
 
     fn from_str(text: &str) -> Result<ListenAddress, ListenAddressError> {
-        let text = text.trim();
+        let text = with_interface_number(text.trim()).ok_or(ListenAddressError)?;
+        let text = text.as_str();
         if let Ok(address) = text.parse::<SocketAddr>() {
             return Ok(address.into());
         }
         if let Ok(port) = text.strip_prefix(':').unwrap_or(text).parse() {
-            return Ok(ListenAddress { ip: None, port: Some(port) });
+            return Ok(ListenAddress { ip: None, port: Some(port), scope_id: 0 });
+        }
+        if let Ok(address) = format!("{text}:0").parse::<SocketAddr>() {
+            return Ok(ListenAddress { port: None, ..address.into() });
         }
         if let Ok(ip) = text.trim_start_matches('[').trim_end_matches(']').parse() {
-            return Ok(ListenAddress { ip: Some(ip), port: None });
+            return Ok(ListenAddress { ip: Some(ip), port: None, scope_id: 0 });
         }
         let (name, port) = text.split_once(':').map_or((text, None), |(name, port)| (name, Some(port)));
         if !name.eq_ignore_ascii_case("localhost") {
             return Err(ListenAddressError);
         }
         let port = port.map(str::parse).transpose().map_err(|_| ListenAddressError)?;
-        Ok(ListenAddress { ip: Some(Ipv4Addr::LOCALHOST.into()), port })
+        Ok(ListenAddress { ip: Some(Ipv4Addr::LOCALHOST.into()), port, scope_id: 0 })
     }
 }
 

@@ -64,7 +64,10 @@ impl Log {
         let shared =
             Arc::new(Shared { out: Mutex::new(Box::new(out)), queue: Some(Mutex::default()), changed: Condvar::new() });
         let writer = Arc::clone(&shared);
-        std::thread::spawn(move || writer.run(dropped));
+        if crate::threads::spawn("log", move || writer.run(dropped)).is_err() {
+            let out = std::mem::replace(&mut *lock(&shared.out), Box::new(io::sink()));
+            return Log::waiting(out);
+        }
         Log(shared)
     }
 

@@ -1,11 +1,12 @@
 //! Addresses of servers to connect to, as people write them: `10.0.0.1:9741`, `node.example`, `[::1]:9741`, `9741`.
 
-use std::net::{Ipv4Addr, Ipv6Addr};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddrV6};
 use std::str::FromStr;
 
 use serde::de::{Deserialize, Deserializer};
 
 use crate::listen::from_setting;
+use crate::lookup::with_interface_number;
 
 /// The address of a server. [`ServerAddress::or`] fills in a missing port. Without a host it means this machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +50,8 @@ impl FromStr for ServerAddress {
     type Err = ServerAddressError;
 
     fn from_str(text: &str) -> Result<ServerAddress, ServerAddressError> {
-        let text = text.trim();
+        let text = with_interface_number(text.trim()).ok_or(ServerAddressError::Host)?;
+        let text = text.as_str();
         let port = text.strip_prefix(':').unwrap_or(text);
         if !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit()) {
             return Ok(ServerAddress { host: Ipv4Addr::LOCALHOST.to_string(), port: Some(parse_port(port)?) });
@@ -119,7 +121,7 @@ fn parse_port(text: &str) -> Result<u16, ServerAddressError> {
 
 fn is_host(text: &str) -> bool {
     match text.strip_prefix('[').and_then(|text| text.strip_suffix(']')) {
-        Some(address) => address.parse::<Ipv6Addr>().is_ok(),
+        Some(address) => format!("[{address}]:0").parse::<SocketAddrV6>().is_ok(),
         None => {
             let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
             !text.is_empty() && !text.starts_with('-') && text.bytes().all(is_usual)

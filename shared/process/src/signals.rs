@@ -1,11 +1,11 @@
 //! Ctrl-C and similar signals ask a program to stop.
 
 use std::io;
-use std::thread;
 
 use tokio::runtime::Builder;
 
 use crate::system::{Stop, StopSignals, has_terminal};
+use crate::threads;
 
 /// The same as [`on_stop`], for programs that were written when services had a function of their own.
 pub use on_stop as on_stop_of_service;
@@ -30,6 +30,6 @@ pub fn on_stop(mut react: impl FnMut() + Send + 'static) -> io::Result<()> {
             }
         }
     };
-    thread::Builder::new().name("signals".to_owned()).spawn(wait)?;
+    threads::spawn("signals", wait)?;
     Ok(())
 }

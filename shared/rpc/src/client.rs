@@ -17,7 +17,6 @@ use tally_tls::client::Trust;
 use tally_tls::known::KnownServers;
 use ureq::Agent;
 use ureq::config::Config;
-use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::{Connector, TcpConnector};
 
 use crate::address::{AddressHistory, AddressQuery, AddressTransaction, AddressUtxo, AddressUtxos};
@@ -33,6 +32,7 @@ use crate::{auth, token};
 
 mod connector;
 mod proxy;
+mod resolver;
 
 use connector::{Failure, TlsConnector, server_of};
 
@@ -387,7 +387,7 @@ impl Client {
 /// Speaks HTTP, and TLS with a server that it trusts. Other servers of ours need it, too: those with pages.
 pub fn agent(config: Config, trust: Trust, certificate: Option<PathBuf>) -> Agent {
     let tls = TlsConnector { trust: Arc::new(trust), certificate };
-    Agent::with_parts(config, ().chain(TcpConnector::default()).chain(tls), DefaultResolver::default())
+    Agent::with_parts(config, ().chain(TcpConnector::default()).chain(tls), resolver::HostResolver)
 }
 
 /// How long a long poll may wait; the node answers after 60 s at the latest.

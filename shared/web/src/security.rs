@@ -47,7 +47,12 @@ impl AllowedHosts {
         let name = without_port(host).to_ascii_lowercase();
         let bare = name.trim_start_matches('[').trim_end_matches(']');
         let is_public = self.public.as_ref().is_some_and(|public| public.host() == name);
-        bare.parse::<IpAddr>().is_ok() || name == "localhost" || is_public || self.names.contains(&name)
+        let has_interface = format!("[{bare}]:0").parse::<std::net::SocketAddrV6>().is_ok();
+        bare.parse::<IpAddr>().is_ok()
+            || has_interface
+            || name == "localhost"
+            || is_public
+            || self.names.contains(&name)
     }
 
     /// Whether a page of this server sent the request. `origin` is where the page came from.

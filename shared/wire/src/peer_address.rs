@@ -2,7 +2,7 @@
 //! that node wherever it is. A node dials the [`Target`] in it.
 
 use std::fmt;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
 
 use tally_primitives::serde_as_text;
@@ -37,7 +37,8 @@ pub enum Place {
 pub enum Target {
     /// An IP address and a port.
     Ip(SocketAddr),
-    /// A host name in lower case, and a port. DNS or a proxy looks it up.
+    /// A host name in lower case, and a port. DNS or a proxy looks it up. An address with the name of an interface,
+    /// `[fe80::1%eth0]`, is a name too: the number of the interface may change.
     Name(String, u16),
     /// An onion service and its port. Only Tor finds it.
     Onion(OnionAddress, u16),
@@ -120,6 +121,10 @@ impl PeerAddress {
         }
         let (host, port) = text.rsplit_once(':').unwrap_or((&text, ""));
         let port = port.parse().unwrap_or(default_port);
+        if is_scoped_place(host) {
+            // The names of interfaces are case-sensitive.
+            return Target::Name(host.to_owned(), port);
+        }
         host.parse().map_or_else(|_| Target::Name(host.to_ascii_lowercase(), port), |onion| Target::Onion(onion, port))
     }
 
@@ -134,13 +139,31 @@ impl PeerAddress {
 
 /// `host:port`, with this port if `text` names none.
 pub fn with_default_port(text: &str, port: u16) -> String {
-    let is_bare_ipv6 = text.parse::<std::net::Ipv6Addr>().is_ok();
+    let is_bare_ipv6 = text.parse::<Ipv6Addr>().is_ok() || is_scoped_ip(text);
     let has_port = text.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
     match (is_bare_ipv6, has_port) {
         (true, _) => format!("[{text}]:{port}"),
         (false, true) => text.to_owned(),
         (false, false) => format!("{text}:{port}"),
     }
+}
+
+/// Whether this is an IPv6 address with an interface: `fe80::1%eth0`.
+fn is_scoped_ip(text: &str) -> bool {
+    text.split_once('%').is_some_and(|(ip, interface)| ip.parse::<Ipv6Addr>().is_ok() && is_name(interface))
+}
+
+/// The same, also in brackets and with a port.
+fn is_scoped_place(text: &str) -> bool {
+    let Some((ip, rest)) = text.strip_prefix('[').and_then(|text| text.split_once(']')) else {
+        return is_scoped_ip(text);
+    };
+    is_scoped_ip(ip) && (rest.is_empty() || rest.strip_prefix(':').is_some_and(|port| port.parse::<u16>().is_ok()))
+}
+
+fn is_name(text: &str) -> bool {
+    let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_');
+    !text.is_empty() && text.len() <= MAX_NAME && text.bytes().all(is_usual)
 }
 
 impl FromStr for PeerAddress {
@@ -165,16 +188,13 @@ impl FromStr for PeerAddress {
         if let Ok(port) = place.parse::<u16>() {
             return Ok(Self { id, place: Place::Address((Ipv4Addr::LOCALHOST, port).into()) });
         }
-        if place.parse::<IpAddr>().is_ok() {
+        if place.parse::<IpAddr>().is_ok() || is_scoped_place(place) {
             return Ok(Self { id, place: Place::Name(place.to_owned()) });
         }
         let (name, port) = place.split_once(':').map_or((place, None), |(name, port)| (name, Some(port)));
-        let is_name = !name.is_empty()
-            && name.len() <= MAX_NAME
-            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_'))
-            // An IP address here has a wrong port behind it. It is not a name.
-            && name.parse::<Ipv4Addr>().is_err();
-        if !is_name || port.is_some_and(|port| port.parse::<u16>().is_err()) {
+        // An IP address here has a wrong port behind it. It is not a name.
+        let is_host = is_name(name) && name.parse::<Ipv4Addr>().is_err();
+        if !is_host || port.is_some_and(|port| port.parse::<u16>().is_err()) {
             return Err(wrong());
         }
         Ok(Self { id, place: Place::Name(place.to_owned()) })

@@ -66,10 +66,10 @@ impl<In: Transport> Connector<In> for TlsConnector {
     }
 }
 
-/// The host without the brackets of an IPv6 address.
+/// The host without the brackets and the interface of an IPv6 address.
 fn bare_host(uri: &Uri) -> &str {
     let host = uri.host().unwrap_or_default();
-    let bare = host.trim_start_matches('[').trim_end_matches(']');
+    let bare = host.trim_start_matches('[').split(['%', ']']).next().unwrap_or_default();
     if bare.parse::<Ipv6Addr>().is_ok() { bare } else { host }
 }
 

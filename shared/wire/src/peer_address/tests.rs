@@ -37,3 +37,13 @@ fn each_kind_of_peer_has_its_target() {
         assert_eq!(target(text).to_string(), text);
     }
 }
+
+#[test]
+fn a_link_local_address_keeps_its_interface() {
+    for text in ["[fe80::1%enP2s0]:9", "[fe80::1%enP2s0]", "fe80::1%enP2s0"] {
+        assert_eq!(text.parse::<PeerAddress>().unwrap().target(9).to_string(), "[fe80::1%enP2s0]:9");
+    }
+    for text in ["[fe80::1%]:9", "[fe80::1%eth0]:x", "[fe80::1%eth0]9", "fe80::1%eth0:9", "host%eth0"] {
+        assert!(text.parse::<PeerAddress>().is_err(), "{text}");
+    }
+}
