@@ -102,8 +102,12 @@ impl WorkSource for RpcSource {
         let (shared, to_session, wait) = (Arc::clone(&self.shared), events.clone(), self.wait);
         // Not the caller: a silent node takes half a minute, too long for a session that should stop.
         spawn("miner-poll", move || {
-            let found = if wait { Ok(()) } else { shared.find_node() };
+            let mut skipped = Vec::new();
+            let found = if wait { Ok(()) } else { shared.find_node(&mut skipped) };
             if to_session.begin(found).is_some() {
+                for event in skipped {
+                    to_session.send(event);
+                }
                 let (following, next_pause) = (None, FIRST_PAUSE);
                 let events = &to_session;
                 Poller { shared: &shared, events, following, was_connected: false, next_pause }.run();
@@ -147,7 +151,8 @@ impl Shared {
     }
 
     /// Finds the first node that can be used. One of another network than the address is an error at once.
-    fn find_node(&self) -> Result<(), MinerError> {
+    /// Adds an event to `skipped` for each node before it.
+    fn find_node(&self, skipped: &mut Vec<Event>) -> Result<(), MinerError> {
         let mut first_error = None;
         for _ in 0..self.nodes.count() {
             let (index, client) = self.nodes.current();
@@ -156,8 +161,11 @@ impl Shared {
                 Err(error @ MinerError::AddressRefused { .. }) => return Err(error),
                 // The node is still starting. The poller will wait for it.
                 Err(MinerError::Node(ClientError::Rpc(error))) if error.code == IN_WARMUP => return Ok(()),
-                Err(error) => first_error.get_or_insert(error),
-            };
+                Err(error) => {
+                    skipped.push(Event::Lost { url: client.url().to_owned(), reason: error.to_string() });
+                    first_error.get_or_insert(error);
+                }
+            }
             self.nodes.move_on(index);
         }
         first_error.map_or(Ok(()), Err)
@@ -244,7 +252,7 @@ impl Shared {
         let recent = lock(&self.jobs).recent.iter().find(|recent| recent.id == found.job_id).cloned()?;
         let block = recent.job.block(found)?;
         let refusal = self.hand_in(&hex::encode(encode::encode(&block)));
-        Some(Submission { hash: block.hash(), purpose: recent.purpose, is_block: true, refusal })
+        Some(Submission { hash: block.hash(), purpose: recent.purpose, is_block: true, refusal, is_stale: false })
     }
 
     /// Returns why the block was not accepted, if it was not.

@@ -8,14 +8,13 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use tally_kernels::{Engine, EngineConfig, Found};
 
 use crate::error::MinerError;
 use crate::report::{LAST_WORDS, Luck, Numbers, Payee, Report, ReportEvent};
-use crate::source::{Event, Gate, Offer, Purpose, SourceEvents, Submission, WorkSource};
+use crate::source::{Event, Gate, Offer, Purpose, SourceEvents, Submission, WorkSource, spawn};
 
 const EVENTS_WAITING_MAX: usize = 256;
 
@@ -78,7 +77,7 @@ impl Session {
         let gate = matches!(settings.payee, Payee::User(_)).then(|| Gate::new(SHARES_WAITING_MAX));
         let overflow = Arc::default();
         let (for_thread, counter) = (gate.clone(), Arc::clone(&overflow));
-        thread::spawn(move || forward(&found, &stopper.session, for_thread.as_ref(), &counter));
+        spawn("miner-forward", move || forward(&found, &stopper.session, for_thread.as_ref(), &counter))?;
         let mut running = Running {
             engine,
             source,
@@ -294,7 +293,11 @@ impl<'a> Running<'a> {
     fn submitted(&mut self, submission: Submission) -> io::Result<Next> {
         let accepted = u64::from(submission.refusal.is_none());
         self.counted.accepted += accepted;
-        self.counted.rejected += 1 - accepted;
+        if submission.is_stale {
+            self.counted.stale += 1;
+        } else {
+            self.counted.rejected += 1 - accepted;
+        }
         self.counted.blocks += accepted * u64::from(submission.is_block);
         self.report.say(&ReportEvent::Result(submission))?;
         let are_enough = |limit: Option<u64>, count: u64| limit.is_some_and(|limit| count >= limit);

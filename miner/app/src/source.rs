@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::SyncSender;
-use std::thread;
 use std::time::Duration;
 
 use serde::Serialize;
 use tally_kernels::{Found, Job};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Amount, Height};
+use tally_process::threads;
 
 use crate::error::MinerError;
 
@@ -95,6 +95,8 @@ pub struct Submission {
     pub is_block: bool,
     /// The server's reason to refuse it, or why it could not be handed in; `None` if it was accepted.
     pub refusal: Option<String>,
+    /// The server refused it only because its job had ended.
+    pub is_stale: bool,
 }
 
 /// The sending end of the session's queue, for a source.
@@ -149,8 +151,7 @@ impl Gate {
 }
 
 pub(crate) fn spawn(name: &str, run: impl FnOnce() + Send + 'static) -> Result<(), MinerError> {
-    let spawned = thread::Builder::new().name(name.to_owned()).spawn(run);
-    spawned.map(drop).map_err(MinerError::system("start a thread"))
+    threads::spawn(name, run).map(drop).map_err(MinerError::system("start a thread"))
 }
 
 pub(crate) fn random() -> Result<u64, MinerError> {

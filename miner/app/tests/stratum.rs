@@ -349,16 +349,37 @@ fn shares_whose_answer_is_lost_are_counted() {
 #[test]
 fn text_tells_of_refusals_and_of_the_end() {
     let pool = FakePool::start(SOME);
-    pool.state().refuse_next = Some((21, "Job not found"));
+    pool.state().refuse_next = Some((23, "Low difficulty"));
     let url = pool.url();
     let args = ["run", "--stratum", &url, "--user", "me", "--shares", "3", "--threads", "1"];
     let (status, stdout, stderr) = outcome(&args);
     assert_eq!((status, stderr.as_str()), (Some(0), ""));
     let lines: Vec<&str> = stdout.lines().collect();
     assert!(lines[0].starts_with("mining as me: 1 thread, kernel "), "{stdout}");
-    assert_eq!(lines[1..3], [format!("work from {url}").as_str(), "share refused: Job not found (21)"]);
+    assert_eq!(lines[1..3], [format!("work from {url}").as_str(), "share refused: Low difficulty (23)"]);
     assert!(lines[3].starts_with("stopped after ") && lines[3].contains(": 3 shares accepted, 1 refused"), "{stdout}");
     assert_eq!(lines.len(), 4);
+}
+
+#[test]
+fn a_share_for_an_ended_job_is_stale() {
+    let pool = FakePool::start(SOME);
+    pool.state().refuse_next = Some((21, "Job not found"));
+    let ended = run(&pool, &["--shares", "3"]).wait_for("ended");
+    assert!(ended["stale"] == 1 && ended["rejected"] == 0, "{ended}");
+}
+
+#[test]
+fn a_dead_first_server_is_named() {
+    let pool = FakePool::start(SOME);
+    let url = pool.url();
+    let dead = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let (_, stdout, _) =
+        outcome(&["run", "--stratum", &dead, "--stratum", &url, "--user", "me", "--shares", "1", "--threads", "1"]);
+
+    let lines: Vec<&str> = stdout.lines().collect();
+    assert!(lines[1].starts_with(&format!("no work: stratum+tcp://{dead}: ")), "{stdout}");
+    assert_eq!(lines[2], format!("work from {url}"));
 }
 
 #[test]

@@ -29,6 +29,7 @@ use crate::stratum::{self, StratumSource};
 
 /// Runs a command line, which begins with the program's name. Wrong usage ends the process.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
+    tally_process::threads::exit_when_refused();
     match execute(arguments::parse_from::<Cli>(arguments)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

@@ -331,7 +331,7 @@ pub(super) fn event_text(event: &ReportEvent, shares: bool) -> Option<String> {
 
 /// Accepted shares have no line: the status line counts them, and there may be many.
 fn result_text(submission: &Submission) -> Option<String> {
-    let Submission { hash, purpose, is_block, refusal } = submission;
+    let Submission { hash, purpose, is_block, refusal, .. } = submission;
     Some(match (purpose, refusal) {
         (Purpose::Block { height, reward, .. }, None) => format!("block {height} accepted: {hash} pays {reward} TALLY"),
         (Purpose::Block { height, .. }, Some(reason)) => format!("block {height} refused: {hash}: {reason}"),
@@ -457,7 +457,7 @@ pub(super) fn event_json(event: &ReportEvent) -> Value {
 }
 
 fn result_json(submission: &Submission) -> Value {
-    let Submission { hash, purpose, is_block, refusal } = submission;
+    let Submission { hash, purpose, is_block, refusal, .. } = submission;
     let accepted = refusal.is_none();
     match purpose {
         Purpose::Block { height, reward, .. } => json!({

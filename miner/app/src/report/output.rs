@@ -7,6 +7,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tally_primitives::sync::lock;
+use tally_process::threads;
 
 /// The most bytes that may wait. That is thousands of lines, so that a slow reader misses none.
 const WAITING_MAX_BYTES: usize = 4 << 20;
@@ -174,7 +175,7 @@ impl Writer {
 /// Writes something that may have to wait for a reader. Returns when it is written, or after `patience`.
 pub fn write_within(patience: Duration, write: impl FnOnce() + Send + 'static) {
     let (is_done, done) = std::sync::mpsc::channel::<()>();
-    std::thread::spawn(move || {
+    threads::spawn_or_run("last-words", move || {
         write();
         drop(is_done);
     });

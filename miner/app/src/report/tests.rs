@@ -52,12 +52,18 @@ fn numbers() -> Numbers {
 fn block(refusal: Option<&str>) -> ReportEvent {
     let purpose = Purpose::Block { height: Height::new(7), transactions: 0, reward: Amount::ONE_TALLY };
     let refusal = refusal.map(str::to_owned);
-    ReportEvent::Result(Submission { hash: BlockHash::ZERO, purpose, is_block: true, refusal })
+    ReportEvent::Result(Submission { hash: BlockHash::ZERO, purpose, is_block: true, refusal, is_stale: false })
 }
 
 fn share(is_block: bool, reason: Option<&str>) -> ReportEvent {
     let purpose = Purpose::Share { job: "a1".to_owned(), difficulty: 0.001, clean: false };
-    ReportEvent::Result(Submission { hash: BlockHash::ZERO, purpose, is_block, refusal: reason.map(str::to_owned) })
+    ReportEvent::Result(Submission {
+        hash: BlockHash::ZERO,
+        purpose,
+        is_block,
+        refusal: reason.map(str::to_owned),
+        is_stale: false,
+    })
 }
 
 #[test]

@@ -452,8 +452,9 @@ impl Client {
             Err(refusal) => Some(refusal),
         };
         let is_login_lost = refusal.as_ref().is_some_and(ErrorReply::is_login_lost);
+        let is_stale = refusal.as_ref().is_some_and(|refusal| refusal.code == Some(ErrorCode::JobNotFound as i64));
         let refusal = refusal.map(|refusal| refusal.reason());
-        self.outputs.push_back(Output::Answered(Submission { hash, purpose, is_block, refusal }));
+        self.outputs.push_back(Output::Answered(Submission { hash, purpose, is_block, refusal, is_stale }));
         if is_login_lost {
             self.end(Ending::Broken { reason: "it no longer knows us".to_owned() });
         }

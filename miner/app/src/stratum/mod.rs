@@ -18,6 +18,7 @@ use rustix::net::sockopt;
 use tally_kernels::Found;
 use tally_primitives::random::Random;
 use tally_process::server::ServerAddress;
+use tally_process::threads;
 use tally_rpc::stratum::USUAL_PORT;
 use tally_stratum::LineBuffer;
 
@@ -85,8 +86,12 @@ impl WorkSource for StratumSource {
         let wait = self.wait;
         // Not the caller: each address of a silent server takes ten seconds, too long for a session that should stop.
         spawn("miner-stratum", move || {
-            let first = if wait { Ok(None) } else { worker.first_connection().map(Some) };
+            let mut skipped = Vec::new();
+            let first = if wait { Ok(None) } else { worker.first_connection(&mut skipped).map(Some) };
             if let Some(mut opened) = worker.events.begin(first) {
+                for event in skipped {
+                    worker.events.send(event);
+                }
                 while let Ok(()) = worker.visit(opened.take()) {}
             }
         })
@@ -142,14 +147,16 @@ struct Worker {
 struct Ended;
 
 impl Worker {
-    /// Connects to the first server that can be reached, and makes it the current one.
-    fn first_connection(&mut self) -> Result<Connection, MinerError> {
+    /// Connects to the first server that can be reached, and makes it the current one. Adds an event to `skipped` for
+    /// each server before it: the session reports nothing until it has begun.
+    fn first_connection(&mut self, skipped: &mut Vec<Event>) -> Result<Connection, MinerError> {
         let mut first_error = None;
         for server in &self.servers {
             match Connection::open(server) {
                 Ok(connection) => return Ok(connection),
                 Err(error) => {
                     let (server, reason) = (server.to_string(), error.to_string());
+                    skipped.push(Event::Lost { url: server.clone(), reason: format!("{server}: {reason}") });
                     first_error.get_or_insert(MinerError::ServerUnreachable { server, reason });
                     // No pause is needed before the next one: this is the first attempt.
                     self.rotation.skip();
@@ -219,6 +226,11 @@ impl Worker {
         self.connections += 1;
         let number = self.connections;
         if let Err(error) = connection.read_into(self.to_inbox.clone(), number) {
+            if number == 1 {
+                // The limit is too low to mine at all. Later, a refusal may pass.
+                self.tell(Event::Failed(MinerError::system("read from the server")(error)))?;
+                return Err(Ended);
+            }
             return Ok((Ending::Broken { reason: error.to_string() }, Duration::ZERO));
         }
         let mut client = Client::new(self.login(index), self.next_job, self.now());
@@ -566,7 +578,7 @@ impl Connection {
             // It fails if the worker has ended, and then nobody waits for the reason.
             let _ = inbox.send(Input::Closed { connection, reason });
         };
-        std::thread::Builder::new().name("miner-stratum-read".to_owned()).spawn(read).map(drop)
+        threads::spawn("miner-stratum-read", read).map(drop)
     }
 
     /// Sends a line, given without its line break.

@@ -100,7 +100,7 @@ pub enum EngineError {
     Pin { reason: String },
     #[error("an engine needs at least one nonce to try")]
     NoNonces,
-    #[error("the system refused {threads} threads: {reason}")]
+    #[error("the system refused {threads} threads: {reason}; use fewer, or raise the limit with ulimit -u")]
     Threads { threads: usize, reason: String },
 }
 
