@@ -53,6 +53,7 @@ pub const FORMATS: [(&str, u64); 2] =
 
 /// Runs a command line, which begins with the program's name.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
+    tally_process::threads::exit_when_refused();
     // Before the first secret is read: no core dump may contain one.
     forbid_core_dumps();
     let arguments = match arguments::try_parse::<Arguments>(arguments) {

@@ -17,6 +17,7 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{Input, MAX_ENCODED_SIZE, OutPoint, Output, Transaction};
 use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::{Amount, Height};
+use tally_process::threads;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN};
 use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo};
@@ -411,7 +412,7 @@ impl RpcNodes {
         let others = self.nodes.iter().filter(|node| node.client.url() != ours).map(|node| node.endpoint.clone());
         let doubts = thread::scope(|scope| {
             let ask = |other: Endpoint| {
-                scope.spawn(move || {
+                threads::beside(scope, move || {
                     let client = Client::with_timeouts(other.url, other.auth, PATIENCE);
                     doubt(&client, height, tip).map(|doubt| (client.url().to_owned(), doubt))
                 })

@@ -93,6 +93,7 @@ pub const FORMATS: [(&str, u64); 3] = [
 
 /// Runs a command line, which begins with the program's name. Wrong usage ends the process.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
+    tally_process::threads::exit_when_refused();
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     let cli = arguments::try_parse(arguments.clone()).unwrap_or_else(|error| name_variable(error, &arguments).exit());
     match execute(cli) {

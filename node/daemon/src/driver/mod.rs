@@ -49,6 +49,7 @@ use tally_primitives::block::Block;
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Height, Timestamp};
+use tally_process::threads;
 use tally_wire::peer_address::Target;
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
@@ -226,7 +227,7 @@ impl Driver {
         };
         // A second node in the process marks its lines in the log with its caller's span.
         let span = tracing::Span::current();
-        let thread = std::thread::Builder::new().name("node".to_owned()).spawn(move || {
+        let thread = threads::spawn("node", move || {
             let _entered = span.entered();
             // On drop, so that others learn of the end after a panic too.
             let _notify = NotifyAtEnd(ended);

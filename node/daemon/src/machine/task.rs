@@ -4,8 +4,13 @@
 //! a node has over a hundred of those. So they go into boxes first: then there is one type, and the build is shorter.
 
 use std::any::Any;
+use std::num::NonZero;
 use std::pin::Pin;
+use std::time::Duration;
+use std::{env, io, thread};
 
+use tally_process::threads;
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 use tokio::task::{JoinError, spawn_blocking};
 
@@ -41,6 +46,26 @@ impl From<ThreadEnded> for CommandError {
 pub async fn blocking<R: Send + 'static>(work: impl FnOnce() -> R + Send + 'static) -> Result<R, ThreadEnded> {
     let work: Box<dyn FnOnce() -> Packed + Send> = Box::new(move || Box::new(work()));
     Ok(unpack(spawn_blocking(work).await?))
+}
+
+/// Starts a runtime that keeps its threads for [`blocking`], and has one from the start. If the system refuses more, slow
+/// work waits for that one. With none, the node would have to end.
+pub fn start_runtime(builder: &mut Builder) -> io::Result<Runtime> {
+    const FOREVER: Duration = Duration::from_secs(1 << 30);
+    let runtime = builder.thread_keep_alive(FOREVER).enable_all().build()?;
+    drop(runtime.spawn_blocking(|| ()));
+    Ok(runtime)
+}
+
+/// Starts the threads that check signatures: one for each processor, or fewer if the rest of the node would get too few.
+pub fn start_checking_threads() {
+    const FOR_OTHER_WORK: usize = 24;
+    let chosen = env::var("RAYON_NUM_THREADS").ok().and_then(|count| count.parse().ok());
+    let wanted = chosen.or_else(|| thread::available_parallelism().ok()).map_or(1, NonZero::get);
+    let spare = threads::count_available(wanted.saturating_add(FOR_OTHER_WORK)).saturating_sub(FOR_OTHER_WORK);
+
+    // If even one is refused, the node's next thread is too, and that error names the limit.
+    let _ = rayon::ThreadPoolBuilder::new().num_threads(spare.max(1)).build_global();
 }
 
 /// Waits until a flag is true, or until its sender is gone: then the thing that it belongs to has ended.

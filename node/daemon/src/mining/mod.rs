@@ -27,6 +27,7 @@ use tally_primitives::miner_name::MinerName;
 use tally_primitives::params::Params;
 use tally_primitives::sync::lock;
 use tally_primitives::units::Timestamp;
+use tally_process::threads;
 use tally_rpc::mining::OwnMiner;
 use tally_rpc::stratum::{StratumInfo, StratumWorker};
 use tally_stratum::LineBuffer;
@@ -124,14 +125,15 @@ impl Miner {
     ) -> Result<Self, EngineError> {
         let (engine, results) = Engine::start(EngineConfig { threads: config.threads, ..EngineConfig::default() })?;
         let (sender, found) = mpsc::channel(16);
-        std::thread::spawn(move || {
+        threads::spawn("mined", move || {
             // Ends when the engine is dropped, or when nothing receives results any more.
             while let Ok(result) = results.recv() {
                 if sender.blocking_send(result).is_err() {
                     return;
                 }
             }
-        });
+        })
+        .map_err(|error| EngineError::Threads { threads: config.threads, reason: error.to_string() })?;
         let status = Arc::new(MinerStatus {
             engine,
             name: name.cloned(),

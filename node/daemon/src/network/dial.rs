@@ -7,14 +7,18 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use tally_primitives::sync::lock;
+use tally_process::{lookup, threads};
 use tally_quic::{NoWay, QuicError};
 use tally_wire::groups::canonical;
 use tally_wire::peer_address::{Target, with_default_port};
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::TcpStream;
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::connection::{self, Line};
 use super::{PeerEvent, Remote, Transport};
+use crate::machine::task::boxed;
 
 /// For each address, and for each of QUIC and TCP.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -118,29 +122,47 @@ impl Transport {
     }
 }
 
+/// Each look-up has its own thread, so that a silent name server cannot occupy the threads that read the disk.
 async fn look_up(host_and_port: &str) -> Result<Vec<SocketAddr>, String> {
-    let found = timeout(RESOLVE_TIMEOUT, lookup_host(host_and_port)).await.map_err(|_| "the look-up takes too long")?;
-    let addresses: Vec<_> = found.map_err(|error| error.to_string())?.take(MAX_ADDRESSES).map(canonical).collect();
+    let place = host_and_port.to_owned();
+    let (sender, answer) = oneshot::channel();
+    threads::spawn("lookup", move || drop(sender.send(lookup::look_up(&place)))).map_err(|error| error.to_string())?;
+    let Ok(Ok(found)) = timeout(RESOLVE_TIMEOUT, answer).await else {
+        return Err("the look-up takes too long".to_owned());
+    };
+
+    let dialled = |address| if has_interface(address) { address } else { canonical(address) };
+    let addresses: Vec<_> =
+        found.map_err(|error| error.to_string())?.into_iter().take(MAX_ADDRESSES).map(dialled).collect();
     if addresses.is_empty() { Err("it has no address".to_owned()) } else { Ok(addresses) }
 }
 
-/// Looks up the names of seeds. Every result goes to the inbox, even an empty one.
+fn has_interface(address: SocketAddr) -> bool {
+    matches!(address, SocketAddr::V6(address) if address.scope_id() != 0)
+}
+
+/// Looks up the names of all seeds at once. Every result goes to the inbox when it arrives, even an empty one.
 pub async fn resolve_seeds(transport: Transport, names: Vec<String>) {
-    for name in names {
-        // The core leaves every valid name to the proxy.
-        let found = match transport.has_proxy() {
-            true => Err("it is not a valid name".to_owned()),
-            false => look_up(&with_default_port(&name, transport.config.default_port)).await,
-        };
-        let addresses = found.unwrap_or_else(|reason| {
-            tracing::warn!(seed = name, reason, "a seed is not found");
-            Vec::new()
-        });
-        tracing::debug!(seed = name, addresses = addresses.len(), "seed");
-        if transport.inbox.send(PeerEvent::Seed { name, addresses }).await.is_err() {
-            return;
-        }
+    let mut lookups: JoinSet<()> = names.into_iter().map(|name| boxed(resolve_seed(transport.clone(), name))).collect();
+    while lookups.join_next().await.is_some() {}
+}
+
+async fn resolve_seed(transport: Transport, name: String) {
+    // The core leaves every valid name to the proxy.
+    let found = match transport.has_proxy() {
+        true => Err("it is not a valid name".to_owned()),
+        false => look_up(&with_default_port(&name, transport.config.default_port)).await,
+    };
+    let addresses = found.unwrap_or_else(|reason| {
+        tracing::warn!(seed = name, reason, "a seed is not found");
+        Vec::new()
+    });
+    if !addresses.is_empty() && addresses.iter().copied().all(has_interface) {
+        tracing::warn!(seed = name, "a link-local address cannot be a seed: give it with --connect");
     }
+
+    tracing::debug!(seed = name, addresses = addresses.len(), "seed");
+    let _ = transport.inbox.send(PeerEvent::Seed { name, addresses }).await;
 }
 
 /// How attempts have gone for the peers that the operator named. The node tries again and again, so the

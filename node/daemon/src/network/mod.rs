@@ -27,6 +27,7 @@ use serde::Deserialize;
 use tally_node_core::node::peers::peer::PeerId;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::sync::lock;
+use tally_process::threads;
 use tally_web::accepting::Accepting;
 use tally_wire::peer_address::Target;
 use tally_wire::{FrameError, Message};
@@ -320,7 +321,7 @@ impl Lan {
                 }
             }
         };
-        std::thread::Builder::new().name("lan".to_owned()).spawn(look).map_err(|error| error.to_string())?;
+        threads::spawn("lan", look).map_err(|error| error.to_string())?;
         Ok(Self { daemon })
     }
 }

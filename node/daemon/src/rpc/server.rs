@@ -36,7 +36,7 @@ use super::access::{Caller, Guard};
 use super::methods::transactions::{MAX_GROUP, SEND_METHOD, send_group};
 use super::methods::{Answer, arguments_of, call};
 use super::{Context, MAX_BATCH, MAX_BODY_BYTES, reports_damage};
-use crate::machine::task::{Boxed, blocking, boxed};
+use crate::machine::task::{Boxed, blocking, boxed, start_runtime};
 use crate::machine::{HTTP_CONNECTIONS, share_descriptors};
 use crate::rpc::Result;
 
@@ -217,12 +217,9 @@ impl Drop for Threads {
 /// Runs a server on threads of its own with this name, until it ends or this is dropped. So nothing that its clients ask
 /// for can delay the threads that carry the connections to peers.
 pub(crate) async fn run_apart(name: &str, server: Boxed<'static>) -> io::Result<()> {
-    let runtime = Builder::new_multi_thread()
-        .worker_threads(THREADS)
-        .max_blocking_threads(SLOW_THREADS)
-        .thread_name(name)
-        .enable_all()
-        .build()?;
+    let runtime = start_runtime(
+        Builder::new_multi_thread().worker_threads(THREADS).max_blocking_threads(SLOW_THREADS).thread_name(name),
+    )?;
     let running = runtime.spawn(server);
     let _threads = Threads(Some(runtime));
     Ok(running.await?)

@@ -1,10 +1,11 @@
 //! A call to a peer whose address is not known, such as a node at home. It needs a UDP port, which is open only as long as the call.
 
 use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
+use std::net::{Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
 use tally_primitives::hash::BlockHash;
+use tally_process::lookup::look_up_all;
 use tally_quic::{MAX_ANCHORS, NoWay, PeerStreams, Quic, QuicConfig, QuicError};
 use tally_wire::connection::PeerConnection;
 use tally_wire::groups::AddressGroups;
@@ -29,9 +30,9 @@ pub struct Call {
 impl Call {
     /// Asks the public nodes at `seeds` (`host:port`) for the way.
     pub fn connect(id: NodeId, seeds: &[String], key: NodeKey, genesis: BlockHash) -> io::Result<Call> {
-        let found = seeds.iter().filter_map(|seed| seed.to_socket_addrs().ok()).flatten();
-        let addresses: Vec<SocketAddr> = found.take(MAX_SEED_ADDRESSES).collect();
-        if addresses.is_empty() {
+        let found = look_up_all(seeds);
+        let mut waiting = found.recv().unwrap_or_default();
+        if waiting.is_empty() {
             let problem = if seeds.is_empty() { "no public node is known" } else { "no seed's name is found" };
             return Err(io::Error::other(format!(
                 "{problem}, so nobody can be asked for it: name one with --seed HOST:PORT"
@@ -43,11 +44,19 @@ impl Call {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let quic = runtime.block_on(async { Quic::start(socket, config) })?;
         let mut called = Err(QuicError::NoWay(NoWay::NobodyToAsk));
-        for anchors in addresses.chunks(MAX_ANCHORS) {
-            if matches!(called, Err(QuicError::NoWay(reason)) if reason.is_nobody_asked()) {
-                anchors.iter().for_each(|anchor| runtime.block_on(quic.add_anchor(*anchor)));
-                called = runtime.block_on(quic.call_identity(id));
+        let mut left = MAX_SEED_ADDRESSES;
+        while left > 0 && matches!(called, Err(QuicError::NoWay(reason)) if reason.is_nobody_asked()) {
+            // Wait for a slow name server only when no other address is left.
+            if waiting.is_empty() {
+                let Ok(addresses) = found.recv() else { break };
+                waiting = addresses;
             }
+            waiting.extend(found.try_iter().flatten());
+
+            let count = waiting.len().min(MAX_ANCHORS).min(left);
+            left -= count;
+            waiting.drain(..count).for_each(|anchor| runtime.block_on(quic.add_anchor(anchor)));
+            called = runtime.block_on(quic.call_identity(id));
         }
         Ok(Call { streams: called.map_err(io::Error::other)?, quic, runtime })
     }

@@ -2,7 +2,7 @@
 //! between nodes.
 
 use std::io::{self, Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -13,6 +13,7 @@ use tally_primitives::pow::Work;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::{FeeRate, Height, Timestamp};
+use tally_process::lookup::look_up;
 use tally_process::proxy::{PATIENCE, ProxyAddress};
 use tally_rpc::transaction::TransactionInfo;
 use tally_wire::connection::{ConnectionError, Encoder, Event, PeerConnection};
@@ -217,7 +218,7 @@ fn closed(reason: &dyn std::fmt::Display) -> PeerFault {
 
 fn dial(host_and_port: &str) -> io::Result<TcpStream> {
     let mut last = io::Error::new(io::ErrorKind::NotFound, "the name stands for no address");
-    for address in host_and_port.to_socket_addrs()? {
+    for address in look_up(host_and_port)? {
         match TcpStream::connect_timeout(&address, Duration::from_secs(CONNECT_SECONDS)) {
             Ok(stream) => return Ok(stream),
             Err(error) => last = error,

@@ -274,6 +274,11 @@ fn proxy(given: &Given<'_>) -> Result<Option<Arc<Proxy>>> {
 /// Refuses an address at which nobody can be reached. Names are looked up later.
 fn refuse_nowhere(given: &Given<'_>, key: &str, place: &str) -> Result<()> {
     match place.parse::<SocketAddr>() {
+        Ok(SocketAddr::V6(address))
+            if address.ip().is_unicast_link_local() && address.scope_id() != 0 && address.port() != 0 =>
+        {
+            Ok(())
+        }
         Ok(address) if !is_dialable(address) => Err(given.wrong(key, format!("nobody can connect to {address}"))),
         _ => Ok(()),
     }

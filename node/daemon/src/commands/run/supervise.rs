@@ -36,7 +36,7 @@ use crate::commands::Bar;
 use crate::commands::config::Config;
 use crate::commands::store::open_store_to_run;
 use crate::driver::Kept;
-use crate::machine::task::{ThreadEnded, blocking, boxed};
+use crate::machine::task::{ThreadEnded, blocking, boxed, start_checking_threads, start_runtime};
 use crate::machine::{self, CommandError, PrivateFile, Result};
 use crate::network::connection::open_key;
 use crate::network::quic::UseQuic;
@@ -118,7 +118,8 @@ pub(super) fn supervise(mut config: Config, bar: Bar) -> Result<()> {
     close_new_files();
     machine::raise_file_limit(config.node.max_inbound);
     config.node.max_inbound = machine::share_descriptors(config.node.max_inbound);
-    let runtime = Builder::new_current_thread().enable_all().build().map_err(cannot_start)?;
+    start_checking_threads();
+    let runtime = start_runtime(&mut Builder::new_current_thread()).map_err(cannot_start)?;
     let outcome = runtime.block_on(run_until_stopped(config, bar));
     // Does not wait: only interrupted work on the store can still be running.
     runtime.shutdown_background();
@@ -235,12 +236,9 @@ async fn run_once_or_leave(process: &Arc<Process>, store: Store, sockets: &Arc<S
 
 /// Runs everything above the store on a runtime of its own. When that has ended, nothing uses the store any more.
 pub(super) async fn run_once(process: &Arc<Process>, store: Store, sockets: &Arc<Sockets>) -> Result<Ended> {
-    let runtime = Builder::new_multi_thread()
-        .worker_threads(IO_THREADS)
-        .max_blocking_threads(DISK_THREADS)
-        .enable_all()
-        .build()
-        .map_err(cannot_start)?;
+    let runtime =
+        start_runtime(Builder::new_multi_thread().worker_threads(IO_THREADS).max_blocking_threads(DISK_THREADS))
+            .map_err(cannot_start)?;
     let run = runtime.spawn(boxed(run_node(Arc::clone(process), store, Arc::clone(sockets))));
     let outcome = run.await.unwrap_or_else(|error| Err(ThreadEnded::from(error).into()));
     blocking(move || runtime.shutdown_timeout(STOP_LIMIT)).await?;

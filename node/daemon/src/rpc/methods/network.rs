@@ -228,8 +228,9 @@ pub(super) async fn disconnectnode(context: &Context, arguments: &Arguments) -> 
 
 pub(super) async fn setban(context: &Context, arguments: &Arguments) -> Result<Value> {
     let invalid = |message: String| RpcError::new(CLIENT_INVALID_IP_OR_SUBNET, message);
-    let target: BanTarget =
-        arguments.required::<String>("subnet")?.parse().map_err(|error| invalid(format!("{error}")))?;
+    let target: BanTarget = without_interface(&arguments.required::<String>("subnet")?)
+        .parse()
+        .map_err(|error| invalid(format!("{error}")))?;
     let seconds: u64 = arguments.optional("bantime")?.unwrap_or(0);
     let absolute = arguments.optional("absolute")?.unwrap_or(false);
     let command: String = arguments.required("command")?;
@@ -250,6 +251,14 @@ pub(super) async fn setban(context: &Context, arguments: &Arguments) -> Result<V
         _ => invalid(error.to_string()),
     })?;
     save_bans(context).await
+}
+
+/// Removes `%eth0` from a link-local address: a ban holds on all interfaces.
+fn without_interface(text: &str) -> String {
+    match text.split_once('%') {
+        Some((ip, rest)) if ip.contains(':') => format!("{ip}{}", rest.trim_start_matches(|letter| letter != ']')),
+        _ => text.to_owned(),
+    }
 }
 
 fn ban_end(today: Timestamp, seconds: u64, absolute: bool) -> Timestamp {
