@@ -160,3 +160,34 @@ fn texts_of_the_user_stay_as_they_are() {
     wallet(&["label", address, "rent of `node 7`"]);
     assert!(wallet(&["labels", "export"]).contains("\"rent of `node 7`\""));
 }
+
+/// Only Linux counts threads against `ulimit -u`.
+#[cfg(target_os = "linux")]
+#[test]
+fn programs_without_threads_name_the_limit() {
+    use std::os::unix::fs::{MetadataExt, PermissionsExt};
+
+    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory.path();
+    fs::set_permissions(directory, fs::Permissions::from_mode(0o777)).expect("permissions");
+    // The limit does not apply to root.
+    let is_root = fs::metadata(directory).expect("an owner").uid() == 0;
+    let user: &[&str] = if is_root { &["--reuid=65534"] } else { &[] };
+
+    for line in [
+        "node --network devnet --data-dir node --listen 127.0.0.1:0 --rpc-listen 127.0.0.1:0",
+        "miner bench",
+        "testnet up --for 1",
+        "testnet lab latency",
+    ] {
+        // The other user may have no right to the program's path, so the program arrives as an open file.
+        let program = fs::File::open(env!("CARGO_BIN_EXE_tally")).expect("the program");
+        let mut limited = command(Path::new("setpriv"), directory, user);
+        limited.args(["prlimit", "--nproc=1", "/proc/self/fd/0"]).args(line.split(' ')).stdin(program);
+        let output = limited.output().expect("it starts");
+
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(1), "{line}: {stderr}");
+        assert!(stderr.contains("ulimit -u") && !stderr.contains("panicked"), "{line}: {stderr}");
+    }
+}

@@ -23,6 +23,7 @@ use std::thread;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use tally_process::system::{enter_network, path_for_others};
+use tally_process::threads;
 
 use crate::files::Error;
 
@@ -204,7 +205,7 @@ impl Namespace {
 fn start(program: &str, arguments: &[&str]) -> Result<Child, Error> {
     let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    command.spawn().map_err(|error| failed(program, error))
+    command.spawn().map_err(|error| failed(program, threads::explain(error)))
 }
 
 fn finish(program: &str, child: Child) -> Result<(), Error> {
@@ -241,7 +242,7 @@ impl Door {
                 let _ = TcpStream::connect(address).and_then(|inner| join(outer, inner));
             }
         };
-        namespace.inside(|| drop(thread::spawn(admit)))?;
+        namespace.inside(|| threads::spawn("door", admit))?.map_err(Error::system("start a thread"))?;
         Ok(door)
     }
 }
@@ -257,10 +258,10 @@ impl Drop for Door {
 fn join(outer: TcpStream, inner: TcpStream) -> io::Result<()> {
     for (mut from, mut to) in [(outer.try_clone()?, inner.try_clone()?), (inner, outer)] {
         to.set_nodelay(true)?;
-        thread::spawn(move || {
+        threads::spawn("door-copy", move || {
             let how = if io::copy(&mut from, &mut to).is_ok() { Shutdown::Write } else { Shutdown::Both };
             let _ = to.shutdown(how);
-        });
+        })?;
     }
     Ok(())
 }

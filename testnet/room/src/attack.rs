@@ -11,6 +11,7 @@ use tally_net::network::Programs;
 use tally_net::nodes::{end_attackers, end_child};
 use tally_primitives::sync::lock;
 use tally_process::system::CommandExt;
+use tally_process::threads;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::refusal::Refusal;
@@ -159,7 +160,7 @@ impl AttackProcess {
         }
         let layout = layout.clone();
         // The caller looks after the whole network, and cannot wait until the attacker's node has ended.
-        std::thread::spawn(move || clear_killed(&layout));
+        threads::spawn_or_run("clear-attack", move || clear_killed(&layout));
         true
     }
 }

@@ -27,6 +27,7 @@ use tally_primitives::miner_name::MinerName;
 use tally_primitives::sync::lock;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::Amount;
+use tally_process::threads;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::mining::BlockTemplate;
 use tally_stage::model;
@@ -333,7 +334,7 @@ impl Controls {
         thread::scope(|scope| {
             for link in &changed {
                 let (layout, nodes, wiring) = (&self.layout, &nodes, &wiring);
-                scope.spawn(move || links::set_cut(layout, nodes, wiring, *link, cut));
+                threads::beside(scope, move || links::set_cut(layout, nodes, wiring, *link, cut));
             }
         });
         let names = |link: &Link| Pair { a: nodes[link.to].name.clone(), b: nodes[link.from].name.clone() };
@@ -537,7 +538,7 @@ impl Controls {
         thread::scope(|scope| {
             for (node, limit) in nodes.iter().zip(limits) {
                 if let Some((client, limit)) = client(&self.layout, node).zip(limit) {
-                    scope.spawn(move || client.set_mining_limit(Some(limit)));
+                    threads::beside(scope, move || client.set_mining_limit(Some(limit)));
                 }
             }
         });

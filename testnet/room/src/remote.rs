@@ -2,7 +2,7 @@
 //! machines. Such a node may have another address after each start, and the nodes may reach each other in a network
 //! that we cannot see.
 
-use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
+use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
@@ -14,6 +14,8 @@ use tally_net::terminal::{Interrupts, show_warnings, tell_line};
 use tally_net::web::{CertificateArgs, THIS_MACHINE};
 use tally_primitives::params::Params;
 use tally_process::listen::ListenAddress;
+use tally_process::server::{ServerAddress, parse_rpc_url};
+use tally_process::threads;
 use tally_rpc::client::Auth;
 use tally_stage::model::NetworkView;
 use tally_stage::room::Setup;
@@ -44,16 +46,20 @@ pub struct RemoteNode {
 }
 
 impl RemoteNode {
-    /// Reads `HOST` or `HOST:PORT`.
-    pub fn new(text: &str, usual_port: u16) -> RemoteNode {
-        let has_port = text
-            .rsplit_once(':')
-            .is_some_and(|(host, port)| port.parse::<u16>().is_ok() && (!host.contains(':') || host.ends_with(']')));
-        let place = if has_port { text.to_owned() } else { format!("{text}:{usual_port}") };
-        let host = place.rsplit_once(':').map_or(text, |(host, _)| host);
-        let is_address = host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok();
-        let name = if is_address { place.as_str() } else { host.split('.').next().unwrap_or(host) };
-        RemoteNode { name: name.to_owned(), place }
+    /// Reads the address as the wallet and the miner do.
+    pub fn new(text: &str, usual_port: u16) -> Result<RemoteNode, Error> {
+        const HTTP_PORT: u16 = 80;
+        let bad = |reason: String| Error::bad(format!("{text:?} is not the address of a node: {reason}"));
+        let url = parse_rpc_url(text, Some(usual_port)).map_err(|error| bad(error.to_string()))?;
+        let Some(server) = url.trim_end_matches('/').strip_prefix("http://").filter(|rest| !rest.contains('/')) else {
+            return Err(bad("give HOST:PORT of its RPC server, without https or a path".to_owned()));
+        };
+        let server = ServerAddress::with_host(server).map_err(|error| bad(error.to_string()))?;
+
+        let place = server.place(HTTP_PORT);
+        let is_address = place.parse::<SocketAddr>().is_ok();
+        let name = if is_address { place.as_str() } else { server.host.split('.').next().unwrap_or_default() };
+        Ok(RemoteNode { name: name.to_owned(), place })
     }
 
     /// The address at which the node accepts connections now.
@@ -71,7 +77,8 @@ impl RemoteNode {
 /// Looks for all nodes at once, so that one that does not answer delays no other.
 fn look_at_all(remotes: &[RemoteNode]) -> Vec<NodeState> {
     thread::scope(|scope| {
-        let looks: Vec<_> = remotes.iter().map(|remote| (remote, scope.spawn(move || remote.look()))).collect();
+        let looks: Vec<_> =
+            remotes.iter().map(|remote| (remote, threads::beside(scope, move || remote.look()))).collect();
         let gone = |remote: &RemoteNode| NodeState { name: remote.name.clone(), pid: None, addresses: None };
         looks.into_iter().map(|(remote, look)| look.join().unwrap_or_else(|_| gone(remote))).collect()
     })
@@ -131,7 +138,7 @@ pub fn run(args: &WatchArgs) -> Result<(), Error> {
     let interrupts = Interrupts::catch()?;
     show_warnings();
     let params = rules::named(&args.network)?;
-    let nodes: Vec<RemoteNode> = args.nodes.iter().map(|text| RemoteNode::new(text, params.rpc_port)).collect();
+    let nodes = args.nodes.iter().map(|text| RemoteNode::new(text, params.rpc_port)).collect::<Result<Vec<_>, _>>()?;
     let auth = Auth::UserPass { user: args.rpc_user.clone(), password: args.rpc_password.clone() };
     let hub = Hub::new(setup(&params, &nodes), move |_| auth.clone());
     let certificate = args.certificate.files().map(ServerCertificate::open).transpose()?;
@@ -140,12 +147,13 @@ pub fn run(args: &WatchArgs) -> Result<(), Error> {
     observe(&hub, nodes.len());
     let looking = Arc::clone(&hub);
     // We do not wait for this thread: a name server that does not answer delays it for seconds.
-    thread::spawn(move || {
+    threads::spawn("find-nodes", move || {
         while !looking.is_closing() {
             looking.set_nodes(&look_at_all(&nodes));
             thread::sleep(LOOK);
         }
-    });
+    })
+    .map_err(Error::system("start a thread"))?;
     tell_line(server.url())?;
     interrupts.wait_forever();
     hub.close();

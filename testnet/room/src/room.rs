@@ -8,6 +8,7 @@ use tally_net::files::{self, Error, Layout};
 use tally_net::network::{Conditions, Person, Programs, Settings, State, people, rules};
 use tally_net::nodes::Supervisor;
 use tally_primitives::sync::lock;
+use tally_process::threads;
 use tally_rpc::client::Auth;
 use tally_stage::model::{NetworkView, WalletView};
 use tally_stage::room::Setup;
@@ -89,7 +90,8 @@ impl ControlRoom {
         hub.set_nodes(&state.nodes);
         observe(&hub, state.nodes.len());
         let (layout, wallet) = (layout.clone(), programs.wallet.clone());
-        std::thread::spawn(move || ask_wallets(&hub, &layout, &wallet));
+        threads::spawn("balances", move || ask_wallets(&hub, &layout, &wallet))
+            .map_err(Error::system("start a thread"))?;
         Ok(room)
     }
 

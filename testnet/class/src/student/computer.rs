@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -25,6 +25,7 @@ use tally_primitives::printable::one_line;
 use tally_process::files::FileLock;
 use tally_process::shell;
 use tally_process::system::CommandExt;
+use tally_process::threads;
 use tally_rpc::client::{Client, ClientError, Timeouts};
 use tally_rpc::network::PeerInfo;
 use tally_web::site::SiteUrl;
@@ -222,7 +223,7 @@ impl Computer {
         if self.mining.as_ref().is_none_or(JoinHandle::is_finished) {
             let (client, address) = (Arc::clone(&self.client), self.address.clone());
             // The lecturer sees it if no block comes.
-            self.mining = Some(thread::spawn(move || drop(client.generate_one(MINE_LIMIT, &address))));
+            self.mining = threads::spawn("mine", move || drop(client.generate_one(MINE_LIMIT, &address))).ok();
         }
     }
 }

@@ -10,6 +10,7 @@ use std::{io, thread};
 use tally_net::files::Error;
 use tally_net::terminal::tell_line;
 use tally_process::system::{Family, open_output};
+use tally_process::threads;
 
 /// Between two attempts to kill everything, and their number. Programs of other users can stay.
 const PAUSE: Duration = Duration::from_millis(10);
@@ -26,19 +27,23 @@ pub fn run(program: &[OsString]) -> Result<(), Error> {
     command.env("TERM", "dumb").env("PYTHONUNBUFFERED", "1");
     let family = match Family::start(&mut command) {
         Ok(family) => Arc::new(family),
-        Err(error) => return tell_line(&error.to_string()),
+        Err(error) => return tell_line(&threads::explain(error).to_string()),
     };
     // Otherwise the output would never end.
     drop(command);
     let others = Arc::clone(&family);
-    thread::spawn(move || {
+    threads::spawn("guard", move || {
         let _ = io::copy(&mut io::stdin(), &mut io::sink());
         for _ in 0..ATTEMPTS {
             others.kill();
             thread::sleep(PAUSE);
         }
         process::exit(1)
-    });
+    })
+    .inspect_err(|_| {
+        family.kill();
+    })
+    .map_err(Error::system("start a thread"))?;
     // If the examiner has just ended, the thread above must still kill everything.
     let _ = tell_line("");
     // The end of a terminal counts as an error.

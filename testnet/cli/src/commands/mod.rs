@@ -45,14 +45,14 @@ use up::UpArgs;
 
 /// The command line starts with the program's name. Wrong usage ends the process.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    match run(arguments::parse_from::<Args>(arguments)) {
+    tally_process::threads::stop_when_refused(|| match run(arguments::parse_from::<Args>(arguments)) {
         // A closed output is no error: `| head -1` has read enough.
         Ok(()) | Err(Error::NobodyReads) => ExitCode::SUCCESS,
         Err(error) => {
             lines::failure(&error.to_string(), error.hint().as_deref());
             ExitCode::from(error.exit_code())
         }
-    }
+    })
 }
 
 /// Every command is in one group.

@@ -24,6 +24,7 @@ use serde_json::Value;
 use tally_net::files::{Error, TemporaryDir};
 use tally_net::network::{Program, Programs};
 use tally_process::system::CommandExt;
+use tally_process::threads;
 use ureq::Agent;
 
 use super::measure::OutputArgs;
@@ -260,7 +261,10 @@ impl Proxy {
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(File::create(&log).map_err(Error::file("write", &log))?);
-        let process = command.spawn().map_err(|source| Error::Start { path: "caddy".into(), source })?;
+        let process = command
+            .spawn()
+            .map_err(threads::explain)
+            .map_err(|source| Error::Start { path: "caddy".into(), source })?;
         let agent = Agent::config_builder().proxy(None).timeout_global(Some(LIMIT)).build().into();
         let visitor = Visitor { agent, url: format!("http://{front}/health") };
         let mut proxy = Proxy { process, dir: dir.to_owned(), front, admin, visitor, version: 0 };

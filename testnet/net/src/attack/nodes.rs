@@ -15,6 +15,7 @@ use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
 use tally_process::system::CommandExt;
+use tally_process::threads;
 use tally_rpc::chain::{ChainTip, ChainTipStatus, HeaderInfo};
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, VERIFY_ALREADY_IN_CHAIN};
@@ -143,7 +144,8 @@ impl Honest {
             answer => node.ask(|_| answer.map(drop)),
         };
         thread::scope(|scope| {
-            let sending: Vec<_> = self.others().map(|node| scope.spawn(move || unless_gone(send(node)))).collect();
+            let sending: Vec<_> =
+                self.others().map(|node| threads::beside(scope, move || unless_gone(send(node)))).collect();
             send(self.merchants())?;
             sending.into_iter().try_for_each(|thread| thread.join().unwrap_or(Ok(None)).map(drop))
         })
@@ -345,7 +347,10 @@ impl Attacker {
         let said = child.stdout.take();
         self.miner = Some(child);
         // Nobody needs its report, but a full pipe would stop it.
-        std::thread::spawn(move || said.map(|said| BufReader::new(said).lines().map_while(Result::ok).for_each(drop)));
+        threads::spawn("miner-output", move || {
+            said.map(|said| BufReader::new(said).lines().map_while(Result::ok).for_each(drop))
+        })
+        .map_err(Error::system("start a thread"))?;
         Ok(())
     }
 

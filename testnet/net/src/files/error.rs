@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use tally_launch::StartError;
 use tally_process::shell;
+use tally_process::threads;
 use tally_rpc::client::ClientError;
 use tally_testnet_core::refusal::Refusal;
 use tally_tls::certificate::CertificateError;
@@ -45,7 +46,7 @@ pub enum Error {
     #[error("cannot start {}: {source}", path.display())]
     Start { path: PathBuf, source: io::Error },
     #[error(transparent)]
-    Launch(#[from] StartError),
+    Launch(StartError),
     /// The wallet program did not do what we need it for.
     #[error("`{command}`: {reason}")]
     Wallet { command: String, reason: String },
@@ -90,6 +91,17 @@ pub enum Error {
     /// `what` is something that the system always has, such as "get random numbers".
     #[error("cannot {what}: {reason}")]
     System { what: &'static str, reason: String },
+}
+
+impl From<StartError> for Error {
+    fn from(error: StartError) -> Error {
+        Error::Launch(match error {
+            StartError::Program { program, source } => {
+                StartError::Program { program, source: threads::explain(source) }
+            }
+            other => other,
+        })
+    }
 }
 
 impl Error {

@@ -19,6 +19,7 @@ use tally_primitives::address::Address;
 use tally_primitives::params::Params;
 use tally_primitives::units::Amount;
 use tally_process::files::is_lock_file;
+use tally_process::threads;
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::refusal::Refusal;
 
@@ -71,7 +72,7 @@ pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSi
     files::replace(&layout.network_file(), &params.to_toml())?;
     let [alice, bob, miner] = thread::scope(|scope| {
         // At the same time, because each waits for the disk.
-        let create = |person| scope.spawn(move || Wallet::of(wallet, layout, person).create());
+        let create = |person| threads::beside(scope, move || Wallet::of(wallet, layout, person).create());
         FIRST_OWNERS.map(create).map(|created| created.join().unwrap_or_else(|panic| resume_unwind(panic)))
     });
     let (alice, bob, miner) = (alice?, bob?, miner?);

@@ -8,6 +8,7 @@ use std::{env, io};
 
 use tally_process::shell;
 use tally_process::tally::{self, PROGRAMS, TALLY};
+use tally_process::threads;
 
 use crate::files::{self, Error};
 
@@ -58,7 +59,7 @@ impl Program {
     /// For `map_err`: the program could not be started.
     pub fn start_error(&self) -> impl FnOnce(io::Error) -> Error + use<> {
         let path = self.path.clone();
-        move |source| Error::Start { path, source }
+        move |source| Error::Start { path, source: threads::explain(source) }
     }
 }
 

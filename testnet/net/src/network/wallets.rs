@@ -14,6 +14,7 @@ use tally_primitives::address::Address;
 use tally_primitives::units::{Amount, Height};
 use tally_process::files::{beside, sync_name};
 use tally_process::system::replace_file;
+use tally_process::threads;
 use tally_testnet_core::answer::Payment;
 use tally_testnet_core::coins::{Coin, Maturity};
 use tally_testnet_core::topology::home;
@@ -47,7 +48,7 @@ pub fn balances(wallet: &Program, layout: &Layout, names: &[String]) -> Vec<Opti
         let nodes = &nodes;
         let ask =
             move |name: &String| Some(Wallet::of(wallet, layout, name).by_way_of(nodes, 0).balance().ok()?.confirmed);
-        let asked: Vec<_> = names.iter().map(|name| scope.spawn(move || ask(name))).collect();
+        let asked: Vec<_> = names.iter().map(|name| threads::beside(scope, move || ask(name))).collect();
         asked.into_iter().map(|thread| thread.join().unwrap_or(None)).collect()
     })
 }

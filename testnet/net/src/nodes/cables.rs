@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tally_primitives::sync::lock;
+use tally_process::threads;
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::{self, Link};
 
@@ -102,12 +103,12 @@ impl Cable {
         let cable =
             Arc::new(Cable { address: listener.local_addr()?, ends: Mutex::new(ends), connections: Mutex::default() });
         let same = Arc::clone(&cable);
-        thread::spawn(move || {
+        threads::spawn("cable", move || {
             for near in listener.incoming().flatten() {
                 // If this fails, the node notices that the connection is closed, and dials again.
                 let _ = same.connect(near);
             }
-        });
+        })?;
         Ok(cable)
     }
 
@@ -148,13 +149,13 @@ impl Cable {
         for (from, to) in [(near.try_clone()?, far.try_clone()?), (far, near)] {
             let (send, receive) = sync_channel(MOST_PIECES);
             let (cable, greeting, source) = (Arc::clone(self), Arc::clone(&greeting), from.try_clone()?);
-            thread::spawn(move || read(source, &greeting, &send));
-            thread::spawn(move || {
+            threads::spawn("cable-read", move || read(source, &greeting, &send))?;
+            threads::spawn("cable-write", move || {
                 // An error means that the receiver is gone.
                 let _ = cable.write(&to, &receive);
                 // A closed side closes the other.
                 let _ = (from.shutdown(Shutdown::Both), to.shutdown(Shutdown::Both));
-            });
+            })?;
         }
         Ok(())
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use serde_json::json;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
+use tally_process::threads;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::error::{CLIENT_NODE_ALREADY_ADDED, CLIENT_NODE_NOT_ADDED, CLIENT_NODE_NOT_CONNECTED};
 use tally_testnet_core::topology::{Link, degrees, links};
@@ -31,7 +32,7 @@ pub fn make_all(layout: &Layout, nodes: &[NodeState], wiring: &Wiring) -> Result
                 // A patient client, because the network cannot start without its links, and the machine is busy now.
                 Some((patient_client(layout, &nodes[link.from])?, wiring.address(nodes, link)?))
             })
-            .map(|(dialler, to)| scope.spawn(move || add(&dialler, to)))
+            .map(|(dialler, to)| threads::beside(scope, move || add(&dialler, to)))
             .collect();
         dialling.into_iter().try_for_each(|thread| thread.join().unwrap_or(Ok(())))
     })
@@ -155,7 +156,7 @@ impl Watch {
                     if slot.as_ref().map(|(addresses, _)| *addresses) != node.reachable() {
                         *slot = node.reachable().zip(client(layout, node));
                     }
-                    slot.as_ref().map(|(_, client)| scope.spawn(|| health(client).ok()))
+                    slot.as_ref().map(|(_, client)| threads::beside(scope, || health(client).ok()))
                 })
                 .collect();
             asked.into_iter().map(|thread| thread.and_then(|thread| thread.join().unwrap_or(None))).collect()
@@ -185,7 +186,7 @@ pub fn client_with(addresses: &Addresses, auth: Auth) -> Client {
 /// because a node that hangs must not delay the others. A node that misses this learns it with the next block.
 pub fn set_date_of_all(layout: &Layout, nodes: &[NodeState], ahead_seconds: u32) {
     for client in nodes.iter().filter_map(|node| client(layout, node)) {
-        std::thread::spawn(move || client.set_clock_ahead(ahead_seconds));
+        threads::spawn_or_run("set-date", move || drop(client.set_clock_ahead(ahead_seconds)));
     }
 }
 
