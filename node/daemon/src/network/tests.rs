@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use mdns_sd::{ResolvedService, ServiceInfo};
 use tally_node_core::node::peers::peer::Direction;
-use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
-use tally_primitives::units::Height;
 use tally_wire::identity::{NodeId, NodeKey};
 use tally_wire::peer_address::Target;
-use tally_wire::{Message, Services, encode_frame};
+#[cfg(target_os = "linux")]
+use tally_wire::Services;
+use tally_wire::{Message, encode_frame};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
@@ -412,6 +412,9 @@ fn nodes_of_one_network_find_each_other() {
 /// stream, counted from the first long message, and how long each of these is.
 #[cfg(target_os = "linux")]
 async fn place_of_an_urgent_message(services: Services) -> (usize, usize) {
+    use tally_primitives::filter::BlockFilter;
+    use tally_primitives::units::Height;
+
     let (address, mut inbox) = listening();
     let mut stream = TcpStream::connect(address).await.unwrap();
     let (link, _) = connected(&mut inbox).await;
