@@ -58,20 +58,15 @@ const CONTENT_TYPES: [&str; 5] = [
 
 /// Who may see the explorers.
 pub enum Audience {
-    /// The room listens on loopback, as the explorers themselves do.
-    ThisMachine,
     /// The room is closed, and its door has checked each visitor's token. The explorers have the same key.
     Visitors { key: PathBuf },
-    /// The room is open to other machines, but the explorers are not. A link cannot send a header, so the owner's page
+    /// The room is open, perhaps through a proxy, but the explorers are not. A link cannot send a header, so the owner's page
     /// exchanges the control token for a cookie (`NAME=VALUE`) that opens only the explorers.
     Owner { token: Arc<str>, cookie: String },
 }
 
 impl Audience {
     pub fn of_open_room(room: SocketAddr, token: &Arc<str>) -> Result<Audience, Error> {
-        if room.ip().is_loopback() {
-            return Ok(Audience::ThisMachine);
-        }
         // All ports of a host share their cookies, so each room needs its own name.
         let cookie = format!("tally-explorers-{}={}", room.port(), new_token()?);
         Ok(Audience::Owner { token: Arc::clone(token), cookie })

@@ -67,7 +67,7 @@ async fn the_queue_of_requests_is_bounded() {
     let hub = Hub::new(Setup { network, names: vec![], links: vec![], wallets: vec![] }, |_| Auth::None);
     let proxy = Proxy {
         hub,
-        audience: Audience::ThisMachine,
+        audience: Audience::Visitors { key: "no-key".into() },
         requests: Semaphore::new(1),
         fetches: Arc::new(Semaphore::new(0)),
     };

@@ -69,7 +69,7 @@ export class Connection {
             const events = JSON.parse(message.data);
             const state = events.findLast((event) => event.type === "state");
             if (state) this.offset = state.time_ms - performance.now();
-            for (const event of events) linkExplorers(event);
+            if (this.token) events.forEach(linkExplorers);
             take(events);
         });
         source.addEventListener(

@@ -63,6 +63,8 @@ fn the_explorer_works_below_the_room() {
     let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]);
     assert_eq!(room.browser.eval("document.querySelector('#nodes a').href"), format!("{}/explorer/node-1", room.web));
 
+    let has_logged_in = "performance.getEntriesByType('resource').some(({ name }) => name.endsWith('/log-in'))";
+    room.sees("the page has the cookie", || room.browser.eval(has_logged_in) == true);
     room.browser.open(&format!("{}/explorer/node-1/search?q=0", room.web));
     assert_eq!(room.browser.texts("h1"), ["Block 0"]);
     assert_eq!(room.browser.eval("[...document.styleSheets].filter((sheet) => sheet.cssRules.length).length"), 2);

@@ -39,12 +39,20 @@ impl Fixture {
         })
     }
 
-    /// The whole response, for a browser behind `ssh -L 9:…`.
+    /// The whole response, for the owner's browser behind `ssh -L 9:…`.
     fn forwarded(&self, request: &str, headers: &str) -> String {
+        let headers = format!("x-tally-token: {TOKEN}\r\n{headers}");
         let head = format!("{request} HTTP/1.1\r\nhost: localhost:9\r\nconnection: close\r\n{headers}");
         let mut text = String::new();
         self.request(&head, "").read_to_string(&mut text).expect("an answer");
         text
+    }
+
+    /// The status and the body that the owner gets.
+    fn page(&self, path: &str) -> (u16, String) {
+        let answer = self.forwarded(&format!("GET {path}"), "");
+        let (_, body) = answer.split_once("\r\n\r\n").expect("a body");
+        (answer[9..12].parse().expect("a status"), body.to_owned())
     }
 }
 
@@ -61,7 +69,7 @@ fn links_and_redirects_follow_the_public_path() {
 
     for path in ["/explorer/node-1", "/room/explorer/node-1/"] {
         fixture.node_answers(PAGE, r#"<a href="/explorer/node-1/peers">"#);
-        assert_eq!(fixture.get(path), (200, r#"<a href="/room/explorer/node-1/peers">"#.to_owned()));
+        assert_eq!(fixture.page(path), (200, r#"<a href="/room/explorer/node-1/peers">"#.to_owned()));
     }
 }
 
@@ -72,7 +80,7 @@ fn a_closed_room_passes_no_credentials_on() {
     let node = fixture.node_answers(PAGE, "blocks");
     assert_eq!(fixture.get("/explorer/node-1/").0, 401);
 
-    let secrets = format!("x-tally-token: {TOKEN}\r\nauthorization: Bearer {TOKEN}\r\ncookie: a={TOKEN}\r\n");
+    let secrets = format!("authorization: Bearer {TOKEN}\r\ncookie: a={TOKEN}\r\n");
     assert!(fixture.forwarded("GET /explorer/node-1/", &secrets).ends_with("blocks"));
     let request = node.join().expect("a request");
     assert!(!request.contains(TOKEN), "{request}");
@@ -106,13 +114,13 @@ fn bad_requests_and_bad_answers_are_refused() {
     let refusal = |reason: &str| (502, format!("cannot show the explorer of node-1: {reason}\n"));
 
     fixture.node_answers(PAGE, &"x".repeat(9 << 20));
-    assert_eq!(fixture.get("/explorer/node-1/"), refusal("the page is too large"));
+    assert_eq!(fixture.page("/explorer/node-1/"), refusal("the page is too large"));
     fixture.node_answers("302 Found\r\nlocation: /room.js", "");
-    assert_eq!(fixture.get("/explorer/node-1/"), refusal("the node redirects to a page outside its explorer"));
+    assert_eq!(fixture.page("/explorer/node-1/"), refusal("the node redirects to a page outside its explorer"));
 
     assert!(fixture.forwarded("POST /explorer/node-1/", "").starts_with("HTTP/1.1 405"));
-    assert_eq!(fixture.get("/explorer/node-2/").0, 404);
-    assert_eq!(fixture.get(&format!("/explorer/{}/", fixture.server.address())).0, 404);
+    assert_eq!(fixture.page("/explorer/node-2/").0, 404);
+    assert_eq!(fixture.page(&format!("/explorer/{}/", fixture.server.address())).0, 404);
 }
 
 #[test]
@@ -128,4 +136,12 @@ fn each_client_gets_an_address_it_reaches() {
         let stream = fixture.request("GET /api/events HTTP/1.1\r\nhost: localhost:9\r\n", "");
         assert_eq!(Messages { stream, buffer: String::new(), read: 0 }.next()[0]["nodes"][0]["web"], link);
     }
+}
+
+#[test]
+fn an_open_room_opens_no_explorer() {
+    let fixture = fixture_at("", false, Some("https://stage.example/"));
+    fixture.add_node();
+    assert_eq!(fixture.get("/api/state").0, 200);
+    assert_eq!(fixture.get("/explorer/node-1/").0, 401);
 }
