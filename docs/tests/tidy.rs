@@ -529,3 +529,35 @@ fn network_and_simulator_import_no_school() {
         }
     }
 }
+
+/// Git for Windows checks out a link as a text file that contains the link's target.
+#[test]
+fn the_repository_has_no_symbolic_links() {
+    // A source archive has no index to check.
+    if !workspace::root().join(".git").exists() {
+        return;
+    }
+
+    let mut git = std::process::Command::new("git");
+    // With an explicit directory, git also reads a clone that belongs to another user.
+    git.args(["--git-dir=.git", "ls-files", "--stage"]).current_dir(workspace::root());
+    let output = git.output().expect("git starts");
+    assert!(output.status.success(), "{output:?}");
+
+    let index = String::from_utf8_lossy(&output.stdout);
+    let links: Vec<String> = index.lines().filter(|line| line.starts_with("120000 ")).map(str::to_owned).collect();
+    assert_none("symbolic links", &links);
+}
+
+/// pip builds the Python package from the files below `python` only.
+#[test]
+fn copies_in_the_python_package_are_current() {
+    for (original, copy) in [
+        ("LICENSE-APACHE", "python/LICENSE-APACHE"),
+        ("LICENSE-MIT", "python/LICENSE-MIT"),
+        ("testnet/examiner/student/node.py", "python/src/tallystick/lessons/smallest-node.txt"),
+    ] {
+        let is_current = workspace::read(original) == workspace::read(copy);
+        assert!(is_current, "the files differ; run: cp {original} {copy}");
+    }
+}

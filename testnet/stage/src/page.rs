@@ -19,7 +19,7 @@ use tally_testnet_core::languages::{FILES, Language};
 
 macro_rules! scripts {
     ($($name:literal)+) => {
-        // The links `page/en.js` and `page/de.js` serve only the tests and the type checker.
+        // `page/en.js` and `page/de.js` only re-export these files, for the tests in Node.js.
         [$(($name, include_str!(concat!("page/", $name)))),+, ("en.js", FILES[0].1), ("de.js", FILES[1].1)]
     };
 }

@@ -1,6 +1,6 @@
 """The smallest node, with a student's functions in place of its own decisions. It runs in this process, for the examiner or beside a network.
 
-`smallest-node.txt` is a link to `testnet/examiner/student/node.py`. Each `fit_…` function here replaces one part of a fresh copy.
+`smallest-node.txt` is a copy of `testnet/examiner/student/node.py`. Each `fit_…` function here replaces one part of a fresh copy.
 """
 
 from __future__ import annotations
