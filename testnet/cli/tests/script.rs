@@ -17,12 +17,13 @@ struct Machine {
 impl Machine {
     /// With the tools that every system has, and with these programs.
     fn new(programs: &[&str]) -> Machine {
-        let dir = tempfile::tempdir().expect("a directory");
+        let dir = tempfile::Builder::new().prefix("Jane O'Doe ").tempdir().expect("a directory");
         let machine = Machine { dir };
         for name in ["bin", "home", "elsewhere", "target/debug"] {
             fs::create_dir_all(machine.path(name)).expect("made");
         }
-        let tools = ["sh", "date", "dirname", "getconf", "ln", "mkdir", "readlink", "sed"];
+        let tools =
+            ["sh", "cmp", "cp", "date", "dirname", "getconf", "ln", "mkdir", "mv", "readlink", "rm", "sed", "uname"];
         for tool in tools.into_iter().filter(|tool| !programs.contains(tool)) {
             let real = ["/bin", "/usr/bin"].iter().map(|dir| Path::new(dir).join(tool)).find(|path| path.exists());
             symlink(real.expect("every system has it"), machine.path("bin").join(tool)).expect("linked");
@@ -176,4 +177,69 @@ fn a_build_that_fails_starts_nothing() {
     fs::write(machine.path("fails"), "").expect("written");
     let (code, _, stderr) = machine.run(&script(), &[], &[]);
     assert_eq!((code, stderr[1].as_str()), (1, "error: the build failed"));
+}
+
+#[test]
+fn old_rust_is_named_before_the_build() {
+    let machine = Machine::new(&["cargo", "cc"]);
+    let required = env!("CARGO_PKG_RUST_VERSION");
+
+    for script in [script(), script().with_file_name("../tests/system/run")] {
+        let (code, _, stderr) = machine.run(&script, &[], &[("FAKE_VERSION", "1.65.0")]);
+        assert_eq!((code, machine.called()), (1, vec![]));
+        assert!(stderr[0].contains(&format!("needs Rust {required}")) && stderr[0].ends_with("1.65"), "{stderr:?}");
+        assert!(stderr[1].contains("https://rustup.rs"), "{stderr:?}");
+    }
+    assert_eq!(machine.run(&script(), &[], &[("FAKE_VERSION", required)]).0, 7);
+}
+
+#[test]
+fn rustup_is_preferred_to_an_old_cargo() {
+    let machine = Machine::new(&["cargo", "cc"]);
+    fs::create_dir_all(machine.path("home/.cargo/bin")).expect("made");
+    symlink(machine.path("bin/cargo"), machine.path("home/.cargo/bin/cargo")).expect("linked");
+    assert_eq!(machine.run(&script(), &[], &[("FAKE_VERSION", "1.65.0")]).0, 7);
+}
+
+#[test]
+fn a_copy_leaves_the_running_program_intact() {
+    let machine = Machine::new(&["cargo", "cc", "ln"]);
+    fs::create_dir(machine.path("target/release")).expect("made");
+    fs::write(machine.path("target/release/tally"), "old").expect("written");
+    let running = fs::File::open(machine.path("target/release/tally")).expect("opened");
+
+    let (code, _, stderr) = machine.run(&script(), &[], &[]);
+
+    assert_eq!((code, stderr), (7, vec![]));
+    assert_eq!(std::io::read_to_string(running).expect("read"), "old");
+    assert_eq!(machine.run(&machine.path("target/release/wallet"), &[], &[]).0, 7);
+}
+
+#[test]
+fn git_bash_starts_the_windows_program() {
+    let machine = Machine::new(&["cargo", "uname"]);
+    fs::rename(machine.path("target/debug/tally"), machine.path("target/debug/tally.exe")).expect("moved");
+
+    let environment = [("FAKE_SEPARATOR", r"\\"), ("CARGO_TARGET_DIR", r"C:\out")];
+    let (code, _, stderr) = machine.run(&script(), &[], &environment);
+
+    assert_eq!((code, stderr), (7, vec![]));
+    assert_eq!(machine.called()[2], r"target=C:\out");
+    assert!(machine.path("target/release/tally.exe").exists());
+}
+
+#[test]
+fn the_documented_alias_survives_spaces_and_apostrophes() {
+    let machine = Machine::new(&["cargo", "cc"]);
+    machine.run(&script(), &[], &[]);
+
+    for page in ["../README.md", "../docs/src/quick-start.md", "../docs/src/troubleshooting.md"] {
+        let text = fs::read_to_string(script().with_file_name(page)).expect("read");
+        let start = text.find("alias tally=").expect("the page has the alias");
+        let alias = text[start..].split(['`', '\n']).next().expect("a line");
+        fs::write(machine.path("elsewhere/typed"), format!("cd ..\n{alias}\ncd home\ntally\n")).expect("written");
+
+        let (code, _, stderr) = machine.run(&machine.path("bin/sh"), &["typed"], &[]);
+        assert_eq!(code, 7, "{page}: {stderr:?}");
+    }
 }
