@@ -3,8 +3,10 @@
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
+use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
@@ -15,6 +17,7 @@ use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::{FeeRate, Height, Timestamp};
 use tally_process::lookup::look_up;
 use tally_process::proxy::{PATIENCE, ProxyAddress};
+use tally_process::threads;
 use tally_rpc::transaction::TransactionInfo;
 use tally_wire::connection::{ConnectionError, Encoder, Event, PeerConnection};
 use tally_wire::noise::{NodeKey, NoiseError};
@@ -301,6 +304,27 @@ fn now() -> Timestamp {
 }
 
 impl Calls {
+    /// Connects to this peer and all later ones at once, so that the waits for silent name servers and peers do not add up.
+    fn call_all_from(&mut self, first: usize) -> Vec<Result<Height, PeerFault>> {
+        if self.ways.proxy.is_some() {
+            // The proxy looks up the names, and the progress line shows one peer at a time.
+            return (first..self.addresses.len()).map(|peer| self.call(peer)).collect();
+        }
+
+        let connect = |address: &PeerAddress, slot: &mut Option<Link>| {
+            *slot = None;
+            let (link, height) = Link::connect(address, &self.ways, &self.params, now())?;
+            *slot = Some(link);
+            Ok(height)
+        };
+        let peers = self.addresses.iter().zip(&mut self.links).skip(first);
+        thread::scope(|scope| {
+            let calls: Vec<_> =
+                peers.map(|(address, slot)| threads::beside(scope, move || connect(address, slot))).collect();
+            calls.into_iter().map(|call| call.join().unwrap_or_else(|panic| resume_unwind(panic))).collect()
+        })
+    }
+
     fn call(&mut self, peer: usize) -> Result<Height, PeerFault> {
         self.links[peer] = None;
         let is_shown = self.shown.is_some() && self.ways.proxy.is_some();
@@ -413,9 +437,10 @@ impl LightClient {
     }
 
     fn connect(&mut self) {
-        for number in self.peers.len()..self.calls.addresses.len() {
+        let first = self.peers.len();
+        for (number, called) in (first..).zip(self.calls.call_all_from(first)) {
             let mut peer = Peer::new(self.calls.addresses[number].to_string(), Height::GENESIS);
-            match self.calls.call(number) {
+            match called {
                 Ok(height) => peer.height = height,
                 Err(fault) => peer.fault = Some(fault),
             }
