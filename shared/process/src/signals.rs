@@ -1,6 +1,7 @@
 //! Ctrl-C and similar signals ask a program to stop.
 
 use std::io;
+use std::mem::ManuallyDrop;
 
 use tokio::runtime::Builder;
 
@@ -15,7 +16,8 @@ pub use on_stop as on_stop_of_service;
 /// Without a terminal a hang-up does not count: programs that rotate logs send one to every service.
 pub fn on_stop(mut react: impl FnMut() + Send + 'static) -> io::Result<()> {
     let stops_by_hangup = has_terminal();
-    let runtime = Builder::new_current_thread().enable_io().build()?;
+    // It serves until the program ends. If the thread is refused, dropping it inside another runtime would panic.
+    let runtime = ManuallyDrop::new(Builder::new_current_thread().enable_io().build()?);
     let mut signals = {
         let _inside = runtime.enter();
         StopSignals::catch()?

@@ -2,10 +2,10 @@
 //! its owner can read it. `room.json` has the same content and stays when the room closes: the next room opens at the
 //! same address with the same token, so a page that is still open finds it again.
 
+use std::env;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::process::{Command, Stdio};
 use std::time::Duration;
-use std::{env, thread};
 
 use axum::http::HeaderMap;
 use maud::{DOCTYPE, html};
@@ -17,6 +17,7 @@ use tally_net::files::{self, Error, Layout};
 use tally_net::web::{TOKEN_BYTES, new_token};
 use tally_primitives::hash::Fingerprint;
 use tally_process::system::{CommandExt, OPENER};
+use tally_process::threads;
 use tally_rpc::client;
 use tally_stage::model::Snapshot;
 use tally_testnet_core::answer::Answer;
@@ -87,6 +88,13 @@ impl ControlFile {
     pub fn page(&self) -> String {
         format!("{}/#token={}", at(&self.web, IpAddr::V4(Ipv4Addr::LOCALHOST)), self.token)
     }
+}
+
+/// The host name under which GitHub Codespaces forwards this port, if the environment is that of a codespace.
+pub(crate) fn codespace_host(port: u16, variable: impl Fn(&str) -> Option<String>) -> Option<String> {
+    let name = variable("CODESPACE_NAME")?;
+    let domain = variable("GITHUB_CODESPACES_PORT_FORWARDING_DOMAIN")?;
+    Some(format!("{name}-{port}.{domain}"))
 }
 
 /// The address of a server for other machines.
@@ -226,9 +234,10 @@ pub fn open_in_browser(layout: &Layout, page: &str) -> Result<(), Error> {
     command.arg(&entrance).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     // So that Ctrl-C stops the network but not the browser.
     command.process_group(0);
-    let mut browser = command.spawn().map_err(|source| Error::Start { path: program.into(), source })?;
+    let mut browser =
+        command.spawn().map_err(threads::explain).map_err(|source| Error::Start { path: program.into(), source })?;
     // Wait for its end, only because a process that nobody waits for stays in the system's list as a zombie.
-    thread::spawn(move || browser.wait());
+    let _ = threads::spawn("browser", move || browser.wait());
     Ok(())
 }
 

@@ -16,6 +16,7 @@ use tally_node_core::node::discovery::buckets::Secret;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_primitives::sync::lock;
+use tally_process::threads;
 use tally_quic::QuicConfig;
 use tally_rpc::node_file::NodeFile;
 use tally_wire::Services;
@@ -207,7 +208,7 @@ fn start_driver(
     }
     let addresses_in = replaceable.addresses.then(|| config.location.data_dir().to_owned());
     Driver::start(node, store, network, addresses_in, Handle::current())
-        .map_err(|error| CommandError::failure(format!("cannot start a thread: {error}")))
+        .map_err(|error| CommandError::failure(format!("cannot start a thread: {}", threads::explain(error))))
 }
 
 /// Runs everything around the node until it is told to stop (true) or ends by itself. Also returns its miner, if it has

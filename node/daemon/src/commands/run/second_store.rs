@@ -21,6 +21,7 @@ use tally_node_core::node::peers::peer::PeerInfo;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_primitives::pow::Work;
 use tally_process::files::{Readers, list_directory, replace};
+use tally_process::threads;
 use tally_wire::peer_address::Target;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -136,7 +137,7 @@ async fn verify(
     let start = || Driver::start(node, store.clone(), network, Some(data_dir), Handle::current());
     let (driver, handle, _transport) = tracing::info_span!("verifying_the_snapshot")
         .in_scope(start)
-        .map_err(|error| CommandError::failure(format!("cannot start a thread: {error}")))?;
+        .map_err(|error| CommandError::failure(format!("cannot start a thread: {}", threads::explain(error))))?;
     let mut called = BTreeSet::new();
     let verdict = loop {
         // It ends when one of the two nodes stops. The next start continues with what is stored.
