@@ -123,7 +123,12 @@ fn what_is_missing_is_named_with_a_hint() {
         (&[], 1, "error: mdbook is missing", "hint: install it with: cargo install --locked mdbook"),
         (&["--playground", "no.html"], 2, "error: there is no file no.html", "hint: testnet/playground"),
         (&["--playground"], 2, "error: --playground needs a file", "hint: "),
-        (&["--lessons", "none"], 2, "error: there are no lessons in none", "hint: python/run_lessons.py --pages none"),
+        (
+            &["--lessons", "none"],
+            2,
+            "error: there are no lessons in none",
+            "hint: python/run_lessons.py --pages 'none'",
+        ),
         (&["--serve"], 2, "error: docs/build does not know '--serve'", "hint: docs/build --help"),
     ];
     for (arguments, expected, error, hint) in cases {
