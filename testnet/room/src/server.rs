@@ -118,8 +118,12 @@ impl Server {
     ) -> Result<Server, Error> {
         let token: Arc<str> = token.into();
         let door = is_closed.then(|| Door::new(SITE, Visitors::new(&controls.layout.token_key(), &token)));
-        let (controls, hosts) = (Arc::clone(controls), AllowedHosts::default().with_public(public));
-        Server::open(address, &Arc::clone(&controls.hub), Some(controls), hosts, token, door, certificate)
+        let hosts = |port| {
+            let forwarded = crate::access::codespace_host(port, |name| std::env::var(name).ok());
+            AllowedHosts::new(forwarded.as_slice()).with_public(public)
+        };
+
+        Server::open(address, &controls.hub, Some(Arc::clone(controls)), hosts, token, door, certificate)
     }
 
     /// Serves a page without controls, for nodes that run elsewhere.
@@ -130,14 +134,14 @@ impl Server {
         certificate: Option<ServerCertificate>,
     ) -> Result<Server, Error> {
         // Nobody learns this token.
-        Server::open(address, hub, None, hosts, tally_net::web::new_token()?.into(), None, certificate)
+        Server::open(address, hub, None, |_| hosts, tally_net::web::new_token()?.into(), None, certificate)
     }
 
     fn open(
         address: SocketAddr,
         hub: &Arc<Hub>,
         controls: Option<Arc<Controls>>,
-        hosts: AllowedHosts,
+        hosts_for_port: impl FnOnce(u16) -> AllowedHosts,
         token: Arc<str>,
         door: Option<Door>,
         certificate: Option<ServerCertificate>,
@@ -150,6 +154,7 @@ impl Server {
         let listener = TcpListener::bind(address).map_err(failed)?;
         listener.set_nonblocking(true).map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
+        let hosts = hosts_for_port(address.port());
 
         let audience = match &controls {
             Some(controls) if door.is_some() => Audience::Visitors { key: controls.layout.token_key() },

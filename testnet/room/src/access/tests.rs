@@ -24,3 +24,15 @@ fn a_server_for_everybody_has_an_address_that_others_can_call() {
     };
     assert_eq!(file.page(), "http://127.0.0.1:8080/#token=00ff");
 }
+
+#[test]
+fn only_a_codespace_has_a_forwarded_host() {
+    let codespace = |name: &str| match name {
+        "CODESPACE_NAME" => Some("red-fox".to_owned()),
+        "GITHUB_CODESPACES_PORT_FORWARDING_DOMAIN" => Some("forward.example".to_owned()),
+        _ => None,
+    };
+
+    assert_eq!(super::codespace_host(8080, codespace).as_deref(), Some("red-fox-8080.forward.example"));
+    assert_eq!(super::codespace_host(8080, |_| None), None);
+}
