@@ -46,7 +46,8 @@ impl Terminal {
     /// # Panics
     /// When the directories cannot be made.
     pub fn open(network: Option<Namespace>) -> Terminal {
-        let files = tempfile::tempdir().expect("a temporary directory can be made");
+        // Many readers have a space in the name of their home directory.
+        let files = tempfile::Builder::new().prefix("Jane Doe").tempdir().expect("a temporary directory can be made");
         for directory in ["bin", "home", "work"] {
             fs::create_dir(files.path().join(directory)).expect("a directory can be made");
         }
