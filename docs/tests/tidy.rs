@@ -274,7 +274,8 @@ const WALLET_DOOR_WORDS: [&str; 8] =
     ["std::fs", "std::env", "std::net", "std::process", "tally_process", "stdout", "stderr", "IsTerminal"];
 
 /// The only modules of the wallet's library that may have them, each with the reason.
-const WALLET_DOORS: [(&str, &str); 4] = [
+const WALLET_DOORS: [(&str, &str); 5] = [
+    ("wallet/src/sources/mod.rs", "asks several nodes at once, in threads"),
     ("wallet/src/files/", "the wallet file and those beside it, and what the owner is told"),
     ("wallet/src/sources/light/memory.rs", "what light mode keeps beside the wallet"),
     ("wallet/src/sources/light/client.rs", "connections to peers"),
