@@ -139,6 +139,12 @@ impl Knocks {
                 let (to, (count, ttl)) = (series.address, LOW_TTL_KNOCKS);
                 let is_early =
                     matches!(series.purpose, Purpose::Expect { .. }) && series.left + count > MEETING_KNOCKS.0;
+                // The caller's first knock comes before our next one. If it finds a plain Linux router closed, that
+                // router changes our port for as long as either side knocks. So one lost packet must not decide.
+                if is_early && series.left == MEETING_KNOCKS.0 {
+                    outputs.push_back(Output::LowTtlKnock { to, knock, ttl });
+                    series.left -= 1;
+                }
                 outputs.push_back(if is_early {
                     Output::LowTtlKnock { to, knock, ttl }
                 } else {

@@ -28,7 +28,7 @@ pub const MEETING_KNOCKS: (u32, u64) = (12, 250);
 
 /// How many of them the waiting side sends with a low TTL, and that TTL. These knocks open its own routers and die on the way.
 /// A plain Linux router remembers a packet that it did not expect, and would then give the caller another port.
-pub const LOW_TTL_KNOCKS: (u32, u8) = (3, 4);
+pub const LOW_TTL_KNOCKS: (u32, u8) = (4, 4);
 
 /// How long a node waits for an answer after its first knock.
 pub const KNOCK_PATIENCE_MS: u64 = 3_250;

@@ -161,12 +161,12 @@ fn the_waiting_side_begins_with_a_low_ttl() {
     home.handle_opened(now, TalkId(0), contact(0), true);
     home.handle_message(now, TalkId(0), Some(Message::Offer { token: 7, caller: contact(101) }));
     let mut are_low = Vec::new();
-    while are_low.len() < 5 {
+    while are_low.len() < 6 {
         match home.poll_output() {
             Some(Output::LowTtlKnock { .. }) => are_low.push(true),
             Some(Output::Knock { to, .. }) if to == address(101) => are_low.push(false),
             Some(Output::Send { message: Message::Agree { .. }, .. }) => {
-                assert_eq!(are_low, [true], "the knock is first")
+                assert_eq!(are_low, [true, true], "the router is open by then, even if one knock is lost")
             }
             Some(_) => {}
             None => {
@@ -175,7 +175,7 @@ fn the_waiting_side_begins_with_a_low_ttl() {
             }
         }
     }
-    assert_eq!(are_low, [true, true, true, false, false]);
+    assert_eq!(are_low, [true, true, true, true, false, false]);
 }
 
 #[test]
