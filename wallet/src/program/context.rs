@@ -524,14 +524,20 @@ impl Config {
     }
 
     fn relative_to(&self, directory: &Path) -> Config {
+        // A link may lead to the directory, as `/tmp` does on macOS.
+        let below = |path: &Path| {
+            let same = path.ancestors().skip(1).find(|ancestor| is_same_file(ancestor, directory))?;
+            Some(path.strip_prefix(same).ok()?.to_owned())
+        };
+
         let mut config = self.clone();
-        config.network = config.network.map(|name| match Path::new(&name).strip_prefix(directory) {
-            Ok(below) => below.to_string_lossy().into_owned(),
-            Err(_) => name,
+        config.network = config.network.map(|name| match below(Path::new(&name)) {
+            Some(relative) => relative.to_string_lossy().into_owned(),
+            None => name,
         });
         for path in config.paths() {
-            if let Ok(below) = path.strip_prefix(directory) {
-                *path = below.to_owned();
+            if let Some(relative) = below(path) {
+                *path = relative;
             }
         }
         config

@@ -143,6 +143,20 @@ fn files_of_version_0_1_0_are_upgraded() {
 }
 
 #[test]
+fn paths_through_a_link_become_relative() {
+    let home = Home::new();
+    let node = MockNode::start("link");
+    home.create("first", &node);
+    std::os::unix::fs::symlink(".", home.path("link")).unwrap();
+
+    let cookie = home.path("link/cookie");
+    let options = ["--network", "network.toml", "--rpc", &node.url(), "--cookie", cookie.to_str().unwrap()];
+    assert_eq!(home.run(&[&["--wallet", "w", "create", "--no-passphrase"], &options[..]].concat()).code, 0);
+    let config = fs::read_to_string(home.path("w.toml")).unwrap();
+    assert!(config.contains("cookie = \"cookie\""), "{config}");
+}
+
+#[test]
 fn the_whole_directory_can_move() {
     let (home, node) = (Home::new(), MockNode::start("move"));
     home.create("w", &node);

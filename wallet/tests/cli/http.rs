@@ -3,6 +3,7 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Value, json};
 use tally_rpc::auth;
@@ -16,18 +17,40 @@ pub const HANG_UP: i32 = 0;
 
 type Call = dyn Fn(&str, &[Value]) -> Result<Value, RpcError>;
 
-/// Listens on a free port and answers until the process ends.
-pub fn serve(call: impl Fn(&str, &[Value]) -> Result<Value, RpcError> + Send + Sync + 'static) -> SocketAddr {
+/// Dropping it closes its port. All tests run in one process, which may have only 256 open files.
+pub struct Server {
+    address: SocketAddr,
+    is_closed: Arc<AtomicBool>,
+}
+
+impl Server {
+    pub fn url(&self) -> String {
+        format!("http://{}", self.address)
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        self.is_closed.store(true, Ordering::SeqCst);
+        // Wakes the thread that waits for a connection.
+        let _ = TcpStream::connect(self.address);
+    }
+}
+
+/// Listens on a free port.
+pub fn serve(call: impl Fn(&str, &[Value]) -> Result<Value, RpcError> + Send + Sync + 'static) -> Server {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
+    let server = Server { address: listener.local_addr().unwrap(), is_closed: Arc::default() };
+
+    let is_closed = Arc::clone(&server.is_closed);
     let call = Arc::new(call);
     std::thread::spawn(move || {
-        for stream in listener.incoming().flatten() {
+        for stream in listener.incoming().flatten().take_while(|_| !is_closed.load(Ordering::SeqCst)) {
             let call = Arc::clone(&call);
             std::thread::spawn(move || converse(stream, &*call));
         }
     });
-    address
+    server
 }
 
 fn converse(stream: TcpStream, call: &Call) -> Option<()> {

@@ -3,7 +3,6 @@
 mod answers;
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use tally_primitives::address::Address;
@@ -46,7 +45,7 @@ pub struct MockCoin {
 }
 
 pub struct MockNode {
-    address: SocketAddr,
+    server: http::Server,
     ledger: Arc<Mutex<Ledger>>,
 }
 
@@ -70,16 +69,16 @@ impl MockNode {
         };
         let ledger = Arc::new(Mutex::new(ledger));
         let shared = Arc::clone(&ledger);
-        let address = http::serve(move |method, params| {
+        let server = http::serve(move |method, params| {
             let mut ledger = shared.lock().unwrap();
             ledger.calls.push(method.to_owned());
             ledger.call(method, params)
         });
-        MockNode { address, ledger }
+        MockNode { server, ledger }
     }
 
     pub fn url(&self) -> String {
-        format!("http://{}", self.address)
+        self.server.url()
     }
 
     pub fn cookie(&self) -> &'static str {

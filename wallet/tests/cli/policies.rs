@@ -97,8 +97,8 @@ fn a_policy_with_coins_is_not_forgotten_unasked() {
     assert!(asked.code == 2 && asked.stdout.is_empty(), "{asked:?}");
     assert!(asked.stderr.contains("box holds 40.00000000 TALLY") && asked.stderr.contains("--yes"), "{asked:?}");
     // The same if no node can say what the policy holds.
-    let silent = format!("http://{}", http::serve(|_, _| Err(RpcError::new(http::HANG_UP, ""))));
-    let unknown = alice.run(&["forget", "box", "--rpc", &silent]);
+    let silent = http::serve(|_, _| Err(RpcError::new(http::HANG_UP, "")));
+    let unknown = alice.run(&["forget", "box", "--rpc", &silent.url()]);
     assert!(unknown.code == 2 && unknown.stderr.contains("box may hold coins"), "{unknown:?}");
     assert_eq!(alice.json(&["list"])[0]["confirmed"], 40 * TALLY);
 

@@ -64,6 +64,8 @@ fn long_answers_delay_no_blocks() {
     let place = Place::new(&params());
     let node = place.start("node", &[]);
     let peer = place.start("peer", &["--connect", &node.listen()]);
+    // With 256 open files, the node accepts only 17 connections.
+    let clients = if node.log().contains("only few open files") { 12 } else { CLIENTS };
     let full = fill(&node);
     wait_for_tip(&[&peer], full);
     let question = json!({"jsonrpc": "2.0", "id": 1, "method": "getblock", "params": [full, 2]}).to_string();
@@ -83,8 +85,8 @@ fn long_answers_delay_no_blocks() {
     };
     let (block, count) = scope(|scope| {
         let _end = EndAtDrop(&is_over);
-        (0..CLIENTS).for_each(|_| drop(scope.spawn(ask)));
-        wait_for("all clients are busy", || (answers.lock().unwrap().len() >= CLIENTS).then_some(()));
+        (0..clients).for_each(|_| drop(scope.spawn(ask)));
+        wait_for("all clients are busy", || (answers.lock().unwrap().len() >= clients).then_some(()));
         let block = time(|| wait_for_tip(&[&peer], node.generate(1)[0]));
         let count = time(|| assert_eq!(node.height().get() as usize, 1 + ROUNDS));
         (block, count)

@@ -120,9 +120,10 @@ fn a_second_process_on_a_directory_is_refused() {
     assert_eq!(check.status.code(), Some(1));
 }
 
-/// One error line and at most one hint. Before them, the log may name the network that the node was about to join.
+/// One error line and at most one hint. Before them, the log may name the network that the node was about to join, and a low limit of open files.
 fn assert_one_line(text: &str) {
-    let lines: Vec<_> = text.lines().skip_while(|line| line.contains(" INFO joining ")).collect();
+    let is_log = |line: &&str| line.contains(" INFO joining ") || line.contains("only few open files");
+    let lines: Vec<_> = text.lines().skip_while(is_log).collect();
     assert!(lines[0].starts_with("error: "), "{text}");
     assert!(lines.len() == 1 || (lines.len() == 2 && lines[1].starts_with("hint: ")), "{text}");
     assert!(!text.contains("panicked"), "{text}");
