@@ -80,6 +80,8 @@ pub struct Node {
     outbox: Outbox,
     housekeeping_at: Timestamp,
     block_wait: Option<BlockWait>,
+    /// The tip at which an unfinished reorganisation began. Its events wait for the end.
+    reorg_from: Option<BlockHash>,
     /// When something is due, as of the end of the last turn.
     timeout: Option<Timestamp>,
     /// The store failed: nothing is due any more.
@@ -136,6 +138,7 @@ impl Node {
             outbox: Outbox::default(),
             housekeeping_at: now.saturating_add_millis(HOUSEKEEPING_MS),
             block_wait: None,
+            reorg_from: None,
             timeout: None,
             halted: false,
             config,

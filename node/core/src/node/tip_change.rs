@@ -48,6 +48,7 @@ impl Node {
     pub(super) fn continue_activation(&mut self) {
         if !self.chain.activation_pending() {
             // The better chain may have turned out to be invalid. Then the mempool has not followed yet.
+            self.report_when_settled(&TipChange::default());
             return self.update_mempool();
         }
         // Peers ask for the newest block's transactions, not for those below: these are connected at once.
@@ -64,9 +65,23 @@ impl Node {
         if !changes.is_empty() {
             self.announce_tip();
             self.reward_senders(changes);
+        }
+        self.report_when_settled(changes);
+        self.update_mempool();
+    }
+
+    /// A reorganisation is reported once, at its end, however many turns it takes.
+    fn report_when_settled(&mut self, changes: &TipChange) {
+        self.reorg_from = self.reorg_from.or(changes.disconnected.first().map(|old| old.hash));
+        if self.reorg_from.is_some() && self.chain.activation_pending() {
+            return;
+        }
+
+        let whole = self.reorg_from.take().map(|old_tip| self.chain.changes_since(&old_tip));
+        let changes = whole.as_ref().unwrap_or(changes);
+        if !changes.is_empty() {
             self.emit_tip_change(changes);
         }
-        self.update_mempool();
     }
 
     fn punish_senders(&mut self, rejected: &[Rejection]) {

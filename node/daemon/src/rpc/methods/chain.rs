@@ -236,8 +236,17 @@ pub(super) async fn judge(
 ) -> Result<Value> {
     let hash: BlockHash = arguments.required("blockhash")?;
     let outcome = context.node.call(move |core, now| change(&mut core.node, now, &hash)).await?;
-    outcome.map(|_| Value::Null).map_err(chain_error)
+    outcome.map_err(chain_error)?;
+
+    // A long reorganisation takes many turns of the node. The answer waits for the last one.
+    while context.node.call(|core, _| core.node.chain().activation_pending()).await? {
+        tokio::time::sleep(REORG_POLL).await;
+    }
+    Ok(Value::Null)
 }
+
+/// How often [`judge`] asks whether the reorganisation has ended.
+const REORG_POLL: std::time::Duration = std::time::Duration::from_millis(20);
 
 pub(super) async fn gettxout(context: &Context, arguments: &Arguments) -> Result<Value> {
     let txid: Txid = arguments.required("txid")?;
