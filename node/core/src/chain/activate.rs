@@ -92,7 +92,13 @@ impl Chain {
     pub(super) fn disconnect_tip(&mut self) -> Result<usize, ChainError> {
         let id = self.tip_id();
         let (hash, height) = (self.index.get(id).hash, self.index.get(id).height);
-        let (block, undo) = self.body_and_undo(&hash, height)?;
+        let (block, undo) = self.body_and_undo(&hash, height).map_err(|error| match error {
+            ChainError::Inconsistent { .. } if height < self.store.first_kept_height() => {
+                ChainError::ReorgTooDeep { height: height.get() }
+            }
+            other => other,
+        })?;
+
         let operations = coin_operations(&block);
         self.make_room(operations);
         self.coins.apply(&disconnect_block(&block, &self.block_ids(&hash, &block), &undo, height));

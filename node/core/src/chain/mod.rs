@@ -455,6 +455,8 @@ pub enum ChainError {
     /// A block that would have to be taken off the chain is not stored: it was pruned, or lost by damage.
     #[error("the chain cannot go back that far: this node does not have block {hash} of height {height} any more")]
     TooDeep { hash: BlockHash, height: u32 },
+    #[error("a better chain forks below block {height}, which this node has pruned or skipped with a snapshot")]
+    ReorgTooDeep { height: u32 },
     /// The driver holds the chain ([`Chain::hold_on`]) while blocks leave it.
     #[error("the node stops, so block {hash} stays valid: invalidate it again after the next start")]
     Interrupted { hash: BlockHash },
@@ -477,7 +479,10 @@ impl ChainError {
 
     /// Whether the chain itself cannot go on. The other errors are about what it was given.
     pub fn is_fatal(&self) -> bool {
-        matches!(self, Self::WrongGenesis { .. } | Self::Inconsistent { .. } | Self::Store(_))
+        matches!(
+            self,
+            Self::WrongGenesis { .. } | Self::ReorgTooDeep { .. } | Self::Inconsistent { .. } | Self::Store(_)
+        )
     }
 }
 

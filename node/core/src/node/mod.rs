@@ -68,7 +68,7 @@ use crate::node::serve::{Turns, Upload};
 use crate::node::sync::compact::CompactFetches;
 use crate::node::sync::download::Sender;
 
-pub use crate::node::output::Output;
+pub use crate::node::output::{HaltCause, Output};
 
 pub struct Node {
     pub(crate) config: NodeConfig,
@@ -312,9 +312,12 @@ impl Node {
 
     pub(crate) fn halt(&mut self, error: &ChainError) {
         if !std::mem::replace(&mut self.halted, true) {
-            let damaged =
-                matches!(error, ChainError::Inconsistent { .. } | ChainError::Store(StoreError::Damaged { .. }));
-            self.output(Output::Halt { reason: error.to_string(), damaged });
+            let cause = match error {
+                ChainError::Inconsistent { .. } | ChainError::Store(StoreError::Damaged { .. }) => HaltCause::Damaged,
+                ChainError::ReorgTooDeep { .. } => HaltCause::ReorgTooDeep,
+                _ => HaltCause::Refused,
+            };
+            self.output(Output::Halt { reason: error.to_string(), cause });
         }
     }
 }

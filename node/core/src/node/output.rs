@@ -47,9 +47,17 @@ pub enum Output {
     Halt {
         /// One line for the operator.
         reason: String,
-        /// The store is damaged, and not merely out of reach.
-        damaged: bool,
+        cause: HaltCause,
     },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HaltCause {
+    /// The system refuses to read or write the store.
+    Refused,
+    Damaged,
+    /// The store is sound, but does not keep a block that must be disconnected.
+    ReorgTooDeep,
 }
 
 #[derive(Debug, Default)]

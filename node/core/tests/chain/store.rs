@@ -15,6 +15,8 @@ use tally_node_core::testing::{
 use tally_primitives::block::Block;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{Coin, OutPoint};
+use tally_primitives::units::Height;
+use tally_rpc::events::Event;
 
 use super::damage::Watched;
 use super::{assert_same_as_fresh, height};
@@ -30,7 +32,7 @@ fn figures(coins: &BTreeMap<OutPoint, Coin>) -> CoinStats {
 pub(crate) fn busy_blocks(count: u64) -> Vec<Block> {
     let params = params();
     let mut coins = allocations(&params);
-    let (mut parent, mut height) = (params.genesis().header, tally_primitives::units::Height::GENESIS);
+    let (mut parent, mut height) = (params.genesis().header, Height::GENESIS);
     let mut blocks = Vec::new();
     for number in 0..count {
         let coin = coins.remove(0);
@@ -131,7 +133,7 @@ fn wide_block(
     coin: &(OutPoint, tally_primitives::transaction::Output),
     parts: u64,
 ) -> Block {
-    let height = tally_primitives::units::Height::new(height);
+    let height = Height::new(height);
     BlockBuilder::on(params, &parent.header, height).with(split(params, coin, parts, 0)).build()
 }
 
@@ -289,4 +291,29 @@ fn a_block_beside_the_chain_is_stored() {
     let reopened = TestChain::open(chain.store.clone()).unwrap();
     assert!(reopened.chain.has_body(&side.hash()));
     assert_eq!(reopened.chain.tip().hash, blocks[1].hash());
+}
+
+#[test]
+fn a_reorganisation_of_several_turns_is_reported_once() {
+    let mut bench = crate::bench::Bench::new();
+    let params = bench.node.chain().params().clone();
+    let mut branch = |coins: &[_]| {
+        let mut parent = params.genesis();
+        for (height, coin) in (0..).zip(coins) {
+            parent = wide_block(&params, &parent, height, coin, 20_000);
+            bench.events.clear();
+            bench.node.stage_block(bench.now, parent.clone().into()).unwrap();
+            bench.pump();
+            bench.advance(0);
+        }
+        parent.hash()
+    };
+
+    // Five blocks leave and six come, which is more than one budget.
+    let coins = allocations(&params);
+    let old = branch(&coins[..5]);
+    let new = branch(&coins[5..11]);
+
+    bench.events.retain(|event| matches!(event, Event::TipChanged { .. }));
+    assert_eq!(bench.events, [Event::TipChanged { old, new, height: Height::new(6), reorg_depth: 5 }]);
 }

@@ -43,7 +43,7 @@ use tally_node_core::input::WallClock;
 use tally_node_core::mempool::KeptTransaction;
 use tally_node_core::mining::{BlockTemplate, TemplateCache};
 use tally_node_core::node::Node;
-use tally_node_core::node::output::Warning;
+use tally_node_core::node::output::{HaltCause, Warning};
 use tally_node_core::node::peers::peer::PeerId;
 use tally_primitives::block::Block;
 use tally_primitives::deployment::DeploymentState;
@@ -130,7 +130,8 @@ pub enum DriverError {
     #[error("the node cannot continue: {reason}")]
     Halted {
         reason: String,
-        /// Set if the index is damaged. It is marked then, and the next start rebuilds it.
+        cause: HaltCause,
+        /// Set if the index is of no use any more. It is marked then, and the next start rebuilds it.
         kept: Option<Kept>,
     },
     #[error("the node ended unexpectedly; this is a bug")]
@@ -351,7 +352,9 @@ impl Loop {
             // The check needs an index that has everything and does not change.
             self.store.settle();
             match self.store.check_index() {
-                Err(error @ StoreError::Damaged { .. }) => return Err(self.halted(error.to_string(), true)),
+                Err(error @ StoreError::Damaged { .. }) => {
+                    return Err(self.halted(error.to_string(), HaltCause::Damaged));
+                }
                 _ => tracing::error!(
                     what,
                     "a reader found a mistake in the index, but a check of the whole index finds none"
@@ -386,21 +389,23 @@ impl Loop {
     fn store_failed(&self, error: Option<StoreError>) -> DriverError {
         match error {
             Some(error) => self.failed_with(&error),
-            None => self.halted("the store's thread ended by a panic".to_owned(), true),
+            None => self.halted("the store's thread ended by a panic".to_owned(), HaltCause::Damaged),
         }
     }
 
     fn failed_with(&self, error: &StoreError) -> DriverError {
-        self.halted(error.to_string(), matches!(error, StoreError::Damaged { .. }))
+        let cause = if matches!(error, StoreError::Damaged { .. }) { HaltCause::Damaged } else { HaltCause::Refused };
+        self.halted(error.to_string(), cause)
     }
 
-    /// The node cannot continue. If the store is damaged, it is marked, and a repair follows.
-    fn halted(&self, reason: String, damaged: bool) -> DriverError {
-        let rebuild = damaged || matches!(self.store.check_index(), Err(StoreError::Damaged { .. }));
+    /// The node cannot continue. If a new index helps, the old one is marked, and a rebuild follows.
+    fn halted(&self, reason: String, cause: HaltCause) -> DriverError {
+        let rebuild =
+            cause != HaltCause::Refused || matches!(self.store.check_index(), Err(StoreError::Damaged { .. }));
         if rebuild && let Err(error) = self.store.mark_damaged(&reason) {
             tracing::error!(%error, "cannot mark the index as damaged");
         }
-        DriverError::Halted { reason, kept: rebuild.then(|| Kept::of(&self.core.node)) }
+        DriverError::Halted { reason, cause, kept: rebuild.then(|| Kept::of(&self.core.node)) }
     }
 }
 

@@ -54,7 +54,7 @@ impl Loop {
                         self.core.remove_peer(peer);
                     }
                     Output::Emit(event) => self.publish(event),
-                    Output::Halt { reason, damaged } => return Err(self.halted(reason, damaged)),
+                    Output::Halt { reason, cause } => return Err(self.halted(reason, cause)),
                 }
             }
             let Some((peer, reason)) = cut_off.pop() else {

@@ -150,7 +150,7 @@ async fn a_full_disk_stops_the_node_without_loss() {
     std::fs::rename(&blocks, &away).unwrap();
     assert!(!extend(&handle).await, "what is not stored is not acknowledged");
     match join(driver).await {
-        Err(DriverError::Halted { kept: None, reason }) => assert!(reason.contains("blocks-"), "{reason}"),
+        Err(DriverError::Halted { kept: None, reason, .. }) => assert!(reason.contains("blocks-"), "{reason}"),
         other => panic!("{other:?}"),
     }
     assert!(!handle.stop().await, "a node that has failed does not report its blocks as stored");

@@ -128,7 +128,9 @@ fn chain_error(error: ChainError) -> RpcError {
     match error {
         ChainError::UnknownBlock { hash } => unknown_block(hash),
         ChainError::GenesisIsValid => RpcError::invalid_parameter(error.to_string()),
-        ChainError::TooDeep { .. } | ChainError::Interrupted { .. } => RpcError::new(MISC_ERROR, error.to_string()),
+        ChainError::TooDeep { .. } | ChainError::ReorgTooDeep { .. } | ChainError::Interrupted { .. } => {
+            RpcError::new(MISC_ERROR, error.to_string())
+        }
         ChainError::Store(error) => store_error(error),
         ChainError::Inconsistent { .. } | ChainError::WrongGenesis { .. } => {
             RpcError::new(DATABASE_ERROR, error.to_string())

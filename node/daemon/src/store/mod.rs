@@ -336,6 +336,10 @@ impl ChainStore for Store {
         Ok(inner.block(hash)?.is_some() && inner.undo(hash)?.is_some())
     }
 
+    fn first_kept_height(&self) -> Height {
+        self.blocks_from()
+    }
+
     fn coin_stats(&self) -> Result<CoinStats> {
         let buffered = lock(&self.inner.buffers).stats();
         Ok(buffered.map_or_else(|| self.inner.read_meta().stats, |stats| stats.get()))

@@ -95,3 +95,24 @@ fn long_answers_delay_no_blocks() {
     assert!(4 * block < answer, "a block needs {block:?}, a long answer {answer:?}");
     assert!(4 * count < answer, "getblockcount needs {count:?}, a long answer {answer:?}");
 }
+
+/// The node connects ten such blocks in one turn.
+#[test]
+fn reconsiderblock_answers_after_the_last_turn() {
+    let params = params();
+    let place = Place::new(&params);
+    let node = place.start("node", &[]);
+
+    let mut parent = params.genesis().header;
+    for (height, coin) in (0..12).zip(allocations(&params)) {
+        let payment = split(&params, &coin, 20_000, 1_000_000);
+        let block = BlockBuilder::on(&params, &parent, Height::new(height)).with(payment).build();
+        assert_eq!(node.call("submitblock", &[json!(hex::encode(encode::encode(&block)))]), json!(null));
+        parent = block.header;
+    }
+
+    let first = [node.call("getblockhash", &[json!(1)])];
+    node.call("invalidateblock", &first);
+    node.call("reconsiderblock", &first);
+    assert_eq!(node.height().get(), 12);
+}

@@ -146,3 +146,29 @@ fn too_little_room_is_refused() {
     assert_eq!(output.status.code(), Some(2));
     assert!(stderr(&output).contains("550"), "{}", stderr(&output));
 }
+
+#[test]
+fn a_reorganisation_below_the_prune_height_is_followed() {
+    let place = Place::new(&params());
+    let (full, pruned) = pair(&place);
+    assert_eq!(full.stop(), Some(0));
+    let other = place.start("other", &[]);
+    for _ in 0..18 {
+        other.generate_to(20, &another());
+    }
+
+    // The node may restart before it answers.
+    let _ = pruned.try_call("addnode", &[json!(other.listen()), json!("add")]);
+    assert_follows_a_deep_reorganisation(&pruned, &other);
+}
+
+/// `node` knows `peer` only from `addnode`.
+pub fn assert_follows_a_deep_reorganisation(node: &TestNode, peer: &TestNode) {
+    let has_tip = |tip: BlockHash| node.try_call("getbestblockhash", &[]).ok().filter(|best| *best == json!(tip));
+    wait_for("it is on the better chain", || has_tip(peer.tip()));
+    let next = peer.generate(1)[0];
+    wait_for("it has kept its peer", || has_tip(next));
+
+    let log = node.log();
+    assert!(log.contains("a better chain forks below block") && !log.contains("damaged"), "{log}");
+}

@@ -339,3 +339,29 @@ fn the_blocks_refute_invented_coins() {
     assert_eq!(coins_of(&loaded), coins_of(&full));
     assert!(loaded.call("getblockchaininfo", &[]).get("snapshot").is_none());
 }
+
+#[test]
+fn a_reorganisation_below_the_snapshot_is_followed() {
+    let place = Place::new(&params());
+    let full = place.start("full", &[]);
+    let base = full.generate(20)[19];
+    assert_eq!(full.stop(), Some(0));
+    let file = place.directory.path().join("coins.snapshot").display().to_string();
+    write_of(&place, "full", &file, 0);
+
+    let full = place.start("full", &[]);
+    let start = |name| {
+        assert_eq!(load(&place, name, &[&file, "--trust-the-file"]).0, Some(0));
+        let node = place.start(name, &[]);
+        // The node may restart before it answers.
+        let _ = node.try_call("addnode", &[json!(full.listen()), json!("add")]);
+        node
+    };
+    let verified = start("verified");
+    wait_for("the verdict", || (verified.call("getblockchaininfo", &[])["snapshot"]["verified"] == true).then_some(()));
+
+    full.call("invalidateblock", &[json!(base)]);
+    full.generate_to(2, &tally_testing::node::another());
+    super::prune::assert_follows_a_deep_reorganisation(&verified, &full);
+    super::prune::assert_follows_a_deep_reorganisation(&start("unverified"), &full);
+}

@@ -60,6 +60,10 @@ pub trait ChainStore: Send {
     fn can_disconnect(&self, hash: &BlockHash) -> Result<bool, StoreError> {
         Ok(self.block(hash)?.is_some() && self.undo(hash)?.is_some())
     }
+    /// Blocks below this height may be missing on purpose: they were pruned, or a snapshot replaced them.
+    fn first_kept_height(&self) -> Height {
+        Height::GENESIS
+    }
     /// Figures of the coin set at [`ChainStore::tip`], from the last change set with a tip.
     fn coin_stats(&self) -> Result<CoinStats, StoreError>;
     /// Records of the active chain's filters. The last ones may be missing, or still be those of another branch.

@@ -87,7 +87,7 @@ impl InProcess {
         stop.send_replace(true);
         match self.runtime.block_on(ended).map_err(CommandError::failure)?? {
             Ended::Stopped => Ok(()),
-            Ended::Damaged { reason } => Err(CommandError::failure(reason)),
+            Ended::Damaged { reason } | Ended::ReorgTooDeep { reason } => Err(CommandError::failure(reason)),
         }
     }
 

@@ -14,7 +14,7 @@ use tally_node_core::chain::ChainError;
 use tally_node_core::chain::store::StoreError;
 use tally_node_core::node::discovery::buckets::Secret;
 use tally_node_core::node::discovery::outbound::FindingConfig;
-use tally_node_core::node::{Node, NodeConfig};
+use tally_node_core::node::{HaltCause, Node, NodeConfig};
 use tally_primitives::sync::lock;
 use tally_process::threads;
 use tally_quic::QuicConfig;
@@ -82,11 +82,17 @@ fn log_plan(config: &Config) {
 
 /// Runs everything above the store, until the node is told to stop or finds its store damaged.
 async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) -> Result<Ended> {
-    let (node, replaceable) = match make_node(&process, &store, &sockets).await? {
+    let (mut node, replaceable) = match make_node(&process, &store, &sockets).await? {
         Ok(made) => made,
         Err(reason) => return Ok(Ended::Damaged { reason }),
     };
     log_start(&process, &node);
+    // Before the node runs: if it halts again at once, it must pass these peers on again.
+    for target in std::mem::take(&mut lock(&process.survivors).node.added_nodes) {
+        // The node has accepted each of them before.
+        let _ = node.add_node(clock::now(), target);
+    }
+
     let (driver, handle, transport) = start_driver(&process, node, store.clone(), replaceable)?;
     let mut tasks = JoinSet::new();
     let served = serve(&process, store, &sockets, replaceable, &handle, transport, &mut tasks).await;
@@ -105,10 +111,14 @@ async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) ->
             second_store::fail_if_snapshot_was_wrong(process.config.location.data_dir())?;
             Ok(Ended::Stopped)
         }
-        Err(DriverError::Halted { kept: Some(node), reason }) => {
+        Err(DriverError::Halted { kept: Some(node), reason, cause }) => {
             let miner_limit = miner.map(|miner| miner.read().limit);
             *lock(&process.survivors) = Survivors { node, miner_limit };
-            Ok(Ended::Damaged { reason })
+            Ok(if cause == HaltCause::ReorgTooDeep {
+                Ended::ReorgTooDeep { reason }
+            } else {
+                Ended::Damaged { reason }
+            })
         }
         Err(error @ DriverError::Halted { .. }) => Err(CommandError::failure(error).with_hint(REFUSED)),
         Err(error) => Err(CommandError::failure(error)),
@@ -228,7 +238,7 @@ async fn serve(
     forward_stop(process, stop.clone());
     start_quic(process, sockets, &transport);
     let survivors = std::mem::take(&mut *lock(&process.survivors));
-    restore_state(survivors.node, handle);
+    restore_mempool(survivors.node, handle);
 
     tokio::spawn(boxed(listen(transport.clone(), peers)));
     connect_to_peers(process, handle, &transport);
@@ -296,22 +306,15 @@ fn forward_stop(process: &Process, stop: watch::Sender<bool>) {
     }));
 }
 
-/// After a repair: restores the peers that the operator added, and the mempool.
-fn restore_state(Kept { added_nodes, transactions }: Kept, handle: &NodeHandle) {
-    if added_nodes.is_empty() && transactions.is_empty() {
+/// After the index was rebuilt.
+fn restore_mempool(Kept { transactions, .. }: Kept, handle: &NodeHandle) {
+    if transactions.is_empty() {
         return;
     }
     let handle = handle.clone();
     tokio::spawn(boxed(async move {
-        // A node that stops needs neither.
-        let add_nodes = handle.call(move |core, now| {
-            for target in added_nodes {
-                let _ = core.node.add_node(now, target);
-            }
-        });
-        if add_nodes.await.is_ok() {
-            let _ = restore(&handle, transactions).await;
-        }
+        // It fails only if the node stops.
+        let _ = restore(&handle, transactions).await;
     }));
 }
 

@@ -270,7 +270,8 @@ pub fn take_over(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Re
         // Opening it repairs it, if needed.
         drop(open_store(&second, bar, go_on)?);
         Store::keep_irreplaceable_index(&location.store)?;
-        write_verdict(location, "the store that began with a snapshot was damaged").map_err(CommandError::failure)?;
+        write_verdict(location, "the store that began with a snapshot cannot continue")
+            .map_err(CommandError::failure)?;
     }
     let verdict = std::fs::read_to_string(&verdict_file).map_err(CommandError::failure)?;
     let _lock = lock_directory(data_dir).map_err(OpenError::from)?;

@@ -1,6 +1,6 @@
 //! The process around a node. When the node finds its store damaged, everything above the store stops, the index is
 //! rebuilt from the block files, and the node starts again, on the same ports and with the same cookie. Nobody has to
-//! restart it.
+//! restart it. The same happens if a reorganisation goes below a snapshot or the prune height.
 //!
 //! The index is marked as damaged before anything is changed, so after a kill the next start does the repair. A node
 //! whose store is damaged again and again stops: then the cause is the disk or the memory.
@@ -72,6 +72,7 @@ pub(super) struct Survivors {
 pub(super) enum Ended {
     Stopped,
     Damaged { reason: String },
+    ReorgTooDeep { reason: String },
 }
 
 /// Who may use RPC. `secret` is what the owner's clients send: `user:password`.
@@ -160,18 +161,20 @@ async fn run_until_stopped(config: Config, bar: Bar) -> Result<()> {
     loop {
         let begun = Instant::now();
         let watch = store.watch();
-        let reason = match run_once_or_leave(&process, store, &sockets).await? {
+        match run_once_or_leave(&process, store, &sockets).await? {
             Ended::Stopped => return Ok(()),
-            Ended::Damaged { reason } => reason,
-        };
-        repairs = if begun.elapsed() < SOUND_AFTER { repairs + 1 } else { 1 };
-        if repairs > MAX_REPAIRS {
-            return Err(CommandError::failure(format!(
-                "the store was found damaged {repairs} times in a row, the last time: {reason}"
-            ))
-            .with_hint("check the disk and the memory of this machine; `node check` reads the whole store"));
+            Ended::ReorgTooDeep { reason } => {
+                tracing::warn!(reason, "the reorganisation is too deep for this store; syncing the older blocks first");
+            }
+            Ended::Damaged { reason } => {
+                repairs = if begun.elapsed() < SOUND_AFTER { repairs + 1 } else { 1 };
+                if repairs > MAX_REPAIRS {
+                    return Err(damaged_too_often(repairs, &reason));
+                }
+                tracing::warn!(reason, "the store is damaged; rebuilding the index from the block files");
+            }
         }
-        tracing::warn!(reason, "the store is damaged; rebuilding the index from the block files");
+
         // During the repair RPC answers "warming up", so clients retry.
         let encryption = process.encryption(process.guard.knows_certificates());
         let refusing = refuse_during_repair(open_socket(&sockets.rpc)?.0, Arc::clone(&process.guard), encryption);
@@ -181,6 +184,11 @@ async fn run_until_stopped(config: Config, bar: Bar) -> Result<()> {
             () = refusing => return Err(CommandError::failure("RPC has ended")),
         };
     }
+}
+
+fn damaged_too_often(repairs: u32, reason: &str) -> CommandError {
+    CommandError::failure(format!("the store was found damaged {repairs} times in a row, the last time: {reason}"))
+        .with_hint("check the disk and the memory of this machine; `node check` reads the whole store")
 }
 
 /// The first signal stops the node cleanly. A second one ends the process at once.
