@@ -18,19 +18,13 @@ use crate::mempool::pool::Entry;
 use crate::mempool::replace::Preview;
 use crate::mempool::{Accepted, KeptTransaction, Mempool, RelayPolicy};
 
-/// When coins are missing, this many outputs are looked up: one of them shows that the transaction is confirmed.
-const MAX_OUTPUTS_LOOKED_UP: usize = 8;
-/// Most transactions of a cluster after a reorganisation. Blocks may contain longer chains than relay policy allows,
-/// and their payments should come back. But the time for each one grows with its cluster.
-const MAX_RETURNED_CLUSTER: usize = 100;
-
-const _: () = assert!(MAX_RETURNED_CLUSTER <= MAX_PLACES);
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
     /// From a peer or a wallet: relay policy applies.
     New,
-    /// From a disconnected block, or it was here before: only the consensus rules apply, and [`MAX_RETURNED_CLUSTER`].
+    /// As [`Origin::New`], but its fee was checked together with that of its child.
+    PackageParent,
+    /// From a disconnected block, or it was here before: only the consensus rules and the cluster limits apply.
     Returned,
 }
 
@@ -45,7 +39,7 @@ pub(super) struct Arrival {
 }
 
 impl Arrival {
-    fn new(chain: &Chain, now: Timestamp) -> Self {
+    pub(super) fn new(chain: &Chain, now: Timestamp) -> Self {
         // If the machine's clock is far behind (many start in 1970), the transaction must not expire at once.
         let time = chain.date(now).max(time_of(chain));
         Self { origin: Origin::New, time, now, followed: None }
@@ -90,7 +84,8 @@ impl Mempool {
         self.admit(entry, replaces, now)
     }
 
-    /// Accepts a transaction that was here before a restart, with its old time and height.
+    /// Accepts a transaction that was here before a restart, with its old time and height. Its fee rate is not checked
+    /// again: the child that pays for it is restored later.
     pub fn accept_again(
         &mut self,
         kept: KeptTransaction,
@@ -100,7 +95,7 @@ impl Mempool {
         if time_of(chain).millis_since(kept.time) > self.policy.expiry_millis {
             return Err(MempoolError::Expired { txid: kept.transaction.txid() });
         }
-        let arrival = Arrival::new(chain, now);
+        let arrival = Arrival::returned(chain, now);
         let arrival = Arrival { time: kept.time.min(arrival.time), followed: kept.followed, ..arrival };
         let Admission { entry, replaces } = self.examine(kept.transaction, chain, &arrival)?;
         self.admit(entry, replaces, now)
@@ -118,11 +113,8 @@ impl Mempool {
             self.removed.insert(wtxid, transaction);
             return Err(MempoolError::Full { min_fee_rate: self.min_fee_rate(now) });
         }
-        for entry in replaced.iter().chain(&evicted) {
-            self.removed.insert(entry.wtxid, entry.transaction.clone());
-        }
-        self.stop_following(&replaced);
-        self.stop_following(&evicted);
+        self.note_displaced(&replaced);
+        self.note_displaced(&evicted);
         if let Some(height) = followed {
             self.estimator.entered(rate, height);
         }
@@ -139,7 +131,7 @@ impl Mempool {
         Ok(self.result_of(&self.examine(transaction, chain, &Arrival::new(chain, now))?))
     }
 
-    fn result_of(&self, admission: &Admission) -> Accepted {
+    pub(super) fn result_of(&self, admission: &Admission) -> Accepted {
         let replaced = self.pool.txids(admission.replaces.iter().copied());
         let Entry { txid, wtxid, fee, size, .. } = admission.entry;
         Accepted { txid, wtxid, fee, size, replaced, evicted: Vec::new() }
@@ -173,6 +165,14 @@ impl Mempool {
         transactions.iter().map(check).collect()
     }
 
+    /// These were replaced or evicted. Other miners may still have them in their blocks.
+    pub(super) fn note_displaced(&mut self, entries: &[Entry]) {
+        for entry in entries {
+            self.removed.insert(entry.wtxid, entry.transaction.clone());
+        }
+        self.stop_following(entries);
+    }
+
     /// Tells the fee estimator that these have left and are not confirmed.
     pub(super) fn stop_following(&mut self, entries: &[Entry]) {
         for entry in entries {
@@ -182,7 +182,7 @@ impl Mempool {
         }
     }
 
-    fn restore(&mut self, entries: impl Iterator<Item = Entry>) {
+    pub(super) fn restore(&mut self, entries: impl Iterator<Item = Entry>) {
         let mut entries: Vec<Entry> = entries.collect();
         entries.sort_by_key(|entry| entry.sequence);
         for entry in entries {
@@ -202,7 +202,7 @@ impl Mempool {
         }
         check_loose_transaction(&transaction)?;
         let size = transaction.encoded_size();
-        if arrival.origin == Origin::New {
+        if arrival.origin != Origin::Returned {
             Self::check_form(&transaction, size)?;
         }
         let txid = transaction.txid();
@@ -210,7 +210,7 @@ impl Mempool {
             return Err(MempoolError::AlreadyInMempool { txid });
         }
         let height = chain.tip().height.next();
-        let spent = self.find_coins(&transaction, txid, height, chain)?;
+        let spent = self.find_coins(&transaction, txid, None, chain)?;
         let fee = check_amounts(&transaction, &spent, &chain.input_context(height))?;
         if arrival.origin == Origin::New {
             self.check_fee(fee, size, arrival.now)?;
@@ -218,7 +218,7 @@ impl Mempool {
         // If a transaction here spends the same coins, this one is a double spend, and must pay more to replace it.
         let replaces = self.check_replacement(&transaction, fee, size)?;
         let preview = self.preview(&transaction, fee, size, &replaces);
-        self.check_cluster(&preview, arrival.origin)?;
+        self.check_cluster(&preview)?;
         let wtxid = transaction.wtxid();
         chain.verify_witnesses(&transaction, &wtxid, &spent, height)?;
         // This may have to sort many clusters, so it comes after the signatures: the sender owns the coins.
@@ -242,18 +242,27 @@ impl Mempool {
 
     /// The coins that a transaction spends: from the chain, or from the mempool, as if they were made in the next
     /// block. A **double spend** of a coin that a block has spent is refused here, since the coin is missing.
-    fn find_coins(
+    pub(super) fn find_coins(
         &self,
         transaction: &Transaction,
         txid: Txid,
-        height: Height,
+        package_parent: Option<&Transaction>,
         chain: &Chain,
     ) -> Result<Vec<Coin>, MempoolError> {
+        let height = chain.tip().height.next();
+        let parent_txid = package_parent.map(Transaction::txid);
+
         let mut spent = Vec::with_capacity(transaction.inputs.len());
         let mut missing = Vec::new();
         for input in &transaction.inputs {
             let outpoint = input.outpoint;
-            let unconfirmed = self.pool.output(&outpoint).map(|output| Coin { output, height, coinbase: false });
+            let output = match package_parent {
+                Some(parent) if parent_txid == Some(outpoint.txid) => {
+                    parent.outputs.get(outpoint.index as usize).copied()
+                }
+                _ => self.pool.output(&outpoint),
+            };
+            let unconfirmed = output.map(|output| Coin { output, height, coinbase: false });
             match unconfirmed.map_or_else(|| chain.coin(&outpoint), |coin| Ok(Some(coin)))? {
                 Some(coin) => spent.push(coin),
                 None => missing.push(outpoint),
@@ -262,7 +271,9 @@ impl Mempool {
         if missing.is_empty() {
             return Ok(spent);
         }
-        for (index, _) in (0u32..).zip(transaction.outputs.iter().take(MAX_OUTPUTS_LOOKED_UP)) {
+
+        // Any unspent output shows that the transaction itself has spent the coins.
+        for (index, _) in (0u32..).zip(&transaction.outputs) {
             if chain.coin(&OutPoint { txid, index })?.is_some() {
                 return Err(MempoolError::AlreadyConfirmed { txid });
             }
@@ -270,17 +281,15 @@ impl Mempool {
         Err(MempoolError::MissingInputs { missing })
     }
 
-    fn check_fee(&self, fee: Amount, size: usize, now: Timestamp) -> Result<(), MempoolError> {
+    pub(super) fn check_fee(&self, fee: Amount, size: usize, now: Timestamp) -> Result<(), MempoolError> {
         let needed = self.min_fee_rate(now).fee_for(size);
         if fee < needed { Err(MempoolError::FeeTooLow { fee, needed, size }) } else { Ok(()) }
     }
 
     /// Large clusters are refused, since every change of a cluster costs the time to sort it again.
-    fn check_cluster(&self, preview: &Preview, origin: Origin) -> Result<(), MempoolError> {
-        let (max_count, max_size) = match origin {
-            Origin::New => (self.policy.max_cluster_count.min(MAX_PLACES), self.policy.max_cluster_size),
-            Origin::Returned => (MAX_RETURNED_CLUSTER, usize::MAX),
-        };
+    fn check_cluster(&self, preview: &Preview) -> Result<(), MempoolError> {
+        let max_count = self.policy.max_cluster_count.min(MAX_PLACES);
+        let max_size = self.policy.max_cluster_size;
         let (count, size) = (preview.count(), preview.size());
         if count > max_count {
             return Err(MempoolError::ClusterTooMany { count, max: max_count });
@@ -398,6 +407,11 @@ impl MempoolError {
                 | Self::ReorgUnderway
                 | Self::Chain(_)
         )
+    }
+
+    /// Whether it is refused for its fee rate, which a child can raise in a package.
+    pub fn is_low_fee_rate(&self) -> bool {
+        matches!(self, Self::FeeTooLow { .. } | Self::Full { .. })
     }
 
     /// Whether no honest peer sends this transaction.

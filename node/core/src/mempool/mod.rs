@@ -19,6 +19,7 @@ pub mod accept;
 pub(crate) mod cluster;
 pub mod estimate;
 mod follow;
+pub mod package;
 pub mod pool;
 mod replace;
 

@@ -109,13 +109,18 @@ impl Mempool {
         if let Some(conflict) = self.pool.txids(ancestors.intersection(&replaces).copied()).first() {
             return Err(MempoolError::SpendsReplaced { conflict: *conflict });
         }
-        let fees = replaces.iter().filter_map(|number| self.pool.entry(*number)).map(|entry| entry.fee);
-        let for_relay = self.policy.incremental_fee_rate.fee_for(size);
-        let needed = Amount::checked_sum(fees.chain([for_relay])).unwrap_or(Amount::from_notches(u64::MAX));
+        let needed = self.replacement_fee(replaces.iter().filter_map(|number| self.pool.entry(*number)), size);
         match self.first_of(&conflicts) {
             Some(conflict) if fee < needed => Err(MempoolError::ReplacementTooCheap { conflict, fee, needed }),
             _ => Ok(replaces),
         }
+    }
+
+    /// The lowest fee with which `size` bytes may replace these entries.
+    pub(super) fn replacement_fee<'a>(&self, replaced: impl Iterator<Item = &'a Entry>, size: usize) -> Amount {
+        let for_relay = self.policy.incremental_fee_rate.fee_for(size);
+        let fees = replaced.map(|entry| entry.fee).chain([for_relay]);
+        Amount::checked_sum(fees).unwrap_or(Amount::from_notches(u64::MAX))
     }
 
     /// It must also be better for a miner with little room in the block, as fee-rate diagrams show.

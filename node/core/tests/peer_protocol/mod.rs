@@ -12,6 +12,7 @@ mod headers;
 mod inbound;
 mod low_work;
 mod misbehaviour;
+mod packages;
 mod push;
 mod serving;
 mod stale_tip;

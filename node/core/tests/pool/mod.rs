@@ -2,6 +2,7 @@
 
 mod conflicts;
 mod limits;
+mod packages;
 mod properties;
 mod reorg;
 mod template;

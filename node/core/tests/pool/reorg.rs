@@ -146,8 +146,8 @@ fn large_clusters_return_up_to_a_limit() {
     }
     let update = reorganise(&mut bench, 0, 7);
     assert_eq!(all.len(), 120);
-    assert_eq!(update.returned, all[..100], "the rest can be sent again when these are confirmed");
-    assert_eq!(bench.pool.len(), 100);
+    assert_eq!(update.returned, all[..64], "the rest can be sent again when these are confirmed");
+    assert_eq!(bench.pool.len(), 64);
 }
 
 /// Lets the chain go on to where it wants to be.

@@ -11,6 +11,7 @@
 
 pub(crate) mod announce;
 pub(crate) mod orphans;
+mod package;
 pub(crate) mod requests;
 
 use std::collections::{BTreeSet, VecDeque};
@@ -29,6 +30,7 @@ use crate::node::limits::{CONFIRMED_TRANSACTIONS, ORPHANS_PER_TURN, REJECTED_TRA
 use crate::node::peers::connection::Violation;
 use crate::node::peers::peer::PeerId;
 use crate::node::relay::orphans::OrphanPool;
+use crate::node::relay::package::CheapParents;
 use crate::node::relay::requests::{Asks, TransactionRequests};
 
 impl Node {
@@ -47,7 +49,7 @@ impl Node {
         if self.net.relay.orphans.contains(&wtxid) {
             // One more peer has sent it: it counts for that one's share too.
             self.net.relay.keep_orphan(&[id], wtxid, &transaction, self.now);
-        } else if !self.knows_transaction(&wtxid) {
+        } else if !self.knows_transaction(&wtxid) || self.net.relay.reconsiders(&txid, &wtxid) {
             let is_news = self.take_transaction(&[id], wtxid, transaction);
             if let Some(peer) = self.net.peers.get_mut_untimed(&id).filter(|_| is_news) {
                 peer.last_transaction_at = Some(self.now);
@@ -68,25 +70,34 @@ impl Node {
                 self.transaction_accepted(&accepted);
                 return true;
             }
-            Err(MempoolError::MissingInputs { missing }) => {
-                self.net.relay.keep_orphan(senders, wtxid, &transaction, self.now);
-                self.ask_for_parents(senders, &missing);
-            }
+            Err(MempoolError::MissingInputs { missing }) => return self.take_orphan(senders, &transaction, &missing),
             Err(MempoolError::ReorgUnderway) => {
                 self.net.relay.keep_orphan(senders, wtxid, &transaction, self.now);
                 self.net.relay.postponed = true;
             }
             Err(MempoolError::Chain(error)) if error.is_fatal() => self.halt(&error),
             Err(error) => {
-                self.net.relay.rejected.insert(wtxid);
-                if let MempoolError::Rule(error) = error {
-                    for sender in senders {
-                        self.punish(*sender, Violation::Transaction { wtxid, error: error.clone() });
-                    }
+                self.reject_transaction(senders, wtxid, &error);
+                if error.is_low_fee_rate() {
+                    self.net.relay.keep_cheap_parent(senders, transaction);
                 }
             }
         }
         false
+    }
+
+    fn reject_transaction(&mut self, senders: &[PeerId], wtxid: Wtxid, error: &MempoolError) {
+        self.net.relay.rejected.insert(wtxid);
+        if let MempoolError::Rule(error) = error {
+            for sender in senders {
+                self.punish(*sender, Violation::Transaction { wtxid, error: error.clone() });
+            }
+        }
+    }
+
+    fn wait_for_parents(&mut self, senders: &[PeerId], orphan: &Arc<Transaction>, missing: &[OutPoint]) {
+        self.net.relay.keep_orphan(senders, orphan.wtxid(), orphan, self.now);
+        self.ask_for_parents(senders, missing);
     }
 
     /// A peer that has the child should have the parents.
@@ -185,6 +196,7 @@ impl Node {
 pub(crate) struct RelayMemory {
     pub requests: TransactionRequests,
     pub orphans: OrphanPool,
+    cheap_parents: CheapParents,
     /// Orphans one of whose parents has come: they are judged again.
     ready: VecDeque<Wtxid>,
     /// Orphans came during a long reorganisation. They may not lack a parent at all, and are judged again when it is over.
