@@ -120,6 +120,7 @@ def test_answers_have_their_types(net: Network) -> None:
         ("decoderawtransaction", (coin.hex,)),
         ("getlosttransaction", (txid,)),
         ("sendrawtransaction", (coin.hex,)),
+        ("submitpackage", ([coin.hex],)),
         ("getnetworkinfo", ()),
         ("getpeerinfo", ()),
         ("getconnectioncount", ()),

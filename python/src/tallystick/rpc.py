@@ -212,6 +212,34 @@ class Verdict(_Reason):
     fees: NotRequired[BaseFee]
 
 
+_Effective = TypedDict("_Effective", {"effective-feerate": int, "effective-includes": list[str]}, total=False)
+_OtherWtxid = TypedDict("_OtherWtxid", {"other-wtxid": str}, total=False)
+
+
+class PackageFees(_Effective):
+    """A transaction's own fee, and the fee rate by which it was judged."""
+
+    base: int
+
+
+class PackageVerdict(_OtherWtxid):
+    """The result for one transaction of a package."""
+
+    txid: str
+    vsize: NotRequired[int]
+    fees: NotRequired[PackageFees]
+    error: NotRequired[str]
+
+
+_Results = TypedDict("_Results", {"tx-results": dict[str, PackageVerdict], "replaced-transactions": list[str]})
+
+
+class PackageResult(_Results):
+    """Whether a mempool has accepted a child and its parents."""
+
+    package_msg: str
+
+
 class BaseFee(TypedDict):
     """The fee of one transaction."""
 
@@ -772,6 +800,10 @@ class Rpc:
     def sendrawtransaction(self, hexstring: str, maxfeerate: int | None = None) -> str:
         """Adds a transaction to the mempool, relays it, and returns its id."""
         return self("sendrawtransaction", hexstring, maxfeerate)
+
+    def submitpackage(self, package: list[str], maxfeerate: int | None = None) -> PackageResult:
+        """Adds a child and its parents to the mempool, and relays them. The child comes last."""
+        return self("submitpackage", package, maxfeerate)
 
     def addnode(self, node: str, command: Literal["add", "remove", "onetry"]) -> None:
         """Keeps a connection to ip:port (add), ends that (remove), or tries it once."""

@@ -164,6 +164,7 @@ methods! {
         Read "getlosttransaction" [required("txid")] "A transaction that recently left the chain or was replaced, with `replaced_by`, the winner of the double spend; null if there is none."
         Read "getrawtransaction" [required("txid"), optional("verbosity"), optional("blockhash")] "A transaction: 0 (default) hex, 1 fields, 2 with fee and spent coins."
         Wallet "sendrawtransaction" [required("hexstring"), optional("maxfeerate")] "Adds a transaction to the mempool, relays it, and returns its id."
+        Wallet "submitpackage" [required("package"), optional("maxfeerate")] "Adds a child and its parents to the mempool, and relays them. `package` lists them in hex, the child last. The child may pay for one parent below the minimum fee rate."
     }
     Network {
         Operator "addnode" [required("node"), required("command")] "`command` is `add` (stay connected), `remove` or `onetry`; `node` is `host:port` or an identity."

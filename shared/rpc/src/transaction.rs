@@ -1,10 +1,12 @@
 //! Results about transactions.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash, Txid, Wtxid};
 use tally_primitives::spending::Witness;
-use tally_primitives::units::Amount;
+use tally_primitives::units::{Amount, FeeRate};
 
 /// `decoderawtransaction`, and a transaction in `getrawtransaction` and `getblock`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -125,4 +127,49 @@ pub struct AcceptVerdict {
 pub struct BaseFee {
     /// Notches.
     pub base: Amount,
+}
+
+/// `submitpackage`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PackageResult {
+    /// `success` if all transactions are in the mempool, otherwise `transaction failed`.
+    pub package_msg: String,
+    /// One entry for each submitted transaction.
+    #[serde(rename = "tx-results")]
+    pub tx_results: BTreeMap<Wtxid, PackageVerdict>,
+    /// Double spends that left the mempool, with their descendants.
+    #[serde(rename = "replaced-transactions")]
+    pub replaced_transactions: Vec<Txid>,
+}
+
+/// One transaction of `submitpackage`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PackageVerdict {
+    /// Id without witnesses.
+    pub txid: Txid,
+    /// Set if the mempool already has the transaction with other witnesses.
+    #[serde(default, rename = "other-wtxid", skip_serializing_if = "Option::is_none")]
+    pub other_wtxid: Option<Wtxid>,
+    /// Encoded size in bytes, if it is in the mempool.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vsize: Option<u64>,
+    /// Its fees, if it is in the mempool.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fees: Option<PackageFees>,
+    /// Why it is not in the mempool.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}
+
+/// The fees of one transaction of `submitpackage`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PackageFees {
+    /// Its own fee in notches.
+    pub base: Amount,
+    /// The fee rate by which it was judged; missing if it was already in the mempool.
+    #[serde(default, rename = "effective-feerate", skip_serializing_if = "Option::is_none")]
+    pub effective_feerate: Option<FeeRate>,
+    /// The transactions whose fees and sizes make up that rate.
+    #[serde(default, rename = "effective-includes", skip_serializing_if = "Vec::is_empty")]
+    pub effective_includes: Vec<Wtxid>,
 }

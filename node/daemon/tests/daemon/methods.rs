@@ -488,3 +488,15 @@ fn odd_parameters_harm_nobody() {
     assert!(!node.log().contains("panicked"), "{}", node.log());
     assert_eq!(node.stop(), Some(0));
 }
+
+#[test]
+fn estimates_accept_more_than_in_bitcoin_core() {
+    let place = Place::new(&params());
+    let node = place.start("node", &[]);
+    node.generate(10);
+
+    for blocks in [0, -1, -7] {
+        assert_eq!(node.call("getnetworkhashps", &[json!(blocks), json!(-7)]), node.call("getnetworkhashps", &[]));
+    }
+    assert_eq!(node.call("estimatesmartfee", &[json!(2), json!("any")]), node.call("estimatesmartfee", &[json!(2)]));
+}

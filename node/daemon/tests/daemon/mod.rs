@@ -21,6 +21,7 @@ mod signals;
 mod snapshot;
 mod stratum;
 mod stratum_miner;
+mod submitting;
 mod template;
 mod tls;
 mod twins;

@@ -5,6 +5,7 @@ mod address;
 pub(crate) mod chain;
 pub(crate) mod mining;
 pub(crate) mod network;
+mod package;
 pub(crate) mod spenders;
 pub(crate) mod transactions;
 
@@ -53,6 +54,7 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "getlosttransaction" => spenders::getlosttransaction(c, a).await,
         "getrawtransaction" => transactions::getrawtransaction(c, a).await,
         "sendrawtransaction" => transactions::sendrawtransaction(c, a).await,
+        "submitpackage" => package::submitpackage(c, a).await,
         "addnode" => network::addnode(c, a).await,
         "disconnectnode" => network::disconnectnode(c, a).await,
         "getconnectioncount" => network::getconnectioncount(c).await,

@@ -15,7 +15,7 @@ use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{Coin, OutPoint, Output, Transaction};
-use tally_primitives::units::{FeeRate, Timestamp};
+use tally_primitives::units::{Amount, FeeRate, Timestamp};
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{MISC_ERROR, RpcError, VERIFY_ERROR};
 use tally_rpc::jsonrpc;
@@ -122,7 +122,7 @@ pub(crate) async fn spent_coins(context: &Context, located: &Located) -> Result<
     Ok(coins.await?)
 }
 
-fn coin(core: &Core, outpoint: &OutPoint) -> Option<Coin> {
+pub(super) fn coin(core: &Core, outpoint: &OutPoint) -> Option<Coin> {
     let (chain, mempool) = (core.node.chain(), core.node.mempool());
     match mempool.output(outpoint) {
         Some(output) => Some(Coin { output, height: chain.tip().height.next(), coinbase: false }),
@@ -177,7 +177,7 @@ pub(super) fn decode_transaction(text: &str) -> Result<Transaction> {
 
 const MAX_CONFIRMATION_TARGET: u32 = 1008;
 
-const MAX_TESTED: usize = 25;
+const MAX_LISTED: usize = 25;
 
 /// Number of entries that `getrawmempool` describes in one turn of the node's thread, which takes about 1 ms.
 const DESCRIBED_AT_A_TIME: usize = 500;
@@ -318,27 +318,33 @@ pub(super) async fn estimatesmartfee(context: &Context, arguments: &Arguments) -
 }
 
 /// The maximum fee rate; `None` if it is set to 0, which means no limit.
-fn max_fee_rate(arguments: &Arguments) -> Result<Option<FeeRate>> {
+pub(super) fn max_fee_rate(arguments: &Arguments) -> Result<Option<FeeRate>> {
     let rate = arguments.optional("maxfeerate")?.unwrap_or(DEFAULT_MAX_FEE_RATE);
     Ok((rate > 0).then(|| FeeRate::from_notches_per_kilobyte(rate)))
 }
 
 /// Why an otherwise valid transaction is refused, if its fee is far too high.
 fn too_generous(accepted: &Accepted, max: Option<FeeRate>) -> Option<String> {
-    let allowed = max?.fee_for(accepted.size);
-    (accepted.fee > allowed).then(|| {
-        let (fee, allowed) = (accepted.fee.to_notches(), allowed.to_notches());
-        format!("the fee of {fee} notches is more than maxfeerate allows ({allowed})")
-    })
+    excessive_fee(accepted.fee, accepted.size, max)
+}
+
+pub(super) fn excessive_fee(fee: Amount, size: usize, max: Option<FeeRate>) -> Option<String> {
+    let allowed = max?.fee_for(size).to_notches();
+    let fee = fee.to_notches();
+    (fee > allowed).then(|| format!("the fee of {fee} notches is more than maxfeerate allows ({allowed})"))
+}
+
+pub(super) fn decode_list(arguments: &Arguments, name: &'static str) -> Result<Vec<Transaction>> {
+    let texts: Vec<String> = arguments.required(name)?;
+    if texts.is_empty() || texts.len() > MAX_LISTED {
+        return Err(RpcError::invalid_parameter(format!("{name} must have 1 to {MAX_LISTED} transactions")));
+    }
+    texts.iter().map(|text| decode_transaction(text)).collect()
 }
 
 pub(super) async fn testmempoolaccept(context: &Context, arguments: &Arguments) -> Result<Value> {
-    let texts: Vec<String> = arguments.required("rawtxs")?;
     let max = max_fee_rate(arguments)?;
-    if texts.is_empty() || texts.len() > MAX_TESTED {
-        return Err(RpcError::invalid_parameter(format!("rawtxs must have 1 to {MAX_TESTED} transactions")));
-    }
-    let transactions = texts.iter().map(|text| decode_transaction(text)).collect::<Result<Vec<_>, _>>()?;
+    let transactions = decode_list(arguments, "rawtxs")?;
     let verdicts = context.node.call(move |core, now| {
         let transactions: Vec<Arc<Transaction>> = transactions.into_iter().map(Arc::new).collect();
         let counts = |accepted: &Accepted| too_generous(accepted, max).is_none();
