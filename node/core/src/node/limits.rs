@@ -77,6 +77,8 @@ pub const MAX_LOW_WORK_HELD: usize = 2_000;
 pub const MAX_BLOCKS_IN_FLIGHT: usize = 16;
 /// How far ahead of the first missing block we download. Blocks that arrive early wait on disk.
 pub const DOWNLOAD_WINDOW_BLOCKS: u32 = 1_024;
+/// How far above the tip an unrequested block is stored, as in Bitcoin Core: its ancestors may never come.
+pub const MAX_UNREQUESTED_AHEAD_BLOCKS: u32 = 288;
 /// How long a peer may deliver no block that we asked for, at first. Its time doubles whenever it turns out too short…
 pub const MIN_STALL_TIMEOUT_MS: u64 = 2_000;
 /// … up to this, and shrinks again with every block that it delivers.

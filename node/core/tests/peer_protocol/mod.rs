@@ -6,6 +6,7 @@ mod connections;
 mod fees;
 mod filters;
 mod finding;
+mod gate;
 mod gossip;
 mod handshake;
 mod headers;

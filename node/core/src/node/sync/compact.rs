@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tally_consensus::header::check_header_alone;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::{BlockHash, Wtxid};
 use tally_primitives::transaction::Transaction;
@@ -21,7 +20,6 @@ use crate::node::limits::{
     COMPACT_BLOCKS_REMEMBERED, COMPACT_HEDGE_MS, COMPACT_TIMEOUT_MS, MAX_COMPACT_AHEAD_BLOCKS, MAX_RECONSTRUCTIONS,
     MAX_RECONSTRUCTIONS_PER_BLOCK,
 };
-use crate::node::peers::connection::Violation;
 use crate::node::peers::peer::PeerId;
 use crate::node::sync::download::Sender;
 
@@ -29,7 +27,7 @@ impl Node {
     pub(crate) fn on_compact_block(&mut self, id: PeerId, compact: &CompactBlock) {
         let known = self.chain.index().find_without_hashing(&compact.header);
         let hash = known.map_or_else(|| compact.hash(), |known| self.chain.index().get(known).hash);
-        if self.is_news_near_tip(id, compact, &hash, known.is_some()) {
+        if self.is_news_near_tip(id, compact, &hash) {
             // If we had asked for it, the answer has come. From here on we fetch the block on our own account.
             self.block_not_delivered(id, &hash);
             self.begin_reconstruction(id, hash, compact);
@@ -40,20 +38,10 @@ impl Node {
     }
 
     /// Judges the header. True if the block is new and near the tip, where our mempool is likely to have most of it.
-    fn is_news_near_tip(&mut self, id: PeerId, compact: &CompactBlock, hash: &BlockHash, is_known: bool) -> bool {
+    fn is_news_near_tip(&mut self, id: PeerId, compact: &CompactBlock, hash: &BlockHash) -> bool {
         let header = &compact.header;
-        let limit = self.chain.params().target_limit();
-        // A known header has passed this check.
-        if !is_known && let Err(error) = check_header_alone(header, &limit) {
-            self.punish(id, Violation::Header { hash: *hash, error });
-            return false;
-        }
-        if !is_known && self.chain.index().find(&header.prev_block).is_none() {
-            self.request_headers(id);
-            return false;
-        }
         let requested = self.net.peers.get(&id).is_some_and(|peer| peer.download.expects(hash));
-        if !requested && !self.is_worth_having(header) {
+        if !requested && !self.admit_unrequested(id, header) {
             return false;
         }
         let height = match self.watch_best_header(|node| node.chain.accept_header(header, node.now)) {

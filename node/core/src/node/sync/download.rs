@@ -61,11 +61,11 @@ impl Node {
     /// The ends of the chains that peers have and that are worth having, best first.
     fn download_targets(&self) -> Vec<EntryId> {
         let index = self.chain.index();
-        let tip_work = self.chain.tip().work;
+        let wanted_work = self.wanted_work();
         let mut targets: Vec<EntryId> = self.net.peers.ready().filter_map(|peer| peer.headers.best).collect();
         targets.retain(|id| {
             let entry = index.get(*id);
-            !entry.linked && !entry.is_invalid() && entry.work >= tip_work
+            !entry.linked && !entry.is_invalid() && entry.work >= wanted_work
         });
         targets.sort_by_key(|id| (std::cmp::Reverse(index.get(*id).work), *id));
         targets.dedup();

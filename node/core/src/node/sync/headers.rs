@@ -6,7 +6,7 @@
 //! [followed without being kept](crate::node::sync::low_work).
 
 use tally_consensus::error::RuleError;
-use tally_consensus::header::{MAX_SECONDS_AHEAD, check_header_alone};
+use tally_consensus::header::MAX_SECONDS_AHEAD;
 use tally_primitives::block::Header;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
@@ -22,6 +22,7 @@ use crate::node::limits::{HEADERS_TIMEOUT_MS, MAX_HEADER_SYNC_PEERS};
 use crate::node::peers::connection::{DisconnectReason, Violation};
 use crate::node::peers::peer::PeerId;
 use crate::node::peers::state::Peer;
+use crate::node::sync::gate::Admission;
 use crate::node::sync::low_work::LowWorkChain;
 
 impl Node {
@@ -71,23 +72,19 @@ impl Node {
         if self.continues_low_work(id, &first.prev_block) {
             return self.on_low_work_headers(id, headers);
         }
-        let index = self.chain.index();
-        let is_known = headers.len() == 1 && index.find_without_hashing(first).is_some();
-        let parent = index.find(&first.prev_block);
-        if parent.is_none() && !is_known {
-            return self.on_unconnected_headers(id, headers);
+
+        match self.admit_headers(id, headers) {
+            Admission::Admitted => {}
+            Admission::LowWork { parent } if headers.len() == MAX_HEADERS => {
+                return self.begin_low_work(id, parent, headers);
+            }
+            // The chain ends here, and is not worth keeping.
+            Admission::LowWork { .. } => return self.headers_exhausted(id),
+            Admission::Refused => return,
         }
+
         if let Some(peer) = self.net.peers.ready_mut(&id) {
             peer.headers.answered();
-        }
-        if let Some(parent) = parent.filter(|_| !is_known) {
-            match self.has_enough_work(parent, headers) {
-                Ok(true) => {}
-                Ok(false) if headers.len() == MAX_HEADERS => return self.begin_low_work(id, parent, headers),
-                // The chain ends here, and is not worth keeping.
-                Ok(false) => return self.headers_exhausted(id),
-                Err(violation) => return self.punish(id, *violation),
-            }
         }
         let all_accepted = self.accept_headers(id, headers);
         if !self.net.peers.contains_key(&id) {
@@ -119,17 +116,6 @@ impl Node {
             self.request_headers(id);
         }
         self.sync_headers();
-    }
-
-    /// Somebody may send headers without a parent when we have missed something, but they must carry proof of work.
-    fn on_unconnected_headers(&mut self, id: PeerId, headers: &[Header]) {
-        let limit = self.chain.params().target_limit();
-        for header in headers {
-            if let Err(error) = check_header_alone(header, &limit) {
-                return self.punish(id, Violation::Header { hash: header.hash(), error });
-            }
-        }
-        self.request_headers(id);
     }
 
     /// Accepts headers into the index, up to the first that the chain refuses; false if there was one.
@@ -173,7 +159,7 @@ impl Node {
     pub(crate) fn header_refused(&mut self, id: PeerId, header: &Header, error: ChainError) {
         match error {
             ChainError::Rule { error: RuleError::TimeTooFarAhead { .. }, .. } => self.retry_later(id, header.time),
-            // The parent may be invalid only because our operator said so: that proves nothing about the sender.
+            // The parent may be invalid only for us, by a soft fork or `invalidateblock`: the sender may be honest.
             ChainError::Rule { error: RuleError::BadParent { .. }, .. } => {}
             ChainError::Rule { hash, error } if error.is_permanent() => {
                 self.punish(id, Violation::Header { hash, error });

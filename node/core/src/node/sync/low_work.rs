@@ -47,7 +47,7 @@ impl Node {
         let index = self.chain.index();
         let parent = index.get(parent);
         // Nearly always it is news on top of the tip. What is on top of an invalid block is refused anyway.
-        if parent.work >= self.chain.tip().work.max(self.config.minimum_chain_work) || parent.is_invalid() {
+        if parent.work >= self.wanted_work() || parent.is_invalid() {
             return Ok(true);
         }
         let enough = self.enough_work();

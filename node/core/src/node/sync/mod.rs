@@ -16,13 +16,13 @@
 
 pub(crate) mod compact;
 pub(crate) mod download;
+mod gate;
 pub(crate) mod headers;
 mod low_work;
 
 use std::sync::Arc;
 
 use tally_consensus::error::RuleError;
-use tally_consensus::header::check_header_alone;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Timestamp;
@@ -32,7 +32,7 @@ use crate::chain::ids::BlockIds;
 use crate::chain::store::BlockStatus;
 use crate::chain::{BlockFate, ChainError, StagedBlock};
 use crate::node::Node;
-use crate::node::limits::{DOWNLOAD_WINDOW_BLOCKS, RELAY_FIRST_TRANSACTIONS};
+use crate::node::limits::{MAX_UNREQUESTED_AHEAD_BLOCKS, RELAY_FIRST_TRANSACTIONS};
 use crate::node::peers::connection::Violation;
 use crate::node::peers::peer::PeerId;
 use crate::node::sync::download::Sender;
@@ -48,11 +48,8 @@ impl Node {
                 self.note_has_block(id, &hash);
                 self.block_arrived(id, &hash);
             }
-            _ if self.is_requested(id, &hash) || self.is_worth_having(&block.header) => {
-                let ids = Arc::new(BlockIds::of(&block));
-                self.take_block(Sender { peer: id, answers_for_it: true }, block, ids, hash);
-            }
-            _ => self.on_unwanted_block(id, &block.header),
+            _ if self.is_requested(id, &hash) => self.take_whole_block(id, block, hash),
+            _ => self.on_unrequested_block(id, block, hash),
         }
         self.schedule_downloads();
     }
@@ -61,24 +58,24 @@ impl Node {
         self.net.peers.get(&id).is_some_and(|peer| peer.download.expects(hash)) || self.net.compact.is_asked(hash, id)
     }
 
-    /// A block that nobody asked for is news if its chain is at least as good as ours and not far ahead.
-    pub(super) fn is_worth_having(&self, header: &Header) -> bool {
-        let index = self.chain.index();
-        let (Some(parent), Ok(target)) = (index.entry(&header.prev_block), header.bits.to_target()) else {
-            return false;
-        };
-        let tip = self.chain.tip();
-        let height = parent.height.get().saturating_add(1);
-        parent.work + target.work() >= tip.work && height <= tip.height.get().saturating_add(DOWNLOAD_WINDOW_BLOCKS)
+    fn on_unrequested_block(&mut self, id: PeerId, block: Arc<Block>, hash: BlockHash) {
+        if !self.admit_unrequested(id, &block.header) {
+            return;
+        }
+
+        let highest = self.chain.tip().height.get().saturating_add(MAX_UNREQUESTED_AHEAD_BLOCKS);
+        let parent = self.chain.index().entry(&block.header.prev_block);
+        if parent.is_some_and(|parent| parent.height.get() < highest) {
+            self.take_whole_block(id, block, hash);
+        } else {
+            // The block counts as an announcement, and is downloaded in its turn.
+            self.accept_headers(id, &[block.header]);
+        }
     }
 
-    /// The block has too little work, which is not an offence, or its parent is unknown: then we lack headers.
-    fn on_unwanted_block(&mut self, id: PeerId, header: &Header) {
-        match check_header_alone(header, &self.chain.params().target_limit()) {
-            Err(error) => self.punish(id, Violation::Header { hash: header.hash(), error }),
-            Ok(()) if self.chain.index().find(&header.prev_block).is_none() => self.request_headers(id),
-            Ok(()) => {}
-        }
+    fn take_whole_block(&mut self, id: PeerId, block: Arc<Block>, hash: BlockHash) {
+        let ids = Arc::new(BlockIds::of(&block));
+        self.take_block(Sender { peer: id, answers_for_it: true }, block, ids, hash);
     }
 
     /// Stores a block from a peer, passes it on, and connects it; a large one with the next ticks.
