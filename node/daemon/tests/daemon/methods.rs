@@ -405,6 +405,25 @@ fn a_block_has_exactly_the_chosen_transactions() {
 }
 
 #[test]
+fn parallel_calls_each_add_their_block() {
+    let place = Place::new(&params());
+    let node = place.start("node", &[]);
+    let mine = || {
+        for _ in 0..4 {
+            node.call("generateblock", &[json!(somebody()), json!([])]);
+            node.call("generatetoaddress", &[json!(1), json!(somebody())]);
+        }
+    };
+
+    std::thread::scope(|scope| {
+        for _ in 0..6 {
+            scope.spawn(mine);
+        }
+    });
+    assert_eq!(node.height(), Height::new(48));
+}
+
+#[test]
 fn the_date_moves_ahead_and_never_back() {
     const WEEK: u32 = 7 * 86_400;
     let place = Place::new(&params());

@@ -405,6 +405,26 @@ pub(super) async fn generateblock(context: &Context, arguments: &Arguments) -> R
             Err(_) => decode_transaction(&text)?,
         });
     }
+
+    // If another block comes first, begin again on the new tip.
+    loop {
+        let search = prepare_search(context, payout, chosen.clone()).await?;
+        let Some(block) = finish_search(context, search).await? else {
+            continue;
+        };
+
+        if !is_submitted {
+            let hex = Some(hex::encode(encode::encode(&block)));
+            return json_of(&GeneratedBlock { hash: block.hash(), hex });
+        }
+        if let Some(hash) = submit(context, block).await? {
+            return json_of(&GeneratedBlock { hash, hex: None });
+        }
+    }
+}
+
+/// Builds a block with the chosen transactions on the tip, and checks that it lacks only the proof of work.
+async fn prepare_search(context: &Context, payout: LockHash, chosen: Vec<Transaction>) -> Result<Search> {
     check_clock(context).await?;
     let memo = context.coinbases.next_memo();
     let prepared = context.node.call(move |core, now| {
@@ -419,26 +439,22 @@ pub(super) async fn generateblock(context: &Context, arguments: &Arguments) -> R
     });
     let (template, block) = prepared.await?.map_err(chain_error)?;
     check_effort(&template)?;
-    let mut search = Search::new(block, template.target);
-    let block = loop {
+    Ok(Search::new(block, template.target))
+}
+
+/// Returns the mined block, or `None` if the tip changes or no nonce is enough.
+async fn finish_search(context: &Context, mut search: Search) -> Result<Option<Block>> {
+    let work = context.node.work();
+    loop {
         if *context.stop.borrow() {
             return Err(Stopped.into());
         }
+
         let (found, stepped) = blocking(move || (search.step(u64::MAX), search)).await?;
         search = stepped;
-        match found {
-            Some(block) => break block,
-            None if search.is_exhausted() => return Err(RpcError::new(MISC_ERROR, "no nonce is enough: try again")),
-            None => {}
+        if found.is_some() || search.is_exhausted() || work.borrow().tip != search.block.header.prev_block {
+            return Ok(found);
         }
-    };
-    if !is_submitted {
-        let hex = Some(hex::encode(encode::encode(&block)));
-        return json_of(&GeneratedBlock { hash: block.hash(), hex });
-    }
-    match submit(context, block).await? {
-        Some(hash) => json_of(&GeneratedBlock { hash, hex: None }),
-        None => Err(RpcError::new(MISC_ERROR, "another block came first: try again")),
     }
 }
 
