@@ -134,6 +134,14 @@ pub const MAX_TRANSACTIONS_IN_FLIGHT: usize = 100;
 pub const TRANSACTION_TIMEOUT_MS: u64 = 20_000;
 /// Transactions that wait to be announced to one peer.
 pub const MAX_ANNOUNCEMENT_QUEUE: usize = 5_000;
+/// The shortest time between two rounds in which overdue transactions are announced again.
+pub const REBROADCAST_ROUND_MS: u64 = 10_000;
+/// Transactions that are announced again in one round.
+pub const MAX_REBROADCASTS: usize = 1_000;
+/// Rounds after which a transaction is due again, at most.
+pub const MAX_REBROADCAST_GAP: u64 = 16;
+/// Transactions that came before they were final, and that we ask for again on a new tip.
+pub const MAX_EARLY_TRANSACTIONS: usize = 1_000;
 /// Transaction ids in one `Inventory` that we send.
 pub const MAX_INVENTORY_SENT: usize = 1_000;
 /// Mean delay before a transaction is announced to a peer. It gathers several into a message and blurs where a payment

@@ -111,6 +111,7 @@ impl Node {
                     if let Some(peer) = self.net.peers.get_mut_untimed(&id) {
                         peer.announcer.note_known(wtxid);
                     }
+                    self.share_orphan(id, wtxid);
                     if !self.knows_transaction(wtxid) {
                         asks.extend(self.net.relay.requests.announced(self.now, id, *item));
                     }

@@ -179,7 +179,7 @@ impl Node {
         let answer = match request {
             Request::Headers { locator, stop } => self.headers_for(id, &locator, &stop),
             Request::Item(item) => {
-                let Some(found) = self.look_up(&item) else {
+                let Some(found) = self.look_up(id, &item) else {
                     self.note_not_served(id, &item);
                     not_found.push(item);
                     return Ok(1);
@@ -215,7 +215,7 @@ impl Node {
         Message::Headers(headers.into())
     }
 
-    fn look_up(&mut self, item: &InventoryItem) -> Option<Message> {
+    fn look_up(&mut self, id: PeerId, item: &InventoryItem) -> Option<Message> {
         match item {
             InventoryItem::Block(hash) => self.body(hash).map(Message::Block),
             // Nobody's mempool has the transactions of a deeply buried block, so it is sent whole.
@@ -224,10 +224,12 @@ impl Node {
             }
             InventoryItem::CompactBlock(hash) => self.compact_form(hash).map(Message::CompactBlock),
             InventoryItem::Transaction(wtxid) => {
-                self.mempool.get_by_wtxid(wtxid).map(|entry| Message::Transaction(entry.transaction.clone()))
+                let entry = self.mempool.get_by_wtxid(wtxid)?;
+                self.may_serve(id, entry).then(|| Message::Transaction(entry.transaction.clone()))
             }
             InventoryItem::Parent(txid) => {
-                self.mempool.get(txid).map(|entry| Message::Transaction(entry.transaction.clone()))
+                let entry = self.mempool.get(txid)?;
+                self.may_serve(id, entry).then(|| Message::Transaction(entry.transaction.clone()))
             }
         }
     }

@@ -10,7 +10,7 @@
 //! 3. **The mempool.** Confirmed transactions leave, and double spends of them. Transactions that only the old branch
 //!    held return, if they are still valid.
 //! 4. **Other transactions.** Orphans may find their parents in the new blocks. The node announces the transactions
-//!    that returned.
+//!    that returned or are overdue, and asks again for those that came too early.
 //! 5. **Events** for subscribers: each block that left, each that joined, then `tip_changed` with the reorg depth. They
 //!    wait for the end of the turn, when the changes go to the store.
 //! 6. **Miners.** The driver sees the event and tells them to ask for work again (`publish` in
@@ -163,12 +163,16 @@ impl Node {
                 let asks = self.net.relay.confirm(transaction, *txid, *wtxid, self.now);
                 self.ask_for(asks);
             }
+            self.rebroadcast_after_block(block.encoded_size());
         }
         for txid in returned {
             if let Some(wtxid) = self.mempool.get(txid).map(|entry| entry.wtxid) {
+                self.net.relay.returned.insert(wtxid);
                 self.announce_transaction(wtxid);
             }
         }
+        self.announce_backlogs();
+        self.ask_for_early_transactions();
         self.retry_orphans();
     }
 

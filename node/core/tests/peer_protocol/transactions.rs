@@ -8,7 +8,8 @@ use tally_node_core::node::limits::{MAX_ANNOUNCED_TRANSACTIONS, MAX_TRANSACTIONS
 use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_node_core::testing::{self, BlockBuilder};
 use tally_primitives::hash::Wtxid;
-use tally_primitives::transaction::Transaction;
+use tally_primitives::spending::SpendingPolicy;
+use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::Height;
 use tally_wire::{InventoryItem, Message};
 
@@ -323,4 +324,131 @@ fn a_returned_payment_is_announced_again() {
     assert!(in_mempool(&bench, &payment));
     bench.advance(0);
     assert!(bench.sent_to(peer).contains(&inventory(&payment)));
+}
+
+fn submit(bench: &mut Bench, transaction: &Transaction) -> bool {
+    let result = bench.node.submit_transaction(bench.now, Arc::new(transaction.clone()));
+    bench.pump();
+    result.is_ok()
+}
+
+fn announced_to(bench: &mut Bench, peer: PeerId) -> usize {
+    let count = |message| if let Message::Inventory(items) = message { items.len() } else { 0 };
+    bench.sent_to(peer).into_iter().map(count).sum()
+}
+
+#[test]
+fn a_payment_that_is_submitted_again_is_announced_again() {
+    let mut bench = Bench::new();
+    let peer = bench.peer();
+    for is_new in [true, false] {
+        assert_eq!(submit(&mut bench, &payment(0)), is_new);
+        bench.advance(0);
+        assert_eq!(announced_to(&mut bench, peer), 1);
+    }
+}
+
+#[test]
+fn a_payment_that_blocks_leave_out_is_announced_ever_more_seldom() {
+    for (pause_ms, expected) in [(10_000, vec![2, 4, 8, 16, 32, 48]), (100, vec![])] {
+        let mut bench = Bench::new();
+        let peer = bench.peer();
+        bench.receive(peer, send(&payment(0)));
+
+        let mut heights = Vec::new();
+        for empty in testing::branch_on(&testing::params(), &bench.genesis().header, Height::GENESIS, 50, 5) {
+            bench.receive(peer, header(&empty));
+            bench.receive(peer, block(&empty));
+            bench.advance(pause_ms);
+            if announced_to(&mut bench, peer) > 0 {
+                heights.push(bench.height());
+            }
+        }
+        assert_eq!(heights, expected);
+    }
+}
+
+#[test]
+fn every_announcer_of_an_orphan_is_asked_for_the_parent() {
+    let mut bench = Bench::new();
+    let [sender, earlier, later] = [bench.peer(), bench.peer(), bench.peer()];
+    let parent = payment(0);
+    let child = child_of(&parent);
+    bench.receive(sender, inventory(&child));
+    bench.receive(earlier, inventory(&child));
+    bench.receive(sender, send(&child));
+    bench.receive(later, inventory(&child));
+
+    for (leaving, next) in [(sender, earlier), (earlier, later)] {
+        bench.gone(leaving);
+        assert_eq!(bench.asked_of(next), [InventoryItem::Parent(parent.txid())]);
+    }
+    bench.receive(later, send(&parent));
+    assert!(in_mempool(&bench, &child));
+}
+
+#[test]
+fn a_payment_is_not_served_before_it_is_announced() {
+    let mut bench = Bench::with(NodeConfig { trickle_mean_ms: 1_000, ..NodeConfig::default() });
+    let peer = bench.peer();
+    let payment = payment(0);
+    let items = vec![by_wtxid(&payment), InventoryItem::Parent(payment.txid())];
+    assert!(submit(&mut bench, &payment));
+    bench.receive(peer, Message::GetData(items.clone()));
+    assert_eq!(bench.sent_to(peer), [Message::NotFound(items.clone())]);
+
+    bench.advance(4_000);
+    assert_eq!(announced_to(&mut bench, peer), 1);
+    bench.receive(peer, Message::GetData(items));
+    assert_eq!(bench.sent_to(peer), [send(&payment), send(&payment)]);
+}
+
+#[test]
+fn a_payment_that_came_too_early_is_asked_for_on_the_next_tip() {
+    let mut bench = Bench::new();
+    let peer = bench.peer();
+    let params = testing::params();
+    let policy = SpendingPolicy::After(Height::new(2));
+    let mut coin = testing::allocations(&params)[0];
+    let locked = Output { lock: policy.hash(), ..payment(0).outputs[0] };
+    let parent = testing::spend(&params, &testing::rich_key(), &[coin], vec![locked]);
+    coin = testing::outputs_of(&parent)[0];
+    let mut early = testing::pay_on(&params, &coin, 1_000);
+    early.inputs[0].witness.policy = policy;
+    early.inputs[0].witness.signatures.clear();
+
+    bench.receive(peer, send(&parent));
+    bench.receive(peer, send(&early));
+    assert!(!in_mempool(&bench, &early));
+
+    bench.mine();
+    assert_eq!(bench.asked_of(peer), [by_wtxid(&early)]);
+    bench.receive(peer, send(&early));
+    assert!(in_mempool(&bench, &early));
+}
+
+#[test]
+fn a_new_peer_hears_of_a_long_backlog_block_by_block() {
+    let mut bench = Bench::new();
+    let params = testing::params();
+    let coins = testing::allocations(&params);
+    let splits: Vec<_> = coins[..6].iter().map(|coin| testing::split(&params, coin, 850, 1_000_000)).collect();
+    assert!(splits.iter().all(|split| submit(&mut bench, split)));
+    bench.mine();
+    for coin in splits.iter().flat_map(testing::outputs_of) {
+        assert!(submit(&mut bench, &testing::pay_on(&params, &coin, 1_000)));
+    }
+
+    let peer = bench.connect(Direction::Inbound);
+    bench.receive(peer, Message::Version(Box::new(bench.version())));
+    bench.receive(peer, Message::VersionAck);
+    bench.advance(100);
+    assert_eq!(announced_to(&mut bench, peer), 5_000);
+
+    let tip = bench.node.chain().header(&bench.node.chain().tip().hash).expect("the tip");
+    let empty = BlockBuilder::on(&params, &tip, Height::new(1)).build();
+    bench.receive(peer, header(&empty));
+    bench.receive(peer, block(&empty));
+    bench.advance(100);
+    assert_eq!(announced_to(&mut bench, peer), 100);
 }

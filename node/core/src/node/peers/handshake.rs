@@ -15,8 +15,8 @@ use tally_wire::{FrameError, Message, MessageKind, Services, Version};
 use crate::input::RateLimit;
 use crate::node::Node;
 use crate::node::limits::{
-    HANDSHAKE_TIMEOUT_MS, MAX_ANNOUNCEMENT_QUEUE, MAX_UNKNOWN_FRAMES_PER_MINUTE, MAX_USER_AGENT_KEPT,
-    MIN_PROTOCOL_VERSION, PROXY_HANDSHAKE_TIMEOUT_MS,
+    HANDSHAKE_TIMEOUT_MS, MAX_UNKNOWN_FRAMES_PER_MINUTE, MAX_USER_AGENT_KEPT, MIN_PROTOCOL_VERSION,
+    PROXY_HANDSHAKE_TIMEOUT_MS,
 };
 use crate::node::output::Output;
 use crate::node::peers::PeerPing;
@@ -324,10 +324,7 @@ impl Node {
         if self.chain.tip().hash != told_tip {
             self.announce_tip_to(id);
         }
-        let waiting: Vec<_> = self.mempool.entries().take(MAX_ANNOUNCEMENT_QUEUE).map(|entry| entry.wtxid).collect();
-        for wtxid in waiting {
-            self.queue_announcement(id, wtxid);
-        }
+        self.announce_mempool(id, 0);
         self.sync_headers();
     }
 }

@@ -13,6 +13,7 @@ use tally_wire::{CompactBlock, InventoryItem, Message};
 
 use crate::chain::index::{BlockIndex, EntryId};
 use crate::input::{Random, Recent, first_u64};
+use crate::mempool::Entry;
 use crate::node::Node;
 use crate::node::discovery::buckets::Purpose;
 use crate::node::limits::{
@@ -68,10 +69,52 @@ impl Node {
         }
     }
 
-    pub(crate) fn queue_announcement(&mut self, id: PeerId, wtxid: Wtxid) {
+    /// Announces a transaction also to the peers that have heard of it: they may have dropped it.
+    pub(super) fn announce_again(&mut self, wtxid: Wtxid) {
+        for peer in self.net.peers.values_mut() {
+            peer.announcer.note_lacking(&wtxid);
+        }
+        self.announce_transaction(wtxid);
+    }
+
+    /// Tells a peer of the mempool's entries after this `sequence`. What its queue cannot hold is its backlog.
+    pub(crate) fn announce_mempool(&mut self, id: PeerId, after: u64) {
+        let mut entries = self.mempool.entries_after(after);
+        let batch: Vec<Wtxid> = entries.by_ref().take(MAX_ANNOUNCEMENT_QUEUE).map(|entry| entry.wtxid).collect();
+        let rest = entries.next().map(|entry| entry.sequence.saturating_sub(1));
+        drop(entries);
+
+        if let Some(peer) = self.net.peers.get_mut_untimed(&id) {
+            peer.announcer.backlog_after = rest;
+        }
+        for wtxid in batch {
+            self.queue_announcement(id, wtxid);
+        }
+    }
+
+    /// Goes on with each backlog, once for each new tip: a peer ignores announcements that come all at once.
+    pub(crate) fn announce_backlogs(&mut self) {
+        let backlogs = self.net.peers.ready().filter_map(|peer| Some((peer.id, peer.announcer.backlog_after?)));
+        for (id, after) in backlogs.collect::<Vec<_>>() {
+            self.announce_mempool(id, after);
+        }
+    }
+
+    /// Whether a peer may have this transaction. One that could ask during the delay would learn where it started.
+    pub(crate) fn may_serve(&self, id: PeerId, entry: &Entry) -> bool {
+        self.net.relay.returned.contains(&entry.wtxid)
+            || self.net.peers.get(&id).is_some_and(|peer| peer.relays() && !peer.announcer.delays(entry))
+    }
+
+    fn queue_announcement(&mut self, id: PeerId, wtxid: Wtxid) {
         let (now, net) = (self.now, &mut self.net);
         if let Some(peer) = net.peers.get_mut(&id).filter(|peer| peer.relays()) {
             let direction = peer.role.direction();
+            if peer.announcer.queue.len() >= MAX_ANNOUNCEMENT_QUEUE
+                && let Some(entry) = self.mempool.get_by_wtxid(&wtxid)
+            {
+                return peer.announcer.add_to_backlog(entry);
+            }
             peer.announcer.queue(wtxid, || net.trickle.flush_time(direction, now, &mut net.random));
         }
     }
@@ -98,6 +141,7 @@ impl Node {
         let soonest = now.saturating_add_millis(1);
         let next = || net.trickle.flush_time(direction, now, &mut net.random).max(soonest);
         let items = peer.announcer.flush(is_wanted, next);
+        peer.announcer.flushed_up_to = mempool.entries().next_back().map_or(0, |entry| entry.sequence);
         if !items.is_empty() {
             self.send(id, Message::Inventory(items));
         }
@@ -254,15 +298,30 @@ pub(crate) struct Announcer {
     pub flush_at: Option<Timestamp>,
     /// Transactions that either side announced, by eight bytes of their wtxid: a collision only delays a payment.
     known: Recent<u64, KNOWN_TRANSACTIONS>,
+    /// The mempool's entries after this `sequence` did not fit into the queue.
+    backlog_after: Option<u64>,
+    /// The mempool's newest `sequence` when the queue was last sent.
+    flushed_up_to: u64,
 }
 
 impl Announcer {
+    fn add_to_backlog(&mut self, entry: &Entry) {
+        let after = entry.sequence.saturating_sub(1);
+        self.backlog_after = Some(self.backlog_after.map_or(after, |earlier| earlier.min(after)));
+    }
+
+    /// Whether the random delay of this transaction is still running.
+    fn delays(&self, entry: &Entry) -> bool {
+        let is_known = self.known.contains(&first_u64(entry.wtxid.as_bytes()));
+        self.flush_at.is_some() && entry.sequence > self.flushed_up_to && !is_known
+    }
+
     /// The peer has this transaction. True when that is news.
     pub fn note_known(&mut self, wtxid: &Wtxid) -> bool {
         self.known.insert(first_u64(wtxid.as_bytes()))
     }
 
-    /// We did not have a transaction any more that the peer asked for. Should it come back, the peer must hear of it.
+    /// The peer may lack this transaction, although it has heard of it.
     pub fn note_lacking(&mut self, wtxid: &Wtxid) {
         self.known.remove(&first_u64(wtxid.as_bytes()));
     }
@@ -306,6 +365,10 @@ pub(crate) struct Trickle {
 impl Trickle {
     pub fn new(outbound_mean_ms: u64, inbound_mean_ms: u64) -> Trickle {
         Trickle { outbound_mean_ms, inbound_mean_ms, inbound_flush_at: Timestamp::from_millis(0) }
+    }
+
+    pub fn longest_ms(&self) -> u64 {
+        self.outbound_mean_ms.max(self.inbound_mean_ms).saturating_mul(MAX_TRICKLE_MEANS)
     }
 
     /// When a queue that begins now is sent. All callers hear of it together, so calling a hundred times gains nothing.

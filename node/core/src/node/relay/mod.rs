@@ -4,7 +4,7 @@
 //!
 //! **A transaction** is announced by its hash (`Inventory`). A peer that lacks it asks for it (`GetData`), checks it
 //! (`Transaction`), and announces it in turn. If its parents are unknown it waits as an *orphan*, and the parents are
-//! asked for.
+//! asked for. If blocks have room and leave it out, it is announced again.
 //!
 //! **A new block** is pushed in compact form (`CompactBlock`, BIP 152) to peers that asked for that, before we have
 //! connected it. The others get its header (`Headers`) once it is our tip.
@@ -12,9 +12,10 @@
 pub(crate) mod announce;
 pub(crate) mod orphans;
 mod package;
+mod rebroadcast;
 pub(crate) mod requests;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use tally_primitives::hash::{Txid, Wtxid};
@@ -26,7 +27,7 @@ use tally_wire::InventoryItem;
 use crate::input::Recent;
 use crate::mempool::{Accepted, KeptTransaction, MempoolError};
 use crate::node::Node;
-use crate::node::limits::{CONFIRMED_TRANSACTIONS, ORPHANS_PER_TURN, REJECTED_TRANSACTIONS};
+use crate::node::limits::{CONFIRMED_TRANSACTIONS, MAX_EARLY_TRANSACTIONS, ORPHANS_PER_TURN, REJECTED_TRANSACTIONS};
 use crate::node::peers::connection::Violation;
 use crate::node::peers::peer::PeerId;
 use crate::node::relay::orphans::OrphanPool;
@@ -41,21 +42,52 @@ impl Node {
         };
         let (txid, wtxid) = (transaction.txid(), transaction.wtxid());
         peer.announcer.note_known(&wtxid);
+        let announcers = self.net.relay.requests.announcers(&InventoryItem::Transaction(wtxid));
         let asks = self.net.relay.arrived(txid, wtxid, self.now);
         self.ask_for(asks);
         if self.chain.is_syncing() {
-            return;
+            return self.net.relay.came_early(&[id], wtxid);
         }
         if self.net.relay.orphans.contains(&wtxid) {
             // One more peer has sent it: it counts for that one's share too.
+            self.share_orphan(id, &wtxid);
             self.net.relay.keep_orphan(&[id], wtxid, &transaction, self.now);
         } else if !self.knows_transaction(&wtxid) || self.net.relay.reconsiders(&txid, &wtxid) {
             let is_news = self.take_transaction(&[id], wtxid, transaction);
             if let Some(peer) = self.net.peers.get_mut_untimed(&id).filter(|_| is_news) {
                 peer.last_transaction_at = Some(self.now);
             }
+            for announcer in announcers {
+                self.share_orphan(announcer, &wtxid);
+            }
             self.retry_orphans();
         }
+    }
+
+    /// If this is an orphan, one more peer has it. That peer can send the parents if the others leave or stay silent.
+    pub(crate) fn share_orphan(&mut self, id: PeerId, wtxid: &Wtxid) {
+        if self.net.peers.contains_key(&id)
+            && let Some(orphan) = self.net.relay.orphans.share(self.now, id, wtxid)
+        {
+            let spent = orphan.inputs.iter().map(|input| input.outpoint);
+            let missing: Vec<OutPoint> = spent.filter(|spent| matches!(self.chain.coin(spent), Ok(None))).collect();
+            self.ask_for_parents(&[id], &missing);
+        }
+    }
+
+    /// Once the node has caught up, it asks again for the transactions that came too early.
+    pub(crate) fn ask_for_early_transactions(&mut self) {
+        if self.chain.tip().height < self.chain.best_header().height {
+            return;
+        }
+
+        let mut asks = Vec::new();
+        for (wtxid, sender) in std::mem::take(&mut self.net.relay.early) {
+            if self.net.peers.contains_key(&sender) && !self.knows_transaction(&wtxid) {
+                asks.extend(self.net.relay.requests.announced(self.now, sender, InventoryItem::Transaction(wtxid)));
+            }
+        }
+        self.ask_for(asks);
     }
 
     /// Whether a transaction need not be asked for: it is here, was refused or was confirmed.
@@ -88,6 +120,9 @@ impl Node {
 
     fn reject_transaction(&mut self, senders: &[PeerId], wtxid: Wtxid, error: &MempoolError) {
         self.net.relay.rejected.insert(wtxid);
+        if matches!(error, MempoolError::NotFinal { .. }) {
+            self.net.relay.came_early(senders, wtxid);
+        }
         if let MempoolError::Rule(error) = error {
             for sender in senders {
                 self.punish(*sender, Violation::Transaction { wtxid, error: error.clone() });
@@ -158,7 +193,7 @@ impl Node {
         self.net.relay.orphans.len()
     }
 
-    /// Accepts a transaction from a wallet or from the operator, and passes it on.
+    /// Accepts a transaction from a wallet or from the operator, and passes it on. A known one is announced again.
     pub fn submit_transaction(
         &mut self,
         now: Timestamp,
@@ -166,6 +201,11 @@ impl Node {
     ) -> Result<Accepted, MempoolError> {
         self.turn(now, |node| {
             let result = node.mempool.accept(transaction, &node.chain, now);
+            if let Err(MempoolError::AlreadyInMempool { txid }) = &result
+                && let Some(wtxid) = node.mempool.get(txid).map(|entry| entry.wtxid)
+            {
+                node.announce_again(wtxid);
+            }
             node.follow_submission(result)
         })
     }
@@ -203,9 +243,20 @@ pub(crate) struct RelayMemory {
     postponed: bool,
     rejected: Recent<Wtxid, REJECTED_TRANSACTIONS>,
     confirmed: Recent<Wtxid, CONFIRMED_TRANSACTIONS>,
+    /// Back in the mempool after a reorganisation. They were in a block, so they are no secret.
+    pub returned: Recent<Wtxid, CONFIRMED_TRANSACTIONS>,
+    /// Not final on our tip, with a sender whose chain may be longer.
+    early: BTreeMap<Wtxid, PeerId>,
+    rebroadcasts: rebroadcast::Schedule,
 }
 
 impl RelayMemory {
+    fn came_early(&mut self, senders: &[PeerId], wtxid: Wtxid) {
+        if let Some(sender) = senders.first().filter(|_| self.early.len() < MAX_EARLY_TRANSACTIONS) {
+            self.early.insert(wtxid, *sender);
+        }
+    }
+
     pub fn knows(&self, wtxid: &Wtxid) -> bool {
         self.orphans.contains(wtxid) || self.rejected.contains(wtxid) || self.confirmed.contains(wtxid)
     }

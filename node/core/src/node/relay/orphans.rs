@@ -76,6 +76,22 @@ impl OrphanPool {
         self.enforce_share(peer);
     }
 
+    /// Puts an orphan on the account of one more peer, and returns it. An announcement is cheap, so it pushes nothing
+    /// out: otherwise a peer could make us look up the same coins without end.
+    pub fn share(&mut self, now: Timestamp, peer: PeerId, wtxid: &Wtxid) -> Option<Arc<Transaction>> {
+        let orphan = self.orphans.get(wtxid).filter(|orphan| !orphan.senders.contains_key(&peer))?;
+        let is_full = |account: &Account| {
+            account.orphans.len() >= MAX_ORPHANS_PER_PEER || account.bytes + orphan.bytes > MAX_ORPHAN_BYTES_PER_PEER
+        };
+        if self.by_peer.get(&peer).is_some_and(is_full) {
+            return None;
+        }
+
+        let transaction = Arc::clone(&orphan.transaction);
+        self.insert(now, peer, *wtxid, Arc::clone(&transaction));
+        Some(transaction)
+    }
+
     fn enforce_share(&mut self, peer: PeerId) {
         while let Some(account) = self.by_peer.get(&peer)
             && (account.orphans.len() > MAX_ORPHANS_PER_PEER || account.bytes > MAX_ORPHAN_BYTES_PER_PEER)

@@ -59,6 +59,14 @@ impl TransactionRequests {
         self.ask(now, item).into_iter().collect()
     }
 
+    /// The peers that have announced `item`, whether they were asked or not.
+    pub fn announcers(&self, item: &InventoryItem) -> Vec<PeerId> {
+        let Some(wanted) = self.wanted.get(item) else {
+            return Vec::new();
+        };
+        wanted.announcers.values().copied().chain(wanted.asked.map(|(peer, _)| peer)).collect()
+    }
+
     pub fn pause(&mut self) {
         self.is_paused = true;
     }

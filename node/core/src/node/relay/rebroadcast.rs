@@ -1,0 +1,87 @@
+//! Announcing again what miners seem to lack.
+//!
+//! A peer can miss a transaction in many ways: it was on another branch, its mempool was full, a request timed out. The
+//! sender sees none of them, but it sees the result: blocks have room and leave the transaction out. Such a block begins
+//! a *round*, in which overdue transactions are announced again. Only blocks begin rounds, so no peer gets one for free.
+
+use std::collections::BTreeMap;
+
+use tally_primitives::block::MAX_BLOCK_SIZE;
+use tally_primitives::hash::Wtxid;
+use tally_primitives::units::Timestamp;
+
+use crate::mempool::Mempool;
+use crate::node::Node;
+use crate::node::limits::{MAX_REBROADCAST_GAP, MAX_REBROADCASTS, REBROADCAST_ROUND_MS};
+
+/// A round lasts at least as long as a transaction may take for this many hops.
+const HOPS_PER_ROUND: u64 = 3;
+
+impl Node {
+    /// Begins a round if a new block of this size had room, and the last round is over.
+    pub(crate) fn rebroadcast_after_block(&mut self, block_bytes: usize) {
+        let has_room = block_bytes * 10 <= MAX_BLOCK_SIZE * 9;
+        let schedule = &mut self.net.relay.rebroadcasts;
+        if !has_room || schedule.round_ends.is_some_and(|end| self.now < end) {
+            return;
+        }
+
+        let millis = self.net.trickle.longest_ms().saturating_mul(HOPS_PER_ROUND).max(REBROADCAST_ROUND_MS);
+        schedule.round_ends = Some(self.now.saturating_add_millis(millis));
+        for wtxid in schedule.next_round(&self.mempool) {
+            self.announce_again(wtxid);
+        }
+    }
+}
+
+/// When each transaction of the mempool is announced again.
+#[derive(Debug, Default)]
+pub(super) struct Schedule {
+    round: u64,
+    round_ends: Option<Timestamp>,
+    /// The mempool's entries up to this `sequence` are in `waiting`.
+    seen: u64,
+    waiting: BTreeMap<Due, Waiting>,
+}
+
+/// The longest overdue comes first, so that no transaction starves.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Due {
+    round: u64,
+    sequence: u64,
+}
+
+#[derive(Debug)]
+struct Waiting {
+    wtxid: Wtxid,
+    /// Rounds since the last announcement. It doubles, because miners may know the transaction and refuse it.
+    gap: u64,
+}
+
+impl Schedule {
+    /// Returns what to announce again, parents before children.
+    fn next_round(&mut self, mempool: &Mempool) -> Vec<Wtxid> {
+        self.round += 1;
+        self.waiting.retain(|due, waiting| {
+            mempool.get_by_wtxid(&waiting.wtxid).is_some_and(|entry| entry.sequence == due.sequence)
+        });
+        for entry in mempool.entries_after(self.seen) {
+            self.plan(entry.sequence, Waiting { wtxid: entry.wtxid, gap: 1 });
+            self.seen = entry.sequence;
+        }
+
+        let mut overdue = BTreeMap::new();
+        while overdue.len() < MAX_REBROADCASTS
+            && let Some(first) = self.waiting.first_entry().filter(|first| first.key().round <= self.round)
+        {
+            let (due, Waiting { wtxid, gap }) = first.remove_entry();
+            overdue.insert(due.sequence, wtxid);
+            self.plan(due.sequence, Waiting { wtxid, gap: (2 * gap).min(MAX_REBROADCAST_GAP) });
+        }
+        overdue.into_values().collect()
+    }
+
+    fn plan(&mut self, sequence: u64, waiting: Waiting) {
+        self.waiting.insert(Due { round: self.round + waiting.gap, sequence }, waiting);
+    }
+}
