@@ -116,8 +116,13 @@ impl Scenario {
         world.run(self.busy_ms);
         world.calm();
         settle(&mut world);
+        let disagreements = checkers::agreement(&world);
+        world.let_a_miner_join_late();
+
         let mut violations = world.violations().to_vec();
+        violations.extend(disagreements);
         violations.extend(checkers::agreement(&world));
+        violations.extend(checkers::confirmation(&world));
         violations.extend(checkers::stores(&world));
         violations.extend(checkers::mempools(&world));
         violations.extend(bounds(&world));

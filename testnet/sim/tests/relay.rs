@@ -4,6 +4,7 @@ use tally_node_core::input::Random;
 use tally_node_core::node::limits::{DEFAULT_TRICKLE_MEAN_MS, RELAY_FIRST_TRANSACTIONS};
 use tally_node_core::testing;
 use tally_sim::network::{Network, Topology};
+use tally_sim::world::traffic::Miner;
 use tally_sim::world::{World, WorldConfig, checkers};
 
 /// One way, in milliseconds.
@@ -114,4 +115,18 @@ fn a_block_takes_the_shortest_way() {
         }
     }
     assert_sound(&world);
+}
+
+#[test]
+fn a_healthy_network_announces_a_payment_about_once_on_each_link() {
+    let mut world = world(1, 6, Topology::Line);
+    world.start_mining(Miner::equal(6, 5_000));
+    world.start_payments(2_000);
+    world.run(600_000);
+
+    let announcements = world.messages().of(tally_wire::MessageKind::Inventory);
+    let once = 5 * world.payments() as u64;
+    println!("{announcements} announcements of {once}, {} messages", world.messages().all());
+    assert!(once > 500);
+    assert!(announcements * 100 <= once * 105);
 }

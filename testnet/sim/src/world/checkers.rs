@@ -134,6 +134,17 @@ pub fn mempools(world: &World) -> Vec<String> {
     found
 }
 
+/// The promise of relay: after enough blocks with room, no transaction still waits in the mempool of an honest node.
+pub fn confirmation(world: &World) -> Vec<String> {
+    let mut found = Vec::new();
+    for (host, machine) in honest(world) {
+        if let Some(entry) = machine.node.as_ref().and_then(|node| node.mempool().oldest()) {
+            found.push(format!("host {host}: {} is never confirmed, although blocks have room", entry.txid));
+        }
+    }
+    found
+}
+
 fn mempool(node: &Node) -> Vec<String> {
     let mut found = Vec::new();
     let mut spent = BTreeSet::new();

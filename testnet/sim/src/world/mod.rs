@@ -10,6 +10,7 @@ mod driver;
 mod faults;
 pub mod host;
 pub mod hostile;
+mod late_joiner;
 pub mod news;
 pub mod traffic;
 
