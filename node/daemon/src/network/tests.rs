@@ -8,10 +8,10 @@ use mdns_sd::{ResolvedService, ServiceInfo};
 use tally_node_core::node::peers::peer::Direction;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
-use tally_wire::identity::{NodeId, NodeKey};
-use tally_wire::peer_address::Target;
 #[cfg(target_os = "linux")]
 use tally_wire::Services;
+use tally_wire::identity::{NodeId, NodeKey};
+use tally_wire::peer_address::Target;
 use tally_wire::{Message, encode_frame};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};

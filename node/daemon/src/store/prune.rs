@@ -55,6 +55,11 @@ impl Store {
         self.inner.read_meta().blocks_from
     }
 
+    /// Where the histories of addresses begin, if not at the genesis block. Pruning keeps them, but a snapshot has none.
+    pub fn history_from(&self) -> Option<Height> {
+        self.inner.read_meta().snapshot.map(|base| base.height.next())
+    }
+
     pub fn prune_target(&self) -> Option<u64> {
         self.inner.prune_target
     }

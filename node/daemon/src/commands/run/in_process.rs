@@ -15,11 +15,11 @@ use super::supervise::{Ended, Process, Sockets, guard, run_once};
 use crate::commands::Bar;
 use crate::commands::config::Config;
 use crate::machine::task::boxed;
-use crate::machine::{CommandError, Result};
+use crate::machine::{CommandError, Result, clock};
 use crate::network::Pins;
 use crate::network::connection::open_key;
 use crate::rpc::Guard;
-use crate::store::Store;
+use crate::store::{Store, snapshot};
 
 pub struct InProcess {
     runtime: Handle,
@@ -39,15 +39,31 @@ struct Run {
 impl InProcess {
     /// Starts a node with an empty chain. It has no cookie, so `config` must name a user and a password.
     pub fn start(config: Config, runtime: &Handle) -> Result<Self> {
+        let store = Store::open_with_memory_index(&config.location.store)?;
+        Self::start_with(config, store, runtime)
+    }
+
+    /// Starts another node from a snapshot of this one's tip.
+    pub fn start_from_snapshot(&self, config: Config) -> Result<Self> {
+        let location = &config.location;
+        let file = location.data_dir().with_extension("snapshot");
+        self.store.settle();
+        snapshot::write(&self.store, &file, 0, &mut |_, _| ())?;
+        snapshot::load(&location.store, &location.params, &file, None, clock::date(), &mut |_, _| ())?;
+
+        let store = Store::open(&location.store)?.store;
+        Self::start_with(config, store, &self.runtime)
+    }
+
+    fn start_with(config: Config, store: Store, runtime: &Handle) -> Result<Self> {
         let _on_runtime = runtime.enter();
         let secret = config.rpc.user_password.clone();
         let secret = secret.ok_or_else(|| CommandError::usage("a node in the process of a test needs --rpc-user"))?;
-        let store = Store::open_with_memory_index(&config.location.store);
         let mut node = Self {
             runtime: runtime.clone(),
             guard: guard(&config, &secret),
             key: open_key(config.location.data_dir())?,
-            store: store?,
+            store,
             sockets: Arc::new(Sockets::bind(&config)?),
             config,
             run: None,

@@ -122,11 +122,21 @@ pub(super) async fn getaddressutxos(context: &Context, arguments: &Arguments) ->
     at_one_moment(context, move |at| answer_coins(at, &query, after)).await
 }
 
+#[derive(Debug, serde::Serialize)]
+pub struct KnownHistory {
+    #[serde(flatten)]
+    history: AddressHistory,
+    /// The first block whose transactions the node knows, if it began with a snapshot.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    history_from: Option<Height>,
+}
+
 /// The transactions of the chain, block by block, and then those of the mempool.
-pub(super) async fn getaddresshistory(context: &Context, arguments: &Arguments) -> Result<AddressHistory> {
+pub(super) async fn getaddresshistory(context: &Context, arguments: &Arguments) -> Result<KnownHistory> {
     let query = Query::read(context, arguments)?;
     let after = query.after.as_deref().map(HistoryPlace::parse).transpose()?;
-    at_one_moment(context, move |at| answer_history(at, &query, after)).await
+    let history = at_one_moment(context, move |at| answer_history(at, &query, after)).await?;
+    Ok(KnownHistory { history, history_from: context.store.history_from() })
 }
 
 /// The end of a part: a whole block, or after the tip a transaction of the mempool.
