@@ -178,8 +178,8 @@ pub fn save(
     let settings = Settings::of_existing(layout)?;
     let mut inside = vec![layout.network_file(), layout.settings(), layout.channels(), layout.class()];
     for name in owners(layout)?.0 {
-        let receipts = beside(&layout.wallet(&name), wallets::RECEIPTS);
-        inside.extend([layout.wallet(&name), receipts, people::file_of(layout, &name)]);
+        inside.extend(wallets::SAVED.map(|ending| beside(&layout.wallet(&name), ending)));
+        inside.extend([layout.wallet(&name), people::file_of(layout, &name)]);
     }
     for node in (0..settings.nodes.into()).map(|index| layout.node_dir(&node_name(index))) {
         inside.extend(NODE_FILES.iter().chain(&NODE_DIRS).map(|name| node.join(name)));
@@ -236,7 +236,7 @@ fn belongs(path: &Path) -> bool {
     match parts[..] {
         ["network.toml" | "settings.json" | "class.json"] => true,
         [file] => {
-            let wallet = file.strip_suffix(wallets::RECEIPTS).unwrap_or(file);
+            let wallet = wallets::SAVED.iter().find_map(|ending| file.strip_suffix(ending)).unwrap_or(file);
             people::name_in(file).is_some() || wallet.strip_suffix(".wallet").is_some_and(is_person)
         }
         ["channels", _, "payer" | "receiver"] => true,

@@ -140,7 +140,7 @@ impl<'a> Wallet<'a> {
 
     /// Pays, also if an equal payment is in doubt: each click is a payment of its own.
     pub fn send(&self, to: &str, amount: &str) -> Result<Payment, Error> {
-        self.ask(&["send", "--again", "--yes", "--json", "--", to, amount])
+        self.ask(&["send", "--new-order", "--yes", "--json", "--", to, amount])
     }
 
     /// Prepares a payment that somebody has still to sign.
@@ -298,6 +298,9 @@ pub const ENDINGS: [&str; 8] = ["", ".toml", ".names", ".cache", ".lock", ".head
 
 /// The finished purposes of a busy wallet. Unlike the caches, they cannot be found again.
 pub const RECEIPTS: &str = ".receipts";
+
+/// What a saved network keeps beside each wallet file.
+pub const SAVED: [&str; 2] = [RECEIPTS, ".names"];
 
 /// The owner of a wallet's file, by its name: `carol` for `carol.wallet` and for `carol.wallet.cache`.
 pub fn owner_of(file: &str) -> Option<&str> {
