@@ -200,3 +200,22 @@ def test_warnings_reach_the_owner(network: Network) -> None:
     with pytest.warns(TallyWarning, match=f"your payment {payment.txid}") as warned:
         assert alice.balance < 1000
     assert os.path.basename(warned[0].filename) == os.path.basename(__file__)
+
+
+def test_dropped_orders_are_retried_or_abandoned(network: Network) -> None:
+    alice = network.alice
+    alice.run("send", "--yes", alice.address, "max")
+    network.mine()
+    first = alice.pay(network.bob, 1)
+    alice.pay(network.bob, 2, purpose="wanted")
+    dropped = alice.pay(network.bob, 4, purpose="unwanted")
+    with pytest.warns(TallyWarning, match="disappears with it"):
+        alice.run("bump", first.txid, "--yes")
+
+    unwanted, wanted, *_ = alice.orders
+    assert alice.abandon(unwanted) == [dropped.txid]
+    with pytest.raises(Refused, match="was abandoned"):
+        alice.retry(unwanted)
+    retried = alice.retry(wanted)
+    assert retried is not None
+    assert (retried.status, alice.retry(wanted)) == ("pending", retried)

@@ -155,6 +155,14 @@ class Order:
     fee: Amount
     time: int | None
     """In seconds since 1970."""
+    number: int | None = None
+    """For `retry` and `abandon`."""
+
+
+def _number_of(order: Order | int) -> int | None:
+    number = order.number if isinstance(order, Order) else order
+    expect(number, int, "this needs an order or its number", "alice.retry(alice.orders[0])")
+    return number
 
 
 class Wallet:
@@ -232,14 +240,16 @@ class Wallet:
                 if refusal.code < 0:
                     raise MaybeSent(None, f"the program `wallet` was killed by signal {-refusal.code}") from None
                 raise
+            if sent.get("finished"):
+                return finish(sent)
             txid = sent["txid"]
             if sent.get("answer") == "unknown":
                 shield.tell(f"payment {txid} may have been sent. Do not pay again: the wallet sends it whenever you use it")
                 self._wait_for_answer(txid)
-                if words[0] == "send":
+                if words[0] in ("send", "retry"):
                     # The wallet must know that the caller gets this result, or it would take the next equal payment for a repetition.
                     with suppress(Refused):
-                        sent = self._run([command.BACKGROUND, *words], text)
+                        sent = self._run([command.BACKGROUND, "retry", str(sent["order"]), "--yes"])
             shield.tell(f"payment {txid} was sent before the interrupt. The same call pays again, unless it has a `purpose`")
             self._network.spread(txid)
             return finish(sent)
@@ -256,7 +266,7 @@ class Wallet:
                 problem = refusal.message
                 return False
             if "ended" in entry:
-                raise Refused(f"payment {txid} is lost, because another one has spent its coins", "repeat the call without `again`: it cannot pay twice")
+                raise Refused(f"payment {txid} is lost, because another one has spent its coins", "`retry` its order, which you find in `orders`")
             return not entry.get("unsent")
 
         try:
@@ -336,9 +346,22 @@ class Wallet:
         expect(purpose, str, "a purpose is a text", 'alice.order("ORDER-17")')
         return next(iter(self._orders(purpose)), None)
 
+    def retry(self, order: Order | int, *, fee_rate: SupportsFloat | None = None, anyway: bool = False) -> Order | None:
+        """Does what an order needs to get paid, and never pays it twice. Returns the order, or `None` if it is finished and only in the `history`.
+
+        It is refused if a later transaction of this wallet pays one of the recipients, unless you say `anyway=True`.
+        """
+        number = _number_of(order)
+        words = ["retry", str(number), "--yes", *rate(fee_rate), *(["--anyway"] if anyway else [])]
+        return self.run_payment(words, lambda _: next((found for found in self._orders() if found.number == number), None))
+
+    def abandon(self, order: Order | int) -> list[str]:
+        """Ends a stuck order, and frees its coins. Returns the ids of its transactions that may still confirm."""
+        return list(self.run("abandon", str(_number_of(order)), "--yes")["may_confirm"])
+
     def _orders(self, purpose: str | None = None) -> list[Order]:
         found = self.run("orders", *_for_purpose(purpose))
-        return [Order(order["purpose"], order["status"], order["txid"], tally(order["fee"]), order["time"]) for order in found]
+        return [Order(order["purpose"], order["status"], order["txid"], tally(order["fee"]), order["time"], order["order"]) for order in found]
 
     @property
     def history(self) -> Table[Entry]:

@@ -22,7 +22,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use crate::files::armour::ArmourError;
 use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, CoinStatus, Snapshot, spends, spends_any};
-use crate::orders::{Attempt, Fate, Stage};
+use crate::orders::{Answer, Attempt, Fate};
 use crate::payments::partial::PartialInput;
 use crate::payments::plan::{self, DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount, size_without_inputs};
 use crate::payments::{OnlineWallet, Result, Wallet, WalletError};
@@ -90,16 +90,16 @@ impl OnlineWallet {
         funding: &mut Option<Transaction>,
         amount: Amount,
     ) -> Result<()> {
-        // Sends the payment again if nodes have forgotten it.
+        self.wallet.is_contract_running = true;
         self.sync(Scope::Coins)?;
         let book = &self.wallet.book;
         if funding.is_none() {
             let pays = |paid: &&Transaction| {
                 paid.outputs.iter().any(|output| output.lock == view.lock && output.value >= amount)
             };
-            let sent = book.attempts().filter(|attempt| attempt.stage != Stage::Refused);
-            let found = sent.filter_map(|attempt| Some((attempt, book.graph.get(&attempt.txid).filter(pays)?)));
-            let is_gone = |(attempt, _): &(&Attempt, _)| attempt.stage == Stage::Gone;
+            let sent = book.attempts().filter(|attempt| attempt.is_unanswered() || attempt.was_accepted());
+            let found = sent.filter_map(|attempt| Some((attempt, book.graph().get(&attempt.txid).filter(pays)?)));
+            let is_gone = |(attempt, _): &(&Attempt, _)| !attempt.is_expected();
             *funding = found.min_by_key(is_gone).map(|(_, paid)| paid.clone());
         }
         view.setback = match funding {
@@ -118,19 +118,21 @@ impl OnlineWallet {
             }
             // A restored wallet learns the payment from the state file. The contract decides whether it is sent.
             let (lock, _) = self.lock_and_sync(Scope::Coins)?;
-            self.wallet.order_with(funding, Stage::Refused)?;
+            self.wallet.import(funding, Answer::Refused)?;
             self.wallet.store(&lock, &ChangeSet::default())?;
             self.sync(Scope::Coins)?;
         }
         let Wallet { book, view, .. } = &self.wallet;
-        let order = book.order_with(&txid).map(|place| &book.orders[place]);
-        let is_over = order.is_none_or(|order| order.is_cancelled || book.review(view).status(order).is_finished());
+        let order = book.order_with(&txid);
+        let is_over = order.is_none_or(|order| order.is_cancelled() || book.review(view).status(order).is_finished());
         Ok(match book.review(view).fate(txid) {
             Fate::There(_) | Fate::Unsent => None,
-            Fate::Replaced(by) if view.is_confirmed(&by) => Some(Setback::Cancelled),
-            Fate::Replaced(by) => Some(Setback::Cancelling(by)),
-            Fate::Lost | Fate::Held if is_over => Some(Setback::Cancelled),
-            Fate::Lost => Some(Setback::Lost),
+            Fate::Blocked { by: Some(by) } if view.is_confirmed(&by) => Some(Setback::Cancelled),
+            // A version with a higher fee waits for the contract.
+            Fate::Blocked { by: Some(by) } if !view.has(&by) && self.wallet.planned_version(&txid).is_some() => None,
+            Fate::Blocked { by: Some(by) } => Some(Setback::Cancelling(by)),
+            Fate::Blocked { by: None } | Fate::Held if is_over => Some(Setback::Cancelled),
+            Fate::Blocked { by: None } => Some(Setback::Lost),
             Fate::Held => None,
         })
     }

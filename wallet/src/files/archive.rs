@@ -130,16 +130,37 @@ impl Archive {
             if part.index.as_chunks().0.iter().filter(|tag| is_wanted(tag)).count() == 0 {
                 continue;
             }
-            let read = || {
-                let mut file = File::open(&self.path)?;
-                file.seek(SeekFrom::Start(part.entries.0))?;
-                self.unseal(&mut file, part.entries.1, &part.nonce)
-            };
-            let opened = read().map_err(FileError::io("read", &self.path))?;
-            let entries = opened.and_then(|(_, text)| serde_json::from_slice(&text).ok());
-            found.push(entries.ok_or_else(|| FileError::ReceiptsMissing { path: self.path.clone() })?);
+            found.push(self.read_part(part)?);
         }
         Ok(found)
+    }
+
+    /// At least `count` receipts of a network, if it has that many, from the newest parts. The oldest comes first.
+    pub fn newest(&self, network: BlockHash, count: usize) -> Result<Vec<Receipt>, FileError> {
+        let mut receipts = Vec::new();
+        for part in self.parts.iter().rev() {
+            // The last part may be short, and its orders need not be the last that began.
+            if receipts.len() >= count.saturating_add(PART_SIZE) {
+                break;
+            }
+            let entries = self.read_part(part)?;
+            if entries.network == network {
+                receipts.extend(entries.receipts.into_iter().rev());
+            }
+        }
+        receipts.reverse();
+        Ok(receipts)
+    }
+
+    fn read_part(&self, part: &Part) -> Result<Entries, FileError> {
+        let read = || {
+            let mut file = File::open(&self.path)?;
+            file.seek(SeekFrom::Start(part.entries.0))?;
+            self.unseal(&mut file, part.entries.1, &part.nonce)
+        };
+        let opened = read().map_err(FileError::io("read", &self.path))?;
+        let entries = opened.and_then(|(_, text)| serde_json::from_slice(&text).ok());
+        entries.ok_or_else(|| FileError::ReceiptsMissing { path: self.path.clone() })
     }
 
     /// Adds parts, and returns the name of the last one. When this returns, they are on disk.

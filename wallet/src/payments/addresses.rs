@@ -122,7 +122,7 @@ impl Wallet {
     /// Addresses that were paid: in a block, in the mempool, or by a payment that the wallet remembers.
     fn paid(&self) -> BTreeSet<KeyPath> {
         let mut paid: BTreeSet<KeyPath> = self.ledger.used_addresses().chain(self.waiting.iter().copied()).collect();
-        let outputs = self.file.state().book.graph.0.values().flat_map(|stored| &stored.transaction.outputs);
+        let outputs = self.file.state().book.graph().0.values().flat_map(|stored| &stored.transaction.outputs);
         paid.extend(outputs.filter_map(|output| self.addresses.path_of(&output.lock)));
         paid
     }
@@ -196,7 +196,11 @@ fn read(text: &str, address_of: impl Fn(&str) -> Result<Address, AddressError>) 
     let text = text.replace(is_invisible, "");
     let text = text.trim();
     let (address, query) = match text.split_at_checked(SCHEME.len()) {
-        Some((scheme, rest)) if scheme.eq_ignore_ascii_case(SCHEME) => rest.split_once('?').unwrap_or((rest, "")),
+        Some((scheme, rest)) if scheme.eq_ignore_ascii_case(SCHEME) => {
+            // Mail programs and browsers add slashes, as in the address of a page.
+            let (address, query) = rest.split_once('?').unwrap_or((rest, ""));
+            (address.trim_matches('/'), query)
+        }
         _ => (text, ""),
     };
     let mut amount = None;

@@ -159,15 +159,14 @@ impl WaitingPayment {
     /// Looks for the payment among the orders, then at the node or among the findings of light mode.
     pub fn find(txid: Txid, online: &mut OnlineWallet) -> Result<WaitingPayment> {
         let OnlineWallet { wallet, nodes } = online;
-        let order = wallet.book.order_with(&txid).map(|place| &wallet.book.orders[place]);
-        if let Some((order, transaction)) = order.zip(wallet.book.graph.get(&txid)) {
-            return match wallet.book.review(&wallet.view).fate(txid) {
+        let order = wallet.book.order_with(&txid);
+        if let Some((order, transaction)) = order.zip(wallet.book.graph().get(&txid)) {
+            return match wallet.review().fate(txid) {
                 _ if wallet.view.is_confirmed(&txid) => Err(WaitingError::Confirmed { txid }.into()),
-                Fate::Replaced(by) => Err(WaitingError::Ended { txid, by: Some(by) }.into()),
-                Fate::Lost => Err(WaitingError::Ended { txid, by: None }.into()),
+                Fate::Blocked { by } => Err(WaitingError::Ended { txid, by }.into()),
                 _ => {
                     // The node may have an earlier attempt in its place.
-                    let there = order.attempts.iter().rfind(|attempt| wallet.view.has(&attempt.txid));
+                    let there = order.attempts().iter().rfind(|attempt| wallet.view.has(&attempt.txid));
                     let there = if wallet.view.has(&txid) { txid } else { there.map_or(txid, |attempt| attempt.txid) };
                     Ok(WaitingPayment { txid, transaction: transaction.clone(), relatives: nodes.relatives(&there)? })
                 }

@@ -2,6 +2,7 @@
 //! on one, and so do swaps and channels.
 
 pub mod addresses;
+mod ancestors;
 pub mod fees;
 mod incoming;
 mod news;
@@ -16,9 +17,10 @@ use std::collections::BTreeSet;
 
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
+use tally_primitives::names::Names;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::OutPoint;
-use tally_primitives::units::Amount;
+use tally_primitives::units::{Amount, Height};
 
 use self::fees::WaitingError;
 use self::partial::PartialError;
@@ -32,11 +34,11 @@ use crate::files::wallet_file::{FileError, WalletFile};
 use crate::files::{network, notice};
 use crate::keys::{Account, Addresses, CoinType, KeyPath, Keychain, KeysError};
 use crate::ledger::{ChangeSet, CoinError, Ledger, OwnedCoin, Rows, Snapshot, Withheld, sum};
-use crate::orders::{Book, OrderError, Terms, View};
+use crate::orders::{Book, Order, OrderError, OrderId, Review, View};
 use crate::policies::PolicyUseError;
 use crate::sources::{Nodes, NodesError, Scope, look_at_chain};
 
-pub use news::REPEAT;
+pub use news::{advice, next_command};
 pub use notes::few;
 pub use outbox::Outgoing;
 pub use policies::{Funds, OwnKey, POLICY_GAP, SpendableCoins, change_policy};
@@ -51,23 +53,29 @@ pub struct Wallet {
     pub account: Account,
     addresses: Addresses,
     pub params: Params,
+    /// The names of addresses, for what commands print.
+    pub names: Names,
     ledger: Ledger,
     cache: Cache,
     /// Addresses in unconfirmed payments, as of the last look.
     waiting: BTreeSet<KeyPath>,
-    /// The orders, and what the chain says about them, as of the last look. A command changes the book here, and [`Wallet::store`] writes it.
+    /// The orders, and what the chain says about them, as of the last look. [`Wallet::handle`] changes the book here, and [`Wallet::store`] writes it.
     pub book: Book,
     pub view: View,
-    /// The transactions that the last look has sent again.
-    resent: Vec<Txid>,
+    /// The orders that were in doubt before the last look told its news.
+    pub earlier_doubts: Vec<OrderId>,
+    /// `None` until a node without the whole history answers.
+    suffers_from_gap: Option<bool>,
     /// The tip at which the wallet last looked for the change of payment channels.
     rests_at: Option<BlockHash>,
     /// Whether a program looks, and no person. Then news waits in the file for its owner.
     pub is_background: bool,
     /// Whether a look sends again what the node lacks. A dry run and a cancellation must not.
     pub may_resend: bool,
-    /// What this command is about to pay. Advice to repeat such an order would be out of date when the command ends.
-    pub paying: Option<Terms>,
+    /// A dry run stores no order, so it tells no news about one either.
+    pub is_dry_run: bool,
+    /// Whether the command is that of a swap or channel, which explains a missing funding itself.
+    pub is_contract_running: bool,
 }
 
 impl Wallet {
@@ -83,16 +91,19 @@ impl Wallet {
             account,
             addresses,
             params,
+            names: Names::default(),
             ledger,
             cache,
             waiting: BTreeSet::new(),
             book: Book::default(),
             view: View::default(),
-            resent: Vec::new(),
+            earlier_doubts: Vec::new(),
             rests_at: None,
+            suffers_from_gap: None,
             is_background: false,
             may_resend: true,
-            paying: None,
+            is_dry_run: false,
+            is_contract_running: false,
         };
         // An old copy of the file may be beside a newer cache. Addresses that the cache saw paid must not be given out again.
         let mut used = ChangeSet::default();
@@ -101,6 +112,10 @@ impl Wallet {
         }
         wallet.file.remember(&used);
         Ok(wallet)
+    }
+
+    pub fn review(&self) -> Review<'_> {
+        self.book.review(&self.view)
     }
 
     /// Keeps other processes from changing the wallet or paying with it, and reads what they have done so far.
@@ -136,13 +151,12 @@ impl Wallet {
     }
 
     fn catch_up(&mut self, nodes: &mut Nodes, scope: Scope) -> Result<Snapshot> {
-        self.resent.clear();
         // Before any of these transactions is forgotten: a pruned node may not know their recipients later.
-        let stored = &self.file.state().book.graph.0;
+        let stored = &self.file.state().book.graph().0;
         stored.iter().for_each(|(txid, stored)| self.cache.learn(*txid, &stored.transaction));
         let before = self.ledger.blocks.last().map(|block| block.height);
         let mut snapshot = self.look_for(self.file.state().rows, nodes, scope)?;
-        snapshot.is_behind = before > Some(snapshot.height);
+        snapshot.is_behind = self.is_hidden_by_gap(&snapshot, before) || before > Some(snapshot.height);
         if let Some(before) = before.filter(|before| *before > snapshot.height.saturating_add(USUAL_LAG)) {
             notice::warning(format_args!(
                 "the node's chain ends at block {}, but this wallet has seen block {before}. Until the node has caught up, transactions and coins are \
@@ -154,7 +168,7 @@ impl Wallet {
             snapshot = self.follow_orders(nodes, snapshot)?;
             let changes = self.follow_incoming(nodes, &snapshot);
             snapshot.changes.merge(changes);
-            snapshot.promised = self.book.review(&self.view).reserved();
+            snapshot.promised = self.review().reserved();
         }
         self.waiting = snapshot.waiting.iter().flat_map(|record| record.paths.iter().copied()).collect();
         if scope != Scope::Addresses && self.rests_at != Some(snapshot.tip) {
@@ -170,6 +184,18 @@ impl Wallet {
             nodes.compare(snapshot.height, snapshot.tip);
         }
         Ok(snapshot)
+    }
+
+    /// Warns once about a node that began with a snapshot. Returns whether it may lack transactions that the wallet waits for.
+    fn is_hidden_by_gap(&mut self, snapshot: &Snapshot, last_seen: Option<Height>) -> bool {
+        let Some(gap) = snapshot.gap_until else { return false };
+        *self.suffers_from_gap.get_or_insert_with(|| {
+            notice::warning(format_args!(
+                "the node began with a snapshot, so the history up to block {gap} is missing here, and a restored wallet may not find all its coins"
+            ));
+            let has_older_order = self.file.state().book.orders().iter().any(|order| order.height() < Some(gap));
+            has_older_order || last_seen.is_some_and(|height| height < gap)
+        })
     }
 
     /// Looks for payments beyond `gap` unused addresses, and again beyond each payment that it finds.
@@ -191,10 +217,10 @@ impl Wallet {
         Ok(look_at_chain(&mut self.addresses, &mut self.ledger, rows, scope, nodes, place)?)
     }
 
-    /// An unwritten cache only costs time. Findings of a node that is behind are not kept: another node knew more. Neither are findings
+    /// An unwritten cache only costs time. Findings of a node that is behind or lacks history are not kept: another node knows more. Neither are findings
     /// whose news the wallet's file lacks: only the old cache lets the next look notice that a payment has left the chain.
     fn save_cache(&mut self, snapshot: &Snapshot) {
-        if snapshot.is_behind || self.file.has_unwritten_news() {
+        if snapshot.is_behind || snapshot.gap_until.is_some() || self.file.has_unwritten_news() {
             return;
         }
         let _ = self.cache.save(&self.file.path, &self.addresses, &mut self.ledger);
@@ -301,8 +327,8 @@ pub enum WalletError {
     #[error(transparent)]
     Order(#[from] OrderError),
     /// The answer about an attempt is missing. The wallet sends it again, which it does not do for other transactions.
-    #[error(transparent)]
-    Unanswered(NodesError),
+    #[error("{source}")]
+    Unanswered { source: Box<NodesError>, next_command: String },
     #[error(transparent)]
     Keys(#[from] KeysError),
     #[error(transparent)]
@@ -324,6 +350,10 @@ pub enum WalletError {
 }
 
 impl WalletError {
+    pub fn unanswered(order: &Order, source: NodesError) -> WalletError {
+        WalletError::Unanswered { source: Box::new(source), next_command: next_command(order) }
+    }
+
     /// Why no coins could be selected, if that is the failure.
     pub fn selection(&self) -> Option<&SelectionError> {
         match self {

@@ -8,80 +8,103 @@ use tally_primitives::units::Amount;
 use tally_rpc::error::FORBIDDEN;
 
 use super::Wallet;
+use super::outbox::Refusals;
 use crate::files::notice;
 use crate::ledger::{
     ChangeSet, CoinStatus, EndReason, EndedPayment, Ending, Entry, Net, OwnedCoin, Snapshot, saturating_sum,
 };
-use crate::orders::{Attempt, Fate, Order, Review, Stage, Status};
+use crate::orders::{Attempt, Fate, News, Order, Review, Status};
 use crate::sources::NodesError;
 
-/// The only advice for an order that has a setback.
-pub const REPEAT: &str =
-    "repeat its `wallet send` without --again, which cannot pay twice, and never pay in another way";
+/// The command that does what an order needs, without the program's name.
+pub fn next_command(order: &Order) -> String {
+    order.contract().map_or_else(|| format!("retry {}", order.id()), str::to_owned)
+}
+
+/// What the owner can do about an order that has a setback.
+pub fn advice(review: &Review<'_>, order: &Order) -> String {
+    let id = order.id();
+    match (order.contract(), review.substitute(order)) {
+        (Some(command), _) => format!("It funds a contract: `wallet {command}` decides how that goes on"),
+        (None, Some(txid)) => format!(
+            "Your transaction {txid} pays one of its recipients. If that has paid order {id}, end it with `wallet abandon {id}`; if not, run \
+             `wallet retry {id} --anyway`"
+        ),
+        (None, None) => format!("To pay, run `wallet retry {id}`, and never pay in another way"),
+    }
+}
 
 /// The amount that each lock receives.
 type Payees = BTreeMap<LockHash, Amount>;
 
 impl Wallet {
-    /// The attempts that are no longer where the owner has last heard of them, with their new stages.
-    pub(super) fn news(&self) -> Vec<(Txid, Stage)> {
-        let review = self.book.review(&self.view);
-        let news = |attempt: &Attempt| match (attempt.stage, review.fate(attempt.txid)) {
-            (Stage::Unanswered | Stage::Refused | Stage::Gone, Fate::There(_)) if review.is_planned(&attempt.txid) => {
-                Some((attempt.txid, Stage::Accepted))
-            }
-            (_, Fate::There(_) | Fate::Unsent) => None,
-            (_, Fate::Replaced(by)) if !self.view.has(&by) => None,
-            (Stage::Unanswered | Stage::Accepted, _) => Some((attempt.txid, Stage::Gone)),
-            _ => None,
-        };
-        self.book.attempts().filter(|attempt| !self.view.hidden.contains(&attempt.txid)).filter_map(news).collect()
-    }
+    /// Prints the news. Labels and frozen coins move to the attempt that has arrived.
+    pub(super) fn tell_news(&self, news: &[News], snapshot: &Snapshot, refusals: &Refusals) -> ChangeSet {
+        let review = self.review();
+        let mut changes = ChangeSet::default();
 
-    /// Prints the news, and notes that the owner has heard it. Labels and frozen coins move to the attempt that has arrived.
-    pub(super) fn tell_news(&mut self) -> ChangeSet {
-        let (news, review, mut changes) = (self.news(), self.book.review(&self.view), ChangeSet::default());
-        for (txid, stage) in &news {
-            let Some(order) = self.book.order_with(txid).map(|place| &self.book.orders[place]) else { continue };
-            let Some(attempt) = order.attempt(txid) else { continue };
-            let newest_gone = order.payments().rfind(|other| news.contains(&(other.txid, Stage::Gone)));
-            match stage {
-                Stage::Accepted => self.tell_arrived(order, attempt),
-                _ => self.tell_gone(&review, order, attempt, newest_gone.map_or(*txid, |newest| newest.txid)),
+        for piece in news {
+            let txid = piece.txid();
+            let Some(order) = self.book.order_with(&txid) else { continue };
+            let Some(attempt) = order.attempt(&txid) else { continue };
+            match piece {
+                News::Arrived(_) => self.tell_arrived(order, attempt),
+                News::Unsent(_) => self.tell_unsent(order, txid, snapshot, refusals),
+                News::Gone(_) => {
+                    let newest = order.payments().rfind(|other| news.contains(&News::Gone(other.txid)));
+                    self.tell_gone(&review, order, attempt, newest.map_or(txid, |newest| newest.txid));
+                }
             }
-            if let Some(there) = order.attempts.iter().rfind(|attempt| self.view.has(&attempt.txid)) {
+
+            let there = order.attempts().iter().rfind(|attempt| self.view.has(&attempt.txid));
+            if let Some(there) = there.filter(|_| !matches!(piece, News::Unsent(_))) {
                 changes.merge(self.inherit_notes(order, there.txid));
             }
         }
-        self.set_stages(&news);
+        changes
+    }
+
+    /// What the history remembers of the orders that the book is about to forget.
+    pub(super) fn notes_of_ended(&self) -> ChangeSet {
+        let review = self.review();
+        let mut changes = ChangeSet::default();
+
+        let attempts = review.ended_orders().into_iter().flat_map(Order::attempts);
+        for attempt in attempts.filter(|attempt| attempt.was_accepted()) {
+            changes.ended.insert(attempt.txid, self.ended(&review, attempt));
+            for lock in self.payees(&attempt.txid).into_keys() {
+                changes.merge(ChangeSet::paid(lock, attempt.time));
+            }
+        }
         changes
     }
 
     fn tell_arrived(&self, order: &Order, attempt: &Attempt) {
         let (txid, amount) = (attempt.txid, saturating_sum(self.payees(&attempt.txid).into_values()));
         let of = if amount > Amount::ZERO { format!(" of {amount} TALLY") } else { String::new() };
-        let replaces_another = order.attempts.iter().any(|other| other.stage == Stage::Accepted);
-        match attempt.stage {
+        let replaces_another = order.attempts().iter().any(|other| other.is_expected() && other.was_accepted());
+        let was_refused = !attempt.was_accepted() && !attempt.is_unanswered();
+
+        if attempt.was_accepted() && replaces_another {
             // The message about that one names this one.
-            Stage::Gone if replaces_another => {}
-            _ if attempt.is_withdrawn || attempt.stage == Stage::Refused => notice::warning(format_args!(
+        } else if attempt.is_withdrawn || was_refused {
+            notice::warning(format_args!(
                 "your payment {txid}{of} has reached a node after all, although this wallet did not send it again: do not pay it again"
-            )),
-            Stage::Gone => notice::note(format_args!("your lost payment {txid}{of} is back: do not pay it again")),
-            _ if attempt.is_cancellation => {
-                notice::note(format_args!("your cancellation {txid} had no answer, but a node has it"))
-            }
-            _ => notice::note(format_args!(
-                "your payment {txid}{of} had no answer, but a node has it: do not pay it again"
-            )),
+            ));
+        } else if attempt.was_accepted() {
+            notice::note(format_args!("your lost payment {txid}{of} is back: do not pay it again"));
+        } else if attempt.is_cancellation {
+            notice::note(format_args!("your cancellation {txid} had no answer, but a node has it"));
+        } else {
+            notice::note(format_args!("your payment {txid}{of} had no answer, but a node has it: do not pay it again"));
         }
     }
 
-    /// Only the warning about the `newest` payment that is gone gives advice. Otherwise the owner might repeat `send` twice.
+    /// Only the warning about the `newest` payment that is gone gives advice.
     fn tell_gone(&self, review: &Review<'_>, order: &Order, attempt: &Attempt, newest: Txid) {
         let (txid, status) = (attempt.txid, review.status(order));
         let what = match review.fate(txid) {
-            Fate::Replaced(by) => format!("has lost its coins to another transaction, {by}"),
+            Fate::Blocked { by: Some(by) } => format!("has lost its coins to another transaction, {by}"),
             Fate::Held if attempt.is_withdrawn => "has left the mempool".to_owned(),
             Fate::Held => "is lost: it spends from a transaction that this wallet does not send again".to_owned(),
             _ => "is lost: a coin that it spends does not exist now".to_owned(),
@@ -98,77 +121,80 @@ impl Wallet {
                 difference(&payees, &self.payees(&new.txid))
             }
             (Status::Cancelling | Status::Cancelled, _) => ". You have cancelled it".to_owned(),
-            _ if order.terms.recipients.is_empty() => {
+            (Status::Abandoned, _) => ". You have abandoned it".to_owned(),
+            _ if order.terms().recipients.is_empty() => {
                 return notice::note(format_args!("your payment {txid} to yourself {what}; look at `wallet balance`"));
             }
             _ if txid != newest => format!(". It is the same order as {newest}"),
             _ => {
-                let amount = saturating_sum(payees.into_values());
-                let missing = if amount > Amount::ZERO { format!("{amount} TALLY have") } else { "It has".to_owned() };
-                let future = if status == Status::Failed { "it cannot confirm" } else { "it may still confirm" };
-                let advice = match self.paying.as_ref().is_some_and(|terms| terms.digest == order.terms.digest) {
-                    true => String::new(),
-                    // A swap or channel goes on with its own commands.
-                    false if amount == Amount::ZERO => format!(". To stop it, run `wallet cancel {txid}`"),
-                    false => {
-                        format!(". To pay, {REPEAT}{}. To stop, run `wallet cancel {txid}`", self.source_of(&txid))
-                    }
+                let part = review.partial_payment(order).map(|other| difference(&payees, &self.payees(&other)));
+                let missing = match (part, saturating_sum(payees.into_values())) {
+                    (Some(part), _) => format!("{part}. Order {} is not paid", order.id()),
+                    (None, Amount::ZERO) => ". It has not arrived".to_owned(),
+                    (None, amount) => format!(". {amount} TALLY have not arrived"),
                 };
-                format!(". {missing} not arrived, and {future}{advice}")
+                let future = if status == Status::Failed { "it cannot confirm" } else { "it may still confirm" };
+                format!("{missing}, and {future}. {}. To stop it, run `wallet cancel {txid}`", advice(review, order))
             }
         };
         notice::warning(format_args!("your payment {txid} {what}{result}"));
     }
 
-    /// A payment from a policy may have been made with `wallet partial`, and then its owner has never typed that `wallet send`.
-    fn source_of(&self, txid: &Txid) -> String {
-        let input = self.book.graph.get(txid).and_then(|transaction| transaction.inputs.first());
-        let policy = input.and_then(|input| self.file.state().policies.get(&input.witness.policy.hash()));
-        policy.map(|policy| format!(". It needs --from {}", policy.name)).unwrap_or_default()
-    }
-
-    /// Warns about attempts that no node has accepted again.
-    pub(super) fn warn_of_unsent(&self, snapshot: &Snapshot, refusals: &BTreeMap<Txid, NodesError>) {
-        for attempt in self.book.attempts().filter(|attempt| !self.view.has(&attempt.txid)) {
-            let (txid, Some(error)) = (attempt.txid, refusals.get(&attempt.txid)) else { continue };
-            if snapshot.is_behind || error.is_unreachable() {
-                if attempt.stage == Stage::Unanswered || !snapshot.is_behind {
-                    warn_of_doubt(txid);
-                }
-                continue;
+    fn tell_unsent(&self, order: &Order, txid: Txid, snapshot: &Snapshot, refusals: &Refusals) {
+        let error = match (refusals.get(&txid), order.contract()) {
+            (Some(error), _) if error.is_unreachable() => return warn_of_doubt(txid),
+            (Some(error), _) => error,
+            // This very command decides.
+            (None, _) if self.is_contract_running => return,
+            (None, Some(command)) => {
+                return notice::warning(format_args!(
+                    "the node lacks your payment {txid} into a contract. `wallet {command}` sends it again if that is still safe"
+                ));
             }
-            let coins: Vec<_> = self.book.graph.inputs(&txid).collect();
-            let is_immature = |coin: &OwnedCoin| {
-                let status = coin.status(snapshot.height, self.params.coinbase_maturity);
-                coins.contains(&coin.outpoint) && matches!(status, CoinStatus::Immature { .. })
-            };
-            let way_out = match (coins.iter().find(|coin| refusals.contains_key(&coin.txid)), error) {
-                (Some(coin), _) => format!("it spends from {}, which is not accepted either", coin.txid),
-                _ if snapshot.coins.iter().any(is_immature) => "its mined coin must mature again first".to_owned(),
-                (_, NodesError::Refused { source, .. }) if source.code == FORBIDDEN => {
-                    "the node lets this user only read, and another one must send it".to_owned()
-                }
-                _ if !self.account.can_sign() => "the wallet that has the recovery phrase can take it back".to_owned(),
-                _ => format!("`wallet cancel {txid}` takes it back"),
-            };
-            notice::warning(format_args!(
-                "no node accepts your payment {txid} now, but it will be sent again: do not pay it twice; {way_out}"
-            ));
-        }
+            (None, None) => {
+                return notice::warning(format_args!(
+                    "your payment {txid} spends from a contract's payment that the node lacks, and is sent after it: do not pay it twice"
+                ));
+            }
+        };
+
+        let coins: Vec<_> = self.book.graph().inputs(&txid).collect();
+        let is_immature = |coin: &OwnedCoin| {
+            let status = coin.status(snapshot.height, self.params.coinbase_maturity);
+            coins.contains(&coin.outpoint) && matches!(status, CoinStatus::Immature { .. })
+        };
+        let way_out = match (coins.iter().find(|coin| refusals.contains_key(&coin.txid)), error) {
+            (Some(coin), _) => format!("it spends from {}, which is not accepted either", coin.txid),
+            _ if snapshot.coins.iter().any(is_immature) => "its mined coin must mature again first".to_owned(),
+            (_, NodesError::Refused { source, .. }) if source.code == FORBIDDEN => {
+                "the node lets this user only read, and another one must send it".to_owned()
+            }
+            _ if !self.account.can_sign() => "the wallet that has the recovery phrase can take it back".to_owned(),
+            _ => format!("`wallet cancel {txid}` takes it back"),
+        };
+        notice::warning(format_args!(
+            "no node accepts your payment {txid} now, but it will be sent again: do not pay it twice; {way_out}"
+        ));
     }
 
     /// Nobody can say now what became of these attempts.
     pub(super) fn warn_of_unanswered(&self) {
-        let attempts = self.file.state().book.attempts();
-        let open = attempts.filter(|attempt| attempt.stage == Stage::Unanswered && !attempt.is_withdrawn);
-        open.for_each(|attempt| warn_of_doubt(attempt.txid));
+        self.warn_of_unanswered_among(|_| true);
+    }
+
+    pub(super) fn warn_of_unanswered_among(&self, is_meant: impl Fn(&Txid) -> bool) {
+        for attempt in self.file.state().book.attempts() {
+            if attempt.is_unanswered() && !attempt.is_withdrawn && is_meant(&attempt.txid) {
+                warn_of_doubt(attempt.txid);
+            }
+        }
     }
 
     /// What others receive from a stored transaction.
     pub(super) fn payees(&self, txid: &Txid) -> Payees {
         let policies = &self.file.state().policies;
         let is_ours = |lock: &LockHash| self.addresses.contains(lock) || policies.contains_key(lock);
-        let outputs = self.book.graph.get(txid).into_iter().flat_map(|transaction| &transaction.outputs);
+        let outputs = self.book.graph().get(txid).into_iter().flat_map(|transaction| &transaction.outputs);
         let mut payees = Payees::new();
         for output in outputs.filter(|output| !is_ours(&output.lock)) {
             let sum = payees.entry(output.lock).or_default();
@@ -179,7 +205,7 @@ impl Wallet {
 
     /// An attempt as the history remembers it. `None` if a node has it.
     pub(super) fn ended(&self, review: &Review<'_>, attempt: &Attempt) -> Option<EndedPayment> {
-        let transaction = self.book.graph.get(&attempt.txid).filter(|_| !self.view.has(&attempt.txid))?;
+        let transaction = self.book.graph().get(&attempt.txid).filter(|_| !self.view.has(&attempt.txid))?;
         let is_own = |lock: &LockHash| self.addresses.contains(lock);
         // From one of its own addresses to another, the wallet receives nothing. From a policy it does.
         let spends_own = transaction.inputs.iter().any(|input| is_own(&input.witness.policy.hash()));
@@ -188,7 +214,7 @@ impl Wallet {
             time: attempt.time,
             received: saturating_sum(received.map(|output| output.value)),
             paid: saturating_sum(self.payees(&attempt.txid).into_values()),
-            replaced_by: if let Fate::Replaced(by) = review.fate(attempt.txid) { Some(by) } else { None },
+            replaced_by: if let Fate::Blocked { by } = review.fate(attempt.txid) { by } else { None },
             is_reorganised: false,
             is_dropped: false,
         })
@@ -198,8 +224,8 @@ impl Wallet {
     pub(super) fn add_absent(&self, snapshot: &mut Snapshot) {
         let mut ended = self.file.state().ended.clone();
         ended.extend(snapshot.changes.ended.iter().filter_map(|(txid, new)| Some((*txid, new.clone()?))));
-        let review = self.book.review(&self.view);
-        let is_shown = |attempt: &&Attempt| matches!(attempt.stage, Stage::Unanswered | Stage::Accepted | Stage::Gone);
+        let review = self.review();
+        let is_shown = |attempt: &&Attempt| attempt.is_unanswered() || attempt.was_accepted();
         for attempt in self.book.attempts().filter(is_shown).filter(|attempt| !self.view.hidden.contains(&attempt.txid))
         {
             ended.remove(&attempt.txid);

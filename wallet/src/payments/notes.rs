@@ -16,8 +16,8 @@ use crate::sources::{Nodes, known};
 impl Wallet {
     /// Copies the notes of an order's other attempts to this one.
     pub(super) fn inherit_notes(&self, order: &Order, txid: Txid) -> ChangeSet {
-        let (graph, mut changes) = (&self.book.graph, ChangeSet::default());
-        for other in order.attempts.iter().filter(|attempt| attempt.txid != txid) {
+        let (graph, mut changes) = (self.book.graph(), ChangeSet::default());
+        for other in order.attempts().iter().filter(|attempt| attempt.txid != txid) {
             if let Some((old, new)) = graph.get(&other.txid).zip(graph.get(&txid)) {
                 changes.merge(self.pass_on_notes(old, new));
             }
@@ -81,7 +81,7 @@ impl Wallet {
                 continue;
             }
             let noted = || self.file.state().noted.get(&entry.txid).map(|noted| &noted.transaction);
-            match self.book.graph.get(&entry.txid).or_else(noted) {
+            match self.book.graph().get(&entry.txid).or_else(noted) {
                 Some(kept) => self.cache.learn(entry.txid, kept),
                 None if entry.ended.is_none() => wanted.push(entry.txid),
                 None => {}

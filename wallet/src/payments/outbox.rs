@@ -1,4 +1,6 @@
-//! The one way out of the wallet. A new attempt takes three steps: the wallet file gets it, a node gets it, and the file gets the answer.
+//! Drives the [state machine of the orders](crate::orders::Book::handle): turns commands and answers into its events, and carries out its effects.
+//!
+//! A new attempt takes three steps: the wallet file gets it, a node gets it, and the file gets the answer.
 //!
 //! The answer may never come: the connection breaks, or the program is killed. So every look at the chain [follows the
 //! orders](Wallet::follow_orders): it sends again what the node lacks, tells the owner what has changed, and forgets what is finished.
@@ -14,222 +16,173 @@ use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::files::{failpoint, notice};
 use crate::ledger::{ChangeSet, OwnedCoin, Snapshot, spends};
-use crate::orders::{Attempt, Fate, Order, Place, Repeat, Stage, Status, Terms, Wish};
+use crate::orders::{Answer, Command, Effect, Event, Order, OrderError, OrderId, Place, Sending, Signed, Terms};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError, Scope};
 
 /// How long a look waits for another process, if it has something to store. That process may be waiting for its owner's consent.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// An attempt that keeps the rule, but that is not stored yet. Only [`OnlineWallet::send_out`] sends it.
+/// Why nodes have not accepted transactions that the wallet sent again.
+pub(super) type Refusals = BTreeMap<Txid, NodesError>;
+
+/// An attempt that keeps the rule, but that is only in memory. [`OnlineWallet::send_out`] carries out its effects.
 #[derive(Debug)]
 pub struct Outgoing {
-    txid: Txid,
-    /// The stage that a refusal leaves it in.
-    if_refused: Stage,
-    /// The payments of other orders that it pushes out of the mempool.
-    pub drops: Vec<Txid>,
+    pub order: OrderId,
+    pub txid: Txid,
+    effects: Vec<Effect>,
     /// What is stored together with it, such as its label.
     pub notes: ChangeSet,
 }
 
+impl Outgoing {
+    /// Whether a node gets it, and not only the wallet file.
+    pub fn leaves(&self) -> bool {
+        self.effects.iter().any(|effect| matches!(effect, Effect::Send(_)))
+    }
+}
+
 impl OnlineWallet {
-    /// Adds an attempt to the order at `place`, in memory. `coins` includes those that it spends, as far as they are known.
-    pub fn prepare(
-        &mut self,
-        (snapshot, coins): (&Snapshot, &[OwnedCoin]),
-        place: usize,
-        attempt: Attempt,
-        transaction: Transaction,
-    ) -> Result<Outgoing> {
+    /// Adds an attempt to the book in memory. `coins` includes those that it spends, as far as they are known.
+    pub fn prepare(&mut self, snapshot: &Snapshot, coins: &[OwnedCoin], mut signed: Signed) -> Result<Outgoing> {
         let OnlineWallet { wallet, nodes } = self;
-        let spent: Vec<OwnedCoin> = coins.iter().filter(|coin| spends(&transaction, coin.outpoint)).cloned().collect();
-        wallet.learn_ancestors(nodes, snapshot, &spent);
-        let txid = attempt.txid;
-        let known = wallet.book.orders[place].attempt(&txid).map(|known| known.stage);
-        let if_refused = known.filter(|stage| *stage != Stage::Draft).unwrap_or(Stage::Refused);
-        let mut notes = wallet.given_out_by(&transaction);
-        wallet.book.add(&wallet.view, place, attempt, transaction)?;
-        notes.merge(wallet.inherit_notes(&wallet.book.orders[place], txid));
-        // If a reorganisation replaces the block of any reward, it replaces the newest of them too.
-        let newest = spent.iter().filter(|coin| coin.coinbase).filter_map(|coin| coin.height).max();
-        if let Some(height) = newest.filter(|height| Place::at(Some(*height), snapshot.height) != Place::Final)
-            && let Some(stored) = wallet.book.graph.0.get_mut(&txid)
-        {
-            stored.reward = nodes.block_hash(height)?.map(|block| (height, block));
+        let transaction = &signed.stored.transaction;
+        let txid = transaction.txid();
+        let mut notes = wallet.given_out_by(transaction);
+
+        let spent: Vec<OwnedCoin> = coins.iter().filter(|coin| spends(transaction, coin.outpoint)).cloned().collect();
+        wallet.learn_ancestors(nodes, snapshot, &spent)?;
+
+        // If a reorg replaces the block of any reward, it replaces the newest of them too.
+        let newest_reward = spent.iter().filter(|coin| coin.coinbase).filter_map(|coin| coin.height).max();
+        if let Some(height) = newest_reward.filter(|height| Place::at(Some(*height), snapshot.height) != Place::Final) {
+            signed.stored.reward = nodes.block_hash(height)?.map(|block| (height, block));
         }
-        Ok(Outgoing { txid, if_refused, drops: wallet.dropped_by(txid), notes })
+
+        let effects = wallet.handle(Event::Signed(Box::new(signed)))?;
+        let order = wallet.book.order_with(&txid).expect("the book has accepted the attempt");
+        notes.merge(wallet.inherit_notes(order, txid));
+        Ok(Outgoing { order: order.id(), txid, effects, notes })
     }
 
-    /// The same for a transaction that is complete. It joins the order that has it or that it pays, or else begins one with these `terms`.
-    pub fn prepare_signed(
-        &mut self,
-        (snapshot, coins): (&Snapshot, &[OwnedCoin]),
-        transaction: &Transaction,
-        terms: Terms,
-    ) -> Result<Outgoing> {
-        let (txid, wallet) = (transaction.txid(), &mut self.wallet);
-        let place = wallet.order_joined_by(transaction).unwrap_or_else(|| wallet.book.open(terms, None));
-        let new = Attempt::new(txid, UnixTime::now(), Stage::Unanswered);
-        let attempt = match wallet.book.orders[place].attempt(&txid) {
-            Some(known) => Attempt { stage: new.stage, is_withdrawn: false, ..known.clone() },
-            None => new,
-        };
-        self.prepare((snapshot, coins), place, attempt, transaction.clone())
-    }
-
-    /// Sends the payment into a contract. The state file has it too, so the wallet keeps its coins even after a refusal.
-    pub fn send_funding(&mut self, lock: &FileLock, funding: &Transaction) -> Result<()> {
+    /// Sends the funding of a swap or channel. `contract` is the command that continues it.
+    pub fn send_funding(&mut self, lock: &FileLock, funding: &Transaction, contract: String) -> Result<()> {
         let snapshot = self.wallet.sync_locked(lock, &mut self.nodes, Scope::Coins)?;
-        let outgoing = self.prepare_signed((&snapshot, &snapshot.coins), funding, self.wallet.terms_of(funding))?;
-        self.send_out(lock, Outgoing { if_refused: Stage::Unanswered, ..outgoing })
+        let funding = self.wallet.planned_version(&funding.txid()).unwrap_or(funding).clone();
+
+        let command = Command::Fund { terms: self.wallet.terms_of(&funding), contract };
+        let signed = Signed::new(command, funding, UnixTime::now(), snapshot.height);
+        let outgoing = self.prepare(&snapshot, &snapshot.coins, signed)?;
+        self.send_out(lock, outgoing)
     }
 
     /// Stores an attempt, sends it, and stores the answer. The caller has held the lock since its last look.
     pub fn send_out(&mut self, lock: &FileLock, outgoing: Outgoing) -> Result<()> {
-        let txid = outgoing.txid;
         failpoint::hit("payment.decided");
-        self.wallet.write_down(lock, &outgoing)?;
+        for effect in outgoing.effects {
+            match effect {
+                Effect::Store => self.wallet.store(lock, &outgoing.notes).map_err(WalletError::NotWritten)?,
+                Effect::Send(sending) => self.send_attempt(lock, sending)?,
+                Effect::Tell(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn send_attempt(&mut self, lock: &FileLock, sending: Sending) -> Result<()> {
+        let txid = sending.txid;
         failpoint::hit("payment.written");
         let sent = self.submit(txid);
         failpoint::hit("payment.sent");
-        let wallet = &mut self.wallet;
-        match &sent {
-            Ok(()) => wallet.note_accepted(txid),
-            Err(error) if error.is_unanswered() => {}
-            Err(_) => {
-                wallet.book.attempt_mut(&txid).into_iter().for_each(|attempt| attempt.stage = outgoing.if_refused)
-            }
-        }
-        wallet.book.note_setbacks(&wallet.view, wallet.may_resend);
-        if let Err(error) = wallet.store(lock, &ChangeSet::default())
-            && sent.as_ref().is_err_and(|error| !error.is_unanswered())
+
+        let answer = match &sent {
+            Ok(()) => Answer::Accepted,
+            Err(error) if error.is_unanswered() => Answer::Missing,
+            Err(_) => Answer::Refused,
+        };
+        if let Err(error) = self.wallet.record(lock, Event::Answered(sending, answer))
+            && answer == Answer::Refused
         {
             notice::warning(format_args!("the next command may send payment {txid} again: {error}"));
         }
-        sent.map_err(|error| if error.is_unanswered() { WalletError::Unanswered(error) } else { error.into() })
+
+        sent.map_err(|source| match self.wallet.book.order_with(&txid) {
+            Some(order) if answer == Answer::Missing => WalletError::unanswered(order, source),
+            _ => source.into(),
+        })
     }
 
     /// A node also refuses a transaction that it has just put into a block. So a refusal counts only after another look.
     fn submit(&mut self, txid: Txid) -> Result<(), NodesError> {
         let OnlineWallet { wallet, nodes } = self;
         let Err(error) = wallet.submit(nodes, &txid) else { return Ok(()) };
-        let is_there = !error.is_unreachable() && wallet.look_again(nodes, false).is_ok() && wallet.view.has(&txid);
-        if is_there { Ok(()) } else { Err(error) }
+
+        let has_looked = !error.is_unreachable() && wallet.look_again(nodes, &mut Snapshot::default()).is_ok();
+        if has_looked && wallet.view.has(&txid) { Ok(()) } else { Err(error) }
     }
 }
 
 impl Wallet {
-    /// The earlier order that a `send` repeats.
-    pub fn repeat(&self, wish: Wish<'_>) -> Result<Option<Repeat>> {
-        let archived =
-            wish.purpose.map(|purpose| self.archived_receipts(Some(purpose))).transpose()?.unwrap_or_default();
-        // The look of this very command has sent them again, and the owner may have noticed that they were missing.
-        let mut book = self.book.clone();
-        for order in
-            book.orders.iter_mut().filter(|order| order.payments().any(|paid| self.resent.contains(&paid.txid)))
-        {
-            order.is_in_doubt = true;
-        }
-        Ok(book.review(&self.view).repeat(wish, &archived)?)
+    /// Changes the book in memory.
+    pub fn handle(&mut self, event: Event) -> Result<Vec<Effect>, OrderError> {
+        self.book.handle(&mut self.view, event)
     }
 
-    /// The order that has this transaction, or that it pays.
-    pub fn order_joined_by(&self, transaction: &Transaction) -> Option<usize> {
-        self.book.order_with(&transaction.txid()).or_else(|| self.book.order_for(&self.view, transaction))
+    /// Handles an event whose only effect is [`Effect::Store`].
+    pub fn record(&mut self, lock: &FileLock, event: Event) -> Result<()> {
+        self.handle(event)?;
+        Ok(self.store(lock, &ChangeSet::default())?)
+    }
+
+    /// The order with this transaction. A transaction that another copy of the wallet has made gets a new order, in memory.
+    pub fn import(&mut self, transaction: &Transaction, answer: Answer) -> Result<OrderId> {
+        let terms = self.terms_of(transaction);
+        self.handle(Event::Import { transaction: transaction.clone(), terms, time: UnixTime::now(), answer })?;
+        Ok(self.book.order_with(&transaction.txid()).map(Order::id).expect("the book has imported it"))
     }
 
     pub fn terms_of(&self, transaction: &Transaction) -> Terms {
         Terms::of(transaction, None, |lock| self.is_change(lock), &self.params.address_prefix)
     }
 
+    pub fn pays_others(&self, terms: &Terms) -> bool {
+        terms.recipients.iter().any(|recipient| !self.addresses.contains(&recipient.to))
+    }
+
+    /// The payment of this attempt's order that the wallet wants confirmed. It may have a higher fee.
+    pub fn planned_version(&self, txid: &Txid) -> Option<&Transaction> {
+        let review = self.review();
+        let planned = self.book.order_with(txid)?.payments().rfind(|attempt| review.is_planned(&attempt.txid))?;
+        self.book.graph().get(&planned.txid)
+    }
+
     /// Whether the coins of a stored transaction belong to this wallet or to its policies. Those of a sweep do not.
     pub fn can_spend(&self, txid: &Txid) -> bool {
+        let Some(transaction) = self.book.graph().get(txid) else { return false };
         let is_own = |lock: LockHash| self.addresses.contains(&lock) || self.file.state().policies.contains_key(&lock);
-        self.book
-            .graph
-            .get(txid)
-            .is_some_and(|paid| paid.inputs.iter().all(|input| is_own(input.witness.policy.hash())))
-    }
-
-    /// The position of the order with this transaction. A transaction that another copy of the wallet has made gets a new order, in memory.
-    pub fn order_with(&mut self, transaction: &Transaction, stage: Stage) -> Result<usize> {
-        let txid = transaction.txid();
-        if let Some(place) = self.book.order_with(&txid) {
-            return Ok(place);
-        }
-        let place = self.book.open(self.terms_of(transaction), None);
-        self.book.add(&self.view, place, Attempt::new(txid, UnixTime::now(), stage), transaction.clone())?;
-        if stage == Stage::Accepted {
-            self.view.places.insert(txid, Place::Mempool);
-        }
-        Ok(place)
-    }
-
-    /// The waiting payments to others that are blocked once a node has this transaction. Each order appears once.
-    fn dropped_by(&self, txid: Txid) -> Vec<Txid> {
-        let review = self.book.review(&self.view);
-        let later = review.view_with(txid);
-        let later = self.book.review(&later);
-        let is_other = |lock: LockHash| !self.addresses.contains(&lock);
-        let orders = self.book.orders.iter().filter(|order| {
-            let waits = |attempt: &Attempt| attempt.stage != Stage::Gone && !attempt.is_withdrawn;
-            order.terms.recipients.iter().any(|recipient| is_other(recipient.to))
-                && later.status(order) == Status::Blocked
-                && later
-                    .subject(order)
-                    .is_some_and(|attempt| waits(attempt) && later.fate(attempt.txid) == Fate::Replaced(txid))
-        });
-        orders.filter_map(|order| Some(review.subject(order)?.txid)).collect()
-    }
-
-    /// Stores an attempt. The owner was advised to repeat the orders that it drops.
-    pub fn write_down(&mut self, lock: &FileLock, outgoing: &Outgoing) -> Result<()> {
-        for order in self.book.orders.iter_mut() {
-            order.is_in_doubt |= order.attempts.iter().any(|attempt| outgoing.drops.contains(&attempt.txid));
-        }
-        self.store(lock, &outgoing.notes).map_err(WalletError::NotWritten)
-    }
-
-    /// The owner knows what the new attempt replaces, so no later look reports it. What was gone before is still news.
-    fn note_accepted(&mut self, txid: Txid) {
-        let untold = self.untold();
-        self.view = self.book.review(&self.view).view_with(txid);
-        let review = self.book.review(&self.view);
-        let is_replaced = |attempt: &&Attempt| {
-            matches!(attempt.stage, Stage::Accepted | Stage::Unanswered)
-                && review.fate(attempt.txid) == Fate::Replaced(txid)
-                && !untold.contains(&attempt.txid)
-        };
-        let replaced = self.book.attempts().filter(is_replaced).map(|attempt| (attempt.txid, Stage::Gone));
-        let stages: Vec<(Txid, Stage)> = replaced.chain([(txid, Stage::Accepted)]).collect();
-        self.set_stages(&stages);
-    }
-
-    pub fn set_stages(&mut self, stages: &[(Txid, Stage)]) {
-        for (txid, stage) in stages {
-            self.book.attempt_mut(txid).into_iter().for_each(|attempt| attempt.stage = *stage);
-        }
+        transaction.inputs.iter().all(|input| is_own(input.witness.policy.hash()))
     }
 
     /// Its owner has agreed to the fee, so the node need not suspect a mistake.
     fn submit(&self, nodes: &mut Nodes, txid: &Txid) -> Result<(), NodesError> {
-        self.book.graph.get(txid).map_or(Ok(()), |transaction| nodes.submit_at_any_fee(transaction))
+        self.book.graph().get(txid).map_or(Ok(()), |transaction| nodes.submit_at_any_fee(transaction))
     }
 
-    fn look_again(&mut self, nodes: &mut Nodes, is_behind: bool) -> Result<Snapshot> {
-        let snapshot = Snapshot { is_behind, ..self.look_for(self.file.state().rows, nodes, Scope::Coins)? };
-        self.observe(nodes, &snapshot)?;
-        Ok(snapshot)
+    fn look_again(&mut self, nodes: &mut Nodes, snapshot: &mut Snapshot) -> Result<Vec<Effect>> {
+        let found = self.look_for(self.file.state().rows, nodes, Scope::Coins)?;
+        *snapshot = Snapshot { is_behind: snapshot.is_behind, ..found };
+        self.observe(nodes, snapshot)
     }
 
     /// Sends again what the node lacks, tells the owner the news, and forgets what is finished. Returns the snapshot after that.
     pub(super) fn follow_orders(&mut self, nodes: &mut Nodes, mut snapshot: Snapshot) -> Result<Snapshot> {
-        self.observe(nodes, &snapshot)?;
-        if !self.has_work(&snapshot) {
+        let mut sends = self.observe(nodes, &snapshot)?;
+        self.earlier_doubts = self.book.doubts();
+        if self.is_dry_run || !self.has_work(&snapshot)? {
             return Ok(snapshot);
         }
-        let known = self.file.state().book.clone();
+
         let lock = match self.file.lock_within(if self.is_background { Duration::ZERO } else { PATIENCE }) {
             // That process may be sending or cancelling the very payment that seems unsent.
             Err(FileError::Locked { .. }) => {
@@ -239,72 +192,100 @@ impl Wallet {
             // Without a lock nothing is stored, and the next look finds the same again.
             lock => lock.ok(),
         };
-        if self.file.refresh().is_ok() && self.file.state().book != known {
-            snapshot = self.look_again(nodes, snapshot.is_behind)?;
+        let before_lock = self.file.state().book.clone();
+        if self.file.refresh().is_ok() && self.file.state().book != before_lock {
+            sends = self.look_again(nodes, &mut snapshot)?;
         }
-        let refusals = if self.may_resend { self.resend(nodes) } else { BTreeMap::new() };
-        if !self.resent.is_empty() {
-            snapshot = self.look_again(nodes, snapshot.is_behind)?;
-            // A peer need not announce what it has just accepted.
-            for txid in Vec::from_iter(self.resent.iter().filter(|txid| !self.view.has(txid)).copied()) {
-                self.view = self.book.review(&self.view).view_with(txid);
-            }
-        }
-        self.warn_of_unsent(&snapshot, &refusals);
-        let changes = self.conclude(&snapshot);
+
+        let refusals = if self.may_resend { self.resend(nodes, &mut snapshot, sends)? } else { Refusals::new() };
+        let changes = self.conclude(lock.as_ref(), &snapshot, &refusals)?;
         if lock.is_none_or(|lock| self.store(&lock, &changes).is_err()) {
             self.file.remember(&changes);
         }
         Ok(snapshot)
     }
 
-    fn has_work(&self, snapshot: &Snapshot) -> bool {
-        let (mut book, untold) = (self.book.clone(), self.untold());
+    /// Whether a look has anything to send, to tell or to store. Most have not, and need no lock.
+    fn has_work(&self, snapshot: &Snapshot) -> Result<bool> {
+        let review = self.review();
+        let has_unsent = self.may_resend && !review.unsent().is_empty();
+        let has_news = !snapshot.is_behind && !self.is_background && !review.news().is_empty();
+
+        let mut tidied = self.book.clone();
         if !snapshot.is_behind {
-            book.note_setbacks(&self.view, self.may_resend);
-            book.tidy(&self.view, &untold);
+            tidied.handle(&mut self.view.clone(), Event::LookEnded)?;
         }
-        book != self.file.state().book
-            || !snapshot.is_behind && !self.is_background && !untold.is_empty()
-            || self.may_resend && !self.book.review(&self.view).unsent().is_empty()
+        Ok(has_unsent || has_news || tidied != self.file.state().book)
     }
 
-    fn untold(&self) -> Vec<Txid> {
-        self.news().into_iter().map(|(txid, _)| txid).collect()
-    }
-
-    /// Returns why nodes have not accepted some of the transactions.
-    fn resend(&mut self, nodes: &mut Nodes) -> BTreeMap<Txid, NodesError> {
-        let mut refusals = BTreeMap::new();
-        for txid in self.book.review(&self.view).unsent() {
+    fn resend(&mut self, nodes: &mut Nodes, snapshot: &mut Snapshot, effects: Vec<Effect>) -> Result<Refusals> {
+        let mut accepted = Vec::new();
+        let mut refusals = Refusals::new();
+        for effect in effects {
+            let Effect::Send(Sending { txid, .. }) = effect else { continue };
             match self.submit(nodes, &txid) {
-                Ok(()) => self.resent.push(txid),
+                Ok(()) => accepted.push(txid),
                 Err(error) => drop(refusals.insert(txid, error)),
             }
         }
-        refusals
+
+        if !accepted.is_empty() {
+            self.look_again(nodes, snapshot)?;
+        }
+        // A peer need not announce what it has just accepted.
+        accepted.retain(|txid| !self.view.has(txid));
+        for txid in accepted {
+            self.view = self.review().view_with(txid);
+        }
+        Ok(refusals)
     }
 
-    /// Tells the news and tidies the book, unless the node is behind. Returns what else must be stored with it.
-    fn conclude(&mut self, snapshot: &Snapshot) -> ChangeSet {
+    /// Tells the news and tidies the book. Returns what else must be stored with it.
+    fn conclude(&mut self, lock: Option<&FileLock>, snapshot: &Snapshot, refusals: &Refusals) -> Result<ChangeSet> {
+        let mut changes = ChangeSet::default();
+        // A payment that seems lost may only be in a block that this node lacks.
         if snapshot.is_behind {
-            return ChangeSet::default();
+            self.warn_of_unanswered_among(|txid| refusals.contains_key(txid) && !self.view.has(txid));
+            return Ok(changes);
         }
-        self.book.note_setbacks(&self.view, self.may_resend);
-        let mut changes = if self.is_background { ChangeSet::default() } else { self.tell_news() };
-        let (review, untold) = (self.book.review(&self.view), self.untold());
-        let is_told = |order: &&Order| untold.iter().all(|txid| order.attempt(txid).is_none());
-        for order in self.book.orders.iter().filter(is_told).filter(|order| review.status(order).is_finished()) {
-            for attempt in
-                order.attempts.iter().filter(|attempt| matches!(attempt.stage, Stage::Accepted | Stage::Gone))
-            {
-                changes.ended.insert(attempt.txid, self.ended(&review, attempt));
-                for lock in self.payees(&attempt.txid).into_keys() {
-                    changes.merge(ChangeSet::paid(lock, attempt.time));
+
+        if !self.is_background {
+            let mut news = Vec::new();
+            for effect in self.handle(Event::OwnerLooks { has_resent: self.may_resend })? {
+                match effect {
+                    // With a full disk, the owner needs the news all the more. Advice names the order, so it stays safe.
+                    Effect::Store => drop(lock.map(|lock| self.store_new_doubts(lock))),
+                    Effect::Tell(piece) => news.push(piece),
+                    Effect::Send(_) => {}
                 }
             }
+            changes = self.tell_news(&news, snapshot, refusals);
+            self.handle(Event::NewsPrinted)?;
         }
-        self.book.tidy(&self.view, &untold);
-        changes
+
+        changes.merge(self.notes_of_ended());
+        self.handle(Event::LookEnded)?;
+        Ok(changes)
+    }
+
+    /// Everything else can wait for the end of the look.
+    fn store_new_doubts(&mut self, lock: &FileLock) -> Result<(), FileError> {
+        if self.book.doubts() == self.file.state().book.doubts() {
+            return Ok(());
+        }
+        self.store(lock, &ChangeSet::default())
+    }
+
+    /// Call this before printing the statuses of orders. It changes nothing while another process uses the wallet.
+    pub fn note_listed(&mut self, orders: Vec<OrderId>) -> Result<()> {
+        let before_lock = self.file.state().book.clone();
+        let Ok(lock) = self.file.try_lock() else { return Ok(()) };
+
+        if self.file.refresh().is_ok() && self.file.state().book == before_lock {
+            self.handle(Event::Listed(orders))?;
+            // The list is right also on a full disk.
+            let _ = self.store_new_doubts(&lock);
+        }
+        Ok(())
     }
 }

@@ -195,7 +195,7 @@ impl Wallet {
         let (height, found) = self.policy_coins(nodes, std::slice::from_ref(policy))?;
         let frozen = &self.file.state().frozen;
         // A payment that no node accepts now keeps its coins, unless it is the one that will be replaced.
-        let reserved = self.book.review(&self.view).reserved();
+        let reserved = self.review().reserved();
         let is_promised = |outpoint: &OutPoint| reserved.get(outpoint).is_some_and(|by| !replaced.contains(by));
         let (mut coins, mut withheld, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
         for coin in found {

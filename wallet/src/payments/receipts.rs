@@ -10,7 +10,7 @@ use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::ledger::{ChangeSet, Label, OldPayments};
-use crate::orders::{Receipt, Stage};
+use crate::orders::Receipt;
 use crate::policies::UnixTime;
 
 impl Wallet {
@@ -20,7 +20,7 @@ impl Wallet {
         // If the archive fails, the wallet file keeps the receipts.
         let archived = self.archive_receipts().ok().flatten();
         if archived.is_some() {
-            book.receipts.retain(|receipt| receipt.purpose.is_none());
+            book = book.without_archived();
         }
         self.file.commit(lock, |state| {
             if archived.is_some() {
@@ -41,7 +41,7 @@ impl Wallet {
 
     /// Copies the receipts and the paid addresses to the archive, if they are many. Returns its newest part then.
     fn archive_receipts(&self) -> Result<Option<String>, FileError> {
-        let receipts = || self.book.receipts.iter().filter(|receipt| receipt.purpose.is_some());
+        let receipts = || self.book.receipts().iter().filter(|receipt| receipt.can_be_archived());
         if receipts().count() <= PART_SIZE {
             return Ok(None);
         }
@@ -58,12 +58,17 @@ impl Wallet {
         self.archive()?.receipts(self.params.genesis_hash(), purpose)
     }
 
+    /// See [`Archive::newest`].
+    pub fn newest_archived(&self, count: usize) -> Result<Vec<Receipt>, FileError> {
+        self.archive()?.newest(self.params.genesis_hash(), count)
+    }
+
     /// When this wallet first paid these locks. Paying an address again shows everybody that both payments went to the same owner.
     pub fn paid_before(&self, locks: &[LockHash]) -> BTreeMap<LockHash, UnixTime> {
         let state = self.file.state();
         let mut paid = BTreeMap::new();
-        for attempt in self.book.attempts().filter(|attempt| matches!(attempt.stage, Stage::Accepted | Stage::Gone)) {
-            let outputs = self.book.graph.get(&attempt.txid).into_iter().flat_map(|transaction| &transaction.outputs);
+        for attempt in self.book.attempts().filter(|attempt| attempt.was_accepted()) {
+            let outputs = self.book.graph().get(&attempt.txid).into_iter().flat_map(|transaction| &transaction.outputs);
             for output in outputs.filter(|output| !self.addresses.contains(&output.lock)) {
                 paid.entry(output.lock).or_insert(attempt.time);
             }

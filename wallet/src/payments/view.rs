@@ -10,16 +10,13 @@ use tally_primitives::units::{Amount, Height};
 
 use super::Wallet;
 use crate::keys::Keychain;
-use crate::ledger::{OwnedCoin, Record, Snapshot, spends_any};
-use crate::orders::{Book, Place, Stage, View};
+use crate::ledger::{Record, Snapshot, spends_any};
+use crate::orders::{Book, Effect, Event, FINAL_DEPTH, Facts, Order, OwnPayment, Place, Status, Stored, View};
 use crate::policies::UnixTime;
 use crate::sources::{MAX_ADDRESSES, Nodes, NodesError, Result, coins_at};
 
 /// A search reads at most this many transactions. Most addresses are used only once.
-const MAX_READ: usize = 200;
-
-/// An attempt adds ancestors of about this many bytes to the wallet file. With fewer ancestors, a blocked order may have to wait longer.
-const MAX_ANCESTOR_BYTES: usize = 100_000;
+pub(super) const MAX_READ: usize = 200;
 
 /// The history and the coins of locks that are not the wallet's addresses: policies, swept keys, and people who paid the wallet.
 #[derive(Default)]
@@ -30,37 +27,117 @@ struct Foreign {
 }
 
 impl Wallet {
-    /// Reads the stored orders, and finds out what the chain and the mempool say about them.
-    pub(super) fn observe(&mut self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<()> {
+    /// Reads the stored orders, and finds out what the chain and the mempool say about them. Returns what to send again.
+    pub(super) fn observe(&mut self, nodes: &mut Nodes, snapshot: &Snapshot) -> super::Result<Vec<Effect>> {
         let row_of = |lock: &LockHash| self.addresses.path_of(lock).map(|path| path.keychain);
         let mut book = self.file.state().upgraded_book(row_of, &self.params.address_prefix);
         let mut view = View::default();
-        if !book.orders.is_empty() {
+        let mut facts = Facts { now: UnixTime::now(), contracts: self.contracts(), ..Facts::default() };
+
+        if !book.orders().is_empty() {
             let own = snapshot.waiting.iter().chain(self.ledger.records());
             let mut records: BTreeMap<Txid, &Record> = own.map(|record| (record.txid, record)).collect();
-            let foreign = self.ask_about_foreign(nodes, &book, &records)?;
+            let foreign = self.ask_about_foreign(nodes, &book, &records, snapshot.height)?;
             records.extend(foreign.records.iter().map(|(txid, record)| (*txid, record)));
-            let place = |txid: &Txid| Some((*txid, Place::at(records.get(txid)?.height, snapshot.height)));
-            view.places = book.graph.0.keys().filter_map(place).collect();
-            for rival in self.find_missing(nodes, snapshot, (&book, &mut view), (&records, &foreign))? {
-                view.places.extend(place(&rival.txid()));
-                book.graph.insert(rival);
+            view = locate(&book, |txid| records.get(txid).copied(), snapshot.height);
+
+            let mut rivals = self.find_missing(nodes, snapshot, (&book, &mut view), (&records, &foreign))?;
+            for record in rivals.iter().filter_map(|rival| records.get(&rival.txid())) {
+                view.places.insert(record.txid, Place::at(record.height, snapshot.height));
             }
+            rivals.extend(self.search_filters(nodes, &book, &mut view, snapshot.height));
+            book.handle(&mut view, Event::Fetched(rivals.into_iter().map(Stored::from).collect()))?;
+
             view.orphaned = find_orphaned(nodes, &book, &view, snapshot.height)?;
-            book.adopt(&view, UnixTime::now());
-            complete_attempts(nodes, &mut book, &records)?;
+            facts.fees = view.places.keys().filter_map(|txid| Some((*txid, records.get(txid)?.fee))).collect();
+            for draft in book.attempts().filter(|attempt| attempt.is_draft() && view.has(&attempt.txid)) {
+                facts.completed.extend(fetch(nodes, &draft.txid)?);
+            }
         }
+
         if nodes.light_client().is_some() {
-            let is_hidden = |txid: &Txid| book.graph.get(txid).is_some_and(|paid| !self.touches(paid));
-            let accepted = book.attempts().filter(|attempt| attempt.stage == Stage::Accepted);
+            let is_hidden = |txid: &Txid| book.graph().get(txid).is_some_and(|paid| !self.touches(paid));
+            let accepted = book.attempts().filter(|attempt| attempt.is_expected() && !attempt.is_unanswered());
             view.hidden = accepted.map(|attempt| attempt.txid).filter(is_hidden).collect();
         }
         // The blocks that the node lacks may have these coins.
         if snapshot.is_behind {
             view.missing.clear();
         }
-        (self.book, self.view) = (book, view);
-        Ok(())
+
+        self.book = book;
+        self.view = view;
+        let sends = self.handle(Event::Viewed(facts))?;
+        self.view.own_payments = self.find_own_payments(nodes, snapshot)?;
+        Ok(sends)
+    }
+
+    /// The policies that `swap` and `channel` have named, each with the command that continues it.
+    fn contracts(&self) -> Vec<(LockHash, String)> {
+        let command_for = |name: &str| match name.split_once('-')? {
+            (_, id) if id.len() != 8 || hex::decode(id).is_err() => None,
+            ("swap", _) => Some("swap next STATE".to_owned()),
+            ("channel", _) => Some("channel status STATE".to_owned()),
+            _ => None,
+        };
+        let policies = self.file.state().policies.iter();
+        policies.filter_map(|(lock, known)| Some((*lock, command_for(&known.name)?))).collect()
+    }
+
+    /// The transactions with which the owner may have paid a stuck order in another way.
+    fn find_own_payments(&mut self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<Vec<OwnPayment>> {
+        let review = self.book.review(&self.view);
+        let is_stuck = |order: &&Order| {
+            matches!(review.status(order), Status::Blocked | Status::Failed | Status::Paused | Status::Unsigned)
+        };
+        let stuck: Vec<&Order> = self.book.orders().iter().filter(is_stuck).collect();
+        if stuck.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let mut of_policies = Foreign::default();
+        if nodes.light_client().is_none() {
+            self.ask_about_locks(nodes, self.file.state().policies.keys().copied().collect(), &mut of_policies)?;
+        }
+        let records = snapshot.waiting.iter().chain(self.ledger.records()).chain(of_policies.records.values());
+
+        let mut payments = Vec::new();
+        for record in records.filter(|record| record.is_ours()) {
+            let payment = OwnPayment { txid: record.txid, height: record.height, time: record.time, payees: None };
+            if !stuck.iter().any(|order| review.may_substitute(order, &payment)) {
+                continue;
+            }
+            if self.cache.details(&record.txid).is_none()
+                && let Some(transaction) = fetch(nodes, &record.txid)?
+            {
+                self.cache.learn(record.txid, &transaction);
+            }
+            let outputs = self.cache.details(&record.txid).map(|details| &details.outputs);
+            let payees = outputs.map(|outputs| outputs.iter().map(|(_, lock)| *lock).collect());
+            payments.push(OwnPayment { payees, ..payment });
+        }
+        Ok(payments)
+    }
+
+    /// In light mode: the confirmed transactions that spend other people's coins, where an ancestor that the peers lack spends them too.
+    fn search_filters(&self, nodes: &mut Nodes, book: &Book, view: &mut View, tip: Height) -> Vec<Transaction> {
+        let Some(client) = nodes.light_client() else { return Vec::new() };
+        let is_visible = |txid: &Txid| book.graph().get(txid).is_some_and(|paid| self.touches(paid));
+        let is_absent = |order: &&Order| order.payments().any(|paid| !view.has(&paid.txid) && is_visible(&paid.txid));
+        let Some(begun) = book.orders().iter().filter(is_absent).map(Order::height).min() else { return Vec::new() };
+
+        let absent = book.graph().0.iter().filter(|(txid, _)| !view.has(txid) && book.order_with(txid).is_none());
+        let inputs = absent.flat_map(|(_, stored)| &stored.transaction.inputs);
+        let inputs: Vec<Input> = inputs.filter(|input| !self.addresses.contains(&lock_of(input))).cloned().collect();
+        if inputs.is_empty() {
+            return Vec::new();
+        }
+
+        // Lower blocks were final when the order began, and had no double spend.
+        let from = begun.and_then(|height| height.checked_sub_blocks(FINAL_DEPTH)).unwrap_or_default();
+        let spenders = client.find_spenders(&inputs, from);
+        view.places.extend(spenders.iter().map(|found| (found.transaction.txid(), Place::at(Some(found.height), tip))));
+        spenders.into_iter().map(|found| found.transaction).collect()
     }
 
     pub fn is_change(&self, lock: &LockHash) -> bool {
@@ -73,30 +150,44 @@ impl Wallet {
     }
 
     /// Asks about the locks that stored transactions spend from, unless the wallet's own history has those transactions.
-    fn ask_about_foreign(&self, nodes: &mut Nodes, book: &Book, own: &BTreeMap<Txid, &Record>) -> Result<Foreign> {
+    fn ask_about_foreign(
+        &self,
+        nodes: &mut Nodes,
+        book: &Book,
+        own: &BTreeMap<Txid, &Record>,
+        tip: Height,
+    ) -> Result<Foreign> {
         let mut foreign = Foreign::default();
         if nodes.light_client().is_some() {
             return Ok(foreign);
         }
         // The answer about the attempts usually shows their ancestors too.
         let attempts: Vec<Txid> = book.attempts().map(|attempt| attempt.txid).collect();
-        for group in [attempts, book.graph.0.keys().copied().collect()] {
-            let unknown = group.iter().filter(|txid| !own.contains_key(txid) && !foreign.records.contains_key(txid));
-            let locks =
-                unknown.filter_map(|txid| book.graph.get(txid)).flat_map(|spender| &spender.inputs).map(lock_of);
+        for group in [attempts, book.graph().0.keys().copied().collect()] {
+            let known = locate(book, |txid| own.get(txid).copied().or(foreign.records.get(txid)), tip);
+            // An attempt needs its exact place, and an ancestor only some place.
+            let is_unknown =
+                |txid: &&Txid| !own.contains_key(txid) && (!known.has(txid) || book.order_with(txid).is_some());
+            let unknown = group.iter().filter(is_unknown).filter_map(|txid| book.graph().get(txid));
+
+            let locks = unknown.flat_map(|spender| &spender.inputs).map(lock_of);
             let locks = locks.filter(|lock| !self.addresses.contains(lock) && !foreign.spenders.contains_key(lock));
-            let locks: BTreeSet<LockHash> = locks.collect();
-            foreign.spenders.extend(locks.iter().map(|lock| (*lock, Vec::new())));
-            for part in self.addresses_of(&locks).chunks(MAX_ADDRESSES) {
-                for entry in nodes.ask(|node| node.address_history(part, None))?.transactions {
-                    for address in entry.addresses.iter().filter(|_| entry.spent > Amount::ZERO) {
-                        foreign.spenders.entry(address.lock).or_default().push(entry.txid);
-                    }
-                    foreign.records.insert(entry.txid, Record::of(entry, Vec::new()));
-                }
-            }
+            self.ask_about_locks(nodes, locks.collect(), &mut foreign)?;
         }
         Ok(foreign)
+    }
+
+    fn ask_about_locks(&self, nodes: &mut Nodes, locks: BTreeSet<LockHash>, foreign: &mut Foreign) -> Result<()> {
+        foreign.spenders.extend(locks.iter().map(|lock| (*lock, Vec::new())));
+        for part in self.addresses_of(&locks).chunks(MAX_ADDRESSES) {
+            for entry in nodes.ask(|node| node.address_history(part, None))?.transactions {
+                for address in entry.addresses.iter().filter(|_| entry.spent > Amount::ZERO) {
+                    foreign.spenders.entry(address.lock).or_default().push(entry.txid);
+                }
+                foreign.records.insert(entry.txid, Record::of(entry, Vec::new()));
+            }
+        }
+        Ok(())
     }
 
     /// Fills [`View::missing`], and returns the transactions that have spent those coins.
@@ -124,8 +215,9 @@ impl Wallet {
                 (Some(Some(spender)), ..) => vec![*spender],
                 // Light mode cannot see this coin. It sees a rival only if that pays the wallet too.
                 (None, None, None) => {
-                    rivals
-                        .extend(book.graph.get(&txid).and_then(|old| self.successor_of(nodes, old, &snapshot.waiting)));
+                    rivals.extend(
+                        book.graph().get(&txid).and_then(|old| self.successor_of(nodes, old, &snapshot.waiting)),
+                    );
                     continue;
                 }
                 // The chain does not have the transaction that made the coin.
@@ -143,7 +235,7 @@ impl Wallet {
                 rivals.extend(find_rival(
                     nodes,
                     &inputs,
-                    suspects.into_iter().filter(|txid| !book.graph.contains(txid)),
+                    suspects.into_iter().filter(|txid| !book.graph().contains(txid)),
                 )?);
             }
         }
@@ -163,28 +255,6 @@ impl Wallet {
         find_rival(nodes, &payment.inputs, suspects.take(MAX_SUCCESSORS)).ok()?
     }
 
-    /// Adds the ancestors of these coins to the book, as far as they are not final and concern the wallet. With them the wallet can send a lost
-    /// parent again, and can tell which coins descend from a rival.
-    pub fn learn_ancestors(&mut self, nodes: &mut Nodes, snapshot: &Snapshot, coins: &[OwnedCoin]) {
-        let own = snapshot.waiting.iter().chain(self.ledger.records()).map(|record| (record.txid, record.height));
-        let heights = own.chain(coins.iter().map(|coin| (coin.outpoint.txid, coin.height)));
-        let places = heights.map(|(txid, height)| (txid, Place::at(height, snapshot.height)));
-        let mut recent: BTreeMap<Txid, Place> = places.filter(|(_, place)| *place != Place::Final).collect();
-        let mut open: Vec<Txid> = coins.iter().filter(|coin| !coin.coinbase).map(|coin| coin.outpoint.txid).collect();
-        let (mut count, mut bytes) = (0, 0);
-        while let Some(txid) = open.pop().filter(|_| count < MAX_READ && bytes < MAX_ANCESTOR_BYTES) {
-            let Some(place) = recent.remove(&txid).filter(|_| !self.book.graph.contains(&txid)) else { continue };
-            count += 1;
-            let Ok(found) = fetch(nodes, &txid) else { return };
-            if let Some(transaction) = found.filter(|transaction| !transaction.is_coinbase()) {
-                bytes += transaction.encoded_size();
-                open.extend(transaction.inputs.iter().map(|input| input.outpoint.txid));
-                self.view.places.insert(txid, place);
-                self.book.graph.insert(transaction);
-            }
-        }
-    }
-
     pub(super) fn addresses_of(&self, locks: &BTreeSet<LockHash>) -> Vec<Address> {
         locks.iter().map(|lock| self.address_to(*lock)).collect()
     }
@@ -199,10 +269,10 @@ fn lock_of(input: &Input) -> LockHash {
 
 fn find_orphaned(nodes: &mut Nodes, book: &Book, view: &View, tip: Height) -> Result<BTreeSet<Txid>> {
     let mut orphaned = BTreeSet::new();
-    for (txid, stored) in &book.graph.0 {
+    for (txid, stored) in &book.graph().0 {
         if let Some((height, block)) = stored.reward
             && Place::at(Some(height), tip) == Place::Final
-            && book.graph.inputs(txid).any(|coin| view.missing.contains(&coin))
+            && book.graph().inputs(txid).any(|coin| view.missing.contains(&coin))
             && nodes.block_hash(height)?.is_some_and(|other| other != block)
         {
             orphaned.insert(*txid);
@@ -211,19 +281,12 @@ fn find_orphaned(nodes: &mut Nodes, book: &Book, view: &View, tip: Height) -> Re
     Ok(orphaned)
 }
 
-/// Adds what only a node knows about attempts that others have finished: the fee, and the signatures.
-fn complete_attempts(nodes: &mut Nodes, book: &mut Book, records: &BTreeMap<Txid, &Record>) -> Result<()> {
-    for attempt in book.orders.iter_mut().flat_map(|order| &mut order.attempts) {
-        let Some(record) = records.get(&attempt.txid) else { continue };
-        attempt.fee = attempt.fee.max(record.fee);
-        if attempt.stage == Stage::Draft
-            && let Some(signed) = fetch(nodes, &attempt.txid)?
-        {
-            book.graph.insert(signed);
-            attempt.stage = Stage::Accepted;
-        }
-    }
-    Ok(())
+/// A view with the places of the stored transactions.
+fn locate<'a>(book: &Book, record_of: impl Fn(&Txid) -> Option<&'a Record>, tip: Height) -> View {
+    let place = |txid: &Txid| Some((*txid, Place::at(record_of(txid)?.height, tip)));
+    let mut view = View { places: book.graph().0.keys().filter_map(place).collect(), ..View::default() };
+    view.add_ancestors(book.graph());
+    view
 }
 
 /// The first of these transactions that spends a coin of these inputs.
@@ -240,7 +303,7 @@ fn find_rival(nodes: &mut Nodes, inputs: &[Input], txids: impl Iterator<Item = T
 }
 
 /// Returns `None` if the node does not have the transaction, and fails if no node answers.
-fn fetch(nodes: &mut Nodes, txid: &Txid) -> Result<Option<Transaction>, NodesError> {
+pub(super) fn fetch(nodes: &mut Nodes, txid: &Txid) -> Result<Option<Transaction>, NodesError> {
     match nodes.raw_transaction(txid) {
         Err(error) if error.is_unreachable() => Err(error),
         fetched => Ok(fetched.ok()),

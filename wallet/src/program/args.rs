@@ -16,6 +16,7 @@ use super::commands::{
     transaction,
 };
 use crate::ledger::GAP_LIMIT;
+use crate::orders::OrderId;
 use crate::payments::fees::{DEFAULT_BLOCKS, FeeChoice, parse_rate};
 use crate::payments::plan::{FeeLimit, SendAmount};
 
@@ -33,7 +34,7 @@ pub struct Arguments {
 const GROUPS: &Groups = &[
     ("Every day", &["balance", "send", "receive", "history", "transaction", "coins"]),
     ("Start and back up", &["create", "restore", "words", "passphrase", "xpub", "sweep"]),
-    ("A payment is stuck", &["orders", "bump", "speed-up", "cancel"]),
+    ("A payment is stuck", &["orders", "retry", "bump", "speed-up", "cancel", "abandon"]),
     (
         "Addresses and records",
         &["address", "addresses", "name", "label", "labels", "dump", "sign-message", "verify-message"],
@@ -53,7 +54,7 @@ Examples:
   wallet --wallet shop.wallet --rpc http://127.0.0.1:19741 --cookie node/.cookie history
 
 Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not enough funds, 4 refused by the node, 5 no node reachable (a payment \
-may have been sent: repeating its `wallet send` is safe).";
+may have been sent: `wallet retry` of its order is safe).";
 
 #[derive(Debug, Args)]
 #[command(mut_args = |option| option.help_heading("Options of every command"))]
@@ -132,12 +133,16 @@ pub enum Command {
     Send(send::Send),
     /// List what you have asked the wallet to pay, with the status of each order; sends nothing
     Orders(orders::OrdersArgs),
+    /// Do what an order needs to get paid; it never pays the order twice
+    Retry(send::Retry),
     /// Raise the fee of an unconfirmed transaction by replacing it (RBF)
     Bump(replacing::Bump),
     /// Speed up an unconfirmed transaction, from you or to you, with a child that pays for its parent (CPFP)
     SpeedUp(replacing::ChangeWaiting),
     /// Cancel an unconfirmed transaction by replacing it with one to yourself
     Cancel(replacing::ChangeWaiting),
+    /// End a stuck order and free its coins, although it may still confirm
+    Abandon(orders::Abandon),
     /// Move all coins of another recovery phrase, wallet file or private keys into this wallet
     Sweep(sweep::Sweep),
     /// List the transactions, newest first
@@ -243,4 +248,8 @@ pub(super) fn gap_parser() -> clap::builder::RangedI64ValueParser<u32> {
 /// Reads an argument that people paste, often with white space around it.
 pub(super) fn pasted<T: FromStr>(text: &str) -> Result<T, T::Err> {
     text.trim().parse()
+}
+
+pub(super) fn parse_order(text: &str) -> Result<OrderId, &'static str> {
+    text.trim().parse().map(OrderId).map_err(|_| "give the number of an order, as `wallet orders` shows it")
 }

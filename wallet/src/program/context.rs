@@ -155,6 +155,7 @@ impl Context {
     pub fn paying(&self, consent: Consent) -> Result<OnlineWallet, ProgramError> {
         let mut online = self.online()?;
         online.wallet.may_resend = !consent.dry_run;
+        online.wallet.is_dry_run = consent.dry_run;
         Ok(online)
     }
 
@@ -173,7 +174,11 @@ impl Context {
         if let Err(FileError::WrongPassphrase { .. }) = opened {
             self.passphrase.forget(&self.wallet);
         }
-        Ok(Wallet::new(opened?, params)?)
+
+        let mut wallet = Wallet::new(opened?, params)?;
+        // A damaged file of names must not prevent a payment to an address.
+        wallet.names = self.names().unwrap_or_default();
+        Ok(wallet)
     }
 
     /// Opens the wallet if that needs no question: for commands that also work without a wallet.

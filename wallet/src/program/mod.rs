@@ -10,6 +10,7 @@ mod context;
 mod flow;
 pub mod formats;
 pub mod prompt;
+mod recipients;
 mod spreadsheet;
 
 use std::ffi::OsString;
@@ -76,7 +77,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 }
 
 fn fail(error: &ProgramError, wallet: Option<&str>) -> ExitCode {
-    let hint = error.hint().map(|hint| wallet.map_or(hint.to_owned(), |wallet| for_wallet(hint, wallet)));
+    let hint = error.hint().map(|hint| wallet.map_or(hint.clone(), |wallet| for_wallet(&hint, wallet)));
     lines::failure(&error.to_string(), hint.as_deref());
     ExitCode::from(error.exit_code() as u8)
 }
@@ -147,9 +148,6 @@ pub type Result<T, E = ProgramError> = core::result::Result<T, E>;
 pub enum ProgramError {
     #[error(transparent)]
     Wallet(WalletError),
-    /// The answer to a `send` is missing.
-    #[error(transparent)]
-    Repeatable(NodesError),
     #[error(transparent)]
     Context(#[from] ContextError),
     #[error(transparent)]
@@ -203,7 +201,6 @@ impl ProgramError {
     pub fn exit_code(&self) -> Code {
         match self {
             ProgramError::Wallet(error) => exit_code_of(error),
-            ProgramError::Repeatable(_) => Code::Unreachable,
             ProgramError::Context(_)
             | ProgramError::Config(
                 ConfigError::Invalid { .. } | ConfigError::Names { .. } | ConfigError::Unreadable { .. },
@@ -231,13 +228,19 @@ impl ProgramError {
         }
     }
 
-    pub fn hint(&self) -> Option<&'static str> {
+    pub fn hint(&self) -> Option<String> {
+        match self {
+            ProgramError::Wallet(WalletError::Order(error)) => Some(for_order(error)),
+            ProgramError::Wallet(WalletError::Unanswered { next_command, .. }) => Some(format!(
+                "do not pay again: `wallet {next_command}` finishes this payment. `wallet orders` shows it, and `wallet cancel TXID` takes it back"
+            )),
+            _ => self.general_hint().map(str::to_owned),
+        }
+    }
+
+    fn general_hint(&self) -> Option<&'static str> {
         Some(match self {
             ProgramError::Wallet(error) => return hint_for(error),
-            ProgramError::Repeatable(_) => {
-                "repeat this command, which cannot pay twice, and never pay in another way. `wallet balance` sends the payment again too. \
-                 `wallet orders` shows it, and `wallet cancel TXID` takes it back"
-            }
             ProgramError::Config(ConfigError::Invalid { .. }) => {
                 "write texts in quotation marks, such as network = 'testnet'; for each node a line [[rpc]] comes before \
                  its url = '127.0.0.1:19741' and cookie = 'FILE'"
@@ -277,6 +280,7 @@ fn exit_code_of(error: &WalletError) -> Code {
         )
         | WalletError::Partial(PartialError::NoSuchWay { .. })
         | WalletError::NoSuchCoin { .. }
+        | WalletError::Order(OrderError::Unknown { .. })
         | WalletError::Payment(
             PaymentError::Dust { .. } | PaymentError::MemoTooLong { .. } | PaymentError::SeveralMax,
         )
@@ -285,8 +289,10 @@ fn exit_code_of(error: &WalletError) -> Code {
         )
         | WalletError::Nodes(NodesError::Light(LightError::NeedsNode)) => Code::Usage,
         WalletError::Waiting(WaitingError::NotEnough(_)) => Code::NotEnoughFunds,
-        WalletError::Order(OrderError::Different { .. } | OrderError::Ended { .. }) => Code::Refused,
-        WalletError::Unanswered(_) => Code::Unreachable,
+        WalletError::Order(OrderError::Different { .. } | OrderError::Ended { .. } | OrderError::Stopped { .. }) => {
+            Code::Refused
+        }
+        WalletError::Unanswered { .. } => Code::Unreachable,
         error if error.lacks_funds() => Code::NotEnoughFunds,
         WalletError::Nodes(error) if error.is_unreachable() => Code::Unreachable,
         WalletError::Nodes(
@@ -304,10 +310,6 @@ fn hint_for(error: &WalletError) -> Option<&'static str> {
     }
     Some(match error {
         WalletError::File(error) | WalletError::NotWritten(error) => return for_file(error),
-        WalletError::Order(error) => for_order(error),
-        WalletError::Unanswered(_) => {
-            "do not pay again: the wallet sends this payment again until a node has it. `wallet orders` shows it, and `wallet cancel TXID` takes it back"
-        }
         WalletError::Nodes(error) => return for_nodes(error),
         WalletError::Waiting(error) => return for_waiting(error),
         WalletError::Keys(KeysError::WatchOnly) | WalletError::Payment(PaymentError::Keys(KeysError::WatchOnly)) => {
@@ -334,10 +336,31 @@ fn hint_for(error: &WalletError) -> Option<&'static str> {
     })
 }
 
-fn for_order(error: &OrderError) -> &'static str {
-    match error {
+fn for_order(error: &OrderError) -> String {
+    let hint: &str = match error {
+        OrderError::Ambiguous { order, .. } => {
+            &format!("`wallet retry {order}` finishes that order; for a second payment, add --again")
+        }
+        OrderError::MaybePaid { order, .. } => &format!(
+            "if it has paid the order, end that with `wallet abandon {order}`; if not, run `wallet retry {order} --anyway`"
+        ),
+        OrderError::MayConfirm { order, .. } => &format!(
+            "try again after more blocks, without --coins. If you accept that both may confirm, end the order with `wallet abandon {order}`, and pay \
+             with a new one"
+        ),
+        OrderError::Contract { command, .. } => &format!("`wallet {command}` goes on"),
+        OrderError::NotStuck { txid, status: Status::Pending | Status::Cancelling, .. } => {
+            &format!("`wallet cancel {txid}` takes it back")
+        }
+        OrderError::NotStuck { .. } | OrderError::Finished { .. } | OrderError::Unknown { .. } => {
+            "`wallet orders` lists the orders"
+        }
+        OrderError::NoRecipient { .. } => "`wallet coins` shows where the coins are",
+        OrderError::Stopped { .. } => "`wallet orders` shows its status. A payment after all needs a new order",
         OrderError::Different { .. } => "if this is another payment, give it another --purpose",
-        OrderError::Ended { status: Status::Cancelled, .. } => "to pay after all, use another --purpose",
+        OrderError::Ended { status: Status::Cancelled | Status::Abandoned, .. } => {
+            "to pay after all, use another --purpose"
+        }
         OrderError::Ended { status: Status::Cancelling, .. } => {
             "once `wallet orders` calls it cancelled, you can pay with another --purpose"
         }
@@ -347,12 +370,9 @@ fn for_order(error: &OrderError) -> &'static str {
         OrderError::PaidOtherwise { .. } => {
             "`wallet transaction TXID` shows who gets how much; pay the rest with another --purpose, or with --again"
         }
-        OrderError::MayConfirm { .. } => {
-            "repeat this command after more blocks, without --coins. If you want a second payment and accept that both may confirm, use --again or \
-             another --purpose"
-        }
         OrderError::Taken { .. } => "choose another --fee-rate, so that the two transactions differ",
-    }
+    };
+    hint.to_owned()
 }
 
 fn for_selection(error: &SelectionError) -> &'static str {
@@ -422,9 +442,7 @@ fn for_waiting(error: &WaitingError) -> Option<&'static str> {
     Some(match error {
         WaitingError::NotOurs { .. } => "if it pays this wallet, `wallet speed-up` can speed it up (CPFP)",
         WaitingError::NothingForUs { .. } => "if this wallet made the transaction, `wallet bump` can replace it (RBF)",
-        WaitingError::Ended { .. } => {
-            "`wallet orders` shows the status of its order; if that is blocked or failed, repeat its `wallet send` without --again"
-        }
+        WaitingError::Ended { .. } => "`wallet orders` shows the status of its order, and what it needs",
         WaitingError::SpentBy { .. } => "bump or speed up that one",
         WaitingError::FastEnough { .. } | WaitingError::TooLow { .. } => "name a higher rate with --fee-rate",
         WaitingError::NotEnough(_) => "`--from-payment` takes the higher fee from what the recipient gets",

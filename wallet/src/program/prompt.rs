@@ -174,6 +174,19 @@ pub fn agree(question: &str, has_agreed: bool, undone: &'static str) -> Result<(
     }
 }
 
+/// Asks for one of two words. The beginning of a word is enough, and there is no default.
+pub fn ask_either(question: &str, words: [&'static str; 2]) -> Result<&'static str, ProgramError> {
+    let instead = "use `wallet retry ORDER` or --again, with --yes";
+    for _ in 0..ATTEMPTS {
+        let answer =
+            ask_line(&format!("{question} [{}] ", words.join("/")), "your choice", instead)?.trim().to_lowercase();
+        if let Some(word) = words.into_iter().find(|word| !answer.is_empty() && word.starts_with(&answer)) {
+            return Ok(word);
+        }
+    }
+    Err(ProgramError::Usage { problem: format!("nothing was sent: answer {}", words.join(" or ")) })
+}
+
 /// Shows the risks and asks whether to continue. Scripts continue without a question: the warnings are in their log.
 pub fn accept_risks(risks: &[String], yes: bool, undone: &'static str) -> Result<(), ProgramError> {
     risks.iter().for_each(notice::warning);

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use tally_primitives::address::Address;
+use tally_primitives::names::Names;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::DUST_LIMIT as DUST;
 use tally_process::shell;
@@ -11,19 +11,13 @@ use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
 use super::args::parse_send_amount;
+use super::recipients::Payee;
 use super::{ProgramError, Result, formats};
 use crate::files::notice;
-use crate::ledger::{Label, LabelError};
+use crate::ledger::LabelError;
 use crate::payments::addresses::PaymentRequest;
 use crate::payments::few;
 use crate::payments::plan::{PaymentError, SendAmount, most_recipients};
-
-#[derive(Debug)]
-pub struct Payee {
-    pub address: Address,
-    pub amount: SendAmount,
-    pub label: Option<Label>,
-}
 
 /// A larger table has more recipients than fit into a transaction.
 const MAX_TABLE_BYTES: u64 = 8 << 20;
@@ -39,14 +33,16 @@ const MAX_NAMED: usize = 10;
 
 /// Reads the recipients from a spreadsheet table. All of it is checked before anything is sent. An error explains the first wrong line, and gives the
 /// numbers of the others.
-pub fn read(path: &Path, params: &Params) -> Result<Vec<Payee>> {
+pub fn read(path: &Path, params: &Params, names: &Names) -> Result<Vec<Payee>> {
     let text = formats::read_text_file(path, MAX_TABLE_BYTES)?;
-    parse(&text, params).map_err(|problem| ProgramError::Usage { problem: format!("{}: {problem}", shell::word(path)) })
+    parse(&text, params, names)
+        .map_err(|problem| ProgramError::Usage { problem: format!("{}: {problem}", shell::word(path)) })
 }
 
-fn parse(text: &str, params: &Params) -> Result<Vec<Payee>, String> {
+fn parse(text: &str, params: &Params, names: &Names) -> Result<Vec<Payee>, String> {
     let table = read_table(text).map_err(|error| error.to_string())?;
-    let heading = table.rows.first().filter(|row| is_heading(row));
+    let begins_with_name = |row: &TableRow| row.cell(0).parse().is_ok_and(|name| !names.addresses_of(&name).is_empty());
+    let heading = table.rows.first().filter(|row| is_heading(row) && !begins_with_name(row));
     let rows = &table.rows[usize::from(heading.is_some())..];
     let columns = match heading {
         Some(heading) => {
@@ -69,7 +65,7 @@ fn parse(text: &str, params: &Params) -> Result<Vec<Payee>, String> {
         } else if has_commas && may_be_thousands(amount) {
             Err(thousands_or_decimals(amount))
         } else {
-            payee(row, &columns, params)
+            payee(row, &columns, params, names)
         };
         match found {
             Ok(payee) if payee.amount == SendAmount::Max && std::mem::replace(&mut has_max, true) => {
@@ -228,8 +224,17 @@ fn is_number(cell: &str) -> bool {
     !cell.is_empty() && cell.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-fn payee(row: &TableRow, columns: &Columns, params: &Params) -> Result<Payee, String> {
-    let request = match PaymentRequest::parse_for(row.cell(columns.address), params) {
+fn payee(row: &TableRow, columns: &Columns, params: &Params, names: &Names) -> Result<Payee, String> {
+    let typed = row.cell(columns.address);
+    let recipient = match typed.parse().map(|name| names.addresses_of(&name)).as_deref() {
+        // With an address beside it, a name may be only a label.
+        _ if row.cells.iter().any(|cell| cell.parse::<PaymentRequest>().is_ok()) => typed.to_owned(),
+        Ok([address]) => address.to_string(),
+        Ok([one, other, ..]) => return Err(format!("{typed} is the name of both {one} and {other}")),
+        _ => typed.to_owned(),
+    };
+
+    let request = match PaymentRequest::parse_for(&recipient, params) {
         Ok(request) => request,
         Err(_) if row.cells.iter().any(|cell| PaymentRequest::parse_for(cell, params).is_ok()) => {
             return Err(OTHER_COLUMNS.to_owned());
@@ -256,7 +261,7 @@ fn payee(row: &TableRow, columns: &Columns, params: &Params) -> Result<Payee, St
         "" => None,
         text => Some(text.parse().map_err(|error: LabelError| error.to_string())?),
     };
-    Ok(Payee { address: request.address, amount, label })
+    Ok(Payee { address: request.address, amount, label, requested: request.amount })
 }
 
 /// The amount with a decimal point: in many languages spreadsheets write a comma. If the comma could also separate thousands, the amount is refused

@@ -7,11 +7,15 @@
 //!
 //! If the last known block is no longer in the chain (a reorganisation), older ones are tried, and the coins of addresses in later transactions are
 //! requested too. If the chain moves in between, everything starts again, so that a result always describes one tip.
+//!
+//! A node that began with a snapshot has all coins, but no earlier transactions. The wallet asks it for the coins of every address, and keeps nothing.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use serde::Deserialize;
+use serde_json::Value;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Height;
@@ -42,6 +46,11 @@ trait AddressIndex {
     fn history(&mut self, of: &[Address], since: Option<BlockHash>) -> Result<Option<AddressHistory>, NodesError>;
 
     fn coins(&mut self, of: &[Address]) -> Result<AddressUtxos, NodesError>;
+
+    /// The height of the snapshot that the node began with.
+    fn snapshot_height(&mut self) -> Result<Option<Height>, NodesError> {
+        Ok(None)
+    }
 }
 
 impl AddressIndex for RpcNodes {
@@ -56,6 +65,15 @@ impl AddressIndex for RpcNodes {
 
     fn coins(&mut self, of: &[Address]) -> Result<AddressUtxos, NodesError> {
         self.ask(&|node| node.address_utxos(of))
+    }
+
+    fn snapshot_height(&mut self) -> Result<Option<Height>, NodesError> {
+        // Older nodes say it only here.
+        let info: Value = match self.ask(&|node| node.call("getblockchaininfo", Vec::new())) {
+            Err(NodesError::Refused { .. }) => return Ok(None),
+            answer => answer?,
+        };
+        Ok(Height::deserialize(&info["snapshot"]["height"]).ok())
     }
 }
 
@@ -98,8 +116,13 @@ fn scan(
     scope: Scope,
     node: &mut dyn AddressIndex,
 ) -> Result<Snapshot, NodesError> {
+    let gap_until = node.snapshot_height()?;
+    if gap_until.is_some() {
+        *ledger = Ledger::default();
+    }
+
     // Light mode has left other things out than a node.
-    let mut believed = if ledger.covered == Covered::default() { 0 } else { ledger.blocks.len() };
+    let mut kept_blocks = if ledger.covered == Covered::default() { 0 } else { ledger.blocks.len() };
     let mut restarts = 0;
     loop {
         let mut attempt = Attempt {
@@ -107,15 +130,16 @@ fn scan(
             node: &mut *node,
             rows: &mut rows,
             tip: None,
-            covered: if believed == 0 { Covered::default() } else { ledger.covered },
-            touched: ledger.touched_after(believed),
+            has_gap: gap_until.is_some(),
+            covered: if kept_blocks == 0 { Covered::default() } else { ledger.covered },
+            touched: ledger.touched_after(kept_blocks),
             transactions: BTreeMap::new(),
             coins: Vec::new(),
         };
-        match attempt.run(ledger, believed, scope) {
+        match attempt.run(ledger, kept_blocks, scope) {
             Ok(()) => {}
             Err(Break::Reorganised) => {
-                believed = believed.saturating_sub(1);
+                kept_blocks = kept_blocks.saturating_sub(1);
                 continue;
             }
             Err(Break::Moved) if restarts == MAX_RESTARTS => {
@@ -131,11 +155,12 @@ fn scan(
         let (tip, changes) = (tip.unwrap_or_default(), ChangeSet::used_rows(&rows));
         // Without a question about coins the result is complete only if there are none.
         if scope == Scope::Addresses && !touched.is_empty() {
-            return Ok(Snapshot { changes, height: tip.height, tip: tip.hash, ..Snapshot::default() });
+            return Ok(Snapshot { changes, gap_until, height: tip.height, tip: tip.hash, ..Snapshot::default() });
         }
         let transactions = transactions.into_values().collect();
-        let update = Update { tip, believed, covered, touched, transactions, coins };
-        return Ok(Snapshot { changes, ..ledger.apply(update).ok_or(NodesError::Overflow)? });
+        let covered = if gap_until.is_some() { Covered::default() } else { covered };
+        let update = Update { tip, kept_blocks, covered, touched, transactions, coins };
+        return Ok(Snapshot { changes, gap_until, ..ledger.apply(update).ok_or(NodesError::Overflow)? });
     }
 }
 
@@ -145,6 +170,7 @@ struct Attempt<'a> {
     node: &'a mut dyn AddressIndex,
     rows: &'a mut Rows,
     tip: Option<KnownBlock>,
+    has_gap: bool,
     /// The addresses that were asked about, now or before.
     covered: Covered,
     /// Addresses whose coins may have changed: those in transactions that were found, or that a reorganisation removed.
@@ -154,9 +180,9 @@ struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
-    /// Begins when only the first `believed` blocks of the ledger are still in the chain.
-    fn run(&mut self, ledger: &Ledger, believed: usize, scope: Scope) -> Result<(), Break> {
-        if let Some(last) = believed.checked_sub(1).and_then(|last| ledger.blocks.get(last)) {
+    /// Begins when only the first `kept_blocks` blocks of the ledger are still in the chain.
+    fn run(&mut self, ledger: &Ledger, kept_blocks: usize, scope: Scope) -> Result<(), Break> {
+        if let Some(last) = kept_blocks.checked_sub(1).and_then(|last| ledger.blocks.get(last)) {
             for paths in all_paths(Covered::default(), ledger.covered).chunks(MAX_ADDRESSES) {
                 self.take_history(paths, Some(last))?;
             }
@@ -169,6 +195,9 @@ impl Attempt<'_> {
                 break;
             }
             self.take_history(&paths, None)?;
+            if self.has_gap {
+                self.find_by_coins(&paths)?;
+            }
             for KeyPath { keychain, index } in paths {
                 self.covered[keychain] = index.saturating_add(1);
             }
@@ -183,6 +212,23 @@ impl Attempt<'_> {
             }
         }
         Ok(())
+    }
+
+    fn find_by_coins(&mut self, paths: &[KeyPath]) -> Result<(), Break> {
+        let addresses = self.addresses_at(paths)?;
+        let found = self.node.coins(&addresses)?;
+        self.check_tip(found.height, found.tip)?;
+
+        for utxo in found.utxos {
+            self.note_used(path_of(&utxo.address, self.addresses)?);
+        }
+        Ok(())
+    }
+
+    fn note_used(&mut self, path: KeyPath) {
+        let used = &mut self.rows[path.keychain].used;
+        *used = path.index.saturating_add(1).max(*used);
+        self.touched.insert(path);
     }
 
     fn addresses_at(&mut self, paths: &[KeyPath]) -> Result<Vec<Address>, NodesError> {
@@ -207,10 +253,8 @@ impl Attempt<'_> {
             let paths = paths.collect::<Result<_, _>>()?;
             let record = Record::of(transaction, paths);
             for path in &record.paths {
-                let used = &mut self.rows[path.keychain].used;
-                *used = path.index.saturating_add(1).max(*used);
+                self.note_used(*path);
             }
-            self.touched.extend(&record.paths);
             match self.transactions.entry(record.txid) {
                 Entry::Vacant(place) => drop(place.insert(record)),
                 Entry::Occupied(mut known) => known.get_mut().add(record).ok_or(NodesError::Overflow)?,

@@ -37,7 +37,7 @@ fn a_bump_changes_only_the_fee() {
     let bumped = run(&home, "alice", &["bump", txid(&sent), "--fee-rate", "7", "--yes"]);
     assert_eq!(
         bumped,
-        json!({"txid": bumped["txid"], "fee": 7 * 264, "size": 264, "replaces": sent["txid"], "status": "pending"})
+        json!({"order": 1, "txid": bumped["txid"], "fee": 7 * 264, "size": 264, "replaces": sent["txid"], "status": "pending"})
     );
     assert_eq!(waiting(&node), [txid(&bumped)]);
     assert_eq!(node.ledger().mempool.values().next().unwrap().memo, b"rent");

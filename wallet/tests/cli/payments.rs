@@ -34,7 +34,7 @@ fn a_payment_changes_both_balances_exactly() {
 
     let sent = run(&home, "alice", &["send", &bob, "12.5", "--yes"]);
     let (txid, fee, size) = (&sent["txid"], sent["fee"].as_u64().unwrap(), sent["size"].as_u64().unwrap());
-    assert_eq!((sent.as_object().unwrap().len(), &sent["status"]), (4, &json!("pending")), "{sent}");
+    assert_eq!((sent.as_object().unwrap().len(), &sent["status"]), (5, &json!("pending")), "{sent}");
     // One input, payment and change, at the minimum of one notch a byte.
     assert_eq!((fee, size), (260, 260));
     let change = 100 * TALLY - 1_250_000_000 - fee;

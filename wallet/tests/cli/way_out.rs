@@ -33,7 +33,7 @@ fn unanswered(outcome: &Outcome) -> String {
     let txid = sent["txid"].as_str().unwrap().to_owned();
     assert_eq!((outcome.code, &sent["answer"]), (5, &json!("unknown")), "{outcome:?}");
     assert!(outcome.stderr.contains(&format!("payment {txid} may have been sent")), "{outcome:?}");
-    assert!(outcome.stderr.contains("repeat this command, which cannot pay twice"), "{outcome:?}");
+    assert!(outcome.stderr.contains("do not pay again: `wallet --wallet alice retry 1`"), "{outcome:?}");
     txid
 }
 
@@ -225,7 +225,10 @@ fn a_lost_coin_keeps_other_coins_from_paying() {
     node.ledger().coins.retain(|coin| coin.outpoint != lost);
     node.ledger().fork = (90, 7);
     let told = alice(&home, &["balance"]).stderr;
-    assert!(told.contains("5.00000000 TALLY have not arrived, and it may still confirm. To pay, repeat"), "{told}");
+    assert!(
+        told.contains("5.00000000 TALLY have not arrived, and it may still confirm. To pay, run `wallet retry 1`"),
+        "{told}"
+    );
     alice(&home, &["send", &bob, "5", "--yes"]).fails_with(1, &format!("{txid} may still confirm"));
     assert_eq!(alice(&home, &["send", &bob, "5", "--again", "--yes"]).code, 0);
 }
@@ -348,4 +351,37 @@ fn many_purposes_move_to_a_second_file() {
     pay("OLD-17").fails_with(1, "cannot tell which purposes (idempotency keys) it has paid");
     assert_eq!(alice(&home, &["send", &bob, "2", "--yes"]).code, 0);
     assert_eq!(node.ledger().mempool.len(), 2);
+}
+
+#[test]
+fn at_a_terminal_the_owner_says_which_payment() {
+    let (home, node, address, bob) = two_wallets("which");
+    node.pay(&address, 10 * TALLY, Some(40), false);
+    node.ledger().hangs_up = Some("sendrawtransaction");
+    assert_eq!(alice(&home, &["send", &bob, "1", "--yes"]).code, 5);
+    node.ledger().hangs_up = None;
+
+    let answer = |word| {
+        let mut terminal =
+            crate::contracts::terminal::Terminal::start(&home.command(&["--wallet", "alice", "send", &bob, "1"]));
+        terminal.answer("[that/second]", word);
+        terminal
+    };
+    let mut second = answer("second");
+    second.answer("Send it?", "y");
+    second.finish();
+    assert!(answer("that").finish().contains("Sent before, and not again"));
+    assert_eq!(node.ledger().mempool.len(), 2);
+}
+
+#[test]
+fn only_an_address_without_a_name_warns_of_reuse() {
+    let (home, node, address, bob) = two_wallets("reuse");
+    node.pay(&address, 10 * TALLY, Some(40), false);
+    let warns = || alice(&home, &["send", &bob, "1", "--yes"]).stdout.contains("was paid before");
+
+    assert!(!warns());
+    assert!(warns());
+    assert_eq!(alice(&home, &["name", "bob", &bob]).code, 0);
+    assert!(!warns());
 }

@@ -281,12 +281,12 @@ fn a_swap_whose_payment_was_cancelled_is_over() {
 }
 
 #[test]
-fn a_forgotten_payment_is_sent_again_even_late() {
+fn a_forgotten_payment_is_not_sent_too_late() {
     let swap = Swap::agree();
     let (alice, state) = (&swap.alice[0], swap.state(0));
     let remembers_payment = || {
         let file = Closed::read(&alice.file).unwrap().open(None).unwrap();
-        file.state().book.attempts().any(|attempt| attempt.stage == tally_wallet::orders::Stage::Unanswered)
+        file.state().book.attempts().any(|attempt| attempt.is_unanswered())
     };
     // Each run survives one write more, the last one until just before the payment is sent.
     while !remembers_payment() {
@@ -296,7 +296,9 @@ fn a_forgotten_payment_is_sent_again_even_late() {
     assert_eq!(waiting(), 0);
     swap.first.mine_until(swap.refund_height("first") - 10);
     assert_eq!(swap.alice_next(), "waiting_for_own_payment");
-    assert_eq!(waiting(), 1);
+    assert!(alice.run(&["balance"]).stderr.contains("swap next"));
+    assert!(alice.error(1, &["retry", "1", "--yes"]).contains("swap next"));
+    assert_eq!(waiting(), 0);
 }
 
 #[test]

@@ -34,6 +34,7 @@ pub fn take(world: &mut World, step: &Step) {
 fn play(world: &mut World, step: &Step) {
     match step {
         Step::Look(who) => drop(command(world, *who, &["balance"])),
+        Step::LookAtSnapshot(who) => drop(world.run_at_snapshot(wallet(world, *who), &["balance"])),
         Step::Addresses(who, count) => (0..*count).for_each(|_| drop(command(world, *who, &["address", "--new"]))),
         Step::PolicyKey(who) => drop(command(world, *who, &["policy", "key"])),
         Step::Policy(who, kind) => add_policy(world, *who, *kind),

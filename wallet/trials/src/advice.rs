@@ -3,16 +3,22 @@
 use clap::Parser;
 use clap::error::ErrorKind;
 use serde_json::Value;
-use tally_wallet::payments::REPEAT;
 use tally_wallet::program::args::Arguments;
 
 use crate::program::Said;
 use crate::view::list;
 use crate::world::{Done, Repeated, WalletId, World};
 
-/// Good advice may end with these errors. They say to wait, or that the money or the fee does not suffice.
-const HONEST: [&str; 6] =
-    ["may still confirm", "not enough funds", "is confirmed", "the fee would be", "refused:", "no peer accepted"];
+/// Good advice may end with these errors. They say to wait or to decide, or that the money or the fee does not suffice.
+const HONEST: [&str; 7] = [
+    "perhaps in its place",
+    "may still confirm",
+    "not enough funds",
+    "is confirmed",
+    "the fee would be",
+    "refused:",
+    "no peer accepted",
+];
 
 impl World {
     pub fn follow_advice(&mut self) {
@@ -22,20 +28,20 @@ impl World {
             return;
         }
         for notice in &said.notices {
-            let mut commands = commands_in(notice);
             if notice.starts_with("hint: repeat this command") {
-                let repeated = self.obey(wallet, &arguments, &HONEST);
-                let (first, second) = (said.text("txid"), repeated.text("txid"));
-                if first.zip(second).is_some_and(|(first, second)| !self.is_one_order(wallet, first, second)) {
-                    self.bad_advice.push(format!("wallet {} {}: paid again", self.name(wallet), arguments.join(" ")));
-                }
+                self.obey(wallet, &arguments, &HONEST);
             }
+
+            // These two need a decision that the wallet cannot check.
+            let mut commands = commands_in(notice);
+            commands.retain(|command| command[0] != "abandon" && !command.iter().any(|word| word == "--anyway"));
+
             // If the notice offers a choice, the owner takes one way or the other.
-            if notice.contains(REPEAT) && (commands.is_empty() || self.log.len().is_multiple_of(2)) {
-                commands.clear();
-                self.repeat_order(wallet, notice.split(' ').find(|word| word.len() == 64).unwrap_or_default());
+            let retry = commands.extract_if(.., |command| command[0] == "retry").last();
+            match retry {
+                Some(retry) if commands.is_empty() || self.log.len().is_multiple_of(2) => self.retry(wallet, &retry),
+                _ => commands.iter().for_each(|command| drop(self.obey(wallet, command, &[]))),
             }
-            commands.iter().for_each(|command| drop(self.obey(wallet, command, &[])));
         }
         self.advised = self.log.len();
     }
@@ -48,32 +54,11 @@ impl World {
         said
     }
 
-    /// The order that has a transaction, unless an equal order may be repeated in its place.
-    fn only_order_with(&mut self, wallet: WalletId, txid: &str) -> Option<Value> {
-        let orders = self.run(wallet, &["orders", "--background"]).result.ok()?;
-        let order = list(&orders).iter().find(|order| list(&order["attempts"]).contains(&txid.into()))?;
-        let first = |order: &Value| list(&order["recipients"]).first().cloned();
-        let equal = list(&orders)
-            .iter()
-            .filter(|other| first(order).is_some_and(|one| list(&other["recipients"]).contains(&one)));
-        (equal.count() == 1).then(|| order.clone())
-    }
-
-    fn is_one_order(&mut self, wallet: WalletId, first: &str, second: &str) -> bool {
+    fn retry(&mut self, wallet: WalletId, command: &[String]) {
         let orders = self.run(wallet, &["orders", "--background"]).result.unwrap_or_default();
-        let has_second = |order: &&Value| list(&order["attempts"]).contains(&second.into());
-        // A new order has a single attempt. An older, equal order was in doubt too.
-        let is_older = |order: &Value| list(&orders).iter().position(|other| other == order) > Some(0);
-        first == second
-            || list(&orders)
-                .iter()
-                .find(has_second)
-                .is_some_and(|order| list(&order["attempts"]).len() > 1 || is_older(order))
-    }
-
-    /// Types the `send` of the order that has this transaction.
-    fn repeat_order(&mut self, wallet: WalletId, txid: &str) {
-        let Some(order) = self.only_order_with(wallet, txid) else { return };
+        let Some(order) = list(&orders).iter().find(|order| order["order"].as_u64() == command[1].parse().ok()) else {
+            return;
+        };
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let attempts: Vec<String> = list(&order["attempts"]).iter().map(text).collect();
         // The wallet assumes that only one copy of its file repeats an order.
@@ -82,19 +67,13 @@ impl World {
         if self.repeats.iter().any(is_theirs) {
             return;
         }
-        let mut command = vec!["send".to_owned(), "--yes".to_owned()];
-        for recipient in list(&order["recipients"]) {
-            let amount = recipient["amount"].as_u64().map_or("max".to_owned(), |notches| format!("{notches}notch"));
-            command.extend([text(&recipient["address"]), amount]);
-        }
-        command.extend(order["purpose"].as_str().map(|purpose| format!("--purpose={purpose}")));
-        let result = self.obey(wallet, &command, &HONEST).text("txid").map(str::to_owned);
+        let result = self.obey(wallet, command, &HONEST).text("txid").map(str::to_owned);
         self.repeats.push(Repeated { wallet, attempts, result });
     }
 }
 
 /// Commands that ask before they send something.
-const ASKING: [&str; 3] = ["cancel", "bump", "speed-up"];
+const ASKING: [&str; 4] = ["retry", "cancel", "bump", "speed-up"];
 
 /// The commands that a notice names in full, as arguments after the wallet's name.
 fn commands_in(notice: &str) -> Vec<Vec<String>> {

@@ -79,6 +79,15 @@ pub struct Node {
 impl Node {
     /// Starts a node of the network `name` with an empty chain, and its files in `directory`.
     pub fn start(directory: &Path, name: &str) -> Node {
+        Node::start_by(directory, name, |config| InProcess::start(config, RUNTIME.handle()).expect("a node starts"))
+    }
+
+    /// Starts another node that has this one's coins, but none of its blocks.
+    pub fn start_from_snapshot(&self, directory: &Path, name: &str) -> Node {
+        Node::start_by(directory, name, |config| self.running.start_from_snapshot(config).expect("a node starts"))
+    }
+
+    fn start_by(directory: &Path, name: &str, start: impl FnOnce(Config) -> InProcess) -> Node {
         let params = network(name);
         let (network, cookie) = (directory.join("network.toml"), directory.join("cookie"));
         let (user, password) = CREDENTIALS;
@@ -95,7 +104,7 @@ impl Node {
             "--no-persist-mempool".to_owned(),
         ];
         let config = Config::resolve(&run_args(options)).expect("the settings are right");
-        let running = InProcess::start(config, RUNTIME.handle()).expect("a node starts");
+        let running = start(config);
         let client = Client::new(running.rpc().to_string(), Auth::CookieFile(cookie.clone()));
         Node { running, client, cookie, network }
     }

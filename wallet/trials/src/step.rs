@@ -51,6 +51,8 @@ pub enum Change {
 pub enum Step {
     /// A wallet shows its balance.
     Look(Pick),
+    /// The same with a node that began with a snapshot.
+    LookAtSnapshot(Pick),
     /// A wallet shows this many new addresses.
     Addresses(Pick, u32),
     /// A wallet shows a key for a policy.
@@ -136,7 +138,10 @@ impl Step {
         let who = Pick::random(numbers);
         let other = Pick::random(numbers);
         match numbers.below(100) {
-            0..8 => Step::Look(who),
+            0..6 => Step::Look(who),
+            6 => Step::LookAtSnapshot(who),
+            // A long pause: everything that is confirmed gets final.
+            7 => Step::Mine(Recipient::Nobody, 105),
             8..16 => Step::Addresses(who, 1),
             16..18 => Step::Addresses(who, 15 + numbers.below(10)),
             18..20 => Step::PolicyKey(who),

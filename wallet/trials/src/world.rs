@@ -298,6 +298,14 @@ impl World {
         self.script.line(format!("# The connection of the next command breaks: {fault:?}"));
     }
 
+    /// Runs a command with a node that has just begun with a snapshot.
+    pub fn run_at_snapshot(&mut self, wallet: WalletId, arguments: &[&str]) -> Said {
+        let directory = tempfile::tempdir_in(&self.directory).expect("the directory can be written");
+        let node = self.node.start_from_snapshot(directory.path(), &self.network);
+        self.script.line("# The next command asks a node that began with a snapshot of the tip.".to_owned());
+        self.run(wallet, &[arguments, &["--rpc", &format!("http://{}", node.rpc())]].concat())
+    }
+
     /// Looks at another network with the same wallet file.
     pub fn go_abroad(&mut self, wallet: WalletId) {
         if self.busy == Some(wallet) {

@@ -20,7 +20,7 @@ use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height, Timestamp};
-use tally_wallet_core::orders::Stage;
+use tally_wallet_core::orders::Effect;
 use tally_wallet_core::plan::PaymentError;
 use tally_wallet_core::policies::UnixTime;
 use tally_wallet_core::selection::SelectionError;
@@ -350,14 +350,24 @@ impl Phone {
         };
         let payment = self.wallet.sign(&self.node, &self.store, now, to, amount)?;
         let date = self.node.chain().date(now).as_millis() / 1_000;
-        self.wallet.write_down(payment.clone(), UnixTime(u32::try_from(date).unwrap_or(u32::MAX)), Stage::Unanswered);
-        self.remember();
+        let date = UnixTime(u32::try_from(date).unwrap_or(u32::MAX));
         let txid = payment.txid();
-        let sent = self.node.submit_transaction(now, Arc::new(payment));
-        if sent.is_err() {
-            self.wallet.take_back(&txid);
-            self.remember();
+
+        let mut sent = Ok(());
+        for effect in self.wallet.begin_order(&self.node, payment.clone(), date) {
+            match effect {
+                Effect::Store => self.remember(),
+                Effect::Send(sending) => {
+                    sent = self.node.submit_transaction(now, Arc::new(payment.clone())).map(drop);
+                    if sent.is_err() {
+                        self.wallet.take_back(sending);
+                        self.remember();
+                    }
+                }
+                Effect::Tell(_) => {}
+            }
         }
+
         self.settle(now);
         self.tell(now);
         sent.map(|_| txid).map_err(|error| NotPaid::Other(error.to_string()))

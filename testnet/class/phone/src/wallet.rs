@@ -17,7 +17,9 @@ use tally_primitives::transaction::{Input, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tally_wallet_core::keys::{Account, Addresses, CoinType, KeyPath, Keychain, KeysError, Words};
 use tally_wallet_core::ledger::{CoinStatus, OwnedCoin, Rows};
-use tally_wallet_core::orders::{Attempt, Book, Fate, Place, Stage, Terms, View, in_hex};
+use tally_wallet_core::orders::{
+    Answer, Book, Command, Effect, Event, Fate, Place, Sending, Signed, Terms, View, in_hex,
+};
 use tally_wallet_core::plan::{FeeLimit, Parents, PaymentError, Recipient, Request, SendAmount, key_input, plan};
 use tally_wallet_core::policies::UnixTime;
 
@@ -91,7 +93,8 @@ impl Wallet {
             holdings: OnceCell::new(),
         };
         for KeptPayment { time, transaction, is_unanswered } in here.into_values() {
-            wallet.write_down(transaction, time, if is_unanswered { Stage::Unanswered } else { Stage::Accepted });
+            let answer = if is_unanswered { Answer::Missing } else { Answer::Accepted };
+            wallet.handle(View::default(), Event::Import { transaction, terms: Terms::default(), time, answer });
         }
         wallet.look_further()?;
         Ok(wallet)
@@ -112,11 +115,11 @@ impl Wallet {
     /// What the page must keep before anything else leaves the phone.
     pub fn to_keep(&self) -> String {
         let mut payments = BTreeMap::new();
-        for Attempt { txid, time, stage, .. } in self.book.attempts() {
-            if let Some(transaction) = self.book.graph.get(txid).cloned() {
+        for attempt in self.book.attempts() {
+            if let Some(transaction) = self.book.graph().get(&attempt.txid).cloned() {
                 payments.insert(
-                    *txid,
-                    KeptPayment { time: *time, transaction, is_unanswered: *stage == Stage::Unanswered },
+                    attempt.txid,
+                    KeptPayment { time: attempt.time, transaction, is_unanswered: attempt.is_unanswered() },
                 );
             }
         }
@@ -149,13 +152,13 @@ impl Wallet {
         }
         // A list, as everywhere in this file where it is short: each kind of map makes the program larger.
         let spent: Vec<OutPoint> =
-            self.book.attempts().flat_map(|attempt| self.book.graph.inputs(&attempt.txid)).collect();
+            self.book.attempts().flat_map(|attempt| self.book.graph().inputs(&attempt.txid)).collect();
         for payment in
             block.transactions.iter().filter(|paid| paid.inputs.iter().any(|input| spent.contains(&input.outpoint)))
         {
             // It is an attempt, or its rival.
             self.heights.insert(payment.txid(), height);
-            self.book.graph.insert(payment.clone());
+            self.handle(View::default(), Event::Fetched(vec![payment.clone().into()]));
         }
     }
 
@@ -233,7 +236,7 @@ impl Wallet {
 
     /// Whether this phone made the payment, and no other node has it yet.
     pub fn is_unsent(&self, txid: &Txid) -> bool {
-        self.book.attempts().any(|attempt| attempt.txid == *txid && attempt.stage == Stage::Unanswered)
+        self.book.attempts().any(|attempt| attempt.txid == *txid && attempt.is_unanswered())
     }
 
     /// A signed payment.
@@ -262,38 +265,40 @@ impl Wallet {
         plan(&request, &coins)?.sign(&self.account, &node.chain().genesis_hash())
     }
 
-    /// Adds an order with this payment. The page must keep [`Wallet::to_keep`] before the payment leaves.
-    pub fn write_down(&mut self, payment: Transaction, date: UnixTime, stage: Stage) {
+    /// An event that the book refuses has no effects.
+    fn handle(&mut self, mut view: View, event: Event) -> Vec<Effect> {
         self.forget_holdings(false);
-        let (order, attempt) = (self.book.open(Terms::default(), None), Attempt::new(payment.txid(), date, stage));
-        // The book has this very transaction already.
-        if self.book.add(&View::default(), order, attempt, payment).is_err() {
-            self.book.orders.pop();
-        }
+        self.book.handle(&mut view, event).unwrap_or_default()
     }
 
-    /// Forgets a payment that the phone's own node has refused. So nobody else has seen it.
-    pub fn take_back(&mut self, txid: &Txid) {
-        self.forget_holdings(false);
-        if self.is_unsent(txid) {
-            self.book.orders.retain(|order| order.attempt(txid).is_none());
-        }
+    /// Begins an order with this payment, unless the book has this very transaction.
+    pub fn begin_order(&mut self, node: &Node, payment: Transaction, date: UnixTime) -> Vec<Effect> {
+        let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
+        let signed = Signed::new(command, payment, date, node.chain().tip().height);
+        self.handle(self.view(node), Event::Signed(Box::new(signed)))
+    }
+
+    /// Call this when the phone's own node refuses a payment.
+    pub fn take_back(&mut self, sending: Sending) {
+        self.handle(View::default(), Event::Answered(sending, Answer::NeverLeft));
     }
 
     /// Call this when a peer gets a payment. Returns whether there is something new to keep.
     pub fn handed_over(&mut self, payment: &Transaction) -> bool {
-        let unanswered = self.book.attempt_mut(&payment.txid()).filter(|attempt| attempt.stage == Stage::Unanswered);
-        unanswered.map(|attempt| attempt.stage = Stage::Accepted).is_some()
+        let txid = payment.txid();
+        self.is_unsent(&txid)
+            && !self.handle(View::default(), Event::Answered(Sending::again(txid), Answer::Accepted)).is_empty()
     }
 
     fn view(&self, node: &Node) -> View {
         let (mut view, tip) = (View::default(), node.chain().tip().height);
-        for txid in self.book.graph.0.keys() {
+        for txid in self.book.graph().0.keys() {
             let height = self.heights.get(txid).copied();
             if height.is_some() || node.mempool().contains(txid) {
                 view.places.insert(*txid, Place::at(height, tip));
             } else {
-                view.missing.extend(self.book.graph.inputs(txid).filter(|coin| node.mempool().spender(coin).is_some()));
+                view.missing
+                    .extend(self.book.graph().inputs(txid).filter(|coin| node.mempool().spender(coin).is_some()));
             }
         }
         view
@@ -307,14 +312,19 @@ impl Wallet {
         let is_lost = |txid: &Txid| !matches!(review.fate(*txid), Fate::There(_) | Fate::Unsent);
         let lost = self.book.attempts().map(|attempt| attempt.txid).filter(is_lost);
         let absent = review.unsent().into_iter().chain(lost);
-        absent.filter_map(|txid| Some((self.book.graph.get(&txid)?, is_lost(&txid)))).collect()
+        absent.filter_map(|txid| Some((self.book.graph().get(&txid)?, is_lost(&txid)))).collect()
     }
 
     /// Forgets payments that no reorganisation can change any more. Returns whether there is something new to keep.
     pub fn forget_settled(&mut self, node: &Node) -> bool {
-        let count = self.book.orders.len();
-        self.book.tidy(&self.view(node), &[]);
-        self.heights.retain(|txid, _| self.book.graph.contains(txid));
-        self.book.orders.len() < count
+        let count = self.book.orders().len();
+        let mut view = self.view(node);
+        // The page always shows what became of a payment. But the phone's own mempool does not prove that a peer has it.
+        view.places.retain(|_, place| *place != Place::Mempool);
+        self.handle(view.clone(), Event::NewsPrinted);
+        self.handle(view, Event::LookEnded);
+
+        self.heights.retain(|txid, _| self.book.graph().contains(txid));
+        self.book.orders().len() < count
     }
 }

@@ -125,7 +125,7 @@ impl Controls {
 
     pub(super) fn give_coins(&self, amount: &str) -> Result<Answer, Error> {
         let addresses: Vec<String> = self.addresses()?.iter().map(Address::to_string).collect();
-        let mut arguments = vec!["send", "--again", "--yes", "--json", "--"];
+        let mut arguments = vec!["send", "--new-order", "--yes", "--json", "--"];
         addresses.iter().for_each(|address| arguments.extend([address.as_str(), amount]));
         Ok(Answer::Paid(Payment { people: Some(addresses.len()), ..self.alice().ask(&arguments)? }))
     }

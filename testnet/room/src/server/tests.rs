@@ -342,7 +342,7 @@ fn the_wallet_pays_and_its_refusal_is_passed_on() {
     assert_eq!((status, fields), (200, json!([true, "77", 5, 9, "alice paid --help to bob"])));
     let said = fs::read_to_string(fixture.layout.dir().join("said")).expect("it was run");
     let bob = &fixture.controls.settings.bob;
-    assert!(said.trim_end().ends_with(&format!("send --again --yes --json -- {bob} --help")), "{said}");
+    assert!(said.trim_end().ends_with(&format!("send --new-order --yes --json -- {bob} --help")), "{said}");
     fs::write(fixture.layout.dir().join("script"), "echo 'error: not enough' >&2; echo 'hint: wait' >&2; exit 3")
         .expect("written");
     let (status, answer) = fixture.control(&pay);

@@ -43,7 +43,7 @@ pub type Covered = Both<u32>;
 pub struct Update {
     pub tip: KnownBlock,
     /// How many blocks of the ledger are still in the chain. Everything from later ones is forgotten.
-    pub believed: usize,
+    pub kept_blocks: usize,
     pub covered: Covered,
     /// Addresses whose coins are all in `coins`.
     pub touched: BTreeSet<KeyPath>,
@@ -56,7 +56,7 @@ pub struct Update {
 impl Update {
     /// Replaces everything.
     pub fn whole(tip: KnownBlock, transactions: Vec<Record>, coins: Vec<OwnedCoin>) -> Update {
-        Update { tip, believed: 0, covered: Covered::default(), touched: BTreeSet::new(), transactions, coins }
+        Update { tip, kept_blocks: 0, covered: Covered::default(), touched: BTreeSet::new(), transactions, coins }
     }
 }
 
@@ -79,12 +79,13 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// Addresses in transactions after the first `believed` blocks.
-    pub fn touched_after(&self, believed: usize) -> BTreeSet<KeyPath> {
-        if believed == self.blocks.len() {
+    /// Addresses in transactions after the first `kept_blocks` blocks.
+    pub fn touched_after(&self, kept_blocks: usize) -> BTreeSet<KeyPath> {
+        if kept_blocks == self.blocks.len() {
             return BTreeSet::new();
         }
-        let end = believed.checked_sub(1).map(|last| self.blocks[last].height);
+
+        let end = kept_blocks.checked_sub(1).map(|last| self.blocks[last].height);
         let is_later = |transaction: &&Record| end.is_some_and(|end| transaction.height > Some(end));
         self.transactions.iter().filter(is_later).flat_map(|transaction| &transaction.paths).copied().collect()
     }
@@ -139,39 +140,57 @@ impl Ledger {
 
     /// Adds findings. Returns everything as it is with the mempool; `None` if amounts overflow, which cannot happen with honest sources.
     pub fn apply(&mut self, update: Update) -> Option<Snapshot> {
-        let Update { tip, believed, covered, touched, transactions, coins: found } = update;
-        self.is_changed |= believed != self.blocks.len() || covered != self.covered;
-        self.forget_after(believed);
+        let Update { tip, kept_blocks, covered, touched, transactions, coins } = update;
+        self.is_changed |= kept_blocks != self.blocks.len() || covered != self.covered;
         self.covered = covered;
-        self.coins.retain(|coin| !touched.contains(&coin.path));
-        let mut coins = self.coins.clone();
-        let confirmed = found.iter().filter(|coin| coin.height.is_some());
-        self.coins.extend(confirmed.map(|coin| OwnedCoin { spent_by: None, ..coin.clone() }));
-        coins.extend(found);
+        self.forget_after(kept_blocks);
+
+        let coins = self.replace_coins(&touched, coins);
         let (confirmed, waiting) = transactions.into_iter().partition(|record| record.height.is_some());
         self.add_transactions(confirmed)?;
-        if self.blocks.last() != Some(&tip) {
-            self.blocks.push(tip);
-            let surplus = self.blocks.len().saturating_sub(MAX_BLOCKS);
-            self.blocks.drain(..surplus);
-        }
+        self.add_block(tip);
+
         Some(Snapshot { height: tip.height, tip: tip.hash, coins, waiting, ..Snapshot::default() })
     }
 
-    fn forget_after(&mut self, believed: usize) {
-        if believed == self.blocks.len() {
+    /// Replaces the coins of these addresses. The ledger keeps what the blocks say, and returns all coins as they are with the mempool.
+    fn replace_coins(&mut self, addresses: &BTreeSet<KeyPath>, found: Vec<OwnedCoin>) -> Vec<OwnedCoin> {
+        self.coins.retain(|coin| !addresses.contains(&coin.path));
+        let mut with_mempool = self.coins.clone();
+
+        let confirmed = found.iter().filter(|coin| coin.height.is_some());
+        self.coins.extend(confirmed.map(|coin| OwnedCoin { spent_by: None, ..coin.clone() }));
+
+        with_mempool.extend(found);
+        with_mempool
+    }
+
+    fn add_block(&mut self, tip: KnownBlock) {
+        if self.blocks.last() != Some(&tip) {
+            self.blocks.push(tip);
+        }
+        let surplus = self.blocks.len().saturating_sub(MAX_BLOCKS);
+        self.blocks.drain(..surplus);
+    }
+
+    /// Follows a reorg: only the first `kept_blocks` are still in the chain.
+    fn forget_after(&mut self, kept_blocks: usize) {
+        if kept_blocks == self.blocks.len() {
             return;
         }
-        self.blocks.truncate(believed);
+
+        self.blocks.truncate(kept_blocks);
         let end = match self.blocks.last() {
             Some(block) => self.transactions.partition_point(|record| record.height <= Some(block.height)),
             None => 0,
         };
+
         // A miner loses rewards every day: do not report them.
         let rewards: BTreeSet<Txid> =
             self.coins.iter().filter(|coin| coin.coinbase).map(|coin| coin.outpoint.txid).collect();
         let gone = self.transactions.drain(end..).filter(|record| !rewards.contains(&record.txid));
         self.reorganised.extend(gone.map(|record| (record.txid, record)));
+
         if self.blocks.is_empty() {
             self.coins.clear();
         }
@@ -190,14 +209,16 @@ impl Ledger {
     fn add_transactions(&mut self, records: Vec<Record>) -> Option<()> {
         let key = |record: &Record| (record.height, record.txid);
         let old = self.transactions.len();
+
         for record in records {
             self.is_changed = true;
             self.reorganised.remove(&record.txid);
             match self.transactions[..old].binary_search_by_key(&key(&record), key) {
-                Ok(place) => self.transactions[place].add(record)?,
+                Ok(index) => self.transactions[index].add(record)?,
                 Err(_) => self.transactions.push(record),
             }
         }
+
         self.transactions.sort_by_key(key);
         Some(())
     }
@@ -228,6 +249,8 @@ pub struct Snapshot {
     pub rests: Vec<String>,
     /// Whether an earlier answer knew more blocks. Then a payment that seems lost may only be late.
     pub is_behind: bool,
+    /// If the node began with a snapshot: the last block whose transactions it does not know.
+    pub gap_until: Option<Height>,
     /// For the wallet to remember.
     pub changes: ChangeSet,
 }

@@ -48,6 +48,8 @@ impl State {
     /// The stored orders, and those that follow from the payments of an older file. `row_of` recognises the wallet's addresses.
     pub fn upgraded_book(&self, row_of: impl Fn(&LockHash) -> Option<Keychain>, prefix: &AddressPrefix) -> Book {
         let mut book = self.book.clone();
+        book.assign_numbers();
+
         let mut payments: Vec<(&Txid, &OldPayment)> = self.old.sent.iter().collect();
         // Times have whole seconds, so a replacement may seem as old as its original. But it leaves less to the outputs.
         let outputs = |old: &OldPayment| Amount::checked_sum(old.transaction.outputs.iter().map(|output| output.value));
@@ -76,9 +78,9 @@ impl State {
         let found = book
             .orders
             .iter()
-            .position(|order| order.attempts.iter().any(conflicts) && (pays_itself || pays_the_same(&order.terms)));
-        let place = found.unwrap_or_else(|| book.open(terms.clone(), None));
-        let order = &mut book.orders[place];
+            .find(|order| order.attempts.iter().any(conflicts) && (pays_itself || pays_the_same(&order.terms)));
+        let mut order = found.cloned().unwrap_or_else(|| book.new_order(terms.clone()));
+
         let is_cancellation = !order.terms.recipients.is_empty() && !pays_the_same(&order.terms);
         let stage = match ended {
             Some(_) => Stage::Gone,
@@ -97,19 +99,22 @@ impl State {
             is_withdrawn,
             ..Attempt::new(txid, old.time, stage)
         });
-        order.is_in_doubt |= old.is_unanswered && old.replaces.is_empty();
+        if old.is_unanswered && old.replaces.is_empty() {
+            order.doubt.begin();
+        }
         order.is_cancelled = false;
         if is_cancellation || ended.is_some_and(|ended| ended.is_dropped) {
             order.cancel();
         }
+        book.put(order);
         book.graph.insert(old.transaction.clone());
     }
 
     fn upgrade_purpose(&self, book: &mut Book, purpose: &Label, old: &OldPurpose) {
-        let (purpose, digest) = (Some(purpose.clone()), old.order.clone());
-        let place = self.old.sent.contains_key(&old.txid).then(|| book.order_with(&old.txid)).flatten();
-        if let Some(order) = place.map(|place| &mut book.orders[place]).filter(|order| order.purpose.is_none()) {
-            (order.purpose, order.terms.digest) = (purpose, digest);
+        let found = book.orders.iter_mut().find(|order| order.purpose.is_none() && order.attempt(&old.txid).is_some());
+        if let Some(order) = found.filter(|_| self.old.sent.contains_key(&old.txid)) {
+            order.purpose = Some(purpose.clone());
+            order.terms.digest = old.order.clone();
             order
                 .attempts
                 .iter_mut()
@@ -123,7 +128,7 @@ impl State {
             Some(_) => Status::Unknown,
         };
         let OldPurpose { txid, fee, size, .. } = *old;
-        book.receipts.push(Receipt { purpose, digest, status, txid, fee, size, time: None, pays_otherwise: false });
+        book.receipts.push(Receipt { fee, size, ..Receipt::new(purpose.clone(), old.order.clone(), status, txid) });
     }
 }
 

@@ -21,6 +21,12 @@ pub struct Stored {
     pub reward: Option<(Height, BlockHash)>,
 }
 
+impl From<Transaction> for Stored {
+    fn from(transaction: Transaction) -> Stored {
+        Stored { transaction, reward: None }
+    }
+}
+
 /// The transaction that spends each coin.
 pub(super) type Spends = BTreeMap<OutPoint, Txid>;
 
@@ -37,11 +43,17 @@ impl Graph {
         self.0.contains_key(txid)
     }
 
-    /// Adds a transaction, or replaces its signatures.
-    pub fn insert(&mut self, transaction: Transaction) {
-        let txid = transaction.txid();
-        let reward = self.0.get(&txid).and_then(|stored| stored.reward);
-        self.0.insert(txid, Stored { transaction, reward });
+    pub(crate) fn insert(&mut self, transaction: Transaction) {
+        self.extend([transaction.into()]);
+    }
+
+    /// Adds transactions, or replaces their signatures.
+    pub(super) fn extend(&mut self, transactions: impl IntoIterator<Item = Stored>) {
+        for Stored { transaction, reward } in transactions {
+            let txid = transaction.txid();
+            let reward = reward.or_else(|| self.0.get(&txid)?.reward);
+            self.0.insert(txid, Stored { transaction, reward });
+        }
     }
 
     /// The coins that a transaction spends; none if it is not stored.

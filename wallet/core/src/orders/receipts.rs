@@ -5,14 +5,16 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 
-use super::{Book, Order, Place, Review, Stage, Status, View};
+use super::{Book, Doubt, Options, Order, OrderId, Place, Review, Stage, Status, View};
 use crate::label::Label;
 use crate::policies::UnixTime;
 
 /// An order in short.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
-    /// Without a purpose, a receipt is stored only until a `send` has reported it.
+    /// `None` if the order was finished before orders had numbers.
+    pub order: Option<OrderId>,
+    /// Without a purpose, the book keeps a receipt only while it is in doubt, or if the order was abandoned.
     pub purpose: Option<Label>,
     /// See [`super::Terms::digest`].
     pub digest: String,
@@ -26,6 +28,35 @@ pub struct Receipt {
     /// Whether the transaction pays other recipients or amounts than the order names.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub pays_otherwise: bool,
+    #[serde(flatten)]
+    pub doubt: Doubt,
+    /// Only while it is in doubt.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub options: Option<Options>,
+}
+
+impl Receipt {
+    /// A receipt that knows only what every format has stored.
+    pub fn new(purpose: Label, digest: String, status: Status, txid: Txid) -> Receipt {
+        Receipt {
+            order: None,
+            purpose: Some(purpose),
+            digest,
+            status,
+            txid,
+            fee: Amount::ZERO,
+            size: 0,
+            time: None,
+            pays_otherwise: false,
+            doubt: Doubt::default(),
+            options: None,
+        }
+    }
+
+    /// Whether only a `send` with its purpose needs it.
+    pub fn can_be_archived(&self) -> bool {
+        self.purpose.is_some() && !self.doubt.exists()
+    }
 }
 
 impl Review<'_> {
@@ -35,6 +66,7 @@ impl Review<'_> {
         let transaction = self.book.graph.get(&attempt.txid);
         let differs = |transaction: &Transaction| !order.terms.are_met_by(transaction, attempt.max_to);
         Some(Receipt {
+            order: Some(order.id),
             purpose: order.purpose.clone(),
             digest: order.terms.digest.clone(),
             status: self.status(order),
@@ -42,51 +74,85 @@ impl Review<'_> {
             fee: attempt.fee,
             size: transaction.map_or(0, Transaction::encoded_size),
             time: order.attempts.first().map(|first| first.time),
-            pays_otherwise: !attempt.is_cancellation && transaction.is_some_and(differs),
+            pays_otherwise: !attempt.is_cancellation && transaction.is_some_and(differs)
+                || self.partial_payment(order).is_some(),
+            doubt: order.doubt,
+            options: order.options.clone().filter(|_| order.doubt.exists()),
         })
+    }
+
+    /// The finished orders whose owner has heard all news about them.
+    pub fn ended_orders(&self) -> Vec<&Order> {
+        let news = self.news();
+        let finished = self.book.orders.iter().filter(|order| self.status(order).is_finished());
+        finished.filter(|order| news.iter().all(|news| order.attempt(&news.txid()).is_none())).collect()
     }
 }
 
 impl Book {
-    /// Turns finished orders into receipts, and forgets the transactions that no order needs. An order stays as it is while the owner has not
-    /// heard the news about one of its attempts, which are among `untold`.
-    pub fn tidy(&mut self, view: &View, untold: &[Txid]) {
+    /// The book to store once another file has the receipts that [can be archived](Receipt::can_be_archived).
+    pub fn without_archived(&self) -> Book {
+        let mut book = self.clone();
+        book.receipts.retain(|receipt| !receipt.can_be_archived());
+        book
+    }
+
+    pub(super) fn tidy(&mut self, view: &View) {
         let review = self.review(view);
-        let (mut orders, mut receipts) = (Vec::new(), Vec::new());
-        for order in &self.orders {
-            let mut kept = order.clone();
-            if untold.iter().any(|txid| order.attempt(txid).is_some()) {
-                orders.push(kept);
-                continue;
-            }
-            let status = review.status(order);
-            // This must be stored, because the final transaction that proves it is forgotten below.
-            for attempt in kept.attempts.iter_mut().filter(|_| status.is_finished()) {
-                attempt.stage = Stage::Dead;
-            }
-            let was_sent = || order.payments().any(|attempt| !matches!(attempt.stage, Stage::Draft | Stage::Refused));
-            match status {
-                Status::Settled if order.is_in_doubt && !order.terms.recipients.is_empty() => {
-                    receipts.extend(review.receipt(order));
-                }
-                Status::Settled | Status::Cancelled if order.purpose.is_some() => {
-                    receipts.extend(review.receipt(order))
-                }
-                Status::Settled | Status::Cancelled => {}
-                // Somebody waits for the money of a failed order, so it stays until the owner repeats or cancels it.
-                Status::Failed if order.purpose.is_none() && (order.terms.recipients.is_empty() || !was_sent()) => {}
-                _ => orders.push(kept),
+        let with_options = |order: &Order| Order { options: Some(review.wish_of(order).options), ..order.clone() };
+        let ended = review.ended_orders().into_iter();
+        let ended: Vec<_> = ended.filter_map(|order| Some((with_options(order), review.receipt(order)?))).collect();
+
+        for (order, receipt) in ended {
+            if receipt.status == Status::Failed && (order.purpose.is_some() || !order.terms.recipients.is_empty()) {
+                self.keep_failed(order);
+            } else {
+                self.shrink(view, &order, receipt);
             }
         }
-        let open = orders.iter().flat_map(|order| &order.attempts).filter(|attempt| attempt.stage != Stage::Dead);
+        self.forget_transactions(view);
+    }
+
+    /// Somebody waits for the money of a failed order, so it stays until the owner retries or cancels it. Nobody waits for a mere draft.
+    fn keep_failed(&mut self, mut order: Order) {
+        if order.purpose.is_none() && !order.doubt.exists() && order.payments().all(|attempt| attempt.is_draft()) {
+            return self.orders.retain(|other| other.id != order.id);
+        }
+        // This must be stored, because the book forgets the final transaction that proves it.
+        for attempt in &mut order.attempts {
+            attempt.stage = Stage::Dead;
+        }
+        self.put(order);
+    }
+
+    fn shrink(&mut self, view: &View, order: &Order, mut receipt: Receipt) {
+        self.orders.retain(|other| other.id != order.id);
+
+        if receipt.status == Status::Settled && !order.terms.recipients.is_empty() {
+            let is_unpaid = |other: &&mut Order| !other.payments().any(|attempt| view.is_confirmed(&attempt.txid));
+            for other in self.orders.iter_mut().filter(is_unpaid) {
+                if order.differs_from(other) && order.terms.shares_recipient(&other.terms) {
+                    other.other_payments.push(receipt.txid);
+                }
+            }
+        } else {
+            receipt.doubt.end();
+        }
+        if receipt.purpose.is_some() || receipt.doubt.exists() || order.is_abandoned {
+            self.receipts.push(receipt);
+        }
+    }
+
+    /// Keeps the attempts that can still confirm, their ancestors that are not final, and their rivals.
+    fn forget_transactions(&mut self, view: &View) {
+        let review = self.review(view);
+        let open = self.attempts().filter(|attempt| attempt.stage != Stage::Dead);
         let open: Vec<Txid> = open.map(|attempt| attempt.txid).collect();
-        let is_final = |txid: &Txid| view.places.get(txid) == Some(&Place::Final);
-        let mut needed = self.graph.lineage(&open, &is_final);
-        let rivals: Vec<Txid> = open.iter().flat_map(|txid| review.rivals(*txid)).collect();
-        needed.extend(open.into_iter().chain(rivals));
+
+        let mut needed = self.graph.lineage(&open, &|txid| view.places.get(txid) == Some(&Place::Final));
+        needed.extend(open.iter().flat_map(|txid| review.rivals(*txid)));
+        needed.extend(open);
         needed.sort_unstable();
         self.graph.0.retain(|txid, _| needed.binary_search(txid).is_ok());
-        self.orders = orders;
-        self.receipts.extend(receipts);
     }
 }

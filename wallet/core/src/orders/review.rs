@@ -7,12 +7,13 @@ use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use tally_primitives::hash::Txid;
-use tally_primitives::transaction::{Input, OutPoint};
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::transaction::{Input, OutPoint, Transaction};
 use tally_primitives::units::Height;
 
-use super::graph::{Spends, with_descendants};
-use super::{Attempt, Book, Order, OrderError, Stage};
+use super::graph::{Spends, inputs, with_descendants};
+use super::{Attempt, Book, Graph, Order, OrderError, OrderId, Stage};
+use crate::policies::UnixTime;
 
 /// The wallet assumes that no reorganisation is deeper than this.
 pub const FINAL_DEPTH: u32 = 100;
@@ -45,9 +46,34 @@ pub struct View {
     pub orphaned: BTreeSet<Txid>,
     /// Attempts that this view cannot show: light mode does not see the coins of policies.
     pub hidden: BTreeSet<Txid>,
+    /// At least those that [may substitute](Review::may_substitute) for an order that needs another attempt.
+    pub own_payments: Vec<OwnPayment>,
+}
+
+/// A transaction that spends coins of the wallet or of its policies.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OwnPayment {
+    pub txid: Txid,
+    /// `None` in the mempool.
+    pub height: Option<Height>,
+    pub time: UnixTime,
+    /// `None` if a pruned node cannot show the transaction.
+    pub payees: Option<Vec<LockHash>>,
 }
 
 impl View {
+    /// A node that has a transaction has its ancestors too, at least as deep. So nobody need ask about them.
+    pub fn add_ancestors(&mut self, graph: &Graph) {
+        let there: Vec<Txid> = self.places.keys().copied().collect();
+        for child in graph.lineage(&there, &|_| false).into_iter().rev() {
+            let Some(place) = self.places.get(&child).copied() else { continue };
+            for parent in graph.inputs(&child).map(|coin| coin.txid).filter(|parent| graph.contains(parent)) {
+                let known = self.places.entry(parent).or_insert(place);
+                *known = place.max(*known);
+            }
+        }
+    }
+
     pub fn has(&self, txid: &Txid) -> bool {
         self.places.contains_key(txid)
     }
@@ -78,6 +104,8 @@ pub enum Status {
     /// The owner has cancelled it, but it may still confirm.
     Cancelling,
     Cancelled,
+    /// The owner has ended it. It holds no coins and prevents no payment, but may still confirm.
+    Abandoned,
     /// See [`View::hidden`].
     Unknown,
 }
@@ -89,9 +117,14 @@ impl fmt::Display for Status {
 }
 
 impl Status {
-    /// Whether the wallet advises the owner to repeat `send`.
+    /// Whether the order needs `retry`.
     pub fn is_setback(self) -> bool {
         matches!(self, Status::Unsent | Status::Paused | Status::Blocked | Status::Failed)
+    }
+
+    /// Whether the owner does not want the payment any more.
+    pub fn is_stopped(self) -> bool {
+        matches!(self, Status::Cancelling | Status::Cancelled | Status::Abandoned)
     }
 
     /// Whether none of the order's transactions can change it any more.
@@ -106,10 +139,10 @@ pub enum Fate {
     There(Place),
     /// The wallet sends it again.
     Unsent,
-    /// It conflicts with this transaction, which is there or unsent.
-    Replaced(Txid),
-    /// A coin that it needs is missing.
-    Lost,
+    /// It conflicts with another transaction, which is there or unsent. Or else a coin that it needs is missing.
+    Blocked {
+        by: Option<Txid>,
+    },
     /// A node could accept it, but the wallet does not send it.
     Held,
 }
@@ -134,7 +167,9 @@ impl Book {
         let (planned, planned_spends) = (there.into_iter().collect(), present.clone());
         let mut review = Review { book: self, view, present, planned, planned_spends };
         let held = self.attempts().filter(|attempt| attempt.is_held()).map(|attempt| attempt.txid).collect();
-        self.orders.iter().for_each(|order| review.plan_order(order, &held));
+        for order in self.orders.iter().filter(|order| !order.is_abandoned) {
+            review.plan_order(order, &held);
+        }
         review.plan_ancestors(&held);
         review
     }
@@ -165,7 +200,8 @@ impl<'a> Review<'a> {
         let is_open = |attempt: &&Attempt| {
             !self.planned.contains(&attempt.txid) && !self.view.hidden.contains(&attempt.txid) && !self.is_dead(attempt)
         };
-        let parents = book.attempts().filter(is_open).flat_map(|attempt| book.graph.inputs(&attempt.txid));
+        let attempts = book.orders.iter().filter(|order| !order.is_abandoned).flat_map(|order| &order.attempts);
+        let parents = attempts.filter(is_open).flat_map(|attempt| book.graph.inputs(&attempt.txid));
         let parents: Vec<Txid> = parents.map(|coin| coin.txid).collect();
         let payments: BTreeSet<Txid> =
             book.orders.iter().flat_map(Order::payments).map(|attempt| attempt.txid).collect();
@@ -179,6 +215,10 @@ impl<'a> Review<'a> {
     /// Plans a transaction with its ancestors, if that is possible.
     fn plan(&mut self, txid: Txid, held: &BTreeSet<Txid>, may_replace: &dyn Fn(&Txid) -> bool) -> bool {
         let graph = &self.book.graph;
+        if self.planned.contains(&txid) {
+            return true;
+        }
+
         let new = graph.lineage(&[txid], &|txid| self.planned.contains(txid));
         let spends = graph.spends(&new);
         let rivals: Vec<Txid> = spends.keys().filter_map(|coin| self.planned_spends.get(coin)).copied().collect();
@@ -211,21 +251,91 @@ impl<'a> Review<'a> {
     }
 
     /// Whether no chain can contain an attempt any more. A missing coin is not enough, because it can come back.
-    pub(super) fn is_dead(&self, attempt: &Attempt) -> bool {
+    pub fn is_dead(&self, attempt: &Attempt) -> bool {
         attempt.stage == Stage::Dead
             || self.rivals(attempt.txid).iter().any(|rival| self.view.places[rival] == Place::Final)
             || self.absent(attempt.txid).iter().any(|txid| self.view.orphaned.contains(txid))
+    }
+
+    /// The order for which somebody else has signed this transaction: a co-signer or another copy of the wallet has raised the fee. It must pay the
+    /// order in full, spend a coin of an attempt, and keep the rule. It joins only one order.
+    pub(super) fn order_paid_by(&self, transaction: &Transaction) -> Option<OrderId> {
+        let graph = &self.book.graph;
+        let coins = inputs(transaction);
+        let txid = transaction.txid();
+
+        let descends = |attempt: &Attempt| graph.lineage(&[attempt.txid], &|_| false).contains(&txid);
+        let shares_coin = |attempt: &Attempt| {
+            attempt.stage != Stage::Dead && graph.inputs(&attempt.txid).any(|coin| coins.contains(&coin))
+        };
+        let fits = |order: &&Order| {
+            order.attempts.iter().any(shares_coin)
+                && self.pays_in_full(order, transaction)
+                && !order.attempts.iter().any(descends)
+                && self.coins_that_exclude(order, &coins).is_ok()
+        };
+
+        let candidates = self.book.orders.iter().filter(fits);
+        candidates.min_by_key(|order| !order.terms.are_met_by(transaction, None)).map(Order::id)
+    }
+
+    /// The recipient who pays the fee must get as much as from an attempt, or all that its coins leave.
+    fn pays_in_full(&self, order: &Order, new: &Transaction) -> bool {
+        let terms = &order.terms;
+        let max_to = terms.max_to().or_else(|| order.payments().find_map(|attempt| attempt.max_to));
+        let share =
+            |of: &Transaction| of.outputs.iter().filter(|paid| Some(paid.lock) == max_to).map(|paid| paid.value).max();
+
+        let coins = inputs(new);
+        let has_change = new.outputs.iter().any(|output| !terms.pays(&output.lock));
+        let is_as_good = |old: &Transaction| {
+            share(new) >= share(old) || !has_change && inputs(old).iter().all(|coin| coins.contains(coin))
+        };
+
+        !terms.recipients.is_empty()
+            && terms.are_covered_by(new, max_to)
+            && order.payments().filter_map(|attempt| self.book.graph.get(&attempt.txid)).any(is_as_good)
+    }
+
+    /// A transaction that has taken the order's coins, and pays only a part of it.
+    pub fn partial_payment(&self, order: &Order) -> Option<Txid> {
+        if self.paying_attempt(order).is_some() {
+            return None;
+        }
+        let pays = |rival: &Transaction| rival.outputs.iter().any(|output| order.terms.pays(&output.lock));
+        let mut rivals = order.payments().flat_map(|attempt| self.rivals(attempt.txid));
+        rivals.find(|txid| self.book.graph.get(txid).is_some_and(pays) && !self.is_other_payment(order, txid))
+    }
+
+    /// The attempt that the node has, unless that is an earlier version of the order which pays less.
+    pub fn paying_attempt<'o>(&self, order: &'o Order) -> Option<&'o Attempt> {
+        let is_short = |attempt: &Attempt| {
+            self.book.graph.get(&attempt.txid).is_some_and(|paid| !order.terms.are_covered_by(paid, attempt.max_to))
+        };
+        let there = order.payments().filter(|attempt| self.view.has(&attempt.txid) && !is_short(attempt));
+        there.max_by_key(|attempt| self.view.places[&attempt.txid])
     }
 
     /// The rule. Chooses among `coins`, in their order, some that make a new transaction conflict with all payments of the order that are not dead.
     pub fn coins_that_exclude(&self, order: &Order, coins: &[OutPoint]) -> Result<Vec<OutPoint>, OrderError> {
         let graph = &self.book.graph;
         let mut chosen = Vec::new();
-        for old in order.payments().rev().filter(|attempt| !self.is_dead(attempt)) {
+        // If that order was paid after all, the owner is asked about it as a substitute.
+        let cancelling = order.conflicts_with.and_then(|id| self.book.order(id).ok());
+        let cancelling = cancelling.filter(|other| self.status(other) == Status::Cancelling);
+
+        for old in order
+            .payments()
+            .rev()
+            .chain(cancelling.into_iter().flat_map(Order::payments))
+            .filter(|attempt| !self.is_dead(attempt))
+        {
             let spends = graph.all_spends(old.txid);
             let excludes = |coin: &&OutPoint| graph.excludes(coin, &spends);
             if !chosen.iter().any(|coin| excludes(&coin)) {
-                chosen.push(*coins.iter().find(excludes).ok_or(OrderError::MayConfirm { txid: old.txid })?);
+                chosen.push(
+                    *coins.iter().find(excludes).ok_or(OrderError::MayConfirm { order: order.id, txid: old.txid })?,
+                );
             }
         }
         Ok(chosen)
@@ -242,24 +352,29 @@ impl<'a> Review<'a> {
         let present = self.rivals(txid).into_iter().max_by_key(|rival| self.view.places[rival]);
         let planned = || spends.iter().find_map(|(coin, own)| self.planned_spends.get(coin).filter(|by| *by != own));
         match present.or_else(|| planned().copied()) {
-            Some(by) => Fate::Replaced(by),
-            None if self.lacks_coin(&spends) || spends.is_empty() => Fate::Lost,
-            None => Fate::Held,
+            None if !self.lacks_coin(&spends) && !spends.is_empty() => Fate::Held,
+            by => Fate::Blocked { by },
         }
     }
 
     pub fn status(&self, order: &Order) -> Status {
-        let place = order.payments().filter_map(|attempt| self.view.places.get(&attempt.txid)).max();
-        let newest = order.payments().rfind(|attempt| !self.is_dead(attempt));
+        let place = self.paying_attempt(order).map(|attempt| self.view.places[&attempt.txid]);
+        let is_open = |attempt: &&Attempt| match self.view.places.get(&attempt.txid) {
+            Some(place) => *place != Place::Final,
+            None => !self.is_dead(attempt),
+        };
+        let newest = order.payments().rfind(is_open);
+
         match (place, newest) {
             (Some(Place::Final), _) => Status::Settled,
             (Some(Place::Block), _) => Status::Paid,
             (_, None) if order.is_cancelled => Status::Cancelled,
             (_, None) => Status::Failed,
+            _ if order.is_abandoned => Status::Abandoned,
             _ if order.attempts.iter().any(|attempt| self.view.hidden.contains(&attempt.txid)) => Status::Unknown,
             _ if order.is_cancelled => Status::Cancelling,
             (Some(Place::Mempool), _) => Status::Pending,
-            _ if order.payments().any(|attempt| self.planned.contains(&attempt.txid)) => Status::Unsent,
+            _ if order.payments().any(|attempt| self.fate(attempt.txid) == Fate::Unsent) => Status::Unsent,
             (_, Some(newest)) if newest.stage == Stage::Draft && self.fate(newest.txid) == Fate::Held => {
                 Status::Unsigned
             }
@@ -270,7 +385,7 @@ impl<'a> Review<'a> {
 
     /// The newest attempt that a node has, or could accept.
     pub fn current<'o>(&self, order: &'o Order) -> Option<&'o Attempt> {
-        order.attempts.iter().rfind(|attempt| !matches!(self.fate(attempt.txid), Fate::Replaced(_) | Fate::Lost))
+        order.attempts.iter().rfind(|attempt| !matches!(self.fate(attempt.txid), Fate::Blocked { .. }))
     }
 
     /// The attempt that the status is about. `None` only before the first one.
@@ -287,9 +402,20 @@ impl<'a> Review<'a> {
         self.planned.contains(txid)
     }
 
-    /// The transactions to send again, parents first.
+    /// The planned transactions that the node lacks, parents first.
     pub fn unsent(&self) -> Vec<Txid> {
         self.book.graph.lineage(&Vec::from_iter(self.planned.iter().copied()), &|txid| self.view.has(txid))
+    }
+
+    /// The unsent transactions that the wallet sends by itself. A late funding can lose the money, so it and its descendants wait for their contract.
+    pub fn to_send(&self) -> Vec<Txid> {
+        let mut unsent = self.unsent();
+        let fundings = self.book.orders.iter().filter(|order| order.contract.is_some()).flat_map(Order::payments);
+        let fundings = fundings.map(|attempt| attempt.txid).filter(|txid| !self.view.has(txid));
+
+        let waiting = with_descendants(fundings.collect(), &self.planned_spends);
+        unsent.retain(|txid| !waiting.contains(txid));
+        unsent
     }
 
     /// The coins of the unsent transactions. No other payment may spend them.

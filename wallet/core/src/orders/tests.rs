@@ -3,7 +3,13 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
-use super::{Book, OrderError, Receipt, Recipient, Repeat, SendAmount, Status, Terms, View, Wish};
+use super::{Book, Caller, OrderError, Receipt, Recipient, SendAmount, Status, Step, Terms, View, Wish};
+
+mod chain;
+mod checker;
+mod owner;
+mod search;
+mod wallet;
 
 fn lock(number: u8) -> LockHash {
     LockHash::from_bytes([number; 32])
@@ -40,27 +46,41 @@ fn each_recipient_needs_an_output_of_their_own() {
 fn a_receipt_decides_about_its_purpose() {
     let (paid, other) = (terms(&[(1, Some(5))]), terms(&[(1, Some(6))]));
     let (purpose, txid) = ("Müller 17".parse().unwrap(), Txid::ZERO);
-    let receipt = |status, terms: &Terms| Receipt {
-        purpose: Some("Mu\u{308}ller\u{a0}17".parse().unwrap()),
-        digest: terms.digest.clone(),
-        status,
-        txid,
-        fee: Amount::ZERO,
-        size: 0,
-        time: None,
-        pays_otherwise: false,
+    let receipt = |status, terms: &Terms| {
+        Receipt::new("Mu\u{308}ller\u{a0}17".parse().unwrap(), terms.digest.clone(), status, txid)
     };
     let (book, view) = (Book::default(), View::default());
-    let wish = Wish { terms: &paid, purpose: Some(&purpose), from: None, is_again: false };
-    let repeat = |receipts: &[Receipt]| book.review(&view).repeat(wish, receipts);
+    let wish = Wish { terms: paid.clone(), purpose: Some(purpose), ..Wish::default() };
+    let repeat = |receipts: &[Receipt]| book.review(&view).send(&wish, &Caller::default(), receipts);
     let (settled, different) = (receipt(Status::Settled, &paid), receipt(Status::Settled, &other));
-    assert_eq!(repeat(&[]), Ok(None));
-    assert_eq!(repeat(&[different.clone(), settled.clone()]), Ok(Some(Repeat::Report(settled.clone()))));
+    assert_eq!(repeat(&[]), Ok(Step::Begin { conflicts_with: None }));
+    assert_eq!(repeat(&[different.clone(), settled.clone()]), Ok(Step::Report(Box::new(settled.clone()))));
     assert!(matches!(repeat(&[different]), Err(OrderError::Different { .. })));
     assert!(matches!(repeat(&[receipt(Status::Cancelled, &paid)]), Err(OrderError::Ended { .. })));
     assert_eq!(
-        book.review(&view).repeat(Wish { purpose: None, ..wish }, &[settled]),
-        Ok(None),
+        book.review(&view).send(&Wish { purpose: None, ..wish }, &Caller::default(), &[settled]),
+        Ok(Step::Begin { conflicts_with: None }),
         "without the purpose it is a new payment"
     );
+}
+
+#[test]
+fn doubts_of_format_5_get_numbers_and_stay() {
+    let txid = Txid::ZERO;
+    let [open, settled] = [1, 2].map(|to| terms(&[(to, Some(5))]));
+    let attempt = serde_json::json!({
+        "txid": txid, "time": 7, "fee": 1, "max_to": null, "is_cancellation": false, "is_withdrawn": false, "stage": "unanswered"
+    });
+    let stored = serde_json::json!({
+        "orders": [{"terms": open, "purpose": null, "is_cancelled": false, "is_in_doubt": true, "is_again": false, "attempts": [attempt]}],
+        "receipts": [{"purpose": null, "digest": settled.digest, "status": "settled", "txid": txid, "fee": 1, "size": 2, "time": 3}],
+    });
+    let mut book: Book = serde_json::from_value(stored).unwrap();
+    book.assign_numbers();
+    assert_eq!(serde_json::from_str::<Book>(&serde_json::to_string(&book).unwrap()).unwrap(), book);
+
+    let caller = Caller { doubts: book.doubts(), ..Caller::default() };
+    let send = |terms| book.review(&View::default()).send(&Wish { terms, ..Wish::default() }, &caller, &[]);
+    assert_eq!(send(open), Ok(Step::Sign(super::OrderId(2))));
+    assert!(matches!(send(settled), Ok(Step::Report(receipt)) if receipt.order == Some(super::OrderId(1))));
 }

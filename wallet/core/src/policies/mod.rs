@@ -285,7 +285,7 @@ fn threshold(required: usize, of: &[SpendingPolicy], way: Option<&Way>, at_hand:
 }
 
 /// Seconds since the Unix epoch, shown in UTC.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct UnixTime(pub u32);
 

@@ -20,6 +20,9 @@ fn account(seed: u8) -> Account {
 fn receipt(number: usize) -> Receipt {
     let (purpose, digest) = (Some(format!("ORDER-{number}").parse().unwrap()), String::new());
     Receipt {
+        order: None,
+        doubt: Default::default(),
+        options: None,
         purpose,
         digest,
         status: Status::Settled,

@@ -187,7 +187,7 @@ fn next(wallet: &mut Wallet, options: &Receive) -> Result<Address> {
 
 fn again(context: &Context, text: &str) -> Result<(Wallet, Address)> {
     let (OnlineWallet { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
-    let address = Address::parse_for(text, &wallet.params)?;
+    let address = context.address_in(text, &wallet.params)?;
     let path = wallet.path_of(&address.lock)?.ok_or_else(|| ProgramError::NotOurs { address: address.clone() })?;
     if wallet.used_addresses(&snapshot).contains(&path) {
         notice::warning(
@@ -296,7 +296,7 @@ pub(super) fn set_label(context: &Context, options: &LabelArgs) -> Result<Printe
     let subject = match (text.parse(), text.parse()) {
         (Ok(txid), _) => Subject::Txid(txid),
         (_, Ok(coin)) => Subject::Coin(coin),
-        _ => Subject::Address(Address::parse_for(text, &wallet.params)?),
+        _ => Subject::Address(context.address_in(text, &wallet.params)?),
     };
     let label = options.text.clone();
     wallet.file.update(&match &subject {

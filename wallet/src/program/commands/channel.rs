@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use serde_json::json;
-use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
 use tally_primitives::keys::PublicKey;
 use tally_primitives::transaction::DUST_LIMIT as DUST;
@@ -15,7 +14,7 @@ use tally_process::shell;
 use tally_process::tally::examples_in;
 
 use super::channel_steps::{self, Channel, closing_blocks, name, remember_change, remember_contract};
-use super::contract::{Contract, OpenWallet};
+use super::contract::{Contract, OpenWallet, command_with};
 use super::partial::read_text;
 use super::{Printed, sent_in};
 use crate::contracts::channel::{ChannelState, OpenChannel, Side, Terms};
@@ -162,7 +161,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     let mut online = context.online()?;
     online.check_can_sign()?;
     let params = online.wallet.params.clone();
-    let payout = Address::parse_for(&options.address, &params)?;
+    let payout = context.address_in(&options.address, &params)?;
     check_free(&options.state)?;
     if options.amount < DUST {
         return Err(PaymentError::Dust { amount: options.amount }.into());
@@ -213,7 +212,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     };
     // Written down before it is sent: after a crash `status` sends the same again.
     StateFile::create(&options.state, state)?;
-    online.send_funding(&lock, &funding).inspect_err(|_| {
+    online.send_funding(&lock, &funding, command_with("channel status", &options.state)).inspect_err(|_| {
         notice::warning(format_args!(
             "{} TALLY may be locked until block {refund_height}: `wallet channel status {}` goes on, and prints the opening",
             options.amount,
@@ -224,7 +223,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
 }
 
 /// Refuses a time lock so short that the receiver would have to close the channel at once.
-fn check_lock(online: &mut OnlineWallet, refund_height: Height) -> Result<()> {
+pub(super) fn check_lock(online: &mut OnlineWallet, refund_height: Height) -> Result<()> {
     let left = blocks_until(refund_height, online.height()?);
     let least = closing_blocks(online) + 1;
     if left < least { Err(ContractError::TooShort { left, least }.into()) } else { Ok(()) }

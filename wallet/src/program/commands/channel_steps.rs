@@ -13,15 +13,15 @@ use tally_rpc::error::VERIFY_ERROR;
 use tally_rpc::mempool::MempoolEntry;
 
 use super::channel::{EndChannel, HeldCoins, ShownChannel, Slow};
-use super::contract::{Contract, OpenWallet, Risk, advance, find_wallet, until_over};
+use super::contract::{Contract, OpenWallet, Risk, advance, command_with, find_wallet, until_over};
 use crate::contracts::channel::{ChannelState, ChannelStep, ChannelWait, OpenChannel, Side, Terms, Wish, next_step};
-use crate::contracts::{ContractError, ContractView, Deadline, Rival, Setback, Taking, margin_blocks};
+use crate::contracts::{ContractError, ContractView, Deadline, Rival, Taking, margin_blocks};
 use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::state_file::StateFile;
 use crate::payments::OnlineWallet;
 use crate::policies::blocks_until;
-use crate::program::{Context, Result, command_for};
+use crate::program::{Context, ProgramError, Result, command_for};
 use crate::sources::NodesError;
 
 pub(super) struct Channel<'a> {
@@ -46,6 +46,25 @@ pub(super) fn end(context: &Context, options: &EndChannel, side: Side) -> Result
 }
 
 impl<'a> Channel<'a> {
+    /// Sends the first transaction again, if `channel open` would still accept the time lock.
+    fn send_opening(&mut self) -> Result<()> {
+        let Some(funding) = &self.file.state.funding else { return Ok(()) };
+        let online = self.wallet.online()?;
+
+        match super::channel::check_lock(online, self.file.state.channel.terms.refund_height) {
+            Err(ProgramError::Contract(ContractError::TooShort { .. })) => {
+                notice::warning(format_args!(
+                    "the node lacks the channel's first transaction, and it is too late to send it again. `wallet cancel {}` frees its coins",
+                    funding.txid()
+                ));
+                return Ok(());
+            }
+            checked => checked?,
+        }
+        let lock = online.wallet.lock()?;
+        Ok(online.send_funding(&lock, funding, command_with("channel status", &self.file.path))?)
+    }
+
     /// Refuses the state file of the other side.
     pub fn open(context: &'a Context, path: &Path, side: Option<Side>) -> Result<Channel<'a>> {
         let mut file: StateFile<ChannelState> = StateFile::open(path)?;
@@ -160,10 +179,10 @@ impl Contract for Channel<'_> {
         if self.file.state.side == Side::Payer && !view.has_seen(coin) {
             let online = self.wallet.online()?;
             online.find_setback(&mut view, &mut self.file.state.funding, capacity)?;
-            // A transaction from `wallet bump` that was forgotten pays into the channel too. Only now the wallet has sent it again.
-            if let Some(Setback::Cancelling(by)) = view.setback
-                && let Ok(other) = online.nodes.raw_transaction(&by)
-                && self.file.state.follow(&other)
+            // A transaction from `wallet bump` that the node has forgotten pays into the channel too.
+            if let Some(known) = self.file.state.funding.as_ref().map(Transaction::txid)
+                && let Some(other) = online.wallet.planned_version(&known).filter(|other| other.txid() != known)
+                && self.file.state.follow(other)
             {
                 view.setback = None;
             }
@@ -208,11 +227,7 @@ impl Contract for Channel<'_> {
         let unpaid = |shown| Ok(ShownChannel { paid: Amount::ZERO, ..shown });
         match step {
             ChannelStep::Open => {
-                if let Some(funding) = &self.file.state.funding {
-                    let online = self.wallet.online()?;
-                    let lock = online.wallet.lock()?;
-                    online.send_funding(&lock, funding)?;
-                }
+                self.send_opening()?;
                 self.shown("opening", view.tip, None)
             }
             ChannelStep::Close { over } => self.close(over, view),

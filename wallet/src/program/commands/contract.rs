@@ -247,3 +247,8 @@ fn is_mistake(error: &ProgramError) -> bool {
         _ => false,
     }
 }
+
+/// A contract's command as advice names it later, perhaps in another directory.
+pub(super) fn command_with(command: &str, state: &Path) -> String {
+    format!("{command} {}", tally_process::shell::word(crate::files::replace::real_path(state)))
+}

@@ -55,16 +55,28 @@ struct Labelled<'a> {
     entry: &'a Entry,
     #[serde(skip_serializing_if = "Option::is_none")]
     label: Option<String>,
+    /// The names of those who were paid.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    to: Vec<String>,
 }
 
 pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<Printed> {
     let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
     let entries: Vec<&Entry> = snapshot.history.iter().take(options.limit.unwrap_or(usize::MAX)).collect();
-    let unread: Vec<&Entry> = entries.iter().copied().filter(|entry| wallet.needs_details(entry)).collect();
+    let is_needed = |entry: &&Entry| wallet.needs_details(entry) || entry.is_ours && !wallet.names.0.is_empty();
+    let unread: Vec<&Entry> = entries.iter().copied().filter(is_needed).collect();
     wallet.read_details(&mut nodes, &snapshot, &unread);
-    let shown: Vec<Labelled<'_>> =
-        entries.into_iter().map(|entry| Labelled { label: wallet.label_of(entry), entry }).collect();
-    let row = |Labelled { entry, label }: &Labelled<'_>| {
+
+    let names_in = |entry: &Entry| {
+        let paid = wallet.recipients_of(entry).into_iter().filter(|_| entry.is_ours);
+        paid.filter_map(|address| wallet.names.of(&address.lock)).map(ToString::to_string).collect()
+    };
+    let shown: Vec<Labelled<'_>> = entries
+        .into_iter()
+        .map(|entry| Labelled { label: wallet.label_of(entry), to: names_in(entry), entry })
+        .collect();
+
+    let row = |Labelled { entry, label, to }: &Labelled<'_>| {
         [
             entry.time.to_string(),
             entry.net.to_string(),
@@ -72,6 +84,7 @@ pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
             text_or(&entry.height, "-"),
             entry.confirmations.to_string(),
             entry.txid.to_string(),
+            few(to, 2),
             text_or(label, ""),
             if entry.is_unsent { "not sent yet; the wallet tries again".to_owned() } else { text_or(&entry.ended, "") },
         ]
@@ -84,6 +97,7 @@ pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
         ">confirmations",
         "transaction",
         // An empty column would only make the table wider.
+        if shown.iter().any(|shown| !shown.to.is_empty()) { "to" } else { "" },
         if shown.iter().any(|shown| shown.label.is_some()) { "label" } else { "" },
         if shown.iter().any(|shown| shown.entry.ended.is_some() || shown.entry.is_unsent) { "note" } else { "" },
     ];

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
-use tally_primitives::address::Address;
 
 use super::Printed;
 use crate::files::replace::read_limited;
@@ -35,7 +34,7 @@ const MAX_MESSAGE_BYTES: u64 = 1 << 20;
 
 pub(super) fn sign(context: &Context, options: &SignMessage) -> Result<Printed> {
     let mut wallet = context.open()?;
-    let address = Address::parse_for(&options.address, &wallet.params)?;
+    let address = context.address_in(&options.address, &wallet.params)?;
     let path = wallet.path_of(&address.lock)?.ok_or_else(|| ProgramError::NotOurs { address: address.clone() })?;
     let key = wallet.account.secret_key(path)?;
     let signature = messages::sign(&key, &bytes_of(&options.message)?);
@@ -43,7 +42,7 @@ pub(super) fn sign(context: &Context, options: &SignMessage) -> Result<Printed> 
 }
 
 pub(super) fn verify(context: &Context, options: &VerifyMessage) -> Result<Printed> {
-    let address: Address = options.address.trim().parse()?;
+    let address = context.request_in(options.address.trim())?.address;
     messages::verify(&address, &bytes_of(&options.message)?, &options.signature)?;
     let text = format!("The owner of {address} signed this message.");
     Ok(Printed::new(context, &json!({ "address": address, "valid": true }), text))

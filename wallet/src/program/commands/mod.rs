@@ -9,6 +9,7 @@
 //! What a command decides about coins and payments belongs to the library, outside of `program`.
 
 pub mod addresses;
+mod attempt;
 pub mod channel;
 mod channel_steps;
 pub mod coins;
@@ -39,7 +40,8 @@ use super::context::{Context, command_for, wallet_of_testnet};
 use super::{ProgramError, Result};
 use crate::files::notice;
 use crate::files::replace::FileLock;
-use crate::ledger::{ChangeSet, Snapshot};
+use crate::ledger::Snapshot;
+use crate::orders::{Event, OrderId};
 use crate::payments::{OnlineWallet, Wallet};
 use crate::sources::Scope;
 use partial::PartialCommand;
@@ -59,8 +61,15 @@ pub struct Printed {
     pub done: Option<String>,
     /// Why the result is not certain. The program ends with its exit code.
     pub doubt: Option<ProgramError>,
-    /// A wallet with a change that is true only once the result is printed.
-    reported: Option<Box<(Wallet, FileLock)>>,
+    reported: Option<Box<Reported>>,
+}
+
+/// The order that a `send` or `retry` prints.
+#[derive(Debug)]
+struct Reported {
+    wallet: Wallet,
+    lock: FileLock,
+    order: OrderId,
 }
 
 impl Printed {
@@ -80,8 +89,8 @@ impl Printed {
 
     /// Call this after printing. Until then, a killed program has reported nothing, and the next equal `send` repeats the order.
     pub fn note_printed(&mut self) {
-        if let Some((mut wallet, lock)) = self.reported.take().map(|reported| *reported)
-            && let Err(error) = wallet.store(&lock, &ChangeSet::default())
+        if let Some(Reported { mut wallet, lock, order }) = self.reported.take().map(|reported| *reported)
+            && let Err(error) = wallet.record(&lock, Event::ResultPrinted(order))
         {
             notice::warning(format_args!(
                 "the next equal `wallet send` may repeat this payment instead of paying: {error}"
@@ -127,7 +136,9 @@ pub fn run(mut arguments: Arguments) -> Result<Printed> {
         Command::Labels(command) => addresses::move_labels(&context, &command),
         Command::Name(options) => names::run(&context, &options),
         Command::Balance => coins::show_balance(&context),
-        Command::Send(options) => send::run(&context, &options),
+        Command::Send(options) => send::send(&context, &options),
+        Command::Retry(options) => send::retry(&context, &options),
+        Command::Abandon(options) => orders::abandon(&context, &options),
         Command::Orders(options) => orders::run(&context, &options),
         Command::Bump(options) => replacing::bump(&context, &options),
         Command::SpeedUp(options) => replacing::speed_up(&context, &options),

@@ -5,7 +5,6 @@
 
 use clap::Args;
 use serde_json::json;
-use tally_primitives::address::Address;
 use tally_primitives::names::{Name, Names};
 
 use super::Printed;
@@ -47,7 +46,7 @@ pub(super) fn run(context: &Context, options: &NameArgs) -> Result<Printed> {
 /// Sets a name, or removes it.
 fn change(context: &Context, name: &Name, address: Option<&str>) -> Result<()> {
     let mut wallet = context.open()?;
-    let address = address.map(|text| Address::parse_for(text.trim(), &wallet.params)).transpose()?;
+    let address = address.map(|text| context.address_in(text.trim(), &wallet.params)).transpose()?;
     let _lock = wallet.lock()?;
     let (all, mut own) = (context.names()?, read_names(&context.own_names())?);
     let problem = match (&address, all.addresses_of(name).first()) {

@@ -1,19 +1,22 @@
-//! `wallet orders`: what the owner has asked the wallet to pay, and what became of it. The command sends nothing.
+//! `wallet orders`: what the owner has asked the wallet to pay, and what became of it. `wallet abandon` ends an order. Neither sends anything.
 
 use clap::Args;
 use serde::Serialize;
+use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Amount;
 use tally_process::tally::examples_in;
 
 use super::Printed;
+use crate::files::notice;
 use crate::ledger::{Label, saturating_sum};
-use crate::orders::{Order, Receipt, SendAmount, Status};
-use crate::payments::{REPEAT, Wallet};
+use crate::orders::{Event, Order, OrderId, Receipt, Review, SendAmount, Status};
+use crate::payments::{Wallet, advice, few};
 use crate::policies::UnixTime;
+use crate::program::args::parse_order;
 use crate::program::formats::{render, text_or};
-use crate::program::{Context, Result};
+use crate::program::{Context, Result, prompt};
 use crate::sources::Scope;
 
 #[derive(Debug, Args)]
@@ -29,6 +32,7 @@ Statuses:
   failed      it cannot confirm
   cancelling  you have cancelled it; it may still confirm
   cancelled   you have cancelled it, and it cannot confirm
+  abandoned   you have ended it; it may still confirm
   unknown     this wallet cannot tell; light mode does not see the coins of policies")]
 pub struct OrdersArgs {
     /// Show only the order with this purpose (idempotency key). The list is empty if there is none
@@ -39,8 +43,19 @@ pub struct OrdersArgs {
     pub limit: Option<usize>,
 }
 
+#[derive(Debug, Args)]
+pub struct Abandon {
+    /// The order's number, as `wallet orders` shows it
+    #[arg(value_parser = parse_order)]
+    pub order: OrderId,
+    /// Do not ask
+    #[arg(long, short)]
+    pub yes: bool,
+}
+
 #[derive(Serialize)]
 struct ShownOrder {
+    order: Option<OrderId>,
     purpose: Option<Label>,
     status: Status,
     /// The transaction that the status is about.
@@ -49,10 +64,10 @@ struct ShownOrder {
     time: Option<UnixTime>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pays_otherwise: bool,
-    /// Whether an equal `send` without a purpose repeats it, also when its setback is over.
+    /// Whether an equal `send` without a purpose may mean this order.
     in_doubt: bool,
     #[serde(skip)]
-    needs_repeat: bool,
+    advice: Option<String>,
     /// Both are empty once the order has shrunk to a receipt.
     recipients: Vec<ShownRecipient>,
     attempts: Vec<Txid>,
@@ -61,6 +76,8 @@ struct ShownOrder {
 #[derive(Serialize)]
 struct ShownRecipient {
     address: Address,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<String>,
     /// `null` for `max`.
     amount: SendAmount,
 }
@@ -69,36 +86,77 @@ pub(super) fn run(context: &Context, options: &OrdersArgs) -> Result<Printed> {
     let mut online = context.online()?;
     online.wallet.may_resend = false;
     online.sync(Scope::Coins)?;
-    let wallet = &online.wallet;
-    let review = wallet.book.review(&wallet.view);
-    let open = wallet.book.orders.iter().filter_map(|order| Some(show(wallet, review.receipt(order)?, order)));
-    let mut finished = wallet.archived_receipts(options.purpose.as_ref())?;
-    finished.extend(wallet.book.receipts.iter().cloned());
-    let finished = finished.into_iter().map(|receipt| show(wallet, receipt, &Order::default()));
-    let wanted = options.purpose.as_ref().map(Label::normalised);
-    let is_wanted = |shown: &ShownOrder| wanted.is_none() || shown.purpose.as_ref().map(Label::normalised) == wanted;
-    let mut shown: Vec<ShownOrder> = finished.chain(open).filter(is_wanted).rev().collect();
-    // After a crash, a receipt can be in both files.
-    let mut seen = std::collections::BTreeSet::new();
-    shown.retain(|order| seen.insert((order.txid, order.purpose.clone())));
-    shown.sort_by_key(|order| std::cmp::Reverse(order.time));
-    shown.truncate(options.limit.unwrap_or(usize::MAX));
+
+    let wallet = &mut online.wallet;
+    let receipts = newest_receipts(wallet, options)?;
+    if !wallet.is_background && receipts.iter().any(|receipt| receipt.status.is_setback()) {
+        wallet.note_listed(receipts.iter().filter_map(|receipt| receipt.order).collect())?;
+    }
+
+    let review = wallet.review();
+    let shown: Vec<ShownOrder> = receipts.into_iter().map(|receipt| show(wallet, &review, receipt)).collect();
     Ok(Printed::new(context, &shown, text(&shown)))
 }
 
-fn show(wallet: &Wallet, receipt: Receipt, order: &Order) -> ShownOrder {
-    let Receipt { purpose, status, txid, fee, time, pays_otherwise, .. } = receipt;
-    let recipients = order.terms.recipients.iter();
-    let recipients = recipients.map(|paid| ShownRecipient { address: wallet.address_to(paid.to), amount: paid.amount });
-    let attempts = order.attempts.iter().map(|attempt| attempt.txid).collect();
-    // Only a stored doubt makes the advice safe.
-    let stored = &wallet.file.state().book;
-    let in_doubt = order.is_in_doubt && stored.order_with(&txid).is_some_and(|place| stored.orders[place].is_in_doubt);
+/// The orders to list, the newest first.
+fn newest_receipts(wallet: &Wallet, options: &OrdersArgs) -> Result<Vec<Receipt>> {
+    let limit = options.limit.unwrap_or(usize::MAX);
+    let mut receipts = match &options.purpose {
+        // An empty list would say that the purpose is unpaid.
+        Some(purpose) => wallet.archived_receipts(Some(purpose))?,
+        None => wallet.newest_archived(limit).unwrap_or_else(|error| {
+            notice::warning(format_args!("older orders are left out: {error}"));
+            Vec::new()
+        }),
+    };
+    let review = wallet.review();
+    receipts.extend_from_slice(wallet.book.receipts());
+    receipts.extend(wallet.book.orders().iter().filter_map(|order| review.receipt(order)));
+    receipts.reverse();
+
+    let wanted = options.purpose.as_ref().map(Label::normalised);
+    receipts.retain(|receipt| wanted.is_none() || receipt.purpose.as_ref().map(Label::normalised) == wanted);
+    // After a crash, a receipt can be in both files.
+    let mut seen = std::collections::BTreeSet::new();
+    receipts.retain(|receipt| seen.insert((receipt.txid, receipt.purpose.clone())));
+
+    receipts.sort_by_key(|receipt| std::cmp::Reverse((receipt.time, receipt.order)));
+    receipts.truncate(limit);
+    Ok(receipts)
+}
+
+fn show(wallet: &Wallet, review: &Review<'_>, receipt: Receipt) -> ShownOrder {
+    let open =
+        receipt.order.and_then(|id| wallet.book.order(id).ok()).filter(|order| order.attempt(&receipt.txid).is_some());
+    let Receipt { order, purpose, status, txid, fee, time, pays_otherwise, doubt, .. } =
+        open.and_then(|order| review.receipt(order)).unwrap_or(receipt);
+
+    let recipients = open.into_iter().flat_map(|order| &order.terms().recipients).map(|paid| ShownRecipient {
+        address: wallet.address_to(paid.to),
+        name: wallet.names.of(&paid.to).map(ToString::to_string),
+        amount: paid.amount,
+    });
+    let recipients: Vec<ShownRecipient> = recipients.collect();
+    let attempts = open.into_iter().flat_map(Order::attempts).map(|attempt| attempt.txid).collect();
+
     // An older wallet has told its owner to pay in another way.
-    let is_wanted = !order.terms.recipients.is_empty() && order.payments().any(|attempt| !attempt.is_withdrawn);
-    let needs_repeat = status.is_setback() && is_wanted && (in_doubt || purpose.is_some());
-    let (in_doubt, recipients) = (in_doubt || purpose.is_none() && order.attempts.is_empty(), recipients.collect());
-    ShownOrder { purpose, status, txid, fee, time, pays_otherwise, in_doubt, needs_repeat, recipients, attempts }
+    let is_wanted = |order: &&Order| !recipients.is_empty() && order.payments().any(|attempt| !attempt.is_withdrawn);
+    let stuck = open.filter(is_wanted).filter(|_| status.is_setback());
+    let advice = stuck.map(|order| format!("Order {} is {status}. {}.", order.id(), advice(review, order)));
+
+    ShownOrder {
+        order,
+        purpose,
+        status,
+        txid,
+        fee,
+        time,
+        pays_otherwise,
+        in_doubt: doubt.exists(),
+        advice,
+        recipients,
+        attempts,
+    }
 }
 
 fn text(orders: &[ShownOrder]) -> String {
@@ -111,20 +169,52 @@ fn text(orders: &[ShownOrder]) -> String {
             Some(amounts) => saturating_sum(amounts).to_string(),
             None => "max".to_owned(),
         };
+        let names: Vec<String> = order.recipients.iter().filter_map(|paid| paid.name.clone()).collect();
         [
+            text_or(&order.order, "-"),
             text_or(&order.time, "-"),
             order.status.to_string(),
             amount,
+            few(&names, 2),
             order.txid.to_string(),
             text_or(&order.purpose, ""),
         ]
     };
-    let table = render(["time (UTC)", "status", ">TALLY", "transaction", "purpose"], orders.iter().map(row));
-    match orders.iter().find(|order| order.needs_repeat) {
-        Some(order) => format!(
-            "{table}\n\n{}",
-            examples_in(&format!("The order of {} is {}: {REPEAT}.", order.txid, order.status))
+
+    let has_names = orders.iter().flat_map(|order| &order.recipients).any(|paid| paid.name.is_some());
+    let heading =
+        [">order", "time (UTC)", "status", ">TALLY", if has_names { "to" } else { "" }, "transaction", "purpose"];
+    let table = render(heading, orders.iter().map(row));
+
+    let advice: Vec<String> = orders.iter().filter_map(|order| order.advice.as_deref().map(examples_in)).collect();
+    if advice.is_empty() { table } else { format!("{table}\n\n{}", advice.join("\n")) }
+}
+
+pub(super) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
+    let id = options.order;
+    let mut online = context.online()?;
+    online.wallet.may_resend = false;
+    let (lock, _) = online.lock_and_sync(Scope::Coins)?;
+
+    // Only in memory, until the owner agrees.
+    let wallet = &mut online.wallet;
+    wallet.handle(Event::Abandon(id))?;
+    let review = wallet.review();
+    let order = wallet.book.order(id)?;
+    let status = review.status(order);
+
+    let alive = order.payments().filter(|attempt| !review.is_dead(attempt));
+    let may_confirm: Vec<String> = alive.map(|attempt| attempt.txid.to_string()).collect();
+    let risk = match may_confirm.as_slice() {
+        [] => "None of its transactions can confirm.".to_owned(),
+        txids => format!(
+            "{} may still confirm. If you pay in another way, you may then have paid twice.",
+            txids.join(" or ")
         ),
-        None => table,
-    }
+    };
+    prompt::agree(&format!("{risk}\nAbandon order {id}?"), options.yes, "nothing was abandoned")?;
+    wallet.record(&lock, Event::Abandon(id))?;
+
+    let text = format!("Order {id} is abandoned, and its coins are free. {}", if options.yes { &risk } else { "" });
+    Ok(Printed::new(context, &json!({ "order": id, "status": status, "may_confirm": may_confirm }), text.trim_end()))
 }

@@ -1,7 +1,7 @@
 //! `wallet partial`: transactions that several people sign on several machines. `wallet broadcast` sends these and others, which were made some time ago. Another
 //! payment may spend the same coins by now (a double spend). Nodes keep only one of the two: the one that pays the higher fee.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -27,16 +27,18 @@ use crate::files::replace::{check_place, write_atomically};
 use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
-use crate::ledger::{ChangeSet, OwnedCoin, Snapshot};
-use crate::orders::Stage;
+use crate::ledger::{OwnedCoin, Snapshot};
+use crate::orders::{Answer, Command, Signed};
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice, parse_rate};
 use crate::payments::fees::{WaitingError, list};
 use crate::payments::partial::{PartialError, PartialRequest, PartialTransaction, View, Viewer, create};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 use crate::payments::{Funds, OnlineWallet, Wallet, WalletError};
+use crate::policies::UnixTime;
 use crate::policies::{Condition, KeyNames, PolicyUseError, largest_input};
 use crate::program::args::parse_send_amount;
 use crate::program::formats::{self, first_line};
+use crate::program::recipients::Payee;
 use crate::program::{Context, ContextError, ProgramError, Result, prompt};
 use crate::sources::{Nodes, Scope, coins_at};
 
@@ -205,7 +207,7 @@ impl Written {
         let viewer = Viewer {
             prefix: wallet.params.address_prefix.clone(),
             names,
-            label: &|lock| wallet.name_of_lock(lock),
+            label: &|lock| wallet.name_of_lock(lock).or_else(|| wallet.names.of(lock).map(ToString::to_string)),
             height,
         };
         Ok(Written { view: partial.view(&viewer), partial: None, file: None, is_known: false })
@@ -274,7 +276,14 @@ fn parse(wallet: &Wallet, text: &str) -> Result<PartialTransaction> {
 fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     check_output(&options.output)?;
     let OnlineWallet { mut wallet, mut nodes } = context.online()?;
-    let to = Address::parse_for(&options.address, &wallet.params)?;
+    let to = context.address_in(&options.address, &wallet.params)?;
+    let requested = context.request_in(&options.address)?.amount;
+    if let Some(warning) =
+        (Payee { address: to.clone(), amount: options.amount, label: None, requested }).overridden_amount()
+    {
+        notice::warning(warning);
+    }
+
     let (Funds { height, coins, withheld }, change_policy) = match &options.from {
         Some(name) => {
             let known = wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() })?;
@@ -421,25 +430,20 @@ fn send_own(online: &mut OnlineWallet, transaction: &Transaction, replacement: R
     }
     let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(&snapshot), transaction)?;
     allow(&replaced, replacement)?;
-    let mut displaced = BTreeMap::new();
+
+    let mut displaces = Vec::new();
     for txid in &replaced {
-        let old = online.wallet.book.graph.get(txid).cloned().map_or_else(|| online.nodes.raw_transaction(txid), Ok)?;
-        let place = online.wallet.order_with(&old, Stage::Accepted)?;
-        displaced.insert(place, online.wallet.book.orders[place].clone());
+        let old =
+            online.wallet.book.graph().get(txid).cloned().map_or_else(|| online.nodes.raw_transaction(txid), Ok)?;
+        displaces.push(online.wallet.import(&old, Answer::Accepted)?);
     }
-    // The owner gives these orders up, unless the new transaction pays one of them.
-    let joined = online.wallet.order_joined_by(transaction);
-    displaced.retain(|place, _| Some(*place) != joined);
-    displaced.keys().for_each(|place| online.wallet.book.orders[*place].cancel());
-    let terms = online.wallet.terms_of(transaction);
-    let outgoing = online.prepare_signed((&snapshot, &snapshot.coins), transaction, terms)?;
+
+    let command = Command::Broadcast { terms: online.wallet.terms_of(transaction), displaces };
+    let signed = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
+    let outgoing = online.prepare(&snapshot, &snapshot.coins, signed)?;
     warn_of_drops(&online.wallet, &snapshot, &outgoing, &replaced);
-    let sent = online.send_out(&lock, outgoing);
-    if matches!(sent, Err(WalletError::Nodes(_))) {
-        displaced.into_iter().for_each(|(place, wanted)| online.wallet.book.orders[place] = wanted);
-        online.wallet.store(&lock, &ChangeSet::default())?;
-    }
-    Ok(sent.map(|()| replaced)?)
+    online.send_out(&lock, outgoing)?;
+    Ok(replaced)
 }
 
 /// Whether a transaction spends coins of this wallet, or of a policy that it takes part in.

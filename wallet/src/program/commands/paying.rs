@@ -9,24 +9,27 @@ use tally_primitives::names::Names;
 use tally_primitives::units::Amount;
 use tally_process::tally::typed;
 
-use super::{Printed, sent_in};
+use super::{Printed, Reported, sent_in};
 use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, Label, OwnedCoin, Record, Snapshot, saturating_sum};
-use crate::orders::{Attempt, Receipt, Stage, Status};
+use crate::orders::{Command, OrderError, OrderId, Receipt, Signed, Status};
 use crate::payments::fees::ChosenRate;
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
-use crate::payments::{OnlineWallet, Outgoing, REPEAT, Wallet, WalletError};
+use crate::payments::{OnlineWallet, Outgoing, Wallet, WalletError, advice};
 use crate::policies::UnixTime;
 use crate::program::args::Consent;
 use crate::program::flow::{Flow, Row};
-use crate::program::{Context, ProgramError, Result, prompt};
+use crate::program::{Context, Result, prompt};
 use crate::sources::NodesError;
 
 /// A payment that was sent, or would be.
 #[derive(Default, Serialize)]
 pub(super) struct Sent {
+    /// `None` after a dry run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    order: Option<OrderId>,
     txid: Txid,
     fee: Amount,
     size: usize,
@@ -34,7 +37,7 @@ pub(super) struct Sent {
     replaces: Option<Txid>,
     /// What a payment of everything (`max`) has left in the wallet.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub left: Option<Amount>,
+    left: Option<Amount>,
     /// Payments to others that disappear together with the replaced one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     drops: Vec<Txid>,
@@ -60,7 +63,7 @@ pub(super) struct Sent {
     repeated: bool,
     /// Why the answer is unknown.
     #[serde(skip)]
-    doubt: Option<NodesError>,
+    doubt: Option<WalletError>,
     /// What the owner has not seen yet; empty after the question.
     #[serde(skip)]
     summary: String,
@@ -68,10 +71,10 @@ pub(super) struct Sent {
 
 /// The next attempt of an order, not signed yet.
 pub(super) struct Draft {
-    /// The position of the order.
-    pub order: usize,
+    pub command: Command,
     pub payment: Payment,
-    pub is_cancellation: bool,
+    /// What a payment of everything (`max`) leaves in the wallet.
+    pub left: Option<Amount>,
     /// The keys of a policy; `None` for the wallet's own coins.
     pub signer: Option<OtherKeys>,
     pub missing: Option<String>,
@@ -84,35 +87,50 @@ pub(super) struct Draft {
 }
 
 impl Draft {
-    pub fn new(order: usize, payment: Payment, summary: String, question: &'static str) -> Draft {
-        let (is_cancellation, signer, missing, replaces, label, notes) = Default::default();
-        Draft { order, payment, is_cancellation, signer, missing, summary, question, replaces, label, notes }
+    pub fn new(command: Command, payment: Payment, summary: String, question: &'static str) -> Draft {
+        Draft {
+            command,
+            payment,
+            summary,
+            question,
+            left: None,
+            signer: None,
+            missing: None,
+            replaces: None,
+            label: None,
+            notes: ChangeSet::default(),
+        }
     }
 }
 
 /// Signs an attempt, and sends it if its owner agrees. One that others must sign is stored and printed.
 pub(super) fn settle(
     online: &mut OnlineWallet,
-    (lock, snapshot): (&FileLock, &Snapshot),
+    lock: &FileLock,
+    snapshot: &Snapshot,
     draft: Draft,
     consent: Consent,
 ) -> Result<Sent> {
-    let Draft { order, payment, is_cancellation, signer, missing, summary, question, replaces, label, notes } = draft;
-    let (account, genesis) = (&online.wallet.account, online.wallet.params.genesis_hash());
+    let Draft { command, payment, left, signer, missing, summary, question, replaces, label, notes } = draft;
+    let account = &online.wallet.account;
+    let genesis = online.wallet.params.genesis_hash();
     let signer: &dyn Signer = match &signer {
         Some(keys) => keys,
         None => account,
     };
     let signed = account.can_sign() && missing.is_none();
     let transaction = if signed { payment.sign(signer, &genesis)? } else { payment.unsigned(signer)? };
-    let (txid, fee, max_to) = (transaction.txid(), payment.fee, payment.max_to);
-    let stage = if signed { Stage::Unanswered } else { Stage::Draft };
-    let attempt = Attempt { fee, max_to, is_cancellation, ..Attempt::new(txid, UnixTime::now(), stage) };
-    let mut outgoing = online.prepare((snapshot, &payment.spent), order, attempt, transaction.clone())?;
+    let txid = transaction.txid();
+
+    let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
+    let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
+    let mut outgoing = online.prepare(snapshot, &payment.spent, attempt)?;
     outgoing.notes.merge(notes);
     outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
+
     let drops = warn_of_drops(&online.wallet, snapshot, &outgoing, replaces.as_slice());
-    let mut sent = Sent { replaces, drops, missing, signed, summary, ..Sent::new(txid, fee, payment.size) };
+    let mut sent =
+        Sent { left, replaces, drops, missing, signed, summary, ..Sent::new(txid, payment.fee, payment.size) };
     if consent.dry_run || !signed {
         sent.hex = Some(hex::encode(encode::encode(&transaction)));
     }
@@ -124,27 +142,39 @@ pub(super) fn settle(
         }
         sent.partial = Some(partial.to_text());
     }
-    match (consent.dry_run, signed) {
-        (true, _) => return Ok(sent),
-        (false, false) => online.wallet.write_down(lock, &outgoing)?,
-        (false, true) => {
-            agree(&mut sent.summary, question, consent)?;
-            sent = sent.with_doubt(send(online, lock, outgoing)?);
-        }
+    if consent.dry_run {
+        return Ok(sent);
     }
-    let Wallet { book, view, .. } = &online.wallet;
-    Ok(Sent { status: book.order_with(&txid).map(|place| book.review(view).status(&book.orders[place])), ..sent })
+
+    if signed {
+        agree(&mut sent.summary, question, consent)?;
+    }
+    let id = outgoing.order;
+    let waits_for_contract = signed && !outgoing.leaves();
+    let sent = sent.with_doubt(send(online, lock, outgoing)?);
+
+    let order = online.wallet.book.order(id)?;
+    if let Some(command) = order.contract().filter(|_| waits_for_contract) {
+        notice::note(format_args!("the wallet has stored {txid} with the higher fee"));
+        return Err(OrderError::Contract { order: id, command: command.to_owned() }.into());
+    }
+    Ok(Sent { order: Some(id), status: Some(online.wallet.review().status(order)), ..sent })
 }
 
 /// Warns about payments to others that nodes drop together with the `replaced` ones, and returns them.
 pub(super) fn warn_of_drops(wallet: &Wallet, snapshot: &Snapshot, outgoing: &Outgoing, replaced: &[Txid]) -> Vec<Txid> {
     let Some(old) = replaced.first() else { return Vec::new() };
-    let mut drops = outgoing.drops.clone();
-    for txid in &drops {
+    let review = wallet.review();
+    let mut drops = Vec::new();
+    for order in review.dropped_by(outgoing.txid).into_iter().filter(|order| wallet.pays_others(order.terms())) {
+        let Some(txid) = review.subject(order).map(|attempt| attempt.txid) else { continue };
         notice::warning(format_args!(
-            "your payment {txid} spends from {old} and disappears with it. Afterwards {REPEAT}"
+            "your payment {txid} spends from {old} and disappears with it. {}",
+            advice(&review, order)
         ));
+        drops.push(txid);
     }
+
     // Other copies of the wallet keep the orders of their payments.
     let mut family = replaced.to_vec();
     while let Some(parent) = family.pop() {
@@ -158,7 +188,7 @@ pub(super) fn warn_of_drops(wallet: &Wallet, snapshot: &Snapshot, outgoing: &Out
                 && !drops.contains(&txid)
             {
                 notice::warning(format_args!(
-                    "the payment {txid} of another copy of this wallet spends from {old} and disappears with it. Only that copy can repeat it safely"
+                    "the payment {txid} of another copy of this wallet spends from {old} and disappears with it. Only that copy can retry it safely"
                 ));
                 drops.push(txid);
             }
@@ -182,10 +212,10 @@ pub(super) fn agree(summary: &mut String, question: &str, consent: Consent) -> R
 }
 
 /// Sends a payment. If the answer is missing, that is a result too: the payment may be on its way. Returns the error then, to be shown beside it.
-pub(super) fn send(online: &mut OnlineWallet, lock: &FileLock, outgoing: Outgoing) -> Result<Option<NodesError>> {
+pub(super) fn send(online: &mut OnlineWallet, lock: &FileLock, outgoing: Outgoing) -> Result<Option<WalletError>> {
     match online.send_out(lock, outgoing) {
         Ok(()) => Ok(None),
-        Err(WalletError::Unanswered(error)) => Ok(Some(error)),
+        Err(error @ WalletError::Unanswered { .. }) => Ok(Some(error)),
         Err(error) => Err(error.into()),
     }
 }
@@ -232,30 +262,28 @@ impl Sent {
     }
 
     /// A transaction that was made before.
-    pub fn before(receipt: &Receipt) -> Sent {
+    pub fn before(wallet: &Wallet, receipt: &Receipt) -> Sent {
         let Receipt { txid, fee, size, status, .. } = *receipt;
         let doubt = NodesError::Unanswered { txid, reasons: vec!["the node does not have it now".to_owned()] };
-        let sent = Sent { repeated: true, status: Some(status), ..Sent::new(txid, fee, size) };
-        sent.with_doubt((status == Status::Unsent).then_some(doubt))
+        let sent = Sent { order: receipt.order, repeated: true, status: Some(status), ..Sent::new(txid, fee, size) };
+        let unsent = wallet.book.order_with(&txid).filter(|_| status == Status::Unsent);
+        sent.with_doubt(unsent.map(|order| WalletError::unanswered(order, doubt)))
     }
 
-    fn with_doubt(self, doubt: Option<NodesError>) -> Sent {
+    fn with_doubt(self, doubt: Option<WalletError>) -> Sent {
         Sent { answer: doubt.is_some().then_some("unknown"), doubt, ..self }
     }
 
     pub fn print(self, context: &Context) -> Printed {
         let done = sent_in(Some(self.txid).filter(|_| self.hex.is_none() && self.doubt.is_none()));
         let printed = Printed { done, ..Printed::new(context, &self, self.text()) };
-        printed.but(self.doubt.map(|doubt| WalletError::Unanswered(doubt).into()))
+        printed.but(self.doubt.map(Into::into))
     }
 
-    /// The result of a `send`. Unless it leaves a doubt, the next equal `send` is a new payment.
-    pub fn report(mut self, context: &Context, (mut wallet, lock): (Wallet, FileLock), consent: Consent) -> Printed {
-        if let Some(doubt) = self.doubt.take() {
-            return Printed::new(context, &self, self.text()).but(Some(ProgramError::Repeatable(doubt)));
-        }
-        wallet.book.note_reported(&self.txid);
-        Printed { reported: (!consent.dry_run).then(|| Box::new((wallet, lock))), ..self.print(context) }
+    /// The result of a `send` or `retry`. Unless it leaves a doubt, the next equal `send` is a new payment.
+    pub fn report(self, context: &Context, wallet: Wallet, lock: FileLock) -> Printed {
+        let order = self.order.filter(|_| self.doubt.is_none() && !wallet.is_dry_run);
+        Printed { reported: order.map(|order| Box::new(Reported { wallet, lock, order })), ..self.print(context) }
     }
 
     fn text(&self) -> String {

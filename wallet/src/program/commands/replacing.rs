@@ -15,8 +15,8 @@ use super::Printed;
 use super::paying::{Draft, Sent, describe, fee_line, settle};
 use crate::files::replace::FileLock;
 use crate::keys::Keychain;
-use crate::ledger::{ChangeSet, OwnedCoin, Snapshot, spends};
-use crate::orders::{Attempt, Stage, Status, Terms};
+use crate::ledger::{OwnedCoin, Snapshot, spends};
+use crate::orders::{Answer, Attempt, Command, Event, OrderId, Status, Terms};
 use crate::payments::fees::{self, ChosenRate, RateSource, WaitingError, WaitingPayment};
 use crate::payments::plan::{self, Payment, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
 use crate::payments::selection::SelectionError;
@@ -50,8 +50,7 @@ struct Replacing<'a> {
     lock: FileLock,
     snapshot: Snapshot,
     waiting: WaitingPayment,
-    /// The position of its order.
-    order: usize,
+    order: OrderId,
     /// The coins that the payment spends.
     spent: Vec<OwnedCoin>,
     /// More coins that the new payment may spend.
@@ -69,7 +68,7 @@ impl<'a> Replacing<'a> {
         txid: Txid,
     ) -> Result<Replacing<'a>> {
         let waiting = WaitingPayment::find(txid, &mut online)?;
-        let order = online.wallet.order_with(&waiting.transaction, Stage::Accepted)?;
+        let order = online.wallet.import(&waiting.transaction, Answer::Accepted)?;
         let (spent, spendable) = find_coins(&mut online, &snapshot, &waiting, order)?;
         let incremental = fees::for_replacement(&mut online.nodes)?;
         let to_beat = waiting.to_beat(&spent, incremental);
@@ -96,13 +95,13 @@ impl<'a> Replacing<'a> {
     }
 
     fn attempt(&self) -> Option<&Attempt> {
-        self.online.wallet.book.orders[self.order].attempt(&self.waiting.txid)
+        self.online.wallet.book.order(self.order).ok()?.attempt(&self.waiting.txid)
     }
 
     fn settle(mut self, draft: Draft) -> Result<Printed> {
         let SpendableCoins { signer, missing, .. } = self.spendable;
         let draft = Draft { signer, missing, replaces: Some(self.waiting.txid), ..draft };
-        Ok(settle(&mut self.online, (&self.lock, &self.snapshot), draft, self.options.paying.consent)?
+        Ok(settle(&mut self.online, &self.lock, &self.snapshot, draft, self.options.paying.consent)?
             .print(self.context))
     }
 }
@@ -112,7 +111,7 @@ fn find_coins(
     online: &mut OnlineWallet,
     snapshot: &Snapshot,
     waiting: &WaitingPayment,
-    order: usize,
+    order: OrderId,
 ) -> Result<(Vec<OwnedCoin>, SpendableCoins), WalletError> {
     let OnlineWallet { wallet, nodes } = online;
     let inputs = &waiting.transaction.inputs;
@@ -123,7 +122,7 @@ fn find_coins(
         let (coins, change_to) = (others(wallet, snapshot, waiting), wallet.lock_back(snapshot, &spent)?);
         return Ok((spent, SpendableCoins { coins, change_to, ..wallet.own_spendable(snapshot)? }));
     };
-    let attempts: Vec<Txid> = wallet.book.orders[order].attempts.iter().map(|attempt| attempt.txid).collect();
+    let attempts: Vec<Txid> = wallet.book.order(order)?.attempts().iter().map(|attempt| attempt.txid).collect();
     let mut spendable = wallet.spendable_under(nodes, &name, &attempts)?;
     let is_spent = |coin: &OwnedCoin| spends(&waiting.transaction, coin.outpoint);
     let (spent, others): (Vec<OwnedCoin>, Vec<OwnedCoin>) = spendable.coins.into_iter().partition(is_spent);
@@ -176,11 +175,11 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let addresses: Vec<Address> =
         request.recipients.iter().map(|recipient| old.online.wallet.address_to(recipient.to)).collect();
     let mut summary = vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now", old.to_beat.rate)];
-    summary.extend(describe(&payment, (&addresses, &context.names().unwrap_or_default()), &rate));
+    summary.extend(describe(&payment, (&addresses, &old.online.wallet.names), &rate));
     payment.max_to = payment.max_to.or(max_to);
     let is_cancellation = old.attempt().is_some_and(|attempt| attempt.is_cancellation);
-    let draft = Draft::new(old.order, payment, summary.join("\n"), "Replace it?");
-    old.settle(Draft { is_cancellation, ..draft })
+    let command = if is_cancellation { Command::Cancel(old.order) } else { Command::Bump(old.order) };
+    old.settle(Draft::new(command, payment, summary.join("\n"), "Replace it?"))
 }
 
 /// Tries `next` if the money is not enough for what was `planned`.
@@ -254,29 +253,33 @@ fn recipients_of(waiting: &WaitingPayment, change: Option<LockHash>) -> Vec<Reci
 
 /// Cancels the order that has this transaction, whichever of its attempts it is.
 pub(super) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
-    let mut online = context.online()?;
+    let mut online = context.paying(options.paying.consent)?;
     online.wallet.may_resend = false;
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
     let (Wallet { book, view, .. }, mut txid) = (&online.wallet, options.payment);
-    if let Some(place) = book.order_with(&txid).filter(|_| !view.is_confirmed(&txid)) {
-        let (order, review) = (&book.orders[place], book.review(view));
+    if let Some(order) = book.order_with(&txid).filter(|_| !view.is_confirmed(&txid)) {
+        let id = order.id();
+        let review = book.review(view);
         // A node accepts a cancellation only if it has the coins.
         let has_coins = |attempt: &&Attempt| {
             view.has(&attempt.txid)
-                || book.graph.inputs(&attempt.txid).all(|coin| view.has(&coin.txid) || !book.graph.contains(&coin.txid))
+                || book
+                    .graph()
+                    .inputs(&attempt.txid)
+                    .all(|coin| view.has(&coin.txid) || !book.graph().contains(&coin.txid))
         };
         let paid = order.payments().find(|attempt| view.is_confirmed(&attempt.txid));
         match (paid.or(review.current(order).filter(has_coins)), review.receipt(order)) {
             (Some(other), Some(receipt))
-                if order.is_cancelled && other.is_cancellation && other.txid != txid && view.has(&other.txid) =>
+                if order.is_cancelled() && other.is_cancellation && other.txid != txid && view.has(&other.txid) =>
             {
-                return Ok(Sent::before(&receipt).print(context));
+                return Ok(Sent::before(&online.wallet, &receipt).print(context));
             }
             (Some(current), _) if view.has(&current.txid) && !current.is_cancellation => txid = current.txid,
             (Some(current), _) if !view.is_confirmed(&current.txid) && online.wallet.can_spend(&current.txid) => {
                 txid = current.txid
             }
-            _ => return stop_sending(context, options, (&mut online.wallet, &lock), place),
+            _ => return stop_sending(context, options, (&mut online.wallet, &lock), id),
         }
     }
     replace(Replacing::new((context, options), online, (lock, snapshot), txid)?)
@@ -295,26 +298,18 @@ fn stop_sending(
     context: &Context,
     options: &ChangeWaiting,
     (wallet, lock): (&mut Wallet, &FileLock),
-    place: usize,
+    id: OrderId,
 ) -> Result<Printed> {
     let (txid, consent) = (options.payment, options.paying.consent);
-    let order = &mut wallet.book.orders[place];
-    if !order.is_cancelled && !consent.dry_run {
+    if !wallet.book.order(id)?.is_cancelled() && !consent.dry_run {
         let question =
             format!("The coins of {txid} cannot be spent now. Drop it, so that it is not sent if they come back?");
         prompt::agree(&question, consent.yes, "nothing was dropped")?;
-        order.cancel();
-        let was_reported = |attempt: &&mut Attempt| matches!(attempt.stage, Stage::Accepted | Stage::Unanswered);
-        order
-            .attempts
-            .iter_mut()
-            .filter(|attempt| !attempt.is_cancellation)
-            .filter(was_reported)
-            .for_each(|attempt| attempt.stage = Stage::Gone);
-        wallet.store(lock, &ChangeSet::default())?;
+        wallet.record(lock, Event::Cancel(id))?;
     }
-    let order = &wallet.book.orders[place];
-    let (dropped, status) = (order.is_cancelled, wallet.book.review(&wallet.view).status(order));
+
+    let order = wallet.book.order(id)?;
+    let (dropped, status) = (order.is_cancelled(), wallet.review().status(order));
     let text = match status {
         Status::Cancelled => format!("Dropped {txid}: it cannot confirm."),
         _ if dropped => format!(
@@ -348,8 +343,8 @@ fn replace(old: Replacing<'_>) -> Result<Printed> {
         format!("by paying {} TALLY of it {back}", payment.amount()),
         fee_line(&payment, &rate),
     ];
-    let draft = Draft::new(old.order, payment, summary.join("\n"), "Cancel the payment?");
-    old.settle(Draft { is_cancellation: true, ..draft })
+    let draft = Draft::new(Command::Cancel(old.order), payment, summary.join("\n"), "Cancel the payment?");
+    old.settle(draft)
 }
 
 pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
@@ -386,6 +381,7 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
         format!("Fee     {:>17} TALLY  (for {} bytes more)", payment.fee, payment.size),
         format!("Back    {:>17} TALLY", payment.amount()),
     ];
-    let draft = Draft::new(online.wallet.book.open(Terms::default(), None), payment, summary.join("\n"), "Send it?");
-    Ok(settle(&mut online, (&lock, &snapshot), draft, options.paying.consent)?.print(context))
+    let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
+    let draft = Draft::new(command, payment, summary.join("\n"), "Send it?");
+    Ok(settle(&mut online, &lock, &snapshot, draft, options.paying.consent)?.print(context))
 }

@@ -16,7 +16,7 @@ use tally_primitives::units::{Amount, Height};
 use tally_process::shell;
 use tally_process::tally::examples_in;
 
-use super::contract::{Contract, OpenWallet, Risk, advance, find_wallet, until_over};
+use super::contract::{Contract, OpenWallet, Risk, advance, command_with, find_wallet, until_over};
 use super::partial::read_text;
 use super::policy::random_preimage;
 use super::{Printed, sent_in};
@@ -29,6 +29,7 @@ use crate::files::replace::FileLock;
 use crate::files::state_file::{StateFile, check_free, relative};
 use crate::files::{armour, notice};
 use crate::payments::{OnlineWallet, WalletError};
+use crate::program::context::wallet_of_testnet;
 use crate::program::{Context, Result, command_for, prompt};
 use crate::sources::Scope;
 
@@ -169,7 +170,7 @@ fn both_wallets(context: &Context, other: &Path) -> Result<[OnlineWallet; 2]> {
 
 fn offer(context: &Context, options: &OfferSwap) -> Result<String> {
     check_free(&options.state)?;
-    let mut wallets = both_wallets(context, &options.other_wallet)?;
+    let mut wallets = both_wallets(context, &wallet_of_testnet(options.other_wallet.clone()))?;
     let [give, get] = &mut wallets;
     let (first, second) = (bare_chain(give)?, bare_chain(get)?);
     let second_lock = options.lock.unwrap_or(usual_lock(&get.wallet.params, LOCK_SECONDS, LOCK_BLOCKS));
@@ -228,7 +229,7 @@ fn accept(context: &Context, options: &AcceptSwap) -> Result<String> {
     check_free(&options.state)?;
     let offer: Offer = armour::read(OFFER, &read_text(&options.offer)?).map_err(ContractError::from)?;
     offer.check_amounts()?;
-    let mut wallets = both_wallets(context, &options.other_wallet)?;
+    let mut wallets = both_wallets(context, &wallet_of_testnet(options.other_wallet.clone()))?;
     let [give, get] = &mut wallets;
     let mismatch = |what| Err(ContractError::Mismatch { what }.into());
     if offer.first.genesis != get.wallet.params.genesis_hash() {
@@ -409,15 +410,15 @@ impl Swap<'_> {
             SwapWait::OwnPayment => (
                 "waiting_for_own_payment",
                 self.missing(
-                    "It is too late to begin, but your payment was sent. The node does not know it now. This wallet sends it again, \
-                     and then the partner can take it",
+                    "It is too late to begin, but your payment was sent. The node does not know it now. This wallet does not send it again, \
+                     but others may have it, and then the partner can take it",
                 )?,
             ),
             SwapWait::LostPayment => (
                 "waiting_for_own_payment",
                 self.missing(
-                    "Your payment spends a coin that does not exist now. If the coin comes back, this wallet sends the payment again, \
-                     and the swap goes on",
+                    "Your payment spends a coin that does not exist now. If the coin comes back, and it is not too late, \
+                     this command sends the payment again",
                 )?,
             ),
             SwapWait::Cancellation(by) => return Ok(SwapProgress::cancelling(by)),
@@ -521,8 +522,8 @@ impl<'a> Swap<'a> {
         let mut file: StateFile<SwapState> = StateFile::open(&options.state)?;
         let (owners, policies) = (file.state.owners()?, file.state.policies()?);
         let SwapState { give_wallet, get_wallet, .. } = &mut file.state;
-        let find =
-            |recorded, owner| find_wallet(context, options.other_wallet.as_deref(), &options.state, recorded, owner);
+        let other = options.other_wallet.clone().map(wallet_of_testnet);
+        let find = |recorded, owner| find_wallet(context, other.as_deref(), &options.state, recorded, owner);
         let [give, get] = [find(give_wallet, owners[0])?, find(get_wallet, owners[1])?].map(OpenWallet::new);
         Ok(Swap { context, file, give, get, policies, has_agreed: options.yes })
     }
@@ -598,7 +599,7 @@ impl<'a> Swap<'a> {
                 transaction
             }
         };
-        give.send_funding(lock, &transaction)?;
+        give.send_funding(lock, &transaction, command_with("swap next", &self.file.path))?;
         let message = format!(
             "Paid {amount} TALLY into the swap, in transaction {}.\nIf the partner does not answer, you can take them back from \
              block {refund_height}.\nNext: `wallet swap next {}` when there are new blocks.",

@@ -24,12 +24,13 @@ use crate::files::wallet_file::Closed;
 use crate::files::{network, notice};
 use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError, Words};
 use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
-use crate::orders::Terms;
+use crate::orders::{Command, Signed, Terms};
 use crate::payments::fees::{self, ChosenRate};
 use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, PaymentError, Request, Signer, key_input};
 use crate::payments::selection::SelectionError;
 use crate::payments::{OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, Wallet, WalletError, change_policy};
+use crate::policies::UnixTime;
 use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::args::{Consent, Paying, gap_parser};
 use crate::program::prompt::PassphraseSource;
@@ -198,6 +199,7 @@ fn from_wallet(path: &Path, passphrase_file: Option<PathBuf>, wallet: &Wallet, n
     let mut other = Wallet::new(closed.open(passphrase.as_ref())?, wallet.params.clone())?;
     check_other(&other.account, wallet)?;
     other.may_resend = wallet.may_resend;
+    other.is_dry_run = wallet.is_dry_run;
     let lock = other.lock()?;
     let snapshot = other.sync_locked(&lock, nodes, Scope::Coins)?;
     let (piles, holdings) = of_policies(&mut other, path, nodes)?;
@@ -460,7 +462,9 @@ impl Batch {
             let (txid, fee, size) = (transaction.txid(), payment.fee, payment.size);
             let hex = consent.dry_run.then(|| hex::encode(encode::encode(transaction)));
             if hex.is_none() {
-                let outgoing = online.prepare_signed((snapshot, &payment.spent), transaction, Terms::default());
+                let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
+                let signed = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
+                let outgoing = online.prepare(snapshot, &payment.spent, signed);
                 let sent = outgoing.map_err(Into::into).and_then(|outgoing| send(online, lock, outgoing));
                 doubt = sent.inspect_err(|_| warn_of_sent(&transactions))?;
             }
@@ -478,8 +482,7 @@ impl Batch {
         let sent = transactions.iter().filter(|sent| sent.hex.is_none() && sent.answer.is_none());
         let done = sent_in(sent.map(|sent| sent.txid));
         let swept = Swept { amount, fee, left, policies: self.policies, transactions };
-        Ok(Printed { done, ..Printed::new(context, &swept, lines.join("\n")) }
-            .but(doubt.map(|doubt| WalletError::Unanswered(doubt).into())))
+        Ok(Printed { done, ..Printed::new(context, &swept, lines.join("\n")) }.but(doubt.map(Into::into)))
     }
 
     fn summary(&self, amount: Amount, fee: Amount, left: Amount) -> String {

@@ -100,8 +100,7 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     let txid = options.txid;
     let entry = snapshot.history.iter().find(|entry| entry.txid == txid);
     let (ended, unsent) = entry.map_or((None, false), |entry| (entry.ended.clone(), entry.is_unsent));
-    let status =
-        wallet.book.order_with(&txid).map(|place| wallet.book.review(&wallet.view).status(&wallet.book.orders[place]));
+    let status = wallet.book.order_with(&txid).map(|order| wallet.review().status(order));
     let (mut lost, mut replaced_by) = (ended.is_some(), ended.as_ref().and_then(|ending| ending.by));
     let info = match describe_absent(&wallet, &mut nodes, &snapshot, &txid).map_or_else(|| nodes.describe(&txid), Ok) {
         Ok(info) => info,
@@ -152,12 +151,12 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
 
 /// A transaction that the wallet has stored, and that the node does not have.
 fn describe_absent(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot, txid: &Txid) -> Option<TransactionInfo> {
-    let transaction = wallet.book.graph.get(txid).filter(|_| !wallet.view.has(txid))?;
+    let transaction = wallet.book.graph().get(txid).filter(|_| !wallet.view.has(txid))?;
     let spent = |coin: &OutPoint| {
         let own = snapshot.coins.iter().find(|own| own.outpoint == *coin).map(OwnedCoin::output);
         own.or_else(|| {
             let parent =
-                wallet.book.graph.get(&coin.txid).cloned().or_else(|| nodes.raw_transaction(&coin.txid).ok())?;
+                wallet.book.graph().get(&coin.txid).cloned().or_else(|| nodes.raw_transaction(&coin.txid).ok())?;
             parent.outputs.get(usize::try_from(coin.index).ok()?).copied()
         })
     };

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
-use tally_primitives::transaction::Transaction;
+use tally_primitives::transaction::{Input, Transaction};
 use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::{FeeRate, Height, Timestamp};
 use tally_process::lookup::look_up;
@@ -29,6 +29,7 @@ use tokio::runtime::Builder;
 use super::by_identity::Call;
 use super::chain::HeaderChain;
 use super::memory::{Findings, Memory};
+use super::spenders::{Search, Spender};
 use super::sync::{Found, Outside, Peer, synchronise};
 use super::transactions::Transactions;
 use super::{LightError, PeerFault};
@@ -498,6 +499,15 @@ impl LightClient {
     /// The wallet's transactions, after a synchronisation.
     pub fn transactions(&self) -> Option<&Transactions> {
         Some(&self.known.as_ref()?.findings.transactions)
+    }
+
+    /// The confirmed transactions from this height on that spend the coins of these inputs. Empty if no peer answers.
+    pub fn find_spenders(&mut self, inputs: &[Input], from: Height) -> Vec<Spender> {
+        let Some(AccountFindings { chain, .. }) = &self.known else { return Vec::new() };
+        let mut usable = (0..self.peers.len()).filter(|peer| self.peers[*peer].fault.is_none());
+        usable
+            .find_map(|peer| Search { outside: &mut self.calls, peer, chain, inputs }.run(from).ok())
+            .unwrap_or_default()
     }
 
     pub fn block_hash(&self, height: Height) -> Option<BlockHash> {

@@ -9,6 +9,7 @@ mod by_identity;
 pub mod chain;
 pub mod client;
 pub mod memory;
+pub mod spenders;
 pub mod sync;
 pub mod transactions;
 

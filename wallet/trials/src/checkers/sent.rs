@@ -10,7 +10,7 @@ const TOLD: &str = "the end of a payment is told";
 const HISTORY: &str = "a payment stays in the history";
 
 /// Commands whose result names the payment that they sent.
-const SENDING: [&str; 4] = ["send", "bump", "cancel", "speed-up"];
+const SENDING: [&str; 5] = ["send", "retry", "bump", "cancel", "speed-up"];
 
 pub fn sent_by(done: &Done) -> Option<Txid> {
     let command = done.arguments.first()?.as_str();

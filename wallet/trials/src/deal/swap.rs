@@ -77,6 +77,11 @@ pub fn play(worlds: &mut [World; 2], numbers: &mut Numbers) -> Vec<Complaint> {
     worlds[1].fund(bob, 1);
     let mut complaints = if numbers.once_in(4) { offer_traps(worlds, alice) } else { Vec::new() };
     let states = agree(worlds, [alice, bob]);
+    if numbers.once_in(6) {
+        complaints.extend(pause_with_unsent_funding(worlds, &states, numbers));
+        return complaints;
+    }
+
     let floor = numbers.choose(&FLOORS);
     let twins = [(alice, 0), (bob, 1)].map(|(wallet, pays_on)| {
         let world = &mut worlds[pays_on];
@@ -113,6 +118,30 @@ pub fn play(worlds: &mut [World; 2], numbers: &mut Numbers) -> Vec<Complaint> {
     }
     complaints.extend(sides.iter().filter(|side| side.leaves == u32::MAX).filter_map(|side| side.check(worlds)));
     complaints
+}
+
+/// Bob's node loses his funding, and he returns only after Alice's refund. She knows the secret, so he must not pay any more.
+fn pause_with_unsent_funding(
+    [first, second]: &mut [World; 2],
+    states: &[String; 2],
+    numbers: &mut Numbers,
+) -> Option<Complaint> {
+    let next = |side: usize| ["swap", "next", &states[side], "--yes"];
+    first.ok(first.alice(), &next(0));
+    first.mine(2);
+    second.crash = numbers.once_in(2).then_some(("payment.written", 1));
+    second.run(second.bob(), &next(1));
+    second.forget();
+
+    first.mine(150);
+    second.mine(1 + numbers.below(150));
+    first.ok(first.alice(), &next(0));
+    first.mine(1);
+
+    for command in [&["balance"][..], &["retry", "1", "--yes"], &next(1)] {
+        second.run(second.bob(), command);
+    }
+    (!second.waiting().is_empty()).then(|| Complaint::new(RULE, "bob has funded a swap that is over".to_owned()))
 }
 
 /// Copies a state file, perhaps with its wallet.

@@ -7,5 +7,6 @@ mod orders;
 mod point_1;
 mod point_10;
 mod point_6;
+mod retry;
 mod support;
 mod twins;

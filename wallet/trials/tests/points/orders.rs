@@ -11,16 +11,16 @@ use tally_trials::world::{Light, WalletId, World};
 
 use crate::support::{TALLY, assert_sound, entry, pay, world};
 
-const CUT: Option<Fault> = Some(Fault { how: Break::Before, call: None, stays_down: false, has_second: false });
+pub const CUT: Option<Fault> = Some(Fault { how: Break::Before, call: None, stays_down: false, has_second: false });
 
 /// Somebody who gets neither rewards nor other payments.
-fn shop(number: u8) -> String {
+pub fn shop(number: u8) -> String {
     nobody(100 + number).to_string()
 }
 
 /// What the shops have got when all wallets have looked, and nothing waits.
 #[track_caller]
-fn assert_got(mut world: World, tally: &[u64]) {
+pub fn assert_got(mut world: World, tally: &[u64]) {
     world.settle();
     let ledger = Ledger::read(&world.node);
     let got: Vec<u64> = (0..).zip(tally).map(|(number, _)| ledger.at(&shop(number))).collect();
@@ -28,25 +28,25 @@ fn assert_got(mut world: World, tally: &[u64]) {
     assert_sound(world);
 }
 
-fn one_coin() -> (World, WalletId) {
+pub fn one_coin() -> (World, WalletId) {
     let mut world = World::new(53);
     let alice = world.alice();
     world.fund(alice, 1);
     (world, alice)
 }
 
-fn hex_of(world: &World, txid: &str) -> Value {
+pub fn hex_of(world: &World, txid: &str) -> Value {
     world.node.call("getrawtransaction", &[json!(txid), json!(0)])
 }
 
 /// A block from a miner who has heard of one transaction only.
-fn mine_only(world: &mut World, hex: Value) {
+pub fn mine_only(world: &mut World, hex: Value) {
     world.forget();
     world.node.call("sendrawtransaction", &[hex]);
     world.mine(1);
 }
 
-fn status(world: &mut World, wallet: WalletId, purpose: &str) -> Value {
+pub fn status(world: &mut World, wallet: WalletId, purpose: &str) -> Value {
     world.ok(wallet, &["orders", "--purpose", purpose])[0]["status"].clone()
 }
 
@@ -83,13 +83,13 @@ fn a_killed_send_is_repeated_once() {
 }
 
 #[test]
-fn any_missing_answer_makes_a_repetition_safe() {
+fn again_repeats_only_its_own_unreported_order() {
     let (mut world, alice, ..) = world();
     let send = ["send", &shop(0), "1"];
     let first = pay(&mut world, alice, &send);
     world.crash = Some(("payment.sent", 1));
     world.run(alice, &["bump", &first, "--yes"]);
-    pay(&mut world, alice, &send);
+    assert_eq!(world.ok(alice, &["retry", "1", "--yes"])["repeated"], true);
     let again = [&send[..], &["--again"]].concat();
     world.fault = CUT;
     assert_eq!(pay(&mut world, alice, &again), pay(&mut world, alice, &again));
@@ -101,7 +101,7 @@ fn a_forgetful_node_puts_no_reported_payment_in_doubt() {
     let (mut world, alice) = one_coin();
     pay(&mut world, alice, &["send", &shop(0), "1"]);
     world.forget();
-    assert_eq!(world.ok(alice, &["orders"])[0]["in_doubt"], false);
+    assert_eq!(world.ok(alice, &["orders", "--background"])[0]["in_doubt"], false);
     assert_eq!(world.run(alice, &["balance"]).notices, [""; 0]);
     pay(&mut world, alice, &["send", &shop(0), "1"]);
     assert_got(world, &[2]);
@@ -254,7 +254,7 @@ fn a_replacement_with_another_amount_is_reported() {
     let first = world.ok(alice, &all)["txid"].as_str().unwrap().to_owned();
     let shortened = pay(&mut world, copy, &["bump", &first, "--from-payment"]);
     let said = world.run(alice, &all);
-    assert!(said.error().unwrap().starts_with(&format!("{shortened} pays this order, but with other")), "{said:?}");
+    assert!(said.error().unwrap().starts_with(&format!("your transaction {shortened} pays a recipient")), "{said:?}");
     assert!(said.notices[0].contains("TALLY less to its recipients"), "{said:?}");
     assert_eq!(world.ok(alice, &["orders"])[0]["pays_otherwise"], true);
 }
@@ -281,7 +281,7 @@ fn two_attempts_that_end_together_get_one_advice() {
     pay(&mut world, copy, &["cancel", &first]);
     let notices = world.run(alice, &["balance"]).notices;
     assert_eq!(notices.len(), 2, "{notices:?}");
-    assert_eq!(notices.iter().filter(|notice| notice.contains("repeat its")).count(), 1, "{notices:?}");
+    assert_eq!(notices.iter().filter(|notice| notice.contains("wallet retry 1")).count(), 1, "{notices:?}");
 }
 
 #[test]
@@ -384,7 +384,7 @@ fn max_repeats_only_from_the_same_source() {
     pay(&mut world, alice, &["send", savings["address"].as_str().unwrap(), "5"]);
     world.mine(2);
     let to = shop(0);
-    let (own, saved) = (["send", &to, "max", "--yes"], ["send", &to, "max", "--from", "savings", "--yes"]);
+    let (own, saved) = (["send", &to, "max", "--yes"], ["send", &to, "max", "--from", "savings", "--again", "--yes"]);
     for command in [&own[..], &saved] {
         world.crash = Some(("payment.sent", 1));
         world.run(alice, command);

@@ -70,6 +70,6 @@ fn everything_that_waits_in_format_4_becomes_an_order() {
     let mut unsent = [&unanswered, &bump, &cancellation].map(Transaction::txid);
     unsent.sort_unstable();
     assert_eq!(review.unsent(), unsent);
-    assert!(book.orders[book.order_with(&unanswered.txid()).unwrap()].is_in_doubt);
-    assert!(!review.receipt(&book.orders[book.order_with(&bump.txid()).unwrap()]).unwrap().pays_otherwise);
+    assert!(book.order_with(&unanswered.txid()).unwrap().doubt.exists());
+    assert!(!review.receipt(book.order_with(&bump.txid()).unwrap()).unwrap().pays_otherwise);
 }

@@ -344,7 +344,7 @@ impl LightSync<'_> {
 }
 
 /// Checks that a peer has sent the right block, and returns the hash of its filter.
-fn checked_filter(height: Height, hash: &BlockHash, block: &Block) -> Result<FilterHash, PeerFault> {
+pub(super) fn checked_filter(height: Height, hash: &BlockHash, block: &Block) -> Result<FilterHash, PeerFault> {
     let (root, is_mutated) = merkle::root_and_mutation(&block.wtxids());
     // The hash identifies the header, and the Merkle root the transactions.
     if block.hash() != *hash || root != block.header.merkle_root || is_mutated {

@@ -2,10 +2,9 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use tally_wallet_core::orders::{Book, Order, Repeat, Stage, Status, Terms, Wish};
-
-use crate::chain::{Id, Network, Set, Signer, Universe};
-use crate::wallet::{Rule, Wallet, label, terms};
+use super::chain::{Id, Network, Set, Signer, Universe};
+use super::wallet::{Books, Rule, Wallet, label, order_in, terms};
+use crate::orders::{Answer, Book, Caller, Command, Event, Order, Status, Step, Terms, Wish};
 
 #[derive(Clone, Copy, Debug)]
 pub struct World {
@@ -13,8 +12,6 @@ pub struct World {
     pub coins: &'static str,
     /// What the owner wants to pay: a name, and a recipient.
     pub bills: &'static [(&'static str, u8)],
-    /// Otherwise the owner repeats `send` only on advice.
-    pub has_purposes: bool,
     /// Whether a payer has signed a payment to the wallet, its replacement, and its cancellation.
     pub has_income: bool,
     /// How many transactions the wallet may sign, and how many others may.
@@ -31,9 +28,7 @@ pub enum Promise {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Bill {
-    /// The owner has not typed `send` yet, or has a reason to repeat it.
     Open,
-    Reported,
     /// The owner has cancelled its order, and has made a second one.
     Renewed,
 }
@@ -53,8 +48,7 @@ pub struct Search {
     off: Option<Rule>,
     terms: Vec<Terms>,
     universe: Universe,
-    books: Vec<Book>,
-    book_numbers: HashMap<Vec<usize>, usize>,
+    books: Books,
     endings: HashMap<(usize, Set), bool>,
     /// The moves from the state that is being expanded.
     moves: Vec<(String, State)>,
@@ -63,25 +57,33 @@ pub struct Search {
 /// The helpful network gets this many rounds to finish every order.
 const ROUNDS: usize = 8;
 
+/// The steps from the start, one in each line.
+pub fn way_to<'a, S: Eq + std::hash::Hash>(mut state: &'a S, came_from: &'a HashMap<S, Option<(S, String)>>) -> String {
+    let mut steps = Vec::new();
+    while let Some((before, step)) = &came_from[state] {
+        steps.insert(0, step.as_str());
+        state = before;
+    }
+    steps.join("\n")
+}
+
 impl Search {
     /// Returns the number of states, or the shortest way to a broken promise.
     pub fn explore(world: World, off: Option<Rule>, promises: &[Promise]) -> Result<usize, String> {
         let terms = world.bills.iter().map(|(_, payee)| terms(*payee)).collect();
-        let (universe, books, book_numbers, endings, moves) = Default::default();
-        let mut search = Search { world, off, terms, universe, books, book_numbers, endings, moves };
+        let (universe, books, endings, moves) = Default::default();
+        let mut search = Search { world, off, terms, universe, books, endings, moves };
         let start = search.start();
         let mut came_from: HashMap<State, Option<(State, String)>> = HashMap::from([(start.clone(), None)]);
         let mut queue = VecDeque::from([start]);
         while let Some(state) = queue.pop_front() {
-            let wallet = Wallet::look(&search.universe, search.books[state.book].clone(), &state.network, off);
+            let wallet = Wallet::look(&search.universe, search.books.get(state.book).clone(), &state.network, off);
             if let Some(promise) = promises.iter().find(|promise| !search.keeps(**promise, &state, &wallet)) {
-                let mut steps = vec![format!("BROKEN: {promise:?}; the owner reads {:?}", search.statuses(&wallet))];
-                let mut state = &state;
-                while let Some((before, step)) = &came_from[state] {
-                    steps.insert(0, step.clone());
-                    state = before;
-                }
-                return Err(steps.join("\n"));
+                return Err(format!(
+                    "{}\nBROKEN: {promise:?}; the owner reads {:?}",
+                    way_to(&state, &came_from),
+                    search.statuses(&wallet)
+                ));
             }
             search.expand(&state, &wallet);
             for (step, next) in search.moves.drain(..) {
@@ -109,41 +111,25 @@ impl Search {
     }
 
     fn number(&mut self, book: Book) -> usize {
-        let id = |txid| self.universe.by_txid[txid];
-        let mut key: Vec<usize> = book.graph.0.keys().map(id).collect();
-        for order in &book.orders {
-            key.extend([usize::MAX, order.is_cancelled.into(), order.is_in_doubt.into()]);
-            key.extend(
-                order.attempts.iter().flat_map(|one| [id(&one.txid), one.stage as usize, one.is_withdrawn.into()]),
-            );
-        }
-        key.extend(
-            book.receipts.iter().flat_map(|receipt| [usize::MAX - 1, id(&receipt.txid), receipt.status as usize]),
-        );
-        *self.book_numbers.entry(key).or_insert_with(|| {
-            self.books.push(book);
-            self.books.len() - 1
-        })
+        self.books.number(&self.universe, book)
     }
 
     fn expand(&mut self, state: &State, wallet: &Wallet) {
-        let mut looked = State { book: self.number(wallet.book.clone()), ..state.clone() };
-        for (bill, terms) in looked.bills.iter_mut().zip(&self.terms).filter(|_| !self.world.has_purposes) {
-            let review = wallet.book.review(&wallet.view);
-            if wallet.book.orders.iter().any(|order| order.terms == *terms && review.status(order).is_setback()) {
-                *bill = Bill::Open;
-            }
-        }
+        let looked = State { book: self.number(wallet.book.clone()), ..state.clone() };
         let network = Network { pool: wallet.planned.clone(), ..state.network.clone() };
         self.moves.push(("the wallet looks, and sends again".to_owned(), State { network, ..looked.clone() }));
         for bill in 0..self.world.bills.len() {
             // The owner begins with the first bill.
-            if bill == 0 || !wallet.book.is_empty() || state.bills[0] != Bill::Open {
+            if bill == 0
+                || !wallet.book.orders.is_empty()
+                || !wallet.book.receipts.is_empty()
+                || state.bills[0] != Bill::Open
+            {
                 self.send(&looked, wallet, bill);
             }
         }
-        for place in 0..wallet.book.orders.len() {
-            self.bump_or_cancel(&looked, wallet, place);
+        for order in &wallet.book.orders {
+            self.bump_or_cancel(&looked, wallet, order);
         }
         self.let_others_sign(state, wallet);
         for (verb, id, network) in self.universe.moves(&state.network, &state.signed) {
@@ -152,7 +138,8 @@ impl Search {
     }
 
     fn send(&mut self, state: &State, wallet: &Wallet, bill: usize) {
-        let (mut state, mut wallet, (name, _)) = (state.clone(), wallet.clone(), self.world.bills[bill]);
+        let mut state = state.clone();
+        let (name, _) = self.world.bills[bill];
         let said = wallet.book.orders.iter().filter_map(|order| wallet.book.review(&wallet.view).receipt(order));
         let said = said.chain(wallet.book.receipts.clone()).find(|said| said.purpose == Some(label(name)));
         let is_free = |status| {
@@ -162,53 +149,56 @@ impl Search {
         if said.is_some_and(|said| is_free(said.status)) {
             state.bills[bill] = Bill::Renewed;
         }
+
         let purpose = match state.bills[bill] {
-            Bill::Reported => return,
-            Bill::Open => self.world.has_purposes.then(|| label(name)),
-            Bill::Renewed => Some(label(&format!("{name} again"))),
+            Bill::Open => label(name),
+            Bill::Renewed => label(&format!("{name} again")),
         };
-        let wish = Wish { terms: &self.terms[bill], purpose: purpose.as_ref(), from: None, is_again: false };
-        let repeat = wallet.book.review(&wallet.view).repeat(wish, &[]);
-        let place = match repeat {
-            Ok(None) => wallet.book.open(self.terms[bill].clone(), purpose),
-            Ok(Some(Repeat::Sign(place))) => place,
-            Ok(Some(Repeat::Report(receipt))) if !self.world.has_purposes && receipt.status != Status::Unsent => {
-                wallet.book.note_reported(&receipt.txid);
-                state.bills[bill] = Bill::Reported;
-                state.book = self.number(wallet.book);
-                return self.moves.push((format!("send reports {name}"), state));
-            }
-            Ok(Some(Repeat::Report(_))) | Err(_) => return,
+        let wish = Wish { terms: self.terms[bill].clone(), purpose: Some(purpose), ..Wish::default() };
+        // The owner overrules every warning: the rule alone must prevent a second payment.
+        let caller = Caller { pays_anyway: true, ..Caller::default() };
+        let command = match wallet.book.review(&wallet.view).send(&wish, &caller, &[]) {
+            Ok(Step::Begin { conflicts_with }) => Command::Begin { wish, conflicts_with },
+            Ok(Step::Sign(order)) => Command::Retry { order, wish },
+            Ok(Step::Report(_)) | Err(_) => return,
         };
-        wallet.book.orders[place].is_in_doubt = !self.world.has_purposes;
-        self.sign("send:", &state, &wallet, (place, true), Stage::Unanswered);
-        self.sign("send, and the node says that it refuses:", &state, &wallet, (place, true), Stage::Refused);
+        self.sign("send:", &state, wallet, &command, Answer::Missing);
+        self.sign("send, and the node says that it refuses:", &state, wallet, &command, Answer::Refused);
     }
 
-    fn bump_or_cancel(&mut self, state: &State, wallet: &Wallet, place: usize) {
-        let status = wallet.book.review(&wallet.view).status(&wallet.book.orders[place]);
+    fn bump_or_cancel(&mut self, state: &State, wallet: &Wallet, order: &Order) {
+        let status = wallet.book.review(&wallet.view).status(order);
         if matches!(status, Status::Pending | Status::Unsent) {
-            self.sign("bump:", state, wallet, (place, true), Stage::Unanswered);
+            self.sign("bump:", state, wallet, &Command::Bump(order.id), Answer::Missing);
         }
         if status != Status::Paid {
             if status != Status::Failed {
-                self.sign("cancel:", state, wallet, (place, false), Stage::Unanswered);
+                self.sign("cancel:", state, wallet, &Command::Cancel(order.id), Answer::Missing);
             }
             let mut book = wallet.book.clone();
-            book.orders[place].cancel();
+            book.handle(&mut wallet.view.clone(), Event::Cancel(order.id)).unwrap();
             let book = self.number(book);
-            self.moves.push((format!("cancel order {place} without a transaction"), State { book, ..state.clone() }));
+            self.moves
+                .push((format!("cancel order {} without a transaction", order.id), State { book, ..state.clone() }));
         }
     }
 
     /// A command stores its attempt, and from then on the attempt counts as sent. Any answer may be lost.
-    fn sign(&mut self, verb: &str, state: &State, wallet: &Wallet, (place, pays): (usize, bool), stage: Stage) {
+    fn sign(&mut self, verb: &str, state: &State, wallet: &Wallet, command: &Command, answer: Answer) {
         if self.signed_by(state, Signer::Wallet) >= self.world.budget.0 {
             return;
         }
-        for coins in wallet.choices(&self.universe, &state.network, &wallet.book.orders[place]) {
-            let id = self.new_transaction(&wallet.book.orders[place], pays, &coins, (Signer::Wallet, &state.signed));
-            if let Some(book) = wallet.sign(&self.universe, &state.network, (place, id), stage) {
+        let order = match command {
+            Command::Begin { wish, .. } => {
+                &Order { terms: wish.terms.clone(), purpose: wish.purpose.clone(), ..Order::default() }
+            }
+            _ => wallet.book.order(order_in(command).unwrap()).unwrap(),
+        };
+        let pays = !matches!(command, Command::Cancel(_));
+
+        for coins in wallet.choices(&self.universe, &state.network, order) {
+            let id = self.new_transaction(order, pays, &coins, (Signer::Wallet, &state.signed));
+            if let Some(book) = wallet.sign(&self.universe, &state.network, command, id, answer) {
                 let next = State { book: self.number(book), signed: &state.signed | &Set::from([id]), ..state.clone() };
                 self.moves.push((format!("{verb} {}", self.universe.all[id].name), next));
             }
@@ -254,10 +244,14 @@ impl Search {
                 );
             }
         }
-        for (place, order) in wallet.book.orders.iter().enumerate().filter(|_| copies_repeat) {
+        for order in wallet.book.orders.iter().filter(|_| copies_repeat) {
             for coins in wallet.choices(&self.universe, &state.network, order) {
                 let id = self.new_transaction(order, true, &coins, (Signer::Other, &state.signed));
-                found.extend(wallet.sign(&self.universe, &state.network, (place, id), Stage::Unanswered).map(|_| id));
+                found.extend(
+                    wallet
+                        .sign(&self.universe, &state.network, &Command::Bump(order.id), id, Answer::Missing)
+                        .map(|_| id),
+                );
             }
         }
         for id in found {
@@ -282,10 +276,7 @@ impl Search {
             Promise::PaysOnce => bills.iter().all(|(_, payee)| {
                 universe.count(&state.network.chain, *payee) <= bills.iter().filter(|bill| bill.1 == *payee).count()
             }),
-            // Without a purpose, a finished order leaves nothing to ask about.
-            Promise::TellsTheTruth => {
-                !self.world.has_purposes || bills.iter().all(|(_, payee)| self.tells_the_truth(state, wallet, *payee))
-            }
+            Promise::TellsTheTruth => bills.iter().all(|(_, payee)| self.tells_the_truth(state, wallet, *payee)),
             Promise::SendsOnlyWanted => wallet.planned.difference(&state.network.pool).all(|id| {
                 let is_wanted = |order: &Order| !order.is_cancelled && order.attempt(&universe.all[*id].txid).is_some();
                 universe.all[*id].payee.is_none()
@@ -336,9 +327,7 @@ impl Search {
         let is_open = |order: &Order| review.status(order) != Status::Failed || !free.is_empty();
         let is_over = !wallet.book.orders.iter().any(is_open);
         let mut book = wallet.book.clone();
-        for (place, order) in
-            wallet.book.orders.iter().enumerate().filter(|(_, order)| is_open(order) && wallet.planned == buried)
-        {
+        for order in wallet.book.orders.iter().filter(|order| is_open(order) && wallet.planned == buried) {
             if let Ok(needed) = review.coins_that_exclude(order, &coins) {
                 let mut needed: Vec<Id> = needed.iter().map(|coin| self.universe.by_txid[&coin.txid]).collect();
                 needed.extend(free.first().filter(|_| needed.is_empty()));
@@ -349,8 +338,9 @@ impl Search {
                     .chain(buried.clone())
                     .collect();
                 let id = self.new_transaction(order, !order.is_cancelled, &needed, (Signer::Wallet, &known));
+                let command = if order.is_cancelled { Command::Cancel(order.id) } else { Command::Bump(order.id) };
                 book = wallet
-                    .sign(&self.universe, &network, (place, id), Stage::Unanswered)
+                    .sign(&self.universe, &network, &command, id, Answer::Missing)
                     .expect("these coins keep the rule");
                 break;
             }

@@ -1,0 +1,300 @@
+//! Which order `send` and `retry` mean, and what that order needs. These functions change nothing.
+//!
+//! `retry` names its order, and so does a `send` with a purpose. Any other `send` depends on the earlier orders with the same recipients and amounts:
+//!
+//! | earlier order | the wallet can ask | it cannot |
+//! |---|---|---|
+//! | none is in doubt | a new order | a new order |
+//! | in doubt, without a purpose, with the same [`Options`] | it asks | that order |
+//! | any other in doubt | it asks | an error |
+
+use serde::{Deserialize, Serialize};
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::spending::SpendingPolicy;
+use tally_primitives::transaction::Transaction;
+use tally_primitives::units::Amount;
+
+use super::{FINAL_DEPTH, Order, OrderId, OwnPayment, Receipt, Review, Status, Terms};
+use crate::label::Label;
+
+/// What a `send` asks for.
+#[derive(Clone, Debug, Default)]
+pub struct Wish {
+    pub terms: Terms,
+    pub purpose: Option<Label>,
+    pub options: Options,
+    pub intent: Intent,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Intent {
+    #[default]
+    Unstated,
+    /// `--again`: a second payment. If the command ends without a result, it is safe to run it once more.
+    Again,
+    /// A new order in any case, such as a click on a button.
+    New,
+}
+
+/// What tells two `send`s with the same terms apart. Coins and fees do not count.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Options {
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub memo: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub label: Option<Label>,
+    /// The policy whose coins it spends, if not the wallet's own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from: Option<LockHash>,
+    /// Only for `max`, which is another amount once more money has come.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub balances: Option<Balances>,
+}
+
+/// The money in a payment's source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Balances {
+    pub before: Amount,
+    pub after: Amount,
+}
+
+/// The person or program that runs the command.
+#[derive(Clone, Debug, Default)]
+pub struct Caller {
+    /// [`Book::doubts`](super::Book::doubts) before this command has printed any news.
+    pub doubts: Vec<OrderId>,
+    pub can_be_asked: bool,
+    /// Whether the caller overrules [`OrderError::MaybePaid`].
+    pub pays_anyway: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Sign the first attempt of a new order. It may have to conflict with an equal order that is being cancelled.
+    Begin { conflicts_with: Option<OrderId> },
+    /// Sign another attempt.
+    Sign(OrderId),
+    /// Pay nothing, and print this.
+    Report(Box<Receipt>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum OrderError {
+    #[error("'{purpose}' {} {txid}, to other recipients or with another amount: nothing was sent", done(*status))]
+    Different { purpose: Label, txid: Txid, status: Status },
+    #[error("the order for '{purpose}' {} (transaction {txid}): nothing was sent", ended(*status))]
+    Ended { purpose: Label, txid: Txid, status: Status },
+    #[error("order {order} {}: nothing was sent", ended(*status))]
+    Stopped { order: OrderId, status: Status },
+    #[error(
+        "order {order} ({status}) has the same recipients and amounts, and you may mean that one: nothing was sent"
+    )]
+    Ambiguous { order: OrderId, status: Status },
+    #[error("your transaction {txid} pays a recipient of order {order}, perhaps in its place: nothing was sent")]
+    MaybePaid { order: OrderId, txid: Txid },
+    #[error("{txid} pays this order, but with other recipients or amounts: nothing was sent")]
+    PaidOtherwise { txid: Txid },
+    #[error("{txid} may still confirm, and the coins that can be spent now do not prevent that: nothing was sent")]
+    MayConfirm { order: OrderId, txid: Txid },
+    #[error("the same transaction, {txid}, belongs to another order: nothing was sent")]
+    Taken { txid: Txid },
+    #[error("order {order} funds a swap or channel, which decides whether it is still safe: nothing was sent")]
+    Contract { order: OrderId, command: String },
+    #[error("order {order} only moves coins to this wallet, so nobody waits for it: nothing was sent")]
+    NoRecipient { order: OrderId },
+    #[error("order {order} is {status}: the node has its transaction {txid}")]
+    NotStuck { order: OrderId, txid: Txid, status: Status },
+    #[error("order {order} is finished, and needs nothing")]
+    Finished { order: OrderId },
+    #[error("this wallet has no order {order}")]
+    Unknown { order: OrderId },
+}
+
+fn done(status: Status) -> &'static str {
+    if matches!(status, Status::Paid | Status::Settled) { "was paid in" } else { "was ordered in" }
+}
+
+fn ended(status: Status) -> &'static str {
+    match status {
+        Status::Cancelling => "is being cancelled, but may still confirm",
+        Status::Cancelled => "was cancelled",
+        Status::Abandoned => "was abandoned, but may still confirm",
+        _ => "was replaced or lost under an earlier version of the wallet",
+    }
+}
+
+impl Options {
+    /// The options that a transaction shows.
+    pub(super) fn of(transaction: &Transaction) -> Options {
+        let policy = transaction.inputs.first().map(|input| &input.witness.policy);
+        let from = policy.filter(|policy| !matches!(policy, SpendingPolicy::Key(_))).map(SpendingPolicy::hash);
+        Options { memo: String::from_utf8(transaction.memo.clone()).unwrap_or_default(), from, ..Options::default() }
+    }
+}
+
+impl Review<'_> {
+    /// `archived` are the receipts that have left the book, as far as they may have the purpose.
+    pub fn send(&self, wish: &Wish, caller: &Caller, archived: &[Receipt]) -> Result<Step, OrderError> {
+        match &wish.purpose {
+            Some(purpose) => self.send_for(purpose, &wish.terms, caller, archived),
+            None => self.send_without_purpose(wish, caller),
+        }
+    }
+
+    fn send_for(
+        &self,
+        purpose: &Label,
+        terms: &Terms,
+        caller: &Caller,
+        archived: &[Receipt],
+    ) -> Result<Step, OrderError> {
+        let wanted = Some(purpose.normalised());
+        let has_purpose = |other: &Option<Label>| other.as_ref().map(Label::normalised) == wanted;
+        let open = self.book.orders.iter().filter(|order| has_purpose(&order.purpose));
+        let finished = self.book.receipts.iter().chain(archived).filter(|receipt| has_purpose(&receipt.purpose));
+
+        // Several may fit, because older wallets have paid purposes that look the same.
+        let all = open.filter_map(|order| self.receipt(order)).chain(finished.cloned());
+        let best =
+            all.min_by_key(|one| (one.digest != terms.digest, one.status.is_stopped(), !one.status.is_setback()));
+        let Some(receipt) = best else { return Ok(Step::Begin { conflicts_with: None }) };
+
+        let Receipt { txid, status, .. } = receipt;
+        let order = receipt.order.and_then(|id| self.book.order(id).ok());
+        if status.is_stopped() || status == Status::Unknown && order.is_none() {
+            return Err(OrderError::Ended { purpose: purpose.clone(), txid, status });
+        }
+        let may_change = matches!(status, Status::Paused | Status::Unsigned | Status::Failed);
+        if receipt.digest != terms.digest && !may_change {
+            return Err(OrderError::Different { purpose: purpose.clone(), txid, status });
+        }
+
+        match order {
+            Some(order) => self.retry(order.id, caller),
+            None => Ok(Step::Report(Box::new(receipt))),
+        }
+    }
+
+    fn send_without_purpose(&self, wish: &Wish, caller: &Caller) -> Result<Step, OrderError> {
+        let equal = self.equal_orders(&wish.terms);
+        let is_same = |receipt: &Receipt| self.is_same_command(receipt, wish);
+        let may_be_meant = |receipt: &&Receipt| {
+            receipt.doubt.concerns(wish.intent)
+                && receipt.order.is_some_and(|id| caller.doubts.contains(&id))
+                && !receipt.status.is_stopped()
+                && (wish.intent == Intent::Unstated || is_same(receipt))
+        };
+
+        let likeliest = equal.iter().filter(may_be_meant).min_by_key(|one| (!is_same(one), !one.status.is_setback()));
+        if let Some(receipt @ Receipt { order: Some(order), status, .. }) = likeliest {
+            if caller.can_be_asked || !is_same(receipt) {
+                return Err(OrderError::Ambiguous { order: *order, status: *status });
+            }
+            return self.retry(*order, caller);
+        }
+
+        // The owner has cancelled a payment and makes it again. Only one of the two may confirm.
+        let cancelling = equal.iter().find(|one| one.status == Status::Cancelling && wish.intent == Intent::Unstated);
+        Ok(match cancelling {
+            Some(Receipt { order: Some(order), purpose: None, .. }) => Step::Sign(*order),
+            other => Step::Begin { conflicts_with: other.and_then(|receipt| receipt.order) },
+        })
+    }
+
+    /// The orders and receipts with these recipients and amounts.
+    pub(super) fn equal_orders(&self, terms: &Terms) -> Vec<Receipt> {
+        let open = self.book.orders.iter().filter(|order| order.terms.digest == terms.digest);
+        let finished = self.book.receipts.iter().filter(|receipt| receipt.digest == terms.digest);
+        open.filter_map(|order| self.receipt(order)).chain(finished.cloned()).collect()
+    }
+
+    /// What an older wallet file did not store matches.
+    fn is_same_command(&self, earlier: &Receipt, wish: &Wish) -> bool {
+        let new = &wish.options;
+        let shown = || Some(Options { label: new.label.clone(), ..Options::of(self.book.graph.get(&earlier.txid)?) });
+        let Some(old) = earlier.options.clone().or_else(shown) else { return earlier.purpose.is_none() };
+
+        let has_its_coins = matches!(earlier.status, Status::Settled | Status::Paid | Status::Pending | Status::Unsent);
+        let expected = old.balances.map(|old| if has_its_coins { old.after } else { old.before });
+        let has_new_money = expected.zip(new.balances).is_some_and(|(expected, now)| now.before > expected);
+
+        earlier.purpose.is_none()
+            && old.memo == new.memo
+            && old.label == new.label
+            && old.from == new.from
+            && !has_new_money
+    }
+
+    /// What an order needs. It is safe to do that at any time, and any number of times.
+    pub fn retry(&self, id: OrderId, caller: &Caller) -> Result<Step, OrderError> {
+        let receipt = match self.book.receipts.iter().find(|receipt| receipt.order == Some(id)) {
+            Some(receipt) => receipt.clone(),
+            None => self.receipt(self.book.order(id)?).ok_or(OrderError::Unknown { order: id })?,
+        };
+        let status = receipt.status;
+        if status.is_stopped() {
+            return Err(OrderError::Stopped { order: id, status });
+        }
+        if !status.is_setback() && status != Status::Unsigned {
+            return Ok(Step::Report(Box::new(receipt)));
+        }
+
+        let order = self.book.order(id)?;
+        if let Some(command) = order.contract.clone() {
+            return Err(OrderError::Contract { order: id, command });
+        }
+        if status == Status::Unsent {
+            return Ok(Step::Report(Box::new(receipt)));
+        }
+        if order.terms.recipients.is_empty() {
+            return Err(OrderError::NoRecipient { order: id });
+        }
+        // An earlier version of the order has arrived, and no attempt could conflict with it.
+        if let Some(earlier) = order.payments().find(|attempt| self.view.has(&attempt.txid) && !self.is_dead(attempt)) {
+            return Err(OrderError::PaidOtherwise { txid: earlier.txid });
+        }
+        match self.substitute(order) {
+            Some(txid) if !caller.pays_anyway => Err(OrderError::MaybePaid { order: id, txid }),
+            _ => Ok(Step::Sign(id)),
+        }
+    }
+
+    /// The `send` that an order stands for.
+    pub fn wish_of(&self, order: &Order) -> Wish {
+        let shown = || order.payments().find_map(|attempt| self.book.graph.get(&attempt.txid)).map(Options::of);
+        let options = order.options.clone().or_else(shown).unwrap_or_default();
+        Wish { terms: order.terms.clone(), purpose: order.purpose.clone(), options, intent: Intent::Unstated }
+    }
+
+    /// A transaction with which the owner may have paid an order in another way: from a copy of the wallet, or together with co-signers.
+    pub fn substitute(&self, order: &Order) -> Option<Txid> {
+        let pays_recipient = |payment: &&OwnPayment| {
+            payment.payees.as_ref().is_none_or(|payees| payees.iter().any(|lock| order.terms.pays(lock)))
+        };
+        let found =
+            self.view.own_payments.iter().filter(pays_recipient).find(|payment| self.may_substitute(order, payment));
+        found.map(|payment| payment.txid).or_else(|| self.partial_payment(order))
+    }
+
+    /// Whether a transaction is later than an order, and not known to be another payment. Its recipients play no part here.
+    pub fn may_substitute(&self, order: &Order, payment: &OwnPayment) -> bool {
+        /// The clocks of a miner and of this machine may differ by this many seconds.
+        const CLOCK_MARGIN: u32 = 7_200;
+
+        let begun = order.attempts.first().map_or(0, |first| first.time.0);
+        let is_later = match (payment.height, order.height) {
+            (None, _) => true,
+            // After a reorg, a later block may be lower.
+            (Some(height), Some(tip)) => {
+                height > tip || height.saturating_add(FINAL_DEPTH) > tip && payment.time.0 >= begun
+            }
+            (Some(_), None) => payment.time.0.saturating_add(CLOCK_MARGIN) >= begun,
+        };
+        is_later && !self.is_other_payment(order, &payment.txid)
+    }
+
+    pub(super) fn is_other_payment(&self, order: &Order, txid: &Txid) -> bool {
+        order.other_payments.contains(txid) || self.book.order_with(txid).is_some_and(|other| other.differs_from(order))
+    }
+}

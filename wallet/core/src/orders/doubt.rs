@@ -1,0 +1,179 @@
+//! What the owner knows about each order.
+//!
+//! An order is *in doubt* only if its owner has a reason to doubt it: its `send` ended without a result, or a command has reported a setback.
+//! Only then can an equal `send` mean that order. What the wallet repairs in silence makes no doubt.
+
+use core::ops::Not;
+
+use serde::{Deserialize, Serialize};
+use tally_primitives::hash::Txid;
+
+use super::{Attempt, Book, Effect, Fate, Intent, Order, OrderId, Review, Stage, Status, Terms, View, Wish};
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Doubt {
+    #[serde(rename = "is_in_doubt", skip_serializing_if = "Not::not")]
+    exists: bool,
+    /// Whether the `send` without a result had `--again`. Then that command repeats the order too.
+    #[serde(skip_serializing_if = "Not::not")]
+    is_again: bool,
+}
+
+impl Doubt {
+    pub fn exists(self) -> bool {
+        self.exists
+    }
+
+    pub(super) fn concerns(self, intent: Intent) -> bool {
+        match intent {
+            Intent::Unstated => self.exists,
+            Intent::Again => self.is_again,
+            Intent::New => false,
+        }
+    }
+
+    pub(crate) fn begin(&mut self) {
+        self.exists = true;
+    }
+
+    pub(super) fn await_result(&mut self, intent: Intent) {
+        self.begin();
+        self.is_again |= intent == Intent::Again;
+    }
+
+    pub(super) fn end(&mut self) {
+        *self = Doubt::default();
+    }
+}
+
+/// An attempt is not where its owner has last heard of it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum News {
+    Arrived(Txid),
+    Gone(Txid),
+    /// The wallet could not send it again, or must leave that to a contract.
+    Unsent(Txid),
+}
+
+impl News {
+    pub fn txid(self) -> Txid {
+        let (News::Arrived(txid) | News::Gone(txid) | News::Unsent(txid)) = self;
+        txid
+    }
+}
+
+impl Review<'_> {
+    /// The attempts that have arrived or are gone.
+    pub fn news(&self) -> Vec<News> {
+        let news = |attempt: &Attempt| match self.fate(attempt.txid) {
+            Fate::There(_) => {
+                let is_surprise = matches!(attempt.stage, Stage::Unanswered | Stage::Refused | Stage::Gone);
+                (is_surprise && self.is_planned(&attempt.txid)).then_some(News::Arrived(attempt.txid))
+            }
+            Fate::Unsent => None,
+            Fate::Blocked { by: Some(rival) } if !self.view.has(&rival) => None,
+            Fate::Blocked { .. } | Fate::Held => attempt.is_expected().then_some(News::Gone(attempt.txid)),
+        };
+        self.book.attempts().filter(|attempt| !self.view.hidden.contains(&attempt.txid)).filter_map(news).collect()
+    }
+
+    /// The waiting orders that are blocked once a node has this transaction.
+    pub fn dropped_by(&self, txid: Txid) -> Vec<&Order> {
+        let view = self.view_with(txid);
+        let later = self.book.review(&view);
+
+        let is_dropped = |attempt: &Attempt| {
+            attempt.stage != Stage::Gone
+                && !attempt.is_withdrawn
+                && later.fate(attempt.txid) == Fate::Blocked { by: Some(txid) }
+        };
+        let blocked = self.book.orders.iter().filter(|order| later.status(order) == Status::Blocked);
+        blocked.filter(|order| later.subject(order).is_some_and(is_dropped)).collect()
+    }
+}
+
+impl Book {
+    /// The orders in doubt, also those that have shrunk to a receipt.
+    pub fn doubts(&self) -> Vec<OrderId> {
+        let open = self.orders.iter().filter(|order| order.doubt.exists).map(Order::id);
+        let finished = self.receipts.iter().filter(|receipt| receipt.doubt.exists).filter_map(|receipt| receipt.order);
+        open.chain(finished).collect()
+    }
+
+    /// The doubt is stored first: the owner may act on the news even if the program crashes right after printing it.
+    pub(super) fn tell_news(&mut self, view: &View, has_resent: bool) -> Vec<Effect> {
+        let review = self.review(view);
+        let mut news = review.news();
+        if has_resent {
+            news.extend(review.unsent().into_iter().filter(|txid| self.order_with(txid).is_some()).map(News::Unsent));
+        }
+
+        let concerned: Vec<OrderId> =
+            news.iter().filter_map(|news| self.order_with(&news.txid())).map(Order::id).collect();
+        self.doubt_setbacks(view, &concerned);
+        [Effect::Store].into_iter().chain(news.into_iter().map(Effect::Tell)).collect()
+    }
+
+    pub(super) fn note_news_printed(&mut self, view: &View) {
+        for news in self.review(view).news() {
+            let stage = if matches!(news, News::Arrived(_)) { Stage::Accepted } else { Stage::Gone };
+            self.set_stage(&news.txid(), stage);
+        }
+    }
+
+    pub(super) fn doubt_setbacks(&mut self, view: &View, among: &[OrderId]) {
+        if among.is_empty() {
+            return;
+        }
+        let review = self.review(view);
+        let has_setback = |id: &OrderId| self.order(*id).is_ok_and(|order| review.status(order).is_setback());
+        let doubtful = among.iter().copied().filter(has_setback).collect();
+        self.begin_doubts(doubtful);
+    }
+
+    /// The command that has signed this transaction warns about the orders that it drops.
+    pub(super) fn doubt_dropped(&mut self, view: &View, txid: Txid) {
+        let dropped = self.review(view).dropped_by(txid).into_iter().map(Order::id).collect();
+        self.begin_doubts(dropped);
+    }
+
+    fn begin_doubts(&mut self, orders: Vec<OrderId>) {
+        for order in self.orders.iter_mut().filter(|order| orders.contains(&order.id)) {
+            order.doubt.begin();
+        }
+    }
+
+    pub(super) fn note_result_printed(&mut self, view: &View, id: OrderId) {
+        self.end_doubt(id);
+        let Ok(order) = self.order_mut(id) else { return };
+        for attempt in order.attempts.iter_mut().filter(|attempt| attempt.stage == Stage::Unanswered) {
+            attempt.stage = if view.has(&attempt.txid) { Stage::Accepted } else { Stage::Gone };
+        }
+    }
+
+    /// With `--again` the owner says that they know of the equal payment.
+    pub(super) fn end_doubts_of_paid(&mut self, view: &View, terms: &Terms) {
+        let mut equal = self.review(view).equal_orders(terms);
+        equal.retain(|receipt| matches!(receipt.status, Status::Paid | Status::Settled));
+        for id in equal.into_iter().filter_map(|receipt| receipt.order) {
+            self.end_doubt(id);
+        }
+    }
+
+    fn end_doubt(&mut self, id: OrderId) {
+        if let Ok(order) = self.order_mut(id) {
+            order.doubt.end();
+        }
+        self.receipts.retain(|receipt| receipt.order != Some(id) || receipt.purpose.is_some());
+        for receipt in self.receipts.iter_mut().filter(|receipt| receipt.order == Some(id)) {
+            receipt.doubt.end();
+        }
+    }
+
+    /// Whether a new order is known to be a payment of its own, and no substitute for one in doubt.
+    pub(super) fn is_distinct(&self, wish: &Wish) -> bool {
+        let is_related = |order: &Order| order.doubt.exists && order.terms.shares_recipient(&wish.terms);
+        wish.purpose.is_some() || wish.intent != Intent::Unstated || !self.orders.iter().any(is_related)
+    }
+}

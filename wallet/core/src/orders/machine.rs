@@ -1,0 +1,406 @@
+//! The state machine. Every change of an order is an [`Event`], and [`Book::handle`] answers it with [`Effect`]s.
+//!
+//! The caller carries out the effects in their order, and stops if a [`Effect::Store`] fails. It may crash after any of them.
+//!
+//! | event | effects |
+//! |---|---|
+//! | `Viewed` | `Send` for each transaction that the node lacks |
+//! | `OwnerLooks` | `Store`, then `Tell` for each piece of news |
+//! | `Signed` | `Store`, then `Send` |
+//! | all others | `Store` |
+
+use std::collections::BTreeMap;
+
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::transaction::Transaction;
+use tally_primitives::units::{Amount, Height};
+
+use super::{
+    Attempt, Book, Fate, Intent, News, Options, Order, OrderError, OrderId, Place, Stage, Status, Stored, Terms, View,
+    Wish, graph,
+};
+use crate::policies::UnixTime;
+
+#[derive(Clone, Debug)]
+pub enum Event {
+    /// A node has shown ancestors or rivals of attempts.
+    Fetched(Vec<Stored>),
+    /// The view is new.
+    Viewed(Facts),
+    /// A person reads the output. An unsent order is news only if the wallet has tried to send it again.
+    OwnerLooks {
+        has_resent: bool,
+    },
+    /// Every [`Effect::Tell`] was carried out.
+    NewsPrinted,
+    /// A command is about to print the statuses of these orders.
+    Listed(Vec<OrderId>),
+    /// The look is over, and the book can forget what is finished.
+    LookEnded,
+    Signed(Box<Signed>),
+    Answered(Sending, Answer),
+    /// `send` or `retry` has printed this order as its result.
+    ResultPrinted(OrderId),
+    /// The owner cancels an order without a transaction, because it has no coins to pay back.
+    Cancel(OrderId),
+    Abandon(OrderId),
+    /// A transaction that was made elsewhere gets an order, unless it has one.
+    Import {
+        transaction: Transaction,
+        terms: Terms,
+        time: UnixTime,
+        answer: Answer,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// Write the book to the disk.
+    Store,
+    /// Give a transaction to a node. For a new attempt, report the answer with [`Event::Answered`].
+    Send(Sending),
+    Tell(News),
+}
+
+/// What the book learns together with a view.
+#[derive(Clone, Debug, Default)]
+pub struct Facts {
+    pub now: UnixTime,
+    /// Only a node knows the fee of an attempt that somebody else has signed.
+    pub fees: BTreeMap<Txid, Amount>,
+    /// Drafts that a node has with all signatures.
+    pub completed: Vec<Transaction>,
+    /// The locks of swaps and channels, each with the command that continues it.
+    pub contracts: Vec<(LockHash, String)>,
+}
+
+/// A new attempt.
+#[derive(Clone, Debug)]
+pub struct Signed {
+    pub command: Command,
+    pub stored: Stored,
+    pub time: UnixTime,
+    pub tip: Height,
+    pub fee: Amount,
+    /// The recipient whose amount pays the fee.
+    pub max_to: Option<LockHash>,
+    /// Whether somebody else must still sign it.
+    pub is_draft: bool,
+}
+
+/// What the owner has asked for. It decides which order gets the attempt.
+#[derive(Clone, Debug)]
+pub enum Command {
+    /// After [`Step::Begin`](super::Step::Begin).
+    Begin {
+        wish: Wish,
+        conflicts_with: Option<OrderId>,
+    },
+    /// After [`Step::Sign`](super::Step::Sign).
+    Retry {
+        order: OrderId,
+        wish: Wish,
+    },
+    Bump(OrderId),
+    Cancel(OrderId),
+    /// A complete transaction joins the order that it pays, or begins one. It cancels the other orders that it `displaces`.
+    Broadcast {
+        terms: Terms,
+        displaces: Vec<OrderId>,
+    },
+    /// The same for the funding of a swap or channel, with the command that continues the contract.
+    Fund {
+        terms: Terms,
+        contract: String,
+    },
+}
+
+/// A transaction on its way to a node, and what a refusal restores.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Sending {
+    pub txid: Txid,
+    stage_if_refused: Stage,
+    displaced: Vec<Order>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Answer {
+    Accepted,
+    /// The node has seen the transaction, so it may still confirm.
+    Refused,
+    Missing,
+    /// A node in this very program has refused it, so nobody else has seen it.
+    NeverLeft,
+}
+
+impl Signed {
+    pub fn new(command: Command, transaction: Transaction, time: UnixTime, tip: Height) -> Signed {
+        Signed { command, stored: transaction.into(), time, tip, fee: Amount::ZERO, max_to: None, is_draft: false }
+    }
+}
+
+impl Sending {
+    /// A transaction that the book has already.
+    pub fn again(txid: Txid) -> Sending {
+        Sending { txid, stage_if_refused: Stage::Unanswered, displaced: Vec::new() }
+    }
+}
+
+impl Book {
+    /// The only way to change an order. After an error, the book is unchanged.
+    pub fn handle(&mut self, view: &mut View, event: Event) -> Result<Vec<Effect>, OrderError> {
+        match event {
+            Event::Viewed(facts) => return Ok(self.follow_view(view, facts)),
+            Event::OwnerLooks { has_resent } => return Ok(self.tell_news(view, has_resent)),
+            Event::Signed(signed) => return self.add_attempt(view, *signed),
+            Event::Fetched(transactions) => self.graph.extend(transactions),
+            Event::NewsPrinted => self.note_news_printed(view),
+            Event::Listed(orders) => self.doubt_setbacks(view, &orders),
+            Event::LookEnded => self.tidy(view),
+            Event::Answered(sending, answer) => self.note_answer(view, sending, answer),
+            Event::ResultPrinted(order) => self.note_result_printed(view, order),
+            Event::Cancel(order) => self.order_mut(order)?.stop_sending(),
+            Event::Abandon(order) => self.abandon(view, order)?,
+            Event::Import { transaction, terms, time, answer } => self.import(view, transaction, terms, time, answer),
+        }
+        Ok(vec![Effect::Store])
+    }
+
+    fn follow_view(&mut self, view: &View, facts: Facts) -> Vec<Effect> {
+        self.adopt(view, facts.now);
+
+        for transaction in facts.completed {
+            self.set_stage(&transaction.txid(), Stage::Accepted);
+            self.graph.insert(transaction);
+        }
+        for order in &mut self.orders {
+            for attempt in &mut order.attempts {
+                attempt.fee = attempt.fee.max(facts.fees.get(&attempt.txid).copied().unwrap_or_default());
+            }
+            // Older files and imported transactions do not say that they fund a contract.
+            if order.options.is_none() && order.contract.is_none() {
+                let funded = facts.contracts.iter().find(|(lock, _)| order.terms.pays(lock));
+                order.contract = funded.map(|(_, command)| command.clone());
+            }
+        }
+
+        self.review(view).to_send().into_iter().map(|txid| Effect::Send(Sending::again(txid))).collect()
+    }
+
+    /// Makes attempts of the transactions that others have signed for an order.
+    pub(super) fn adopt(&mut self, view: &View, now: UnixTime) {
+        for txid in self.review(view).strangers_that_conflict() {
+            let found = self.graph.get(&txid).and_then(|transaction| self.review(view).order_paid_by(transaction));
+            if let Some(order) = found.and_then(|id| self.order_mut(id).ok()) {
+                order.attempts.push(Attempt::new(txid, now, Stage::Accepted));
+            }
+        }
+    }
+
+    fn add_attempt(&mut self, view: &View, signed: Signed) -> Result<Vec<Effect>, OrderError> {
+        let txid = signed.stored.transaction.txid();
+        let mut order = self.order_meant_by(view, &signed)?;
+        match self.order_with(&txid) {
+            // One transaction would count as the payment of both.
+            Some(other) if other.id != order.id => return Err(OrderError::Taken { txid }),
+            Some(_) => {}
+            None => drop(self.review(view).coins_that_exclude(&order, &graph::inputs(&signed.stored.transaction))?),
+        }
+
+        // A new fee is no reason to send a funding that its contract may not want any more.
+        let waits_for_contract = matches!(signed.command, Command::Bump(_))
+            && order.contract.is_some()
+            && !order.payments().any(|attempt| view.has(&attempt.txid));
+        let mut sending = Sending { txid, stage_if_refused: order.push_attempt(&signed), displaced: Vec::new() };
+
+        match &signed.command {
+            Command::Begin { wish, .. } if wish.intent == Intent::Again => self.end_doubts_of_paid(view, &wish.terms),
+            Command::Broadcast { displaces, .. } => {
+                for other in
+                    self.orders.iter_mut().filter(|other| other.id != order.id && displaces.contains(&other.id))
+                {
+                    sending.displaced.push(other.clone());
+                    other.cancel();
+                }
+            }
+            // The contract's state file has the transaction too, so its coins stay reserved.
+            Command::Fund { .. } => sending.stage_if_refused = Stage::Unanswered,
+            _ => {}
+        }
+        self.put(order);
+        self.graph.extend([signed.stored]);
+        self.doubt_dropped(view, txid);
+
+        if signed.is_draft || waits_for_contract {
+            return Ok(vec![Effect::Store]);
+        }
+        Ok(vec![Effect::Store, Effect::Send(sending)])
+    }
+
+    /// A copy of the order that gets the attempt, or a new order.
+    fn order_meant_by(&self, view: &View, signed: &Signed) -> Result<Order, OrderError> {
+        let transaction = &signed.stored.transaction;
+        let owner = self.order_with(&transaction.txid());
+        let new = |terms: &Terms| Order {
+            options: Some(Options::of(transaction)),
+            height: Some(signed.tip),
+            ..self.new_order(terms.clone())
+        };
+        let joined_or_new = |terms| {
+            let paid = || self.order(self.review(view).order_paid_by(transaction)?).ok();
+            owner.or_else(paid).cloned().unwrap_or_else(|| new(terms))
+        };
+
+        Ok(match &signed.command {
+            Command::Begin { wish, conflicts_with } => match owner {
+                // Without change, an equal draft is the very same transaction.
+                Some(drafted) if signed.is_draft && drafted.purpose == wish.purpose => drafted.clone(),
+                _ => {
+                    let purpose = wish.purpose.clone();
+                    let is_distinct = self.is_distinct(wish);
+                    Order { purpose, is_distinct, conflicts_with: *conflicts_with, ..new(&wish.terms) }.asked_for(wish)
+                }
+            },
+            Command::Retry { order, wish } => self.order(*order)?.clone().asked_for(wish),
+            Command::Bump(id) if self.order(*id)?.is_abandoned => {
+                return Err(OrderError::Stopped { order: *id, status: Status::Abandoned });
+            }
+            Command::Bump(id) | Command::Cancel(id) => self.order(*id)?.clone(),
+            Command::Broadcast { terms, .. } => joined_or_new(terms),
+            Command::Fund { terms, contract } => Order { contract: Some(contract.clone()), ..joined_or_new(terms) },
+        })
+    }
+
+    fn note_answer(&mut self, view: &mut View, sending: Sending, answer: Answer) {
+        let txid = sending.txid;
+        match answer {
+            Answer::Accepted => return self.note_accepted(view, txid),
+            // Unless an earlier command has sent the same transaction.
+            Answer::NeverLeft if sending.stage_if_refused == Stage::Refused => {
+                return self.orders.retain(|order| order.attempt(&txid).is_none());
+            }
+            Answer::Missing => {}
+            Answer::Refused | Answer::NeverLeft => {
+                self.set_stage(&txid, sending.stage_if_refused);
+                for order in sending.displaced {
+                    self.put(order);
+                }
+            }
+        }
+
+        // The command ends with an error about this order.
+        let order = self.order_with(&txid).map(Order::id);
+        self.doubt_setbacks(view, order.as_slice());
+    }
+
+    /// The owner knows what the new attempt replaces, so no later look reports it. What was gone before is still news.
+    fn note_accepted(&mut self, view: &mut View, txid: Txid) {
+        let before = self.review(view);
+        let news = before.news();
+        *view = before.view_with(txid);
+
+        let after = self.review(view);
+        let is_replaced = |attempt: &&Attempt| {
+            attempt.is_expected()
+                && after.fate(attempt.txid) == Fate::Blocked { by: Some(txid) }
+                && !news.contains(&News::Gone(attempt.txid))
+        };
+        let replaced: Vec<Txid> = self.attempts().filter(is_replaced).map(|attempt| attempt.txid).collect();
+
+        for old in replaced {
+            self.set_stage(&old, Stage::Gone);
+        }
+        self.set_stage(&txid, Stage::Accepted);
+    }
+
+    fn abandon(&mut self, view: &View, id: OrderId) -> Result<(), OrderError> {
+        let review = self.review(view);
+        let order = self.order(id)?;
+        if let Some(attempt) = review.paying_attempt(order) {
+            return Err(OrderError::NotStuck { order: id, txid: attempt.txid, status: review.status(order) });
+        }
+
+        let order = self.order_mut(id)?;
+        order.stop_sending();
+        order.is_abandoned = true;
+        order.doubt.end();
+        Ok(())
+    }
+
+    fn import(&mut self, view: &mut View, transaction: Transaction, terms: Terms, time: UnixTime, answer: Answer) {
+        let txid = transaction.txid();
+        if self.order_with(&txid).is_some() {
+            return;
+        }
+
+        let stage = match answer {
+            Answer::Accepted => Stage::Accepted,
+            Answer::Missing => Stage::Unanswered,
+            Answer::Refused | Answer::NeverLeft => Stage::Refused,
+        };
+        if answer == Answer::Accepted {
+            view.places.insert(txid, Place::Mempool);
+        }
+        self.put(Order { attempts: vec![Attempt::new(txid, time, stage)], ..self.new_order(terms) });
+        self.graph.insert(transaction);
+    }
+}
+
+impl Order {
+    /// Takes the recipients and options of a `send`. The rule still holds, so only one version can confirm.
+    fn asked_for(mut self, wish: &Wish) -> Order {
+        if wish.terms.digest != self.terms.digest {
+            self.withdraw();
+        }
+        self.terms = wish.terms.clone();
+        self.options = Some(wish.options.clone());
+        self.doubt.await_result(wish.intent);
+        self
+    }
+
+    /// Makes the transaction the newest attempt. Returns the stage that a refusal leaves it in.
+    fn push_attempt(&mut self, signed: &Signed) -> Stage {
+        let txid = signed.stored.transaction.txid();
+        let stage = if signed.is_draft { Stage::Draft } else { Stage::Unanswered };
+        let known = self.attempts.extract_if(.., |attempt| attempt.txid == txid).next();
+
+        let attempt = match &known {
+            Some(known) => Attempt { stage, is_withdrawn: false, ..known.clone() },
+            None => Attempt {
+                fee: signed.fee,
+                max_to: signed.max_to,
+                is_cancellation: matches!(signed.command, Command::Cancel(_)),
+                ..Attempt::new(txid, signed.time, stage)
+            },
+        };
+        if attempt.is_cancellation {
+            self.cancel();
+        } else {
+            self.is_cancelled = false;
+        }
+        self.is_abandoned = false;
+        self.attempts.push(attempt);
+
+        known.map(|known| known.stage).filter(|stage| *stage != Stage::Draft).unwrap_or(Stage::Refused)
+    }
+
+    /// The wallet stops sending the payment. Others may still have it: only a cancellation in a block makes it impossible.
+    pub(crate) fn cancel(&mut self) {
+        self.is_cancelled = true;
+        self.withdraw();
+    }
+
+    /// Cancels an order whose payments no node has. If one of them appears again, that is news.
+    fn stop_sending(&mut self) {
+        self.cancel();
+        for attempt in self.attempts.iter_mut().filter(|attempt| attempt.is_withdrawn && attempt.is_expected()) {
+            attempt.stage = Stage::Gone;
+        }
+    }
+
+    fn withdraw(&mut self) {
+        for attempt in self.attempts.iter_mut().filter(|attempt| !attempt.is_cancellation) {
+            attempt.is_withdrawn = true;
+        }
+    }
+}

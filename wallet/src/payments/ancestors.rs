@@ -1,0 +1,69 @@
+//! The ancestors of the coins that an attempt spends. With them the wallet can send a lost parent again, can tell which coins descend from a rival,
+//! and notices when the double spend of an ancestor is final. After a reorg no node has them any more, so the wallet fetches them beforehand.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use tally_primitives::hash::Txid;
+use tally_primitives::units::Height;
+
+use super::view::{MAX_READ, fetch};
+use super::{Result, Wallet};
+use crate::ledger::{OwnedCoin, Snapshot};
+use crate::orders::{Event, Place, Stored};
+use crate::sources::{Nodes, NodesError};
+
+/// An attempt adds ancestors of about this many bytes to the wallet file. If a conflict lies beyond them, only `abandon` ends the order.
+const MAX_BYTES: usize = 100_000;
+
+impl Wallet {
+    /// Adds the ancestors that are not final to the book: first the wallet's own, then the nearest of the others. Light mode knows only its own.
+    pub fn learn_ancestors(&mut self, nodes: &mut Nodes, snapshot: &Snapshot, coins: &[OwnedCoin]) -> Result<()> {
+        let records = snapshot.waiting.iter().chain(self.ledger.records()).map(|record| (record.txid, record.height));
+        let own: BTreeMap<Txid, Option<Height>> =
+            records.chain(coins.iter().map(|coin| (coin.outpoint.txid, coin.height))).collect();
+
+        let mut open: VecDeque<Txid> =
+            coins.iter().filter(|coin| !coin.coinbase).map(|coin| coin.outpoint.txid).collect();
+        let mut seen = BTreeSet::new();
+        let mut ancestors: Vec<Stored> = Vec::new();
+        let mut rewards = BTreeMap::new();
+        let mut bytes = 0;
+        let is_final = |height: &Option<Height>| Place::at(*height, snapshot.height) == Place::Final;
+
+        while let Some(txid) = open.pop_front().filter(|_| seen.len() < MAX_READ && bytes < MAX_BYTES) {
+            if self.book.graph().contains(&txid) || own.get(&txid).is_some_and(is_final) || !seen.insert(txid) {
+                continue;
+            }
+            let height = match own.get(&txid).copied().map_or_else(|| height_of(nodes, &txid, snapshot.height), Ok) {
+                Ok(height) if !is_final(&height) => height,
+                Err(error) if error.is_unreachable() => break,
+                _ => continue,
+            };
+            let Ok(found) = fetch(nodes, &txid) else { break };
+            let Some(transaction) = found else { continue };
+
+            if let Some(height) = height.filter(|_| transaction.is_coinbase()) {
+                rewards.extend(nodes.block_hash(height)?.map(|block| (txid, (height, block))));
+                continue;
+            }
+            for parent in transaction.inputs.iter().map(|input| input.outpoint.txid) {
+                if own.contains_key(&parent) { open.push_front(parent) } else { open.push_back(parent) }
+            }
+            bytes += transaction.encoded_size();
+            self.view.places.insert(txid, Place::at(height, snapshot.height));
+            ancestors.push(transaction.into());
+        }
+
+        for Stored { transaction, reward } in &mut ancestors {
+            *reward = transaction.inputs.iter().filter_map(|input| rewards.get(&input.outpoint.txid)).max().copied();
+        }
+        self.handle(Event::Fetched(ancestors))?;
+        Ok(())
+    }
+}
+
+/// `None` in the mempool.
+fn height_of(nodes: &mut Nodes, txid: &Txid, tip: Height) -> Result<Option<Height>, NodesError> {
+    let Some(place) = nodes.describe(txid)?.place else { return Ok(None) };
+    Ok(tip.next().checked_sub_blocks(place.confirmations))
+}

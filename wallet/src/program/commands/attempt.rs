@@ -1,0 +1,210 @@
+//! The next attempt of a `send` or `retry`: selects its coins, and writes the summary that the owner agrees to.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tally_primitives::address::Address;
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::transaction::OutPoint;
+use tally_primitives::units::Amount;
+
+use super::paying::{Draft, describe};
+use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
+use crate::orders::{Command, OrderError, OrderId, Wish};
+use crate::payments::fees::{self, ChosenRate};
+use crate::payments::plan::{self, Payment, Request};
+use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
+use crate::program::Result;
+use crate::program::args::FeeOptions;
+use crate::program::recipients::Payee;
+use crate::sources::Parents;
+
+const NOT_THERE: &str = "it is not under this policy, or still locked (see `wallet policy coins`)";
+
+/// What the owner has said about the payment.
+pub(super) struct Asked<'a> {
+    pub wish: Wish,
+    pub payees: Vec<Payee>,
+    /// The name of the policy that pays.
+    pub from: Option<String>,
+    /// The coins to spend. If there are none, the wallet selects them.
+    pub coins: &'a [OutPoint],
+    pub fee: &'a FeeOptions,
+}
+
+/// Plans an attempt that conflicts with those of the `earlier` order.
+pub(super) fn draft(
+    online: &mut OnlineWallet,
+    snapshot: &Snapshot,
+    asked: Asked<'_>,
+    earlier: Option<OrderId>,
+    command: impl FnOnce(Wish) -> Command,
+) -> Result<Draft> {
+    let order = earlier.map(|id| online.wallet.book.order(id)).transpose()?;
+    let replaced: Vec<Txid> = order.iter().flat_map(|order| order.payments()).map(|attempt| attempt.txid).collect();
+    let rate = fees::choose(asked.fee.choice(), &mut online.nodes)?;
+
+    // If others must sign too, a retried order gets a draft, like its replacement would.
+    let mut spendable = match &asked.from {
+        Some(name) => online.wallet.spendable_under(&mut online.nodes, name, &replaced)?,
+        None => online.wallet.own_spendable(snapshot)?,
+    };
+    let request = Request {
+        recipients: asked.wish.terms.recipients.clone(),
+        rate: rate.rate,
+        memo: asked.wish.options.memo.clone().into_bytes(),
+        change_to: replaced
+            .last()
+            .and_then(|last| change_of_draft(&online.wallet, last))
+            .unwrap_or(spendable.change_to),
+        limit: asked.fee.limit(),
+        must_spend: take_named(&online.wallet, snapshot, &mut spendable, asked.coins)?,
+        input_size: spendable.input_size,
+        parents: Parents::default(),
+    };
+    let planned = plan_conflicting(online, snapshot, earlier, request, &spendable.coins);
+    let payment = planned.map_err(|error| error.with_frozen(spendable.withheld.frozen))?;
+
+    let left = payment.max_to.filter(|_| asked.coins.is_empty()).map(|_| left_by(&payment, &spendable));
+    let mut summary = summary(&online.wallet, &payment, &asked.payees, &rate, &spendable);
+    summary.extend(left.iter().flatten().map(|(left, reason)| format!("{left} TALLY stay in the wallet: {reason}.")));
+    match replaced.last() {
+        Some(txid) => summary.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
+        None => summary.extend(reused(&online.wallet, &asked.payees)),
+    }
+
+    let mut wish = asked.wish;
+    if let Some(balances) = &mut wish.options.balances {
+        balances.after = balances.before.checked_sub(sum(&payment.spent)).unwrap_or_default();
+    }
+    Ok(Draft {
+        signer: spendable.signer,
+        missing: spendable.missing,
+        label: wish.options.label.clone(),
+        notes: labels_of(&asked.payees),
+        left: left.map(|left| saturating_sum(left.into_iter().map(|(amount, _)| amount))),
+        ..Draft::new(command(wish), payment, summary.join("\n"), "Send it?")
+    })
+}
+
+/// The coins that the owner has named. If there are any, no other coin remains spendable.
+fn take_named(
+    wallet: &Wallet,
+    snapshot: &Snapshot,
+    spendable: &mut SpendableCoins,
+    named: &[OutPoint],
+) -> Result<Vec<OwnedCoin>> {
+    let named = Vec::from_iter(named.iter().copied().collect::<BTreeSet<OutPoint>>());
+    let coins = spendable.named_coins(&named, |outpoint| match &spendable.signer {
+        None => wallet.why_not(snapshot, outpoint),
+        Some(_) => CoinError { outpoint, reason: NOT_THERE.to_owned() }.into(),
+    })?;
+
+    if !named.is_empty() {
+        spendable.coins.clear();
+        spendable.withheld = Default::default();
+    }
+    Ok(coins)
+}
+
+/// If the usual choice of coins does not conflict with the earlier order, some coins are prescribed.
+fn plan_conflicting(
+    online: &mut OnlineWallet,
+    snapshot: &Snapshot,
+    earlier: Option<OrderId>,
+    mut request: Request,
+    coins: &[OwnedCoin],
+) -> Result<Payment, WalletError> {
+    let usual = plan::plan(&request, coins)?;
+    let Some(earlier) = earlier else { return Ok(usual) };
+
+    let exclude = |wallet: &Wallet, coins: &[OwnedCoin]| -> Result<Vec<OutPoint>, OrderError> {
+        let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
+        wallet.review().coins_that_exclude(wallet.book.order(earlier)?, &coins)
+    };
+    if exclude(&online.wallet, &usual.spent).is_ok() {
+        return Ok(usual);
+    }
+
+    let all = [&request.must_spend, coins].concat();
+    online.wallet.learn_ancestors(&mut online.nodes, snapshot, &all)?;
+    let needed = exclude(&online.wallet, &all)?;
+
+    let (needed, others): (Vec<_>, Vec<_>) = coins.iter().cloned().partition(|coin| needed.contains(&coin.outpoint));
+    request.must_spend.extend(needed);
+    Ok(plan::plan(&request, &others)?)
+}
+
+/// The change address of an unsigned attempt. With it, the command prints the same transaction again.
+fn change_of_draft(wallet: &Wallet, txid: &Txid) -> Option<LockHash> {
+    wallet.book.attempts().find(|attempt| attempt.txid == *txid && attempt.is_draft())?;
+    wallet.book.graph().get(txid)?.outputs.iter().map(|output| output.lock).find(|lock| wallet.is_change(lock))
+}
+
+/// What the owner sees before they agree.
+fn summary(
+    wallet: &Wallet,
+    payment: &Payment,
+    payees: &[Payee],
+    rate: &ChosenRate,
+    spendable: &SpendableCoins,
+) -> Vec<String> {
+    let names = &wallet.names;
+    let amount = payment.amount().short();
+    let mut lines = vec![match (payees, payees.first().and_then(|payee| names.of(&payee.address.lock))) {
+        ([_], Some(name)) => format!("Pay {name} {amount} TALLY"),
+        ([_], None) => format!("Pay {amount} TALLY"),
+        _ => format!("Pay {amount} TALLY to {} recipients", payees.len()),
+    }];
+    lines.extend(spendable.title.iter().map(|title| format!("From {title}")));
+
+    let addresses: Vec<Address> = payees.iter().map(|payee| payee.address.clone()).collect();
+    lines.extend(describe(payment, (&addresses, names), rate));
+    lines.push(format!("You pay {} TALLY in all.", saturating_sum([payment.amount(), payment.fee])));
+
+    lines.extend(payees.iter().filter_map(Payee::overridden_amount).map(|warning| format!("Warning: {warning}.")));
+    if payment.change.is_some() && spendable.signer.is_some() && !spendable.keeps_change() {
+        lines.push("The change goes to this wallet: under the policy it would have to wait again.".to_owned());
+    }
+    lines
+}
+
+fn labels_of(payees: &[Payee]) -> ChangeSet {
+    let mut changes = ChangeSet::default();
+    // A table may pay an address for several things.
+    let mut labels: BTreeMap<LockHash, Vec<&str>> = BTreeMap::new();
+    for (address, label) in payees.iter().filter_map(|payee| Some((&payee.address, payee.label.as_ref()?.as_str()))) {
+        let known = labels.entry(address.lock).or_default();
+        if !known.contains(&label) {
+            known.push(label);
+        }
+    }
+    for (address, labels) in labels {
+        changes.merge(ChangeSet::label_address(address, Label::fitted(&labels.join(", "))));
+    }
+    changes
+}
+
+/// A warning for each address that was paid before. An address with a name is meant to be paid again, and gets none.
+fn reused(wallet: &Wallet, payees: &[Payee]) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    let paid = wallet.paid_before(&payees.iter().map(|payee| payee.address.lock).collect::<Vec<_>>());
+    let warning = |address: &Address| {
+        let time = paid.get(&address.lock).filter(|_| wallet.names.of(&address.lock).is_none())?;
+        let which = if payees.len() == 1 { "this address".to_owned() } else { address.to_string() };
+        Some(format!(
+            "Warning: {which} was paid before ({time}). A new one would not show everybody that both payments went to the \
+             same owner."
+        ))
+    };
+    payees.iter().map(|payee| &payee.address).filter(|address| seen.insert(address.lock)).filter_map(warning).collect()
+}
+
+/// What a payment of everything (`max`) leaves behind, and why. The owner should know that before they delete the wallet.
+fn left_by(payment: &Payment, spendable: &SpendableCoins) -> Vec<(Amount, &'static str)> {
+    let reasons = [
+        (spendable.withheld.frozen, "frozen"),
+        (spendable.withheld.waiting, "not confirmed, not mature, or still locked"),
+        (sum(&spendable.coins).checked_sub(sum(&payment.spent)).unwrap_or_default(), "coins worth less than their fee"),
+    ];
+    reasons.into_iter().filter(|(amount, _)| *amount > Amount::ZERO).collect()
+}
