@@ -256,10 +256,10 @@ impl fmt::Debug for CoinSetHash {
 #[derive(Debug, Clone, Default)]
 pub struct CoinFigures(Arc<Figures>);
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Figures {
     known: OnceLock<CoinStats>,
-    /// What they follow from, until they are known. A store writes change sets in order, so the way back stays short.
+    /// What they follow from, until they are known. This list can be long, so nothing walks it by recursion.
     follow: Mutex<Option<(CoinFigures, Arc<CoinChanges>)>>,
 }
 
@@ -275,10 +275,39 @@ impl CoinFigures {
 
     /// The figures, computed at the first call.
     pub fn get(&self) -> CoinStats {
+        let unknown: Vec<CoinFigures> = std::iter::successors(self.previous(), CoinFigures::previous).collect();
+        for earlier in unknown.into_iter().rev() {
+            earlier.compute();
+        }
+        self.compute()
+    }
+
+    /// `None` once these figures are known, or while another thread computes them.
+    fn previous(&self) -> Option<CoinFigures> {
+        lock(&self.0.follow).as_ref().map(|(before, _)| before.clone())
+    }
+
+    /// The previous figures must be known.
+    fn compute(&self) -> CoinStats {
         *self.0.known.get_or_init(|| {
             let follow = lock(&self.0.follow).take();
-            follow.map_or_else(CoinStats::default, |(before, changes)| before.get().after(&changes))
+            follow.map_or_else(CoinStats::default, |(before, changes)| before.compute().after(&changes))
         })
+    }
+}
+
+impl fmt::Debug for Figures {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.known.fmt(f)
+    }
+}
+
+impl Drop for Figures {
+    fn drop(&mut self) {
+        let mut follow = lock(&self.follow).take();
+        while let Some(before) = follow.and_then(|(before, _)| Arc::into_inner(before.0)) {
+            follow = lock(&before.follow).take();
+        }
     }
 }
 

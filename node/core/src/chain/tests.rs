@@ -286,3 +286,10 @@ fn memory_store_refuses_changes_that_do_not_fit() {
     assert_eq!(store.tip(), Ok(None));
     assert!(store.coins().is_empty());
 }
+
+#[test]
+fn many_waiting_figures_need_no_stack() {
+    let waiting = |count| (0..count).fold(CoinFigures::default(), |figures, _| figures.after(Arc::default()));
+    assert_eq!(waiting(3_000).get(), CoinStats::default());
+    drop(waiting(30_000));
+}

@@ -11,12 +11,15 @@
 //! | `full` | the disk is full from this visit |
 //! | `panic` | the thread panics |
 //! | `hang` | the thread logs that, and never continues |
+//! | `slow@200` | each visit takes 200 ms |
+//! | `stall` | the thread waits while the file exists that the variable `STALL_WHILE` names |
 //!
 //! `flat.read` is a place on the disk instead: `flat.read=unreadable@700` makes byte 700 of every flat file unreadable.
 
 use std::io;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use tally_process::system::{UNREADABLE, kill_self};
 
@@ -82,6 +85,8 @@ enum Action {
     Full,
     Panic,
     Hang,
+    Slow,
+    Stall,
     Unreadable,
 }
 
@@ -89,7 +94,7 @@ enum Action {
 struct Point {
     name: String,
     action: Action,
-    /// The number of the visit at which it happens, from 1; or the byte that cannot be read.
+    /// The number of the visit at which it happens, from 1; or milliseconds; or the byte that cannot be read.
     at: u64,
     visits: AtomicU64,
 }
@@ -110,6 +115,20 @@ fn visit(point: &Point) -> io::Result<()> {
                 std::thread::park();
             }
         }
+        Action::Slow => {
+            std::thread::sleep(Duration::from_millis(point.at));
+            Ok(())
+        }
+        Action::Stall => {
+            let flag = std::env::var_os("STALL_WHILE").unwrap_or_default();
+            if std::fs::exists(&flag)? {
+                tracing::warn!(point = point.name, "a test lets this thread stall");
+            }
+            while std::fs::exists(&flag)? {
+                std::thread::sleep(Duration::from_millis(10));
+            }
+            Ok(())
+        }
         Action::Full if visit >= point.at => Err(io::Error::from(io::ErrorKind::StorageFull)),
         _ => Ok(()),
     }
@@ -129,6 +148,8 @@ fn point_of(item: &str) -> Option<Point> {
         "full" => Action::Full,
         "panic" => Action::Panic,
         "hang" => Action::Hang,
+        "slow" => Action::Slow,
+        "stall" => Action::Stall,
         "unreadable" => Action::Unreadable,
         _ => return None,
     };

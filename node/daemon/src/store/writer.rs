@@ -48,6 +48,8 @@ use super::{Inner, Result, Store, records};
 const COIN_BYTES: usize = 350;
 /// Memory of a transaction's ids, and of its rows during a flush.
 const TRANSACTION_BYTES: usize = 600;
+/// Memory of a header, of a block's move, or of a record's place, with its rows.
+const RECORD_BYTES: usize = 200;
 
 /// A larger buffer saves merging and reading of the index, and both cost little while the index is small. So the buffer
 /// grows with the index, from the first size up to half of `--cache`.
@@ -127,7 +129,8 @@ struct Log {
 
 impl Buffer {
     pub fn bytes(&self) -> usize {
-        self.coins.len() * COIN_BYTES + self.log.transactions * TRANSACTION_BYTES
+        let records = self.log.headers.len() + self.log.moves.len() + self.places.len();
+        self.coins.len() * COIN_BYTES + self.log.transactions * TRANSACTION_BYTES + records * RECORD_BYTES
     }
 
     pub fn writes(&self) -> usize {
@@ -378,6 +381,12 @@ pub const DELAY: Duration = Duration::from_millis(250);
 /// until then the change sets stay in memory. So this many changes, or 16 change sets, are hashed without a flush.
 const MAX_UNCOUNTED: usize = 10_000;
 
+/// With this many, the thread that should hash them is waiting for the disk. Then [`StoreWriter::put`] does it.
+const UNCOUNTED_LIMIT: usize = 8 * MAX_UNCOUNTED;
+
+/// With this many replies waiting for the disk, the node waits too. Clients that disconnect leave theirs behind.
+const MAX_ANSWERS: usize = 1_024;
+
 /// Sends a reply when the changes are safe.
 type Answer = Box<dyn FnOnce() + Send>;
 
@@ -425,12 +434,13 @@ impl Progress {
         if let Some(answer) = ready(&mut self.when_synced, self.synced) {
             return Ok(Step::Answer(answer));
         }
-        if self.synced < self.handed_over {
-            return Ok(Step::Sync(self.handed_over));
-        }
-        if self.uncounted >= MAX_UNCOUNTED {
+        // Before the sync: on a slow disk there is always something to sync. But a miner's reply comes first.
+        if self.uncounted >= MAX_UNCOUNTED && self.when_synced.is_empty() {
             self.uncounted = 0;
             return Ok(Step::Count);
+        }
+        if self.synced < self.handed_over {
+            return Ok(Step::Sync(self.handed_over));
         }
         if self.closed || self.failed { Ok(Step::End) } else { Err(None) }
     }
@@ -469,17 +479,17 @@ fn work(store: &Store, next: Next) -> Result<()> {
                 lock(&inner.progress).synced = upto;
                 inner.changed.notify_all();
             }
-            Step::Count => {
-                let stats = lock(&inner.buffers).stats();
-                stats.map(|stats| stats.get());
-            }
+            Step::Count => inner.count_coins(),
             Step::Flush(upto) => {
                 store.flush()?;
                 lock(&inner.progress).stored = upto;
                 inner.changed.notify_all();
                 store.prune()?;
             }
-            Step::Answer(answer) => answer(),
+            Step::Answer(answer) => {
+                answer();
+                inner.changed.notify_all();
+            }
             Step::End => return Ok(()),
         }
     }
@@ -549,6 +559,11 @@ impl StoreWriter {
         let inner = &self.store.inner;
         let is_full = |progress: &mut Progress| !progress.failed && inner.is_full(&lock(&inner.buffers).current);
         drop(inner.changed.wait_while(lock(&inner.progress), is_full));
+        if lock(&inner.progress).uncounted >= UNCOUNTED_LIMIT {
+            inner.count_coins();
+            lock(&inner.progress).uncounted = 0;
+        }
+
         self.store.add(&changes)?;
         let mut progress = lock(&inner.progress);
         progress.handed_over += 1;
@@ -573,7 +588,11 @@ impl StoreWriter {
     }
 
     fn promise(&self, note: impl FnOnce(&mut Progress)) {
-        let mut progress = lock(&self.store.inner.progress);
+        let inner = &self.store.inner;
+        let is_full = |progress: &mut Progress| progress.when_synced.len() + progress.when_stored.len() >= MAX_ANSWERS;
+        let mut progress =
+            inner.changed.wait_while(lock(&inner.progress), is_full).unwrap_or_else(PoisonError::into_inner);
+
         if !progress.failed {
             note(&mut progress);
         }
@@ -634,6 +653,12 @@ impl Store {
 }
 
 impl Inner {
+    /// Computes the figures of the UTXO set, which frees the change sets that they follow from.
+    fn count_coins(&self) {
+        let stats = lock(&self.buffers).stats();
+        stats.map(|stats| stats.get());
+    }
+
     /// Whether the buffer must be flushed, because of its size or its age.
     fn is_due(&self) -> bool {
         // The very first change set is flushed at once: a directory with blocks and an empty index looks as if the

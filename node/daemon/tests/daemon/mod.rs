@@ -18,6 +18,7 @@ mod quic;
 mod repair;
 mod settings;
 mod signals;
+mod slow_disk;
 mod snapshot;
 mod stratum;
 mod stratum_miner;

@@ -188,3 +188,25 @@ fn after_a_failure_nobody_waits_for_an_answer() {
     assert!(written.synced().recv().is_err() && written.stored().recv().is_err());
     assert!(!written.store.settle());
 }
+
+#[test]
+fn a_stalled_disk_keeps_few_change_sets() {
+    let directory = TempDir::new().unwrap();
+    let Written { store, mut chain, writer } = Written::open(directory.path(), NEVER);
+    drop(writer);
+    // Without threads, nothing reaches the disk.
+    let stalled = StoreWriter { store, threads: Vec::new() };
+
+    let params = testing::params();
+    let mut handed_over = Vec::new();
+    for block in testing::branch_on(&params, &params.genesis().header, chain.tip().height, 300, 0) {
+        testing::add_block(&mut chain, Arc::new(block), now()).unwrap();
+        while let Some(changes) = chain.take_changes() {
+            handed_over.push(Arc::downgrade(&changes.coins));
+            stalled.put(changes).unwrap();
+        }
+        chain.changes_applied();
+    }
+    let kept = handed_over.iter().filter(|coins| coins.strong_count() > 0).count();
+    assert!(handed_over.len() >= 300 && kept <= 129, "{kept} of {}", handed_over.len());
+}

@@ -1,0 +1,78 @@
+//! A disk that takes 200 ms for each sync, and one that stalls.
+
+use std::fs;
+
+use serde_json::json;
+use tally_node_core::testing::{allocations, outputs_of, params, pay_on, split};
+use tally_testing::node::{Place, TestNode, another, program, stderr, wait_for, wait_for_tip};
+
+use super::kept::{send, waiting};
+
+fn at_every_sync(action: &str) -> String {
+    ["blocks.sync.before", "undo.sync.before", "index.commit.before"].map(|point| format!("{point}={action}")).join(",")
+}
+
+fn start(place: &Place, peer: &TestNode, environment: &[(&str, &str)]) -> TestNode {
+    TestNode::start_with(place, "slow", &["--connect", &peer.listen()], environment)
+}
+
+/// Blocks one by one, a reorg of 200 blocks, and 300 transactions.
+fn keep_busy(peer: &TestNode) {
+    let blocks: Vec<_> = (0..200).flat_map(|_| peer.generate(1)).collect();
+    peer.call("invalidateblock", &[json!(blocks[0])]);
+    peer.generate_to(201, &another());
+
+    let params = params();
+    let funding = split(&params, &allocations(&params)[0], 300, 100_000);
+    send(peer, &funding);
+    peer.generate(1);
+    for coin in outputs_of(&funding) {
+        send(peer, &pay_on(&params, &coin, 1_000));
+    }
+}
+
+fn assert_catches_up(node: &TestNode, peer: &TestNode) {
+    wait_for_tip(&[node], peer.tip());
+    wait_for("it has all transactions", || (waiting(node).len() == 300).then_some(()));
+    wait_for_tip(&[node], peer.generate(1)[0]);
+
+    let digest = |node: &TestNode| node.client.tx_out_set_info().unwrap().hash_serialized;
+    assert_eq!(digest(node), digest(peer));
+}
+
+#[test]
+fn a_slow_disk_survives_sync_reorg_and_reindex() {
+    let place = Place::new(&params());
+    let peer = place.start("peer", &[]);
+    peer.generate(100);
+    let slow = at_every_sync("slow@200");
+    let node = start(&place, &peer, &[("TALLY_FAILPOINTS", &slow)]);
+    wait_for_tip(&[&node], peer.tip());
+
+    keep_busy(&peer);
+    assert_catches_up(&node, &peer);
+    assert_eq!(node.stop(), Some(0));
+
+    let reindex =
+        program().arg("reindex").args(place.location("slow")).env("TALLY_FAILPOINTS", &slow).output().unwrap();
+    assert!(reindex.status.success(), "{}", stderr(&reindex));
+    assert_eq!(place.start("slow", &[]).tip(), peer.tip());
+}
+
+#[test]
+fn a_node_goes_on_after_its_disk_stalls() {
+    let place = Place::new(&params());
+    let peer = place.start("peer", &[]);
+    let flag = place.directory.path().join("stalled");
+    let node =
+        start(&place, &peer, &[("TALLY_FAILPOINTS", &at_every_sync("stall")), ("STALL_WHILE", flag.to_str().unwrap())]);
+    wait_for_tip(&[&node], peer.generate(1)[0]);
+
+    fs::write(&flag, "").unwrap();
+    keep_busy(&peer);
+    wait_for("the disk stalls", || node.log().contains("lets this thread stall").then_some(()));
+    fs::remove_file(&flag).unwrap();
+
+    assert_catches_up(&node, &peer);
+    assert_eq!(node.stop(), Some(0));
+}
