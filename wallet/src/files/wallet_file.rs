@@ -123,9 +123,10 @@ impl Closed {
 
     pub fn open(self, passphrase: Option<&Passphrase>) -> Result<WalletFile, FileError> {
         let (key, (keys, state)) = self.envelope.unseal(&self.path, passphrase)?;
+        let on_disk = Some(OnDisk { text: self.envelope.to_text(), state: state.clone() });
         let (path, mark) = (self.path, self.envelope.mark);
         let unwritten = ChangeSet::default();
-        Ok(WalletFile { path, mark, key, keys, state, network: None, unwritten, held: Weak::new() })
+        Ok(WalletFile { on_disk, path, mark, key, keys, state, network: None, unwritten, held: Weak::new() })
     }
 }
 
@@ -143,7 +144,16 @@ pub struct WalletFile {
     unwritten: ChangeSet,
     /// The lock, while this process holds it: a command may need it in several places.
     held: Weak<files::FileLock>,
+    on_disk: Option<OnDisk>,
 }
+
+/// The file as this process has opened or last written it. A payment reads it six times, and comparing is far quicker than decoding.
+struct OnDisk {
+    text: Zeroizing<String>,
+    state: State,
+}
+
+crate::keys::hide_in_debug!(OnDisk);
 
 impl WalletFile {
     /// Makes a new file, and its directories if they are missing.
@@ -167,7 +177,8 @@ impl WalletFile {
         }
         let (key, keys, state) = (protection.into_key()?, keys.into(), State::of_new_wallet());
         let unwritten = ChangeSet::default();
-        let file = WalletFile { path, mark, key, keys, state, network: None, unwritten, held: Weak::new() };
+        let mut file =
+            WalletFile { on_disk: None, path, mark, key, keys, state, network: None, unwritten, held: Weak::new() };
         file.write()?;
         Ok(file)
     }
@@ -294,6 +305,13 @@ impl WalletFile {
     }
 
     fn read_newest(&self) -> Result<State, FileError> {
+        let bytes = File::open(&self.path).and_then(|file| read_limited(file, MAX_FILE_BYTES));
+        if let Some(known) = &self.on_disk
+            && bytes.is_ok_and(|bytes| *bytes == known.text.as_bytes())
+        {
+            return Ok(self.entered(known.state.clone()));
+        }
+
         let newest = Envelope::read(&self.path)?;
         if newest.mark != self.mark {
             return Err(FileError::Replaced { path: self.path.clone() });
@@ -310,14 +328,16 @@ impl WalletFile {
         Ok(self.entered(state))
     }
 
-    fn write(&self) -> Result<(), FileError> {
+    fn write(&mut self) -> Result<(), FileError> {
         let envelope = Envelope::seal(self.mark.clone(), self.key.as_ref(), &self.keys, &self.state)?;
         let text = envelope.to_text();
         if text.len() as u64 > MAX_FILE_BYTES {
             let error = io::Error::new(io::ErrorKind::FileTooLarge, "no wallet could read so large a file again");
             return Err(FileError::io("write", &self.path)(error));
         }
-        write_atomically(&self.path, text.as_bytes())
+        write_atomically(&self.path, text.as_bytes())?;
+        self.on_disk = Some(OnDisk { text, state: self.state.clone() });
+        Ok(())
     }
 }
 
@@ -409,7 +429,7 @@ impl Envelope {
                 .encrypt_in_place(&XNonce::from(nonce.0), &envelope.header(), &mut *contents)
                 .map_err(|error| FileError::KeyDerivation { reason: error.to_string() })?;
         }
-        envelope.payload = Zeroizing::new(hex::encode(contents));
+        envelope.payload = Zeroizing::new(const_hex::encode(contents));
         envelope.checksum = envelope.compute_checksum();
         Ok(envelope)
     }
@@ -434,7 +454,8 @@ impl Envelope {
 
     pub fn open(&self, path: &Path, key: Option<&FileKey>) -> Result<Contents, FileError> {
         let corrupt = |problem: &str| FileError::Corrupt { path: path.to_owned(), problem: problem.to_owned() };
-        let mut contents = Zeroizing::new(hex::decode(&*self.payload).map_err(|_| corrupt("its payload is not hex"))?);
+        let mut contents =
+            Zeroizing::new(const_hex::decode(&*self.payload).map_err(|_| corrupt("its payload is not hex"))?);
         if let (Some(key), Some(encryption)) = (key, &self.encryption) {
             // Fails on a wrong key, and on any change.
             cipher(&key.key)

@@ -116,7 +116,7 @@ pub mod in_hex {
     use tally_primitives::transaction::{MAX_ENCODED_SIZE, Transaction};
 
     pub fn serialize<S: Serializer>(transaction: &Transaction, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(&hex::encode(encode::encode(transaction)))
+        serializer.serialize_str(&const_hex::encode(encode::encode(transaction)))
     }
 
     pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Transaction, D::Error> {
