@@ -112,7 +112,7 @@ fn coin(address: Address, number: u32) -> AddressUtxo {
 /// A directory for wallets, and a node at which they have used that many addresses of each row.
 struct Home {
     directory: TempDir,
-    url: String,
+    node: http::Server,
 }
 
 impl Home {
@@ -126,7 +126,7 @@ impl Home {
         let directory = tempfile::tempdir().unwrap();
         fs::write(directory.path().join("cookie"), http::COOKIE).unwrap();
         fs::write(directory.path().join("words"), WORDS).unwrap();
-        Home { directory, url: format!("http://{node}") }
+        Home { directory, node }
     }
 
     fn time(&self, wallet: &str, arguments: &[&str]) -> Duration {
@@ -139,8 +139,17 @@ impl Home {
     }
 
     fn restore(&self, wallet: &str, options: &[&str]) -> Duration {
-        let restore =
-            ["--network", "devnet", "--rpc", &self.url, "--cookie", "cookie", "restore", "--words-file", "words"];
+        let restore = [
+            "--network",
+            "devnet",
+            "--rpc",
+            &self.node.url(),
+            "--cookie",
+            "cookie",
+            "restore",
+            "--words-file",
+            "words",
+        ];
         self.time(wallet, &[&restore[..], options].concat())
     }
 }

@@ -20,8 +20,9 @@ pub fn look_up_all(places: &[String]) -> Receiver<Vec<SocketAddr>> {
 
 fn look_up_with(places: &[String], resolve: fn(&str) -> io::Result<Vec<SocketAddr>>) -> Receiver<Vec<SocketAddr>> {
     let (sender, found) = channel();
-    for place in places.iter().cloned() {
+    for place in places {
         let is_address = place.parse::<SocketAddr>().is_ok();
+        let place = place.clone();
         let sender = sender.clone();
         let find = move || {
             if let Ok(addresses) = resolve(&place) {

@@ -446,7 +446,7 @@ fn a_new_peer_hears_of_a_long_backlog_block_by_block() {
     assert_eq!(announced_to(&mut bench, peer), 5_000);
 
     let tip = bench.node.chain().header(&bench.node.chain().tip().hash).expect("the tip");
-    let empty = BlockBuilder::on(&params, &tip, Height::new(1)).build();
+    let empty = BlockBuilder::on(&params, tip, Height::new(1)).build();
     bench.receive(peer, header(&empty));
     bench.receive(peer, block(&empty));
     bench.advance(100);
