@@ -19,8 +19,12 @@ pub const TESTNET_VARIABLE: &str = "TALLY_TESTNET_DIR";
 
 /// The directory of the local testnet, if nobody names one. In the repository it is the one of the script `testnet/up`.
 pub fn usual_testnet() -> PathBuf {
-    let of_the_script = PathBuf::from("testnet").join("data");
-    if of_the_script.is_dir() { of_the_script } else { PathBuf::from("testnet-data") }
+    usual_testnet_in(Path::new(""))
+}
+
+pub(crate) fn usual_testnet_in(parent: &Path) -> PathBuf {
+    let of_the_script = parent.join("testnet").join("data");
+    if of_the_script.is_dir() { of_the_script } else { parent.join("testnet-data") }
 }
 
 #[cfg(test)]

@@ -2,7 +2,8 @@
 //! are asked to.
 //!
 //! **Forbids** that a program ends or stops because nobody reads its lines, and that it prints text from the network without
-//! making it safe. This crate knows nothing about chains, wallets and nodes except the names of their programs.
+//! making it safe. This crate knows nothing about chains, wallets and nodes except the names of their programs,
+//! and where a local testnet keeps its files.
 //!
 //! The modules, lowest first. Each imports only from those listed before it.
 //!
@@ -16,6 +17,7 @@
 //! | [`tally`] | the program that contains all others, and how it shows commands |
 //! | [`help`] | the layout of `-h` and `--help` |
 //! | [`arguments`] | the command line and the environment |
+//! | [`testnet`] | finds the local testnet, its people and its running nodes |
 //! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
 //! | [`threads`] | starts threads on a system that may refuse them |
@@ -48,4 +50,5 @@ pub mod signs;
 pub mod system;
 pub mod system_manager;
 pub mod tally;
+pub mod testnet;
 pub mod threads;

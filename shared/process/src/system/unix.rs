@@ -111,6 +111,18 @@ pub fn is_locked(_: &io::Error) -> bool {
     false
 }
 
+/// Whether a file belongs to the user of this process. Of a link, both the link and its target must.
+pub fn is_own(path: &Path) -> bool {
+    let user = rustix::process::geteuid().as_raw();
+    [fs::symlink_metadata(path), fs::metadata(path)].into_iter().all(|file| file.is_ok_and(|file| file.uid() == user))
+}
+
+/// False if there is certainly no such process.
+pub fn may_be_running(pid: u32) -> bool {
+    let pid = i32::try_from(pid).ok().and_then(rustix::process::Pid::from_raw);
+    pid.is_some_and(|pid| rustix::process::test_kill_process(pid) != Err(rustix::io::Errno::SRCH))
+}
+
 /// Whether this process may create files in a directory.
 pub fn can_write(directory: &Path) -> bool {
     access(directory, Access::WRITE_OK).is_ok()

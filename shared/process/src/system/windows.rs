@@ -190,6 +190,18 @@ pub fn is_locked(error: &io::Error) -> bool {
     error.raw_os_error() == Some(LOCK_VIOLATION)
 }
 
+/// Whether a file is below the user's profile or the working directory. The standard library cannot read its owner.
+pub fn is_own(path: &Path) -> bool {
+    let Ok(path) = path.canonicalize() else { return false };
+    let roots = [std::env::home_dir(), std::env::current_dir().ok()];
+    roots.into_iter().flatten().any(|root| root.canonicalize().is_ok_and(|root| path.starts_with(root)))
+}
+
+/// Always true, because asking would start another program.
+pub fn may_be_running(_: u32) -> bool {
+    true
+}
+
 /// Whether this process may create files in a directory.
 pub fn can_write(directory: &Path) -> bool {
     !fs::metadata(directory).is_ok_and(|metadata| metadata.permissions().readonly())

@@ -1,0 +1,225 @@
+//! The local testnet, as every program finds it. This module only reads the files that `testnet up` writes.
+
+use std::env;
+use std::fs::File;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+
+use serde::Deserialize;
+use tally_primitives::address::Address;
+use tally_primitives::names::{self, Name, Names};
+use tally_primitives::text;
+
+use crate::files::{FileLock, LockError, list_directory};
+use crate::home::{TESTNET_VARIABLE, expand, usual_testnet_in};
+use crate::system::{is_own, may_be_running};
+use crate::{arguments, shell};
+
+/// The value of `--network` that means the local testnet.
+pub const LOCAL: &str = "local";
+/// The network's rules.
+pub const NETWORK_FILE: &str = "network.toml";
+/// The addresses of the network's people.
+pub const NAMES_FILE: &str = "names.toml";
+/// Locked while the network runs.
+pub const LOCK_FILE: &str = "up.lock";
+
+/// Why there is no local testnet to use.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum FindError {
+    /// The search found nothing.
+    #[error("there is no local testnet in this directory or its parents: `testnet up` starts one")]
+    Nowhere,
+    /// This directory contains no network.
+    #[error("there is no local testnet in {}: `{}` starts one", .0.display(), start_command(.0))]
+    NotIn(PathBuf),
+    /// The network in this directory does not run.
+    #[error("the local testnet is not running: `{}` starts it", start_command(.0))]
+    Stopped(PathBuf),
+    /// The network runs, but without any node.
+    #[error("all nodes of the local testnet are down: `testnet start node-1` starts one")]
+    NodesDown,
+}
+
+/// Finds the local testnet, running or not: by the option, else by the variable, else in this directory and its parents.
+pub fn find(option: Option<&Path>) -> Result<LocalTestnet, FindError> {
+    let dir = find_directory(option).ok_or(FindError::Nowhere)?;
+    LocalTestnet::at(&dir).ok_or(FindError::NotIn(dir))
+}
+
+/// The directory that [`find`] chooses. Its network may be missing or damaged.
+pub fn find_directory(option: Option<&Path>) -> Option<PathBuf> {
+    option.map(Path::to_owned).or_else(named_by_variable).or_else(|| search(&env::current_dir().ok()?, is_own))
+}
+
+/// The wallet file of a person of the local testnet, which may outlast its network. Letter case is ignored.
+pub fn wallet_of(person: &str) -> Option<PathBuf> {
+    let name = person.parse::<Name>().ok()?.to_string();
+    let dir = find_directory(None)?;
+    let files = [name.clone(), name.to_ascii_lowercase()].map(|name| dir.join(format!("{name}.wallet")));
+    files.into_iter().find(|file| file.is_file())
+}
+
+/// Whether a value of `--network` means the local testnet. An existing file wins over the name; a directory does not.
+pub fn is_local(network: &str) -> bool {
+    network == LOCAL && !Path::new(LOCAL).is_file()
+}
+
+/// The command that starts the network in `dir` from here. `up` does not look in parent directories.
+pub fn start_command(dir: &Path) -> String {
+    let usual = named_by_variable().unwrap_or_else(|| usual_testnet_in(Path::new("")));
+    match is_same_directory(&usual, dir) {
+        true => "testnet up".to_owned(),
+        false => format!("testnet up --dir {}", shell::word(dir)),
+    }
+}
+
+fn named_by_variable() -> Option<PathBuf> {
+    arguments::variable(TESTNET_VARIABLE).map(|path| expand(Path::new(&path)))
+}
+
+/// Skips directories of other users: anybody can make `/tmp/testnet-data`, and would choose our nodes and recipients.
+fn search(start: &Path, is_own: impl Fn(&Path) -> bool) -> Option<PathBuf> {
+    let found = start.ancestors().find_map(|parent| {
+        let dir = usual_testnet_in(parent);
+        let is_trusted = dir.ancestors().take_while(|part| *part != parent).all(&is_own);
+        (dir.is_dir() && is_trusted).then_some(dir)
+    })?;
+
+    // Messages show the path, so keep it short.
+    let below = found.strip_prefix(start).ok().filter(|below| !below.as_os_str().is_empty());
+    Some(below.unwrap_or(&found).to_owned())
+}
+
+fn is_same_directory(one: &Path, other: &Path) -> bool {
+    one == other || one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
+}
+
+/// A network of `testnet up`. Its methods read the directory at each call, so they follow restarts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LocalTestnet {
+    dir: PathBuf,
+}
+
+/// A running node of a local testnet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LocalNode {
+    /// Such as `node-1`.
+    pub name: String,
+    /// The node's data directory.
+    pub dir: PathBuf,
+    /// The URL of its JSON-RPC.
+    pub rpc: String,
+    /// Its cookie file.
+    pub cookie: PathBuf,
+}
+
+impl LocalTestnet {
+    /// The testnet in exactly this directory.
+    pub fn at(dir: &Path) -> Option<LocalTestnet> {
+        let has = |name| dir.join(name).is_file();
+        (has(NETWORK_FILE) && has(LOCK_FILE)).then(|| LocalTestnet { dir: dir.to_owned() })
+    }
+
+    /// The testnet that this network file belongs to, unless it is another user's.
+    pub fn of_network_file(file: &Path) -> Option<LocalTestnet> {
+        let dir = file.parent().filter(|_| file.ends_with(NETWORK_FILE))?;
+        LocalTestnet::at(dir).filter(|testnet| is_own(&testnet.dir) || testnet.is_current())
+    }
+
+    /// Its directory, which may be relative to the working directory.
+    pub fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Whether commands without `--dir` find this network.
+    pub fn is_current(&self) -> bool {
+        find_directory(None).is_some_and(|current| is_same_directory(&current, &self.dir))
+    }
+
+    /// The file with its rules.
+    pub fn network_file(&self) -> PathBuf {
+        self.dir.join(NETWORK_FILE)
+    }
+
+    /// Whether a `testnet up` runs it.
+    pub fn is_running(&self) -> bool {
+        let lock = File::open(self.dir.join(LOCK_FILE)).map(FileLock::share);
+        matches!(lock, Ok(Err(LockError::Held { .. })))
+    }
+
+    /// Its people and their addresses; nobody if the file is missing or damaged.
+    pub fn people(&self) -> Names {
+        read_text(&self.dir.join(NAMES_FILE)).and_then(|text| Names::from_toml(&text).ok()).unwrap_or_default()
+    }
+
+    /// The names of its people for a message: `alice, bob, miner`.
+    pub fn list_people(&self) -> String {
+        let names: Vec<String> = self.people().0.iter().map(|(name, _)| name.to_string()).collect();
+        names.join(", ")
+    }
+
+    /// A person's address. Letter case is ignored.
+    pub fn address_of(&self, person: &str) -> Option<Address> {
+        self.people().addresses_of(&person.parse().ok()?).pop().cloned()
+    }
+
+    /// Its running nodes by number: at least one.
+    pub fn nodes(&self) -> Result<Vec<LocalNode>, FindError> {
+        // After a crash the nodes' files remain, and other programs may have their ports.
+        if !self.is_running() {
+            return Err(FindError::Stopped(self.dir.clone()));
+        }
+
+        let entries = list_directory(&self.dir).unwrap_or_default();
+        let mut numbers: Vec<u8> = entries
+            .iter()
+            .filter_map(|entry| entry.file_name().to_str()?.strip_prefix("node-")?.parse().ok())
+            .collect();
+        numbers.sort_unstable();
+
+        let nodes: Vec<LocalNode> = numbers.into_iter().filter_map(|number| self.node(number)).collect();
+        if nodes.is_empty() { Err(FindError::NodesDown) } else { Ok(nodes) }
+    }
+
+    /// Its running node with the lowest number.
+    pub fn first_node(&self) -> Result<LocalNode, FindError> {
+        self.nodes()?.into_iter().next().ok_or(FindError::NodesDown)
+    }
+
+    fn node(&self, number: u8) -> Option<LocalNode> {
+        let name = format!("node-{number}");
+        let dir = self.dir.join(&name);
+        let file: NodeFile = serde_json::from_str(&read_text(&dir.join("node.json"))?).ok()?;
+
+        // A killed node leaves its file behind.
+        may_be_running(file.pid).then(|| LocalNode { name, rpc: file.url(), cookie: dir.join(".cookie"), dir })
+    }
+}
+
+/// The part that we need of `tally_rpc::node_file::NodeFile`. That crate imports this one.
+#[derive(Deserialize)]
+struct NodeFile {
+    pid: u32,
+    rpc: SocketAddr,
+    certificate: Option<String>,
+}
+
+impl NodeFile {
+    fn url(&self) -> String {
+        let scheme = if self.certificate.is_some() { "https" } else { "http" };
+        let ip = if self.rpc.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { self.rpc.ip() };
+        format!("{scheme}://{}", SocketAddr::new(ip, self.rpc.port()))
+    }
+}
+
+fn read_text(path: &Path) -> Option<String> {
+    let mut bytes = Vec::new();
+    text::read_limited(File::open(path).ok()?, names::MAX_FILE_BYTES, &mut bytes).ok()?;
+    text::decode(&bytes).ok()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,53 @@
+use std::fs;
+
+use super::*;
+
+fn make(dir: &Path) -> LocalTestnet {
+    fs::create_dir_all(dir).unwrap();
+    for file in [NETWORK_FILE, LOCK_FILE] {
+        fs::write(dir.join(file), "").unwrap();
+    }
+    find(Some(dir)).unwrap()
+}
+
+#[test]
+fn the_nearest_own_directory_wins() {
+    let root = tempfile::tempdir().unwrap();
+    let far = make(&root.path().join("testnet-data")).dir;
+    let near = make(&root.path().join("clone/testnet/data")).dir;
+    let start = root.path().join("clone/docs/src");
+
+    assert_eq!(search(&start, is_own), Some(near.clone()));
+    assert_eq!(search(&near, is_own), Some(near.clone()));
+    assert_eq!(search(root.path(), is_own), Some("testnet-data".into()));
+
+    assert_eq!(search(&start, |dir| dir != near), Some(far.clone()));
+    assert_eq!(search(&start, |dir| !dir.ends_with("testnet")), Some(far));
+    assert_eq!(search(root.path(), |_| false), None);
+}
+
+#[test]
+fn a_named_directory_has_no_substitute() {
+    let root = tempfile::tempdir().unwrap();
+    make(&root.path().join("testnet-data"));
+    assert_eq!(find(Some(root.path())), Err(FindError::NotIn(root.path().to_owned())));
+}
+
+#[test]
+fn only_running_nodes_are_listed_in_order() {
+    let root = tempfile::tempdir().unwrap();
+    let testnet = make(root.path());
+    let alive = std::process::id();
+    for (number, pid) in [(10, alive), (2, alive), (1, 0x7fff_fff0)] {
+        let dir = root.path().join(format!("node-{number}"));
+        fs::create_dir(&dir).unwrap();
+        let file = format!(r#"{{"pid":{pid},"listen":"127.0.0.1:1","rpc":"127.0.0.1:{number}"}}"#);
+        fs::write(dir.join("node.json"), file).unwrap();
+    }
+    assert_eq!(testnet.nodes(), Err(FindError::Stopped(root.path().to_owned())));
+
+    let lock = File::open(root.path().join(LOCK_FILE)).unwrap();
+    lock.lock().unwrap();
+    let urls: Vec<String> = testnet.nodes().unwrap().into_iter().map(|node| node.rpc).collect();
+    assert_eq!(urls[usize::from(cfg!(windows))..], ["http://127.0.0.1:2", "http://127.0.0.1:10"]);
+}
