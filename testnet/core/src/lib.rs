@@ -11,6 +11,7 @@
 //! | [`words`] | counts, amounts and hashes for people |
 //! | [`coins`] | a person's coins, as real and simulated wallets report them |
 //! | [`languages`] | all sentences, in each language |
+//! | [`state`] | whether the nodes agree, and whether blocks come |
 //! | [`refusal`] | why a request is refused |
 //! | [`answer`] | what a network answers to a control |
 //! | [`controls`] | what somebody can do to a network, and how to add to that |
@@ -22,5 +23,6 @@ pub mod coins;
 pub mod controls;
 pub mod languages;
 pub mod refusal;
+pub mod state;
 pub mod topology;
 pub mod words;

@@ -17,6 +17,7 @@ use tally_rpc::events::RemovalReason;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::attack::{Eclipse, SelfishPool};
 use tally_testnet_core::languages::Said;
+use tally_testnet_core::state::Sentence;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Snapshot {
@@ -36,6 +37,9 @@ pub struct Snapshot {
     pub attack: Option<Value>,
     /// The share of their hash rates at which all miners work: 1 is full speed, 0 a pause.
     pub speed: f64,
+    /// The network's state in the words of `testnet status`, the headline first. Only `testnet up` reports it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub condition: Vec<Sentence>,
     /// When the room was opened; 0 if it has not seen a block yet.
     pub opened_ms: u64,
     /// The newest change of the rules, if the network can adopt one.
@@ -381,6 +385,8 @@ pub enum Event {
     Wallets { wallets: Vec<WalletView> },
     /// All miners work at this share of their hash rates, from 0 to 1.
     Speed { speed: f64 },
+    /// The new state of the network, see [`Snapshot::condition`].
+    Condition { condition: Vec<Sentence> },
     /// A message for the user.
     Notice {
         text: String,

@@ -19,6 +19,7 @@ use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::Event as NodeEvent;
 use tally_testnet_core::attack::{Eclipse, SelfishPool};
 use tally_testnet_core::languages::Said;
+use tally_testnet_core::state::Sentence;
 use tally_testnet_core::topology::Link;
 
 use crate::model::{
@@ -120,6 +121,7 @@ pub struct Room {
     /// is a rest of 15 seconds.
     speed_since_ms: u64,
     rested_ms: f64,
+    condition: Vec<Sentence>,
     selfish: Option<SelfishPool>,
     eclipse: Option<Eclipse>,
     new_rules: Option<NewRules>,
@@ -242,6 +244,13 @@ impl Room {
             self.rested_ms = self.rested_by(now_ms);
             (self.speed, self.speed_since_ms) = (speed, now_ms);
             self.tell(Event::Speed { speed });
+        }
+    }
+
+    pub fn set_condition(&mut self, condition: Vec<Sentence>) {
+        if self.condition != condition {
+            self.condition.clone_from(&condition);
+            self.tell(Event::Condition { condition });
         }
     }
 
@@ -432,6 +441,7 @@ impl Room {
             wallets: self.setup.wallets.clone(),
             attack: self.attack.clone(),
             speed: self.speed,
+            condition: self.condition.clone(),
             opened_ms: self.opened_ms,
             new_rules: self.new_rules.clone(),
             class: self.class.clone(),

@@ -1,0 +1,282 @@
+//! The state of a network: whether its nodes agree, and whether blocks come. `up`, `status`, a waiting wallet and the
+//! page all show these sentences.
+
+use std::fmt::{self, Display, Formatter};
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tally_primitives::hash::BlockHash;
+use tally_primitives::pow::Work;
+use tally_primitives::units::Height;
+
+use crate::languages::Said;
+use crate::topology::{Link, node_name};
+
+/// Nodes are named by their index, which starts at 0.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NetworkState {
+    pub agreement: Agreement,
+    pub mining: Mining,
+    /// Nodes that do not run.
+    pub down: Vec<usize>,
+    /// Nodes that run, but do not answer.
+    pub silent: Vec<usize>,
+    pub cut_links: usize,
+}
+
+/// How the chains of the nodes that answer relate to each other.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum Agreement {
+    #[default]
+    NoAnswer,
+    InSync(Group),
+    /// No message can pass between the sides.
+    Split {
+        sides: Vec<Group>,
+    },
+    /// The branches have equal work. Each node stays with the one that it saw first.
+    Tied {
+        branches: Vec<Group>,
+    },
+    /// Some nodes lack blocks of the chain with the most work, which has this height.
+    CatchingUp {
+        behind: Vec<usize>,
+        height: Height,
+    },
+}
+
+/// Some nodes, and the height of their best chain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Group {
+    pub nodes: Vec<usize>,
+    pub height: Height,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum Mining {
+    /// An earlier version runs the network, and does not report it.
+    #[default]
+    Unknown,
+    Running {
+        spacing_seconds: u32,
+    },
+    Slowed {
+        percent: usize,
+    },
+    Paused,
+    /// An attack has paused the miners until the user lets it continue.
+    HeldByAttack,
+    /// The hash rate of all running nodes is 0.
+    NoHashRate,
+    /// The same, but miners can connect by Stratum.
+    OnlyStratum,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NodeStatus {
+    Down,
+    Silent,
+    At(Tip),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Tip {
+    pub hash: BlockHash,
+    pub height: Height,
+    pub work: Work,
+}
+
+/// One fact about a network.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sentence {
+    pub said: Said,
+    /// The subcommand of `testnet` that helps, such as `speed 1`.
+    pub command: Option<String>,
+}
+
+impl NetworkState {
+    pub fn new(nodes: &[NodeStatus], open_links: &[Link], cut_links: usize, mining: Mining) -> NetworkState {
+        let with = |status| (0..nodes.len()).filter(|index| nodes[*index] == status).collect();
+        let agreement = Agreement::of(nodes, open_links);
+
+        NetworkState { agreement, mining, down: with(NodeStatus::Down), silent: with(NodeStatus::Silent), cut_links }
+    }
+
+    /// Whether blocks can come without a command of the user.
+    pub fn can_mine(&self) -> bool {
+        let is_idle = matches!(self.mining, Mining::Paused | Mining::HeldByAttack | Mining::NoHashRate);
+        !is_idle && self.agreement != Agreement::NoAnswer
+    }
+
+    /// The headline, and then everything that is unusual.
+    pub fn sentences(&self) -> Vec<Sentence> {
+        let mut sentences = vec![self.headline()];
+        sentences.extend(self.about_miners());
+
+        if let Some(first) = self.down.first() {
+            let start = format!("start {}", node_name(*first));
+            sentences.push(Sentence::new("condition.down", listed(&self.down)).with_command(&start));
+        }
+        if let Some(first) = self.silent.first() {
+            let logs = format!("logs {}", node_name(*first));
+            sentences.push(Sentence::new("condition.silent", listed(&self.silent)).with_command(&logs));
+        }
+        if self.cut_links > 0 && !matches!(self.agreement, Agreement::Split { .. }) {
+            sentences.push(Sentence::new("condition.cut", json!({ "count": self.cut_links })).with_command("heal"));
+        }
+        sentences
+    }
+
+    /// The sentences in English, each with its command.
+    pub fn lines(&self) -> Vec<String> {
+        self.sentences().iter().map(Sentence::to_string).collect()
+    }
+
+    pub fn headline(&self) -> Sentence {
+        match &self.agreement {
+            Agreement::NoAnswer => Sentence::new("condition.no-answer", Value::Null),
+            Agreement::InSync(Group { nodes, height }) => match self.mining {
+                Mining::Running { spacing_seconds } => Sentence::new(
+                    "condition.mining",
+                    json!({ "count": nodes.len(), "height": height, "seconds": spacing_seconds }),
+                ),
+                _ => Sentence::new("condition.in-sync", json!({ "count": nodes.len(), "height": height })),
+            },
+            Agreement::Split { sides } => {
+                let split = Sentence::new("condition.split", json!({ "sides": describe_groups(sides) }));
+                // Without a cut link, the cause is a node that is down.
+                if self.cut_links > 0 { split.with_command("heal") } else { split }
+            }
+            Agreement::Tied { branches } => {
+                let height = branches.iter().map(|branch| branch.height).max();
+                let tied = Sentence::new("condition.tied", json!({ "count": branches.len(), "height": height }));
+                if self.can_mine() { tied } else { tied.with_command("mine") }
+            }
+            Agreement::CatchingUp { behind, height } => {
+                Sentence::new("condition.catching-up", listed_at(behind, *height))
+            }
+        }
+    }
+
+    /// `None` if the miners work as usual.
+    pub fn about_miners(&self) -> Option<Sentence> {
+        let plain = |key| Sentence::new(key, Value::Null);
+        Some(match self.mining {
+            _ if self.agreement == Agreement::NoAnswer => return None,
+            Mining::Unknown | Mining::Running { .. } => return None,
+            Mining::Slowed { percent } => {
+                Sentence::new("condition.slowed", json!({ "percent": percent })).with_command("speed 1")
+            }
+            Mining::Paused => plain("condition.paused").with_command("speed 1"),
+            Mining::HeldByAttack => plain("condition.held").with_command("stop-attack"),
+            Mining::NoHashRate => plain("condition.no-hash-rate").with_command("mine"),
+            Mining::OnlyStratum => plain("condition.only-stratum"),
+        })
+    }
+}
+
+impl Agreement {
+    fn of(nodes: &[NodeStatus], open_links: &[Link]) -> Agreement {
+        let tip = |index: usize| match nodes.get(index) {
+            Some(NodeStatus::At(tip)) => Some(*tip),
+            _ => None,
+        };
+        let best = |indexes: &[usize]| indexes.iter().filter_map(|index| tip(*index)).max_by_key(|tip| tip.work);
+        let groups = |lists: Vec<Vec<usize>>| -> Vec<Group> {
+            lists.into_iter().filter_map(|nodes| Some(Group { height: best(&nodes)?.height, nodes })).collect()
+        };
+
+        let answering: Vec<usize> = (0..nodes.len()).filter(|index| tip(*index).is_some()).collect();
+        let Some(Tip { work, height, .. }) = best(&answering) else { return Agreement::NoAnswer };
+
+        let are_linked = |a: usize, b: usize| open_links.contains(&Link { from: a.max(b), to: a.min(b) });
+        let sides = groups(components(&answering, are_linked));
+        if sides.len() > 1 {
+            return Agreement::Split { sides };
+        }
+
+        let is_behind = |index: &usize| tip(*index).is_some_and(|tip| tip.work < work);
+        let behind: Vec<usize> = answering.iter().copied().filter(is_behind).collect();
+        if !behind.is_empty() {
+            return Agreement::CatchingUp { behind, height };
+        }
+
+        let branches = groups(components(&answering, |a, b| tip(a) == tip(b)));
+        if branches.len() > 1 {
+            Agreement::Tied { branches }
+        } else {
+            Agreement::InSync(Group { nodes: answering, height })
+        }
+    }
+}
+
+/// The connected components of a graph, sorted.
+pub fn components(nodes: &[usize], are_joined: impl Fn(usize, usize) -> bool) -> Vec<Vec<usize>> {
+    let mut all: Vec<Vec<usize>> = Vec::new();
+    for &node in nodes {
+        let touches = |component: &Vec<usize>| component.iter().any(|other| are_joined(node, *other));
+        let (touched, others): (Vec<_>, Vec<_>) = all.into_iter().partition(touches);
+
+        let mut merged = touched.concat();
+        merged.push(node);
+        merged.sort_unstable();
+
+        all = others;
+        all.push(merged);
+    }
+    all.sort();
+    all
+}
+
+impl Sentence {
+    fn new(key: &'static str, values: Value) -> Sentence {
+        Sentence { said: Said::new(key, values), command: None }
+    }
+
+    fn with_command(self, command: &str) -> Sentence {
+        Sentence { command: Some(command.to_owned()), ..self }
+    }
+}
+
+impl Display for Sentence {
+    fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
+        match &self.command {
+            Some(command) => write!(formatter, "{} `testnet {command}`", self.said),
+            None => self.said.fmt(formatter),
+        }
+    }
+}
+
+/// The values of a sentence about nodes: their `count`, and their `numbers`, such as "1, 2 and 4".
+pub fn listed(nodes: &[usize]) -> Value {
+    let numbers: Vec<String> = nodes.iter().map(|index| (index + 1).to_string()).collect();
+    let text = match numbers.split_last() {
+        Some((last, first)) if !first.is_empty() => {
+            json!(Said::new("condition.and", json!({ "first": first.join(", "), "last": last })))
+        }
+        _ => json!(numbers.concat()),
+    };
+    json!({ "count": nodes.len(), "numbers": text })
+}
+
+fn listed_at(nodes: &[usize], height: Height) -> Value {
+    let mut values = listed(nodes);
+    values["height"] = json!(height);
+    values
+}
+
+/// "nodes 1 and 2 are at block 44, nodes 3 and 4 at 47".
+fn describe_groups(groups: &[Group]) -> Option<Said> {
+    groups.iter().fold(None, |before, group| {
+        let mut values = listed_at(&group.nodes, group.height);
+        let Some(before) = before else { return Some(Said::new("condition.first-side", values)) };
+
+        values["before"] = json!(before);
+        Some(Said::new("condition.next-side", values))
+    })
+}
+
+#[cfg(test)]
+mod tests;
