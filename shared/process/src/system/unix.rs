@@ -194,6 +194,17 @@ pub fn has_terminal() -> bool {
     File::open("/dev/tty").is_ok()
 }
 
+/// Whether standard output is a terminal that belongs to another job, as after `&` in a shell.
+pub fn is_background_job() -> bool {
+    rustix::termios::tcgetpgrp(io::stdout()).is_ok_and(|foreground| foreground != rustix::process::getpgrp())
+}
+
+/// Lets this process outlive its terminal, and keeps that terminal's Ctrl-C away from it.
+pub fn leave_terminal() {
+    // Fails only for the leader of a process group, such as a command that a shell started.
+    let _ = rustix::process::setsid();
+}
+
 /// Whether there is something to read on standard input now, or within this time.
 pub fn is_input_waiting(limit: Duration) -> bool {
     let input = io::stdin();

@@ -253,6 +253,14 @@ pub fn has_terminal() -> bool {
     true
 }
 
+/// Consoles have no job control.
+pub fn is_background_job() -> bool {
+    false
+}
+
+/// A process cannot leave its console here. Its parent must start it without one.
+pub fn leave_terminal() {}
+
 /// Returns false: a console cannot tell.
 pub fn is_input_waiting(_: Duration) -> bool {
     false
