@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Makes the pictures of the control room, the moving one of README.md and those of the book, from real networks.
 
-Needs Chromium, its driver, and `pip install selenium pillow`.
+Needs Chromium, its driver, and `pip install selenium pillow`. An argument names a `tally` that is already built.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 from base64 import b64decode
 from collections.abc import Iterator
@@ -82,7 +83,8 @@ def control_room() -> Iterator[Page]:
     # Without a path, Selenium would look for a driver on the internet.
     driver = ChromeService(shutil.which("chromedriver") or "chromedriver")
     with tempfile.TemporaryDirectory() as folder:
-        up = [f"{ROOT}/testnet/up", "--dir", f"{folder}/net", "--json", "--until-eof"]
+        program = [sys.argv[1], "testnet", "up"] if sys.argv[1:] else [f"{ROOT}/testnet/up"]
+        up = [*program, "--dir", f"{folder}/net", "--json", "--until-eof"]
         with (
             subprocess.Popen(up, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as network,
             Chrome(options, driver) as browser,
@@ -93,8 +95,6 @@ def control_room() -> Iterator[Page]:
             browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", SCREEN)
             browser.get(f"{room['web']}/#token={room['token']}")
             page = Page(browser)
-            page.wait.until(lambda _: page.count(".cube") > 0)
-            browser.execute_script("location.hash = ''")
             page.wait.until(lambda _: page.count(".cube") > 8)
             yield page
 

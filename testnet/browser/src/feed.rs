@@ -185,7 +185,7 @@ impl Stage {
 
     fn show_attackers(&mut self, play: &Play, now_ms: u64) {
         // Our own types can always be written as JSON.
-        self.room.attack(play.attack().and_then(|attack| serde_json::to_value(attack).ok()), now_ms);
+        self.room.attack(play.attack().cloned(), now_ms);
         if let Some((host, hash, height)) = play.published_by_pool() {
             // The stage learns other blocks from the nodes that follow them.
             self.describe(play, host, hash, height, now_ms);

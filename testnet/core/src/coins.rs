@@ -12,8 +12,10 @@ pub struct Coin {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Maturity {
-    /// In a block, or the change of the owner's own payment.
+    /// In a block.
     Spendable,
+    /// The change of the owner's own payment. It waits for its block, but can be spent.
+    Change,
     /// A reward that must wait for more blocks.
     Immature,
     /// A payment from somebody else that waits for its block.

@@ -92,7 +92,7 @@ impl Language {
             Value::String(text) => text.clone(),
             Value::Null => String::new(),
             // A sentence in a sentence.
-            Value::Object(said) => self.say(said["key"].as_str().unwrap_or_default(), &value["values"]),
+            Value::Object(_) => self.say(value["key"].as_str().unwrap_or_default(), &value["values"]),
             other => other.to_string(),
         }
     }

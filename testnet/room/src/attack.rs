@@ -5,7 +5,7 @@ use std::process::{Child, Stdio};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
+use serde_json::json;
 use tally_net::files::{self, Error, Layout};
 use tally_net::network::Programs;
 use tally_net::nodes::{end_attackers, end_child};
@@ -13,6 +13,7 @@ use tally_primitives::sync::lock;
 use tally_process::system::CommandExt;
 use tally_process::threads;
 use tally_testnet_core::answer::Answer;
+use tally_testnet_core::attack::Standing;
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::refusal::Refusal;
 
@@ -135,8 +136,8 @@ impl AttackProcess {
         lock(&self.state).stopping = false;
     }
 
-    pub fn watch(&self, state: &Value) {
-        *lock(&self.seen) = (!is_finished(state)).then(Instant::now);
+    pub fn watch(&self, state: &Standing) {
+        *lock(&self.seen) = (!state.is_finished()).then(Instant::now);
     }
 
     /// Returns whether an unfinished attack was watched.
@@ -165,10 +166,6 @@ impl AttackProcess {
     }
 }
 
-fn is_finished(record: &Value) -> bool {
-    record["phase"] == "done"
-}
-
 /// Whether an attack on this network runs: it holds the lock of the attacker's directory.
 pub fn is_running(layout: &Layout) -> bool {
     let attackers = Layout::open(Some(&layout.attackers_dir()));
@@ -190,7 +187,7 @@ fn clear_killed(layout: &Layout) {
 }
 
 fn remove_unfinished(layout: &Layout) {
-    if !files::json_in(&layout.attack()).is_some_and(|record| is_finished(&record)) {
+    if !files::json_in(&layout.attack()).is_some_and(|record: Standing| record.is_finished()) {
         // If this fails, the next look tries again.
         let _ = files::remove_if_there(&layout.attack());
     }

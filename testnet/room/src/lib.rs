@@ -9,10 +9,12 @@
 //! |---|---|
 //! | [`access`] | the room's address and token, and its client |
 //! | [`visitors`] | tokens for people who only look |
+//! | [`journal`] | payments and reorgs as lines for the terminal |
 //! | [`hub`] | the state of the page, shared between threads |
 //! | [`observe`] | feeds that state from the nodes |
 //! | [`attack`] | the attack that the room starts, and what an attack reports |
 //! | [`controls`] | carries out each control |
+//! | [`scene`] | undoes what a scene of the page has changed |
 //! | [`explorers`] | the nodes' explorers below the room's address |
 //! | [`server`] | the HTTP routes |
 //! | [`room`] | [`ControlRoom`], which `testnet up` opens |
@@ -23,9 +25,11 @@ mod attack;
 mod controls;
 mod explorers;
 mod hub;
+mod journal;
 mod observe;
 pub mod remote;
 mod room;
+mod scene;
 mod server;
 pub mod visitors;
 

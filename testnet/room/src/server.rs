@@ -11,20 +11,22 @@ use std::time::Duration;
 use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
-use axum::extract::{DefaultBodyLimit, FromRequest, Path, Request, State};
+use axum::extract::{DefaultBodyLimit, FromRequest, Path, Query, Request, State};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use futures_util::stream;
 use maud::{DOCTYPE, PreEscaped, html};
-use serde_json::{Map, Value, json};
+use serde::Deserialize;
+use serde_json::{Value, json};
 use tally_class::bridge::MAX_PHONES;
 use tally_net::files::Error;
 use tally_primitives::hash::BlockHash;
 use tally_stage::page as stage;
 use tally_stage::scripts::{Script, join};
+use tally_testnet_core::attack::Standing;
 use tally_testnet_core::controls::Action;
 use tally_tls::server::ServerCertificate;
 use tally_web::door::{Door, Pass};
@@ -35,15 +37,21 @@ use tally_web::server::{Encryption, Server as WebServer};
 use tally_web::site::SiteUrl;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast, oneshot};
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::access::has_token;
 use super::controls::{self, Controls};
 use super::explorers::{self, Audience, ForwardedLinks};
 use super::visitors::Visitors;
 use crate::hub::Hub;
+use crate::scene::{OpenPage, PageId, Scene};
 
 const BATCH: Duration = Duration::from_millis(80);
+
+const SCENE_TICK: Duration = Duration::from_millis(250);
+
+/// Marks the controls of a scene, which are undone at its end.
+const SCENE_HEADER: &str = "x-tally-scene";
 
 /// After this time without events the server sends a comment or a ping, so that the connection stays open.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
@@ -96,6 +104,7 @@ struct App {
     hub: Arc<Hub>,
     /// `None` if the nodes run elsewhere.
     controls: Option<Arc<Controls>>,
+    scene: Arc<Scene>,
     /// Host names that browsers may use, beside addresses and localhost.
     hosts: AllowedHosts,
     token: Arc<str>,
@@ -117,7 +126,7 @@ impl Server {
         public: Option<SiteUrl>,
     ) -> Result<Server, Error> {
         let token: Arc<str> = token.into();
-        let door = is_closed.then(|| Door::new(SITE, Visitors::new(&controls.layout.token_key(), &token)));
+        let door = is_closed.then(|| Door::new(SITE, Visitors::new(&controls.net.layout.token_key(), &token)));
         let hosts = |port| {
             let forwarded = crate::access::codespace_host(port, |name| std::env::var(name).ok());
             AllowedHosts::new(forwarded.as_slice()).with_public(public)
@@ -157,10 +166,11 @@ impl Server {
         let hosts = hosts_for_port(address.port());
 
         let audience = match &controls {
-            Some(controls) if door.is_some() => Audience::Visitors { key: controls.layout.token_key() },
+            Some(controls) if door.is_some() => Audience::Visitors { key: controls.net.layout.token_key() },
             _ => Audience::of_open_room(address, &token)?,
         };
-        let app = App { address, hub, controls, hosts, token, door, pages, controls_at_once, blocks_at_once };
+        let scene = Arc::default();
+        let app = App { address, hub, controls, scene, hosts, token, door, pages, controls_at_once, blocks_at_once };
 
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
         let url = format!("{}://{address}", if certificate.is_some() { "https" } else { "http" });
@@ -201,6 +211,7 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
     let (hub, token, hosts) = (app.hub.clone(), Arc::clone(&app.token), app.hosts.clone());
     let door = app.door.clone();
     let bridge = app.controls.as_ref().and_then(|controls| controls.bridge.clone());
+    tokio::spawn(watch_scene(app.clone()));
     let routes = Router::new()
         .merge(router_assets())
         .route("/api/state", get(state))
@@ -208,6 +219,7 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
         .route("/api/block/{hash}", get(block))
         .route("/api/control", post(control))
         .route("/api/attack", post(attack))
+        .route("/api/scene/{page}", post(scene).delete(scene))
         .route("/api/save", post(save))
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .with_state(app)
@@ -252,6 +264,35 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
     }
 }
 
+async fn watch_scene(app: App) {
+    while let Some(controls) = app.controls.clone() {
+        sleep(SCENE_TICK).await;
+
+        let scene = Arc::clone(&app.scene);
+        // If this fails, the next tick tries again.
+        let _ = tokio::task::spawn_blocking(move || scene.tick(&controls)).await;
+    }
+}
+
+/// A page joins the scene with `POST`, and leaves it with `DELETE`.
+async fn scene(State(app): State<App>, Path(page): Path<PageId>, request: Request) -> Response {
+    let Some(controls) = controls_for(&app, request.headers()) else {
+        return refuse_stranger(&app, request).await;
+    };
+
+    let joins = request.method() == Method::POST;
+    let scene = Arc::clone(&app.scene);
+    let work = move || {
+        if joins {
+            scene.join(page);
+        } else {
+            scene.leave(page, &controls);
+        }
+        Ok(json!({ "ok": true }))
+    };
+    carry_out(&app, work).await
+}
+
 async fn state(State(app): State<App>, request: Parts) -> Response {
     let mut state = app.hub.with(|room, now_ms| room.snapshot(now_ms));
 
@@ -290,12 +331,19 @@ struct Watcher {
     pass: Option<(Door, Pass)>,
     links: Option<ForwardedLinks>,
     _place: OwnedSemaphorePermit,
+    _page: Option<OpenPage>,
+}
+
+#[derive(Deserialize)]
+struct EventsQuery {
+    page: Option<PageId>,
 }
 
 /// Sends events as long as the client wants them, as a stream or through a WebSocket. A browser allows six streams for
 /// all its tabs, and they would keep every other request waiting; it allows many more WebSockets.
 async fn events(
     State(app): State<App>,
+    Query(query): Query<EventsQuery>,
     pass: Option<Extension<Pass>>,
     request: Parts,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
@@ -306,7 +354,8 @@ async fn events(
     let (first, batches) = app.hub.join();
     let pass = app.door.zip(pass.map(|Extension(pass)| pass));
     let links = ForwardedLinks::for_request(&request, app.address);
-    let watcher = Watcher { hub: app.hub, next: Some(first), batches, pass, links, _place: place };
+    let page = query.page.map(|page| app.scene.connect(page));
+    let watcher = Watcher { hub: app.hub, next: Some(first), batches, pass, links, _place: place, _page: page };
     if let Ok(upgrade) = upgrade {
         let upgrade = upgrade.max_message_size(MAX_RECEIVED_BYTES).max_frame_size(MAX_RECEIVED_BYTES);
         return upgrade.on_upgrade(|socket| watcher.send_all(socket));
@@ -411,11 +460,11 @@ async fn attack(State(app): State<App>, request: Request) -> Response {
         return refuse_stranger(&app, request).await;
     };
     let body = timeout(BODY_LIMIT, to_bytes(request.into_body(), MAX_ATTACK_BYTES)).await;
-    let state = body.ok().and_then(|body| serde_json::from_slice::<Option<Map<String, Value>>>(&body.ok()?).ok());
+    let state = body.ok().and_then(|body| serde_json::from_slice::<Option<Standing>>(&body.ok()?).ok());
     let Some(state) = state else {
         return refusal(StatusCode::BAD_REQUEST, "expected the state of an attack, as JSON of at most 4 MiB", None, 2);
     };
-    match tokio::task::spawn_blocking(move || controls.follow_attack(state.map(Value::Object))).await {
+    match tokio::task::spawn_blocking(move || controls.follow_attack(state)).await {
         Ok(pace) => Json(pace).into_response(),
         Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, 1),
     }
@@ -425,12 +474,14 @@ async fn control(State(app): State<App>, request: Request) -> Response {
     let Some(controls) = controls_for(&app, request.headers()) else {
         return refuse_stranger(&app, request).await;
     };
+    let is_of_scene = request.headers().contains_key(SCENE_HEADER);
+    let scene = Arc::clone(&app.scene);
     let action: Action = match timeout(BODY_LIMIT, Json::<Action>::from_request(request, &())).await {
         Ok(Ok(Json(action))) => action,
         Ok(Err(rejection)) => return refusal(StatusCode::BAD_REQUEST, &rejection.body_text(), None, 2),
         Err(_) => return refusal(StatusCode::REQUEST_TIMEOUT, "the request did not arrive in time", None, 1),
     };
-    carry_out(&app, move || Ok(action.reply(&controls.run(&action)?))).await
+    carry_out(&app, move || Ok(action.reply(&scene.run(&controls, &action, is_of_scene)?))).await
 }
 
 /// Does the work of a control, and answers with its result.

@@ -93,6 +93,7 @@ fn stage() -> Markup {
                 canvas #pulses aria-hidden="true" {}
                 p #chosen-node .hidden role="status" {}
             }
+            div #hash-shares {}
             section.money data-say-label="stage.people" {
                 ul #people .people {}
                 ul #transfers .transfers {}
@@ -132,6 +133,11 @@ fn stage() -> Markup {
 
 fn bar() -> Markup {
     html! {
+        div #live hidden {
+            p #condition {}
+            button #watch-tour type="button" data-control="pay" data-say="bar.tour" {}
+            button #watch-attack .primary type="button" data-control="attack" data-say="welcome.attack" {}
+        }
         nav.actions data-say-label="bar.title" {
             button #do-pay type="button" data-control="pay" data-say="bar.pay" {}
             button #do-split type="button" data-control="partition" data-say="bar.split" {}

@@ -12,12 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use serde_json::Value;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::Event as NodeEvent;
-use tally_testnet_core::attack::{Eclipse, SelfishPool};
+use tally_testnet_core::attack::{Eclipse, SelfishPool, Standing};
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::state::Sentence;
 use tally_testnet_core::topology::Link;
@@ -106,7 +105,7 @@ pub struct Room {
     gossip: Gossip,
     payments: Payments,
     owners: Owners,
-    attack: Option<Value>,
+    attack: Option<Standing>,
     /// The blocks that only the attacker has, and those that only the selfish miner has.
     private: Private,
     withheld: Private,

@@ -10,7 +10,7 @@
 pub mod formula;
 
 use serde::ser::SerializeMap;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 use tally_primitives::flow::rounded;
 use tally_primitives::hash::{BlockHash, Txid};
@@ -22,7 +22,8 @@ use crate::languages::Said;
 use crate::words::short;
 
 /// The state of an attack. Blocks are counted from the fork.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Standing {
     pub phase: Phase,
     /// The next phase, if it waits for a lecturer. All miners are paused until then.
@@ -47,7 +48,7 @@ pub struct Standing {
     pub blocks: Vec<PrivateBlock>,
     pub node: Option<AttackersNode>,
     /// A line for each phase, for people.
-    #[serde(flatten, serialize_with = "in_english_and_keys")]
+    #[serde(flatten, serialize_with = "in_english_and_keys", deserialize_with = "read_story")]
     pub story: Vec<Said>,
     /// That such an attack succeeds.
     pub probability_by_theory: f64,
@@ -60,7 +61,7 @@ pub struct Standing {
 }
 
 /// The coins of the double spend, rounded, and without the fees.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Coins {
     /// The number of coins that the payment spends, and their sum.
     pub inputs: usize,
@@ -95,7 +96,21 @@ fn in_english_and_keys<S: Serializer>(story: &[Said], serializer: S) -> Result<S
     fields.end()
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+/// A record without `story_said` keeps its English lines: an unknown key is its own text.
+fn read_story<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Said>, D::Error> {
+    #[derive(Deserialize)]
+    struct Fields {
+        #[serde(default)]
+        story: Vec<String>,
+        story_said: Option<Vec<Said>>,
+    }
+
+    let Fields { story, story_said } = Fields::deserialize(deserializer)?;
+    Ok(story_said.unwrap_or_else(|| story.into_iter().map(|line| Said::new(line, Value::Null)).collect()))
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Terms {
     /// The attacker's share of the hash rate, between 0 and 1.
     pub share: f64,
@@ -106,7 +121,7 @@ pub struct Terms {
 }
 
 /// How an attack ended, according to an honest node. Blocks are counted from the fork to the end of the race.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Verdict {
     /// Whether the attacker's payment to herself has replaced the payment to the merchant.
     pub double_spent: bool,
@@ -121,7 +136,7 @@ pub struct Verdict {
     pub probability_by_theory: f64,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Phase {
     /// The attacker's node follows the others, and is then cut off.
@@ -144,7 +159,7 @@ pub struct PrivateBlock {
     pub height: Height,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AttackersNode {
     pub name: String,
     /// Empty for a simulated node.
@@ -187,6 +202,15 @@ impl Standing {
     /// An attack that begins. It asks before each phase; with `allowed` at [`Phase::Done`] it does not.
     pub fn new(terms: Terms, probability_by_theory: f64, started_ms: u64) -> Standing {
         Standing { terms, probability_by_theory, started_ms, ..Standing::default() }
+    }
+
+    /// Whether the attack waits until somebody lets it continue. All miners pause in the meantime.
+    pub fn is_waiting(&self) -> bool {
+        self.waits_for.is_some()
+    }
+
+    pub fn is_finished(&self) -> bool {
+        self.phase == Phase::Done
     }
 
     /// Takes over what the nodes know now.

@@ -16,7 +16,6 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_process::files::FileLock;
@@ -48,14 +47,9 @@ pub struct Outcome {
     pub asked: String,
 }
 
-/// Whether an attack waits until somebody lets it go on. All miners pause in the meantime.
-pub fn waits_for_somebody(attack: &Value) -> bool {
-    attack["waits_for"].is_string()
-}
-
-/// The same for the attack of a network, if there is one.
+/// Whether an attack on this network waits until somebody lets it continue.
 pub fn attack_waits(layout: &Layout) -> bool {
-    files::json_in(&layout.attack()).is_some_and(|attack| waits_for_somebody(&attack))
+    files::json_in(&layout.attack()).is_some_and(|attack: Standing| attack.is_waiting())
 }
 
 /// What the control room answers to an attack. Without a room, miners work at their full hash rates.

@@ -204,8 +204,9 @@ pub(super) fn draw_chains(now: &Standing, colours: Colours, columns: usize) -> V
         None if now.phase == Phase::Publishing => (("■", ""), ("■", ", published")),
         None => (("■", ""), ("□", ", in private")),
     };
-    let honest_chain = chain(now.honest_blocks, "pay─", honest.0, room);
-    let private_chain = chain(now.attacker_blocks, "back", hers.0, room);
+    let fold = Fold::new(now.honest_blocks, now.attacker_blocks, room);
+    let honest_chain = fold.draw(now.honest_blocks, "pay─", honest.0);
+    let private_chain = fold.draw(now.attacker_blocks, "back", hers.0);
     let width = honest_chain.chars().count().max(private_chain.chars().count());
     let beside = |chain: &str, who: &str, blocks: u32, fate: &str, share: f64| {
         let remark = format!("{who}: {}{fate}", counted(blocks, "block"));
@@ -256,15 +257,62 @@ fn draw_coins(now: &Standing, coins: &Coins, has_won: Option<bool>) -> [String; 
     ]
 }
 
-/// Such as `─pay──■─■`. A long chain has a gap.
-fn chain(blocks: u32, first: &str, block: &str, room: usize) -> String {
-    if blocks == 0 {
-        return "─".to_owned();
+/// The width of a branch's first block, `─back`, and the least width for folded blocks, `─+123`.
+const LABEL_COLUMNS: usize = 5;
+
+/// Folds both branches at the same heights, so that the longer one is drawn longer.
+struct Fold {
+    /// The heights after the first block that both branches have.
+    common: Stretch,
+    /// The heights that only the longer branch has.
+    lead: Stretch,
+}
+
+struct Stretch {
+    blocks: usize,
+    columns: usize,
+}
+
+impl Fold {
+    fn new(one: u32, other: u32, columns: usize) -> Fold {
+        let common = after_first(one.min(other));
+        let lead = after_first(one.max(other)) - common;
+
+        let columns = columns - LABEL_COLUMNS;
+        let least = |blocks: usize| (2 * blocks).min(LABEL_COLUMNS);
+        let share = (columns * common / (common + lead).max(1)).clamp(least(common), columns - least(lead));
+
+        Fold {
+            common: Stretch { blocks: common, columns: share },
+            lead: Stretch { blocks: lead, columns: columns - share },
+        }
     }
-    let more = usize::try_from(blocks - 1).unwrap_or(usize::MAX);
-    let fit = room.saturating_sub(first.chars().count() + 4) / 2;
-    let (gap, shown) = if more > fit { ("─…", fit) } else { ("", more) };
-    format!("─{first}{gap}{}", format!("─{block}").repeat(shown))
+
+    /// Such as `─pay──+7─■─■`.
+    fn draw(&self, blocks: u32, first: &str, sign: &str) -> String {
+        if blocks == 0 {
+            return "─".to_owned();
+        }
+
+        let lead = if after_first(blocks) > self.common.blocks { self.lead.draw(sign) } else { String::new() };
+        format!("─{first}{}{lead}", self.common.draw(sign))
+    }
+}
+
+impl Stretch {
+    fn draw(&self, sign: &str) -> String {
+        let block = format!("─{sign}");
+        if 2 * self.blocks <= self.columns {
+            return block.repeat(self.blocks);
+        }
+
+        let shown = self.columns.saturating_sub(2 + self.blocks.to_string().len()) / 2;
+        format!("─+{}{}", self.blocks - shown, block.repeat(shown))
+    }
+}
+
+fn after_first(blocks: u32) -> usize {
+    blocks.saturating_sub(1) as usize
 }
 
 fn merchant(now: &Standing) -> String {

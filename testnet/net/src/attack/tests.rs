@@ -176,6 +176,29 @@ fn the_end_shows_who_has_the_coin() {
 fn a_long_chain_fits_the_window() {
     let lines = drawn(&race(Phase::Mining, 500, 0), 80);
     assert!(lines.iter().all(|line| line.chars().count() <= 80), "{lines:?}");
-    assert!(lines[1].starts_with("  #12 ┬─pay──…─■"), "{lines:?}");
+    assert!(lines[1].starts_with("  #12 ┬─pay──+495─■"), "{lines:?}");
     assert!(lines[1].contains("honest: 500 blocks"), "{lines:?}");
+}
+
+#[test]
+fn the_longer_chain_is_drawn_longer() {
+    let chains = |honest, hers| {
+        let lines = drawn(&race(Phase::Mining, honest, hers), 80);
+        [1, 2].map(|row| lines[row].chars().skip(7).take_while(|sign| *sign != ' ').collect::<String>())
+    };
+    assert_eq!(chains(9, 22), ["─pay──+7─■", "─back─+7─□─+11─□─□"]);
+
+    for honest in 0..40 {
+        for hers in 0..40 {
+            let [upper, lower] = chains(honest, hers).map(|chain| chain.chars().count());
+            assert_eq!(upper.cmp(&lower), honest.cmp(&hers), "{honest} against {hers}");
+        }
+    }
+}
+
+#[test]
+fn the_state_survives_json() {
+    let mut now = Standing::new(terms(0.6, 3, None), 0.5, 7);
+    now.end_early(json!("the disk is full"));
+    assert_eq!(serde_json::from_value::<Standing>(json!(now)).expect("a state"), now);
 }

@@ -121,6 +121,7 @@ impl<'a> Wallet<'a> {
                 "spent" => return None,
                 "immature" => Maturity::Immature,
                 "pending" if !listed.spendable => Maturity::Incoming,
+                "pending" => Maturity::Change,
                 _ => Maturity::Spendable,
             };
             let is_reward = listed.coinbase && listed.height > Some(Height::GENESIS);

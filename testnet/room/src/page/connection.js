@@ -6,7 +6,9 @@ import { say } from "./words.js";
 const TOKEN = "tallystick-token";
 /** An address on this server, which may be below a path. */
 const at = (path) => new URL(path, import.meta.url).href;
-const EVENTS = at("api/events");
+/** By this number the server knows when the last page of a scene has closed. */
+const [PAGE] = crypto.getRandomValues(new Uint32Array(1));
+const EVENTS = at(`api/events?page=${PAGE}`);
 const RETRY_MS = 1000;
 
 /**
@@ -37,6 +39,8 @@ export class Connection {
         this.token = token;
         this.offset = 0;
         this.hasSockets = true;
+        /** Resolves when the server has answered all requests of scenes. @type {Promise<unknown>} */
+        this.sceneRequests = Promise.resolve();
     }
 
     /**
@@ -60,6 +64,9 @@ export class Connection {
         // A browser allows only six streams for all tabs together, but many WebSockets. Some proxies do not let these
         // through.
         const source = this.hasSockets ? new WebSocket(EVENTS.replace(/^http/, "ws")) : new EventSource(EVENTS);
+        // A page that the browser keeps for its back button would stay connected, and keep its scene alive.
+        window.onpagehide = () => source.dispatchEvent(new Event(this.hasSockets ? "close" : "error"));
+
         let isOpen = false;
         source.addEventListener("open", () => {
             isOpen = true;
@@ -103,14 +110,24 @@ export class Connection {
      * @param {object} [body]
      * @returns {Promise<import("./page.js").Answer>}
      */
-    async control(action, body = {}) {
-        const headers = { "Content-Type": "application/json", "X-Tally-Token": this.token ?? "" };
+    control(action, body = {}, isOfScene = false) {
+        const json = JSON.stringify({ action, ...body });
+        const answer = this.send("POST", "api/control", json, isOfScene ? { "X-Tally-Scene": "1" } : {});
+        if (isOfScene) this.sceneRequests = this.sceneRequests.then(() => answer);
+        return answer;
+    }
+
+    /** Waits for the scene's controls first, because the server cannot undo one that is still on its way. */
+    setScene(plays) {
+        this.sceneRequests = this.sceneRequests.then(() => this.send(plays ? "POST" : "DELETE", `api/scene/${PAGE}`));
+        return this.sceneRequests;
+    }
+
+    /** @returns {Promise<import("./page.js").Answer>} */
+    async send(method, path, body = null, moreHeaders = {}) {
+        const headers = { "Content-Type": "application/json", "X-Tally-Token": this.token ?? "", ...moreHeaders };
         try {
-            const response = await fetch(at("api/control"), {
-                method: "POST",
-                headers,
-                body: JSON.stringify({ action, ...body }),
-            });
+            const response = await fetch(at(path), { method, headers, body });
             const text = await response.text();
             const answer = parse(text);
             if (response.ok) return { ok: true, ...answer };

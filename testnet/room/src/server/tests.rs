@@ -11,6 +11,7 @@ use tally_net::attack::Pace;
 use tally_net::files::Layout;
 use tally_net::network::{Program, Programs, Settings};
 use tally_net::nodes::Supervisor;
+use tally_net::testnet::Testnet;
 use tally_net::web::new_token;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash};
@@ -20,6 +21,7 @@ use tally_rpc::token::{Claims, TokenKey};
 use tally_stage::model::NetworkView;
 use tally_stage::page::content;
 use tally_stage::room::Setup;
+use tally_testnet_core::attack::{Phase, Standing};
 use tally_testnet_core::languages::Said;
 use tungstenite::client::IntoClientRequest;
 
@@ -104,20 +106,21 @@ fn fixture_at(script: &str, is_closed: bool, public: Option<&str>) -> Fixture {
     let setup = Setup { network, names: vec![], links: vec![], wallets: vec![] };
     let prefix = tally_net::network::rules::fresh(1, 1).expect("a network").address_prefix;
     let address = |byte: u8| Address::new(prefix.clone(), LockHash::from_bytes([byte; 32]));
+    let programs =
+        Programs { node: program.clone(), wallet: program.clone(), miner: program.clone(), testnet: program };
+    let settings = Settings {
+        nodes: 0,
+        hashrate: 0,
+        made_for_hashrate: 1,
+        clock_ahead_seconds: 0,
+        old_rules: BTreeSet::new(),
+        alice: address(1),
+        bob: address(2),
+        miner: address(3),
+    };
+    let supervisor = Supervisor::start(&layout, vec![]).expect("nothing to start");
     let controls = Arc::new(Controls {
-        layout: layout.clone(),
-        programs: Programs { node: program.clone(), wallet: program.clone(), miner: program.clone(), testnet: program },
-        settings: Settings {
-            nodes: 0,
-            hashrate: 0,
-            made_for_hashrate: 1,
-            clock_ahead_seconds: 0,
-            old_rules: BTreeSet::new(),
-            alice: address(1),
-            bob: address(2),
-            miner: address(3),
-        },
-        supervisor: Arc::new(Mutex::new(Supervisor::start(&layout, vec![]).expect("nothing to start"))),
+        net: Arc::new(Testnet::around(supervisor, programs, settings, 1)),
         hub: Hub::new(setup, |_| Auth::None),
         bridge: None,
         attack: AttackProcess::default(),
@@ -168,7 +171,7 @@ impl Fixture {
 #[test]
 fn a_closed_room_needs_a_token() {
     let fixture = fixture_that("", true);
-    visitors::share_key(&fixture.layout, 1).expect("a key");
+    tally_net::web::share_key(&fixture.layout, 1).expect("a key");
     for path in ["/", "/api/state", "/api/events", "/room.js"] {
         assert_eq!(fixture.get(path).0, 401, "{path}");
     }
@@ -190,14 +193,14 @@ fn a_closed_room_needs_a_token() {
     assert!(answer.contains("controls need the token"), "{answer}");
     // The explorers of the nodes have the same key.
     assert!(TokenKey::read(&fixture.layout.node_token_key("node-1")).expect("a key").check(token, 0).is_ok());
-    visitors::revoke_all(&fixture.layout, 1).expect("a new key");
+    tally_net::web::revoke_all(&fixture.layout, 1).expect("a new key");
     assert_eq!(state(&visitor).0, 401);
 }
 
 #[test]
 fn a_visitors_events_end_with_the_token() {
     let fixture = fixture_that("", true);
-    visitors::share_key(&fixture.layout, 0).expect("a key");
+    tally_net::web::share_key(&fixture.layout, 0).expect("a key");
     let key = TokenKey::read(&fixture.layout.token_key()).expect("a key");
     let claims = Claims { user: "class".to_owned(), rights: Rights::pages(), end: u32::MAX };
     let cookie = format!("cookie: {}={}\r\n", key.cookie_name(), key.sign(&claims).expect("a token"));
@@ -205,7 +208,7 @@ fn a_visitors_events_end_with_the_token() {
         format!("GET /api/events HTTP/1.1\r\nhost: {}\r\nconnection: close\r\n{cookie}", fixture.server.address());
     let mut events = BufReader::new(fixture.request(&head, "")).lines().map(|line| line.expect("a line"));
     assert!(events.any(|line| line.starts_with("data: [")));
-    visitors::revoke_all(&fixture.layout, 0).expect("a new key");
+    tally_net::web::revoke_all(&fixture.layout, 0).expect("a new key");
     fixture.controls.hub.with(|room, _| room.say(Said::new("notice.stopped", json!({ "name": "x", "command": "y" }))));
     assert!(!events.any(|line| line.starts_with("data: [")));
 }
@@ -306,13 +309,13 @@ fn an_attack_learns_the_miners_speed() {
     assert_eq!(fixture.control(&json!({ "action": "speed", "factor": 0.25 })).0, 200);
     assert_eq!(report(None), Pace { speed: 0.25, steps: 0 });
     // While an attack waits, all miners are paused. Afterwards they continue at the speed that was set.
-    report(Some(json!({ "phase": "mining", "waits_for": "shipped" })));
+    report(Some(Standing { phase: Phase::Mining, waits_for: Some(Phase::Shipped), ..Standing::default() }));
     let speed = || serde_json::from_str::<Value>(&fixture.get("/api/state").1).expect("JSON")["speed"].clone();
     assert_eq!(speed(), json!(0.0));
     assert_eq!(fixture.control(&json!({ "action": "speed", "factor": 0.25 })).1["attack_waits"], true);
     assert_eq!(fixture.control(&json!({ "action": "go_on" })).0, 200);
     assert_eq!(report(None), Pace { speed: 0.25, steps: 1 });
-    report(Some(json!({ "phase": "shipped" })));
+    report(Some(Standing { phase: Phase::Shipped, ..Standing::default() }));
     assert_eq!(speed(), json!(0.25));
 }
 
@@ -323,6 +326,7 @@ fn only_the_owner_reports_an_attack() {
     assert_eq!(fixture.answer(&head, "null").0, 401);
     let report = |body| fixture.answer(&format!("{head}x-tally-token: {TOKEN}\r\n"), body);
     assert_eq!((report("[1]").0, report("").0), (400, 400));
+    assert_eq!(report(r#"{"phase":"resting"}"#).0, 400);
     assert_eq!(report("null"), (200, r#"{"speed":1.0,"steps":0}"#.to_owned()));
 }
 
@@ -341,7 +345,7 @@ fn the_wallet_pays_and_its_refusal_is_passed_on() {
     let fields = json!(["ok", "txid", "fee", "size", "text"].map(|name| &answer[name]));
     assert_eq!((status, fields), (200, json!([true, "77", 5, 9, "alice paid --help to bob"])));
     let said = fs::read_to_string(fixture.layout.dir().join("said")).expect("it was run");
-    let bob = &fixture.controls.settings.bob;
+    let bob = &fixture.controls.net.settings.bob;
     assert!(said.trim_end().ends_with(&format!("send --new-order --yes --json -- {bob} --help")), "{said}");
     fs::write(fixture.layout.dir().join("script"), "echo 'error: not enough' >&2; echo 'hint: wait' >&2; exit 3")
         .expect("written");

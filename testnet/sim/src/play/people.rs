@@ -209,7 +209,7 @@ impl Play {
             for (outpoint, output) in
                 testing::outputs_of(&entry.transaction).into_iter().filter(|(_, paid)| paid.lock == *lock)
             {
-                let maturity = if is_own() { Maturity::Spendable } else { Maturity::Incoming };
+                let maturity = if is_own() { Maturity::Change } else { Maturity::Incoming };
                 coins.push((outpoint, Coin { value: output.value, maturity, is_reward: false }));
             }
         }

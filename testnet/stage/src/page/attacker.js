@@ -6,7 +6,7 @@ import { parcel, personAt, standing } from "./people.js";
 import { say } from "./words.js";
 
 /** The attacker's node must be large enough for its text. */
-const LEAST_RADIUS = 64;
+const LEAST_RADIUS = 80;
 /** The key of the attacker's place. */
 export const ATTACKER = "attacker";
 /** The people of a double spend. */
@@ -15,7 +15,7 @@ export const MERCHANT = "bob";
 
 /**
  * @typedef {object} Enemy
- * @property {string} sign
+ * @property {string} name
  * @property {string} [owner] The person who stands at it.
  * @property {string} [goods] Who has the goods.
  * @property {string} text
@@ -31,12 +31,12 @@ export function attackerOf({ attack, selfish, moments, isPublished }) {
     if (attack && attack.phase !== "done")
         return {
             ...stateOf(attack, isPublished),
-            sign: "!",
+            name: say("attacker.node"),
             owner: THIEF,
             goods: ["shipped", "publishing"].includes(attack.phase) ? THIEF : MERCHANT,
         };
     if (moments.attack?.attack.verdict?.double_spent)
-        return { sign: "!", owner: THIEF, goods: THIEF, isOpen: true, text: say("attacker.shown") };
+        return { name: say("attacker.node"), owner: THIEF, goods: THIEF, isOpen: true, text: say("attacker.shown") };
     return selfish ? stateOfPool(selfish) : null;
 }
 
@@ -55,7 +55,7 @@ export class Attacker {
 
     /** The space that it takes from the others. */
     static get width() {
-        return 3.7 * LEAST_RADIUS;
+        return 3.2 * LEAST_RADIUS;
     }
 
     placeIn({ width, height }) {
@@ -75,12 +75,13 @@ export class Attacker {
         const { x, y } = this.network.place(ATTACKER);
         const text = (content, at, size) =>
             svg("text", { "font-size": size, y: at, class: size > 24 ? "number" : "height" }, content);
+        const words = state.name.split(" ");
         const body = svg(
             "g",
             { transform: `translate(${x} ${y})` },
             svg("circle", { class: "body", r: this.radius }),
-            text(state.sign, 2, 44),
-            text(state.text, 32, 24),
+            ...words.map((word, line) => text(word, 12 + 31 * (line + 1 - words.length), 30)),
+            text(state.text, 43, 23),
         );
         if (state.owner) body.append(personAt(state.owner, this.radius, true, 0));
         setAttribute(this.root, "class", `enemy t-red ${state.isOpen ? "open" : ""}`);
@@ -111,7 +112,7 @@ export class Attacker {
     }
 
     wall(x) {
-        const at = x - 2.3 * this.radius;
+        const at = x - 2 * this.radius;
         return [svg("line", { class: "wall", x1: at, x2: at, y1: 20, y2: this.network.view.height - 20 })];
     }
 
@@ -140,7 +141,7 @@ function stateOf(attack, isPublished) {
 
 function stateOfPool({ blocks }) {
     return {
-        sign: "!",
+        name: say("attacker.pool"),
         isOpen: blocks.length === 0,
         text: blocks.length === 0 ? say("attacker.mines") : say("attacker.secret", { n: blocks.length }),
     };

@@ -1,7 +1,9 @@
-// The bar at the bottom of the stage, with the actions that a lecturer needs most.
+// The bar at the bottom of the stage, with the actions that a lecturer needs most. Above it, a real network shows its
+// state, and the ways to the tour and the attack.
 
-import { byId, setAttribute } from "./dom.js";
+import { byId, setAttribute, setText } from "./dom.js";
 import { leftHalf } from "./scenes.js";
+import { say } from "./words.js";
 
 export class Bar {
     /**
@@ -17,11 +19,13 @@ export class Bar {
         click("do-split", () => this.ask("partition", { side: leftHalf(room) }));
         click("do-heal", () => this.ask("heal"));
         click("do-attack", () => card.start("attack"));
+        click("watch-tour", () => card.start("payment", "showing"));
+        click("watch-attack", () => card.start("attack", "showing"));
         click("do-scenes", () => card.menu());
         this.speeds = /** @type {HTMLButtonElement[]} */ ([...document.querySelectorAll("#speeds button")]);
         for (const button of this.speeds)
             button.addEventListener("click", () => this.ask("speed", { factor: Number(button.value) }));
-        for (const id of ["do-pay", "do-split", "do-heal", "do-attack"])
+        for (const id of ["do-pay", "do-split", "do-heal", "do-attack", "watch-tour", "watch-attack"])
             /** @type {HTMLButtonElement} */ (byId(id)).disabled = !controls.allowed;
         for (const button of this.speeds) button.disabled = !controls.allowed;
     }
@@ -32,6 +36,10 @@ export class Bar {
     }
 
     draw() {
+        const { condition } = this.room;
+        byId("live").hidden = condition.length === 0;
+        setText(byId("condition"), condition.map(({ said }) => say(said.key, said.values)).join(" "));
+
         const links = [...this.room.links.values()];
         const isCut = links.some((link) => link.state === "cut");
         byId("do-heal").hidden = !isCut && !links.some((link) => link.delay_ms);

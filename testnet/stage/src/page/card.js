@@ -94,8 +94,14 @@ export class Card {
     }
 
     menu() {
+        if (this.play) this.report(false);
         this.leave();
         this.enter(null);
+    }
+
+    /** Reports whether a scene plays here. Pages that only look do not keep a scene alive. */
+    async report(plays) {
+        if (this.source.allowed) await this.source.setScene?.(plays);
     }
 
     /** @param {import("./scenes.js").Scene | null} scene */
@@ -134,6 +140,8 @@ export class Card {
         this.enter(scene);
         this.title.focus({ preventScroll: true });
         const problem = await play.run(async () => {
+            if (this.source.setScene) await this.report(true);
+            play.check();
             const isNoisy = scene.isAboutMoney && !isJoined && this.source.paysByChance?.();
             if (scene.world || isNoisy) await this.move(scene.world ?? { payments_a_minute: 0 }, play);
             if (!isJoined) await repair(this.room, this.source);
@@ -143,6 +151,7 @@ export class Card {
             await scene.play(play, isJoined);
         });
         if (play !== this.play) return;
+        this.report(false);
         if (problem) this.question.close();
         setText(this.problem, problem ?? "");
         this.isOver = true;
@@ -190,14 +199,20 @@ export class Card {
         if (this.scene && !this.isMoving) this.menu();
     }
 
-    /** Ends the scene, repairs the network, and shows the choice of scenes. */
+    /** Ends the scene, undoes its changes, and shows the choice of scenes. */
     async end() {
         this.left = this.room.attack?.started_ms;
         // The scene may have ended in a hurry.
         if (this.play.times !== 1) this.source.pace?.(1);
+
+        const { room, source } = this;
+        // The attack ends for all pages, also if this scene has only joined it.
+        const isAttacking = this.scene.needs.includes("go_on") && room.attack && room.attack.phase !== "done";
+        if (source.setScene && isAttacking) source.control("stop_attack", {}, true);
+
         this.menu();
         this.title.focus({ preventScroll: true });
-        await repair(this.room, this.source);
+        if (!source.setScene) await repair(room, source);
     }
 
     /** Does what the scene waits for. Returns false if no scene plays, or if it is at its end. */

@@ -39,7 +39,7 @@ function edge(isReward) {
  * @param {Pile} pile
  */
 export function coinAt(x, y, radius, { value, state, count = 1, is_reward: isReward = false }) {
-    const text = value === null ? "" : valueOf(value);
+    const text = value === null ? (isReward ? "" : "…") : valueOf(value);
     const behind = isReward ? [] : [12, 6].slice(Math.max(0, 3 - count));
     return svg(
         "g",

@@ -3,22 +3,22 @@
 
 import { THIEF } from "./attacker.js";
 import { coinAt } from "./coins.js";
-import { byId, setAttribute, sizeOf, svg } from "./dom.js";
+import { byId, html, setAttribute, sizeOf, svg } from "./dom.js";
 import { person } from "./money.js";
 import { figureOf } from "./people.js";
 import { percent, say } from "./words.js";
 
 /** Sizes in the unit of the stage (see `sizeOf`). */
-const HEIGHT = 292;
-const MIDDLE = HEIGHT / 2;
-const LANES = [66, 230];
 const BLOCK = 96;
 const STEP = 118;
 /** The space for the text beside the newest blocks. */
-const LABELS = 360;
-/** A narrower picture is scaled down, and leaves out the blocks after the first. */
-const WIDE = 1500;
-const NARROW = 890;
+const LABELS = 250;
+/** A smaller box gets the narrow layout. */
+const LEAST_WIDE = 1140;
+/** Where the coin is, where the two transactions begin and end, and how far they are from the middle. */
+const WIDE = { width: 1780, height: 364, coin: 240, from: 440, to: 1050, spread: 104 };
+/** Here the blocks have rows of their own, above and below the transactions. */
+const NARROW = { width: 890, height: 580, coin: 88, from: 210, to: 670, spread: 96 };
 
 /**
  * One of the two histories.
@@ -74,6 +74,48 @@ export function lanesOf(attack, isPublic) {
     return [honest, secret];
 }
 
+/**
+ * A place in both histories: one block, or several that are folded.
+ * @typedef {{ last: number, count: number }} Column `last` is counted from the fork.
+ */
+
+/**
+ * The columns after the first block. Both histories are folded at the same heights, and a column ends at each tip, so
+ * the longer history is drawn longer.
+ * @param {number[]} lengths Of the two histories.
+ * @param {number} places At least 2.
+ * @returns {Column[]}
+ */
+export function columnsOf(lengths, places) {
+    const shorter = Math.max(1, Math.min(...lengths));
+    const longer = Math.max(1, ...lengths);
+    if (longer === 1) return [];
+
+    const fair = Math.round((places * (shorter - 1)) / (longer - 1));
+    const common = fold(1, shorter, Math.max(1, Math.min(fair, longer > shorter ? places - 1 : places)));
+    return [...common, ...fold(shorter, longer, places - common.length)];
+}
+
+/** The blocks above `base` up to `tip`. The oldest share a column if there are too many. */
+function fold(base, tip, places) {
+    const length = Math.min(tip - base, places);
+    return Array.from({ length }, (_, index) => {
+        const last = tip - length + 1 + index;
+        return { last, count: index === 0 ? last - base : 1 };
+    });
+}
+
+/** The hash rates of both sides, as one bar below their nodes. @param {Lane[]} lanes */
+function drawShares([honest, secret]) {
+    const bar = html("div", {});
+    bar.style.setProperty("--honest", `${100 * honest.share}%`);
+    byId("hash-shares").replaceChildren(
+        bar,
+        html("span", { class: "t-a" }, say("double.others", { share: percent(honest.share) })),
+        html("span", { class: "t-red" }, say("double.share", { share: percent(secret.share) })),
+    );
+}
+
 const text = (x, y, size, content, kind = null) => svg("text", { x, y, "font-size": size, class: kind }, content);
 const box = (x, y, width, height) => svg("rect", { class: "face", x, y: y - height / 2, width, height, rx: 16 });
 
@@ -94,27 +136,33 @@ export class DoubleSpend {
         const key = JSON.stringify([room, lanes, attack.fork_height, attack.coins]);
         if (key === this.key) return;
         this.key = key;
-        this.isWide = room >= WIDE - LABELS;
-        this.width = this.isWide ? Math.max(room, WIDE) : NARROW;
-        /** Where the coin is, and where the two transactions begin and end. */
-        this.x = this.isWide ? { coin: 220, from: 390, to: 1010 } : { coin: 88, from: 210, to: 680 };
+
+        this.isWide = room >= LEAST_WIDE;
+        this.layout = this.isWide ? { ...WIDE, width: Math.max(room, WIDE.width) } : NARROW;
+        const { width, height, from, to, spread } = this.layout;
+        /** Where the first block ends. */
+        this.start = this.isWide ? to : from + BLOCK;
+        const places = Math.floor((width - this.start - (this.isWide ? LABELS : 0)) / STEP);
+        this.columns = columnsOf([lanes[0].blocks, lanes[1].blocks], places);
         this.fork = attack.fork_height;
-        setAttribute(this.drawing, "viewBox", `0 0 ${this.width} ${HEIGHT}`);
+
+        drawShares(lanes);
+        setAttribute(this.drawing, "viewBox", `0 ${-height / 2} ${width} ${height}`);
         const sides = lanes.map(({ blocks, fate }) => `${say("chain.length", { n: blocks })}, ${fate}`);
         setAttribute(this.drawing, "aria-label", `${say("double.label")} ${sides.join("; ")}`);
-        const drawn = lanes.map((lane, row) => this.lane(lane, LANES[row]));
+        const drawn = lanes.map((lane, row) => this.lane(lane, row === 0 ? -spread : spread));
         this.drawing.replaceChildren(...drawn, ...this.origin(attack.coins));
     }
 
     /** The last block that both histories have, and Alice's coin. */
     origin({ spent, inputs }) {
-        const { coin, from } = this.x;
-        const fork = svg("g", { class: "t-plain" }, box(4, MIDDLE, BLOCK, BLOCK), this.height(52, MIDDLE, 0));
+        const { coin, from } = this.layout;
+        const fork = svg("g", { class: "t-plain" }, box(4, 0, BLOCK, BLOCK), this.height(52, 0, 0));
         return [
             ...(this.isWide ? [fork] : []),
-            coinAt(coin, MIDDLE, 66, { value: spent, state: "spent", count: inputs }),
-            svg("g", { transform: `translate(${coin - 54} ${MIDDLE + 48})` }, figureOf(THIEF, 28, [1, 0])),
-            text(from - 50, MIDDLE + 11, 28, say("double.coin", { n: inputs }), "start"),
+            coinAt(coin, 0, 66, { value: spent, state: "spent", count: inputs }),
+            svg("g", { transform: `translate(${coin - 54} 48)` }, figureOf(THIEF, 28, [1, 0])),
+            text(from - 50, 11, 28, say("double.coin", { n: inputs }), "start"),
         ];
     }
 
@@ -126,11 +174,12 @@ export class DoubleSpend {
 
     /** @param {Lane} lane */
     lane(lane, y) {
-        const { coin, from, to } = this.x;
-        const wire = this.isWide ? `M52 ${MIDDLE}V${y + (y < MIDDLE ? -44 : 44)}H${from}` : "";
-        const band = `M${coin} ${MIDDLE}C${coin + 80} ${MIDDLE} ${coin + 50} ${y} ${from - 16} ${y}`;
+        const { coin, from, to } = this.layout;
+        const wire = this.isWide
+            ? `M52 0V${y + (y < 0 ? -44 : 44)}H${from}`
+            : `M${from + 48} ${y}v${Math.sign(y) * 128}`;
+        const band = `M${coin} 0C${coin + 80} 0 ${coin + 50} ${y} ${from - 16} ${y}`;
         const kind = `t-${lane.tone}${lane.isSecret || lane.blocks === 0 ? " secret" : ""}`;
-        const blocks = this.isWide ? this.blocks(lane, y) : [];
         return svg(
             "g",
             { class: kind, "data-lane": lane.name, "data-state": lane.state },
@@ -140,14 +189,14 @@ export class DoubleSpend {
             svg("path", { class: "arrow", d: `M${from - 18} ${y - 30}l34 30l-34 30z` }),
             svg("path", { class: "band", d: `${band}h4` }),
             ...this.outputs(lane, y),
-            ...blocks,
+            ...this.blocks(lane, this.isWide ? y : y + Math.sign(y) * 128),
             ...this.label(lane, y),
         );
     }
 
     /** @param {Lane} lane */
     outputs({ outputs, state }, y) {
-        let x = this.x.from + 66;
+        let x = this.layout.from + 66;
         return outputs.flatMap(([values, owner], index) => {
             const coins = values.map((value, place) => coinAt(x + 84 * place, y, 38, { value, state }));
             const words = text(x + 84 * values.length - 36, y + 11, index ? 25 : 31, owner, index ? "remark" : "owner");
@@ -156,35 +205,32 @@ export class DoubleSpend {
         });
     }
 
-    /** The first block is the end of the transaction's box. A long history has a gap after it. @param {Lane} lane */
+    /** In the wide layout, the first block is the end of the transaction's box. @param {Lane} lane */
     blocks({ name, blocks, hasRewards }, y) {
-        const { to } = this.x;
-        const places = Math.floor((this.width - LABELS - to) / STEP);
-        const hidden = blocks - 1 > places ? blocks - places : 0;
         const block = (x, above) => [
             this.height(x, y - (name === "secret" ? 10 : 0), above),
             ...(name === "secret" ? [text(x, y + 32, 21, person(THIEF), "miner")] : []),
             ...(hasRewards ? [coinAt(x + 42, y - 44, 20, { value: null, state: "unspent", is_reward: true })] : []),
         ];
-        const later = Array.from({ length: Math.max(0, Math.min(places, blocks - 1)) }, (_, place) => {
-            const left = to + STEP * (place + 1) - BLOCK;
+
+        const columns = this.columns.filter(({ last }) => last <= blocks);
+        const later = columns.flatMap(({ last, count }, index) => {
+            const left = this.start + STEP * (index + 1) - BLOCK;
             const link = svg("path", { class: "link", d: `M${left} ${y}h${BLOCK - STEP}` });
-            if (hidden && place === 0) return [link, text(left + 48, y + 12, 36, `+${hidden}`, "who")];
-            return [link, box(left, y, BLOCK, BLOCK), ...block(left + 48, place + 2 + Math.max(0, hidden - 1))];
+            const content = count > 1 ? [text(left + 48, y + 12, 32, `+${count}`, "who")] : block(left + 48, last);
+            return [link, box(left, y, BLOCK, BLOCK), ...content];
         });
-        return [...later.flat(), ...(blocks > 0 ? block(to - 58, 1) : [text(to - 58, y + 14, 40, "?", "who")])];
+
+        const frame = this.isWide
+            ? svg("path", { class: "divider", d: `M${this.start - BLOCK - 4} ${y - 42}v84` })
+            : box(this.start - BLOCK, y, BLOCK, BLOCK);
+        const x = this.start - 48;
+        return [...later, frame, ...(blocks > 0 ? block(x, 1) : [text(x, y + 14, 40, "?", "who")])];
     }
 
     /** @param {Lane} lane */
-    label({ blocks, fate, share }, y) {
-        const x = this.isWide ? this.width - LABELS + 24 : this.x.to + 14;
-        const width = this.width - x - 6;
-        return [
-            text(x, y - 30, 31, say("chain.length", { n: blocks }), "length"),
-            text(x, y - 1, 26, fate, "remark"),
-            svg("rect", { class: "all", x, y: y + 11, width, height: 12, rx: 4 }),
-            svg("rect", { class: "share", x, y: y + 11, width: width * share, height: 12, rx: 4 }),
-            text(x, y + 50, 24, this.isWide ? say("double.share", { share: percent(share) }) : percent(share), "rate"),
-        ];
+    label({ blocks, fate }, y) {
+        const x = this.isWide ? this.layout.width - LABELS + 24 : this.layout.to + 12;
+        return [text(x, y - 6, 34, say("chain.length", { n: blocks }), "length"), text(x, y + 30, 26, fate, "remark")];
     }
 }

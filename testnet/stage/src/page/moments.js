@@ -60,6 +60,8 @@ export class Moments {
         let isChanged = this.hurry(now.page) || wasFork !== this.isFork;
         for (const name of /** @type {const} */ (["joined", "paid", "attack"])) {
             if (!this[name] || this.watched < this[name].ends) continue;
+            // The result of an attack is the last picture of its scene, until the user goes on.
+            if (name === "attack" && room.isScene && room.source.allowed) continue;
             this[name] = null;
             isChanged = true;
         }

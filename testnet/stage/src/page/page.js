@@ -42,7 +42,9 @@ import { language, parts, say, translate } from "./words.js";
  * @property {() => number} now The network's time, in milliseconds since the Unix epoch, as in the events. All clocks
  * of the page follow it. It may be faster or slower than real time, stand still, and jump. After a jump, and for
  * another network, the next event must be a `state`.
- * @property {(action: string, body?: object) => Promise<Answer>} control Carries out a control.
+ * @property {(action: string, body?: object, isOfScene?: boolean) => Promise<Answer>} control Carries out a control.
+ * @property {(plays: boolean) => Promise<unknown>} [setScene] Reports that a scene begins or ends in this page. A network
+ * that outlives the page then undoes what the scene has changed.
  * @property {(hash: string) => Promise<RawBlock | null>} block A block's header and coinbase; null if no node has the
  * block.
  * @property {boolean} [isSimulated] Then it has more controls, such as `selfish` and `eclipse`.
@@ -202,12 +204,12 @@ export class Page {
         this.race = new Race(room);
     }
 
-    /** Shows the first screen to somebody who has just come, unless the address wants something else. */
+    /** Greets a newcomer, unless the address names a view. A real network opens on the stage, or on its class. */
     greet() {
         const isNew = !kept(VISITED);
         keep(VISITED, "yes");
         this.isGreeting = isNew && location.hash === "" && this.room.source.allowed;
-        if (this.isGreeting) this.replaceView("start");
+        if (this.isGreeting && this.room.source.isSimulated) this.replaceView("start");
     }
 
     replaceView(name) {
@@ -380,7 +382,7 @@ export class Page {
     /** Call this after the first picture: now the scene that the address names can start, and a class can gather. */
     begin() {
         this.card.resume(this.lecture.place);
-        if (this.isGreeting && this.view === "start" && this.room.class) this.replaceView("class");
+        if (this.isGreeting && location.hash === "" && this.room.class) this.replaceView("class");
     }
 
     drawClass() {
@@ -393,7 +395,7 @@ export class Page {
         if (is("shape", "blocks", "links", "attack", "speed", "nodes")) this.chain.draw(this.shown);
         if (is("shape", "blocks", "attack")) this.doubleSpend.draw(this.shown);
         if (is("payments", "blocks", "wallets", "nodes", "attack")) this.story.draw(this.shown);
-        if (is("links", "speed")) this.bar.draw();
+        if (is("links", "speed", "condition")) this.bar.draw();
         this.opened.draw();
     }
 

@@ -131,7 +131,7 @@ export class Play {
     /** Carries out a control. A refusal ends the scene. */
     async control(action, body = {}) {
         this.check();
-        const answer = await this.source.control(action, body);
+        const answer = await this.source.control(action, body, true);
         this.check();
         if (!answer.ok) throw new Error(refusal(answer));
         return answer;
@@ -208,7 +208,7 @@ export class Play {
 
 /** Stops attackers, heals all links, and lets all miners work. */
 export async function repair(room, source) {
-    const control = (action, body = {}) => source.control(action, body);
+    const control = (action, body = {}) => source.control(action, body, true);
     if (room.selfish) await control("stop_selfish");
     if (room.eclipse) await control("end_eclipse");
     if (room.attack && room.attack.phase !== "done") await control("stop_attack");

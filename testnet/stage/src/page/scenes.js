@@ -327,10 +327,7 @@ const attackWith = (share, confirmations) => ({
         const theory = verdict.probability_by_theory;
         const figure = raceSketch(room);
         const lesson = verdict.double_spent ? say("scene.attack.safe") : say("scene.attack.kept");
-        if (!play.card.isAsking) {
-            await play.hold(true);
-            return play.result(null, lesson);
-        }
+        if (!play.card.isAsking) return play.result(null, lesson);
         await play.linger(lesson);
         const reason = `${what} ${say("scene.attack.theory", { share: percent(theory) })}`;
         return play.result(theory >= USUALLY ? 2 : 1, reason, { figure });

@@ -41,7 +41,7 @@ function duringAttack(attack) {
         case "paying":
             return parts("sentence.attack.pays");
         case "shipped":
-            return parts("sentence.attack.ships", { n: attack.confirmations_seen });
+            return parts("sentence.attack.mines");
         case "publishing":
             return parts("sentence.attack.ahead");
         default:

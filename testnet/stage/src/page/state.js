@@ -77,6 +77,8 @@ export class Room {
         this.wallets = snapshot.wallets ?? [];
         /** The speed of all miners: 1 is full speed, 0 a pause. */
         this.speed = snapshot.speed ?? 1;
+        /** The state of a real network, in the sentences of `testnet status`. */
+        this.condition = snapshot.condition ?? [];
         /** When the control room was opened. It did not see older blocks arrive. */
         this.opened = snapshot.opened_ms ?? 0;
         this.pulses = [];
@@ -245,6 +247,9 @@ export class Room {
                 this.wallets = event.wallets;
                 this.touchShape();
                 return this.touch("wallets");
+            case "condition":
+                this.condition = event.condition;
+                return this.touch("condition");
             case "speed":
                 this.speed = event.speed;
                 return this.touch("speed");

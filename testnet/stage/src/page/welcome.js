@@ -1,4 +1,5 @@
-// The first screen says what this is, and leads to a payment and to the attack. The screen behind it leads to everything else.
+// The playground's first screen says what this is, and leads to a payment and to the attack. The screen behind it
+// leads to everything else.
 
 import { byId, html, setAttribute, setText, svg } from "./dom.js";
 import { person } from "./money.js";
@@ -56,6 +57,7 @@ export class Welcome {
         this.button.addEventListener("click", () => this.forward());
         this.attack = /** @type {HTMLButtonElement} */ (byId("see-attack"));
         this.attack.addEventListener("click", () => this.forward("attack"));
+        if (!room.source.isSimulated) setAttribute(byId("more-back"), "href", "#");
         byId("welcome-figure").append(picture());
         byId("more-scenes").append(...card.scenes.map(({ id, title }) => html("a", { href: `#scene=${id}` }, title)));
         for (const button of byId("more-languages").querySelectorAll("button")) {

@@ -47,7 +47,7 @@ fn more() -> Markup {
                 }
             }
             div.foot {
-                a.quiet href="#start" data-say="more.back" {}
+                a #more-back .quiet href="#start" data-say="more.back" {}
                 span #more-languages {
                     @for language in Language::all() {
                         button.quiet type="button" lang=(language.code) { (language.say("language", &Value::Null)) }

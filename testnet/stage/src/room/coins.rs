@@ -12,6 +12,9 @@ use crate::model::{Event, PileView, WalletView};
 /// The shortest time between two questions to the wallets.
 const ASKING_MS: u64 = 1_000;
 
+/// More piles of unconfirmed coins than this are drawn as one.
+const WAITING_PILES: usize = 2;
+
 impl Room {
     /// The wallets whose coins may have changed since the last call. The caller must ask them.
     pub fn wallets_to_ask(&mut self, now_ms: u64) -> Vec<WalletView> {
@@ -27,10 +30,16 @@ impl Room {
         let Some(wallet) = self.setup.wallets.iter_mut().find(|wallet| wallet.name == name) else {
             return;
         };
-        let sum =
-            |wanted| Amount::checked_sum(coins.iter().filter(|coin| coin.maturity == wanted).map(|coin| coin.value));
-        let immature = sum(Maturity::Immature).unwrap_or_default();
-        let fresh = WalletView { balance: sum(Maturity::Spendable), immature, coins: piles(coins), ..wallet.clone() };
+        let sum = |wanted: &[Maturity]| {
+            Amount::checked_sum(coins.iter().filter(|coin| wanted.contains(&coin.maturity)).map(|coin| coin.value))
+        };
+        let immature = sum(&[Maturity::Immature]).unwrap_or_default();
+        let fresh = WalletView {
+            balance: sum(&[Maturity::Spendable, Maturity::Change]),
+            immature,
+            coins: piles(coins),
+            ..wallet.clone()
+        };
         if *wallet != fresh {
             *wallet = fresh;
             let wallets = self.setup.wallets.clone();
@@ -43,7 +52,10 @@ impl Room {
 fn piles(coins: &[Coin]) -> Vec<PileView> {
     let mut equal: BTreeMap<(CoinState, bool, Amount), usize> = BTreeMap::new();
     for coin in coins {
-        let state = if coin.maturity == Maturity::Incoming { CoinState::Waiting } else { CoinState::Unspent };
+        let state = match coin.maturity {
+            Maturity::Incoming | Maturity::Change => CoinState::Waiting,
+            Maturity::Spendable | Maturity::Immature => CoinState::Unspent,
+        };
         *equal.entry((state, coin.is_reward, flow::rounded(coin.value))).or_default() += 1;
     }
     let pile = |((state, is_reward, value), count)| PileView { value: Some(value), count, state, is_reward };
@@ -54,7 +66,9 @@ fn piles(coins: &[Coin]) -> Vec<PileView> {
     let (drawn, _) = flow::fold(&piles.iter().map(worth).collect::<Vec<_>>());
     let (drawn, others): (Vec<_>, Vec<_>) = piles.into_iter().enumerate().partition(|(place, _)| drawn.contains(place));
     let others: Vec<PileView> = others.into_iter().map(|(_, pile)| pile).collect();
-    drawn.into_iter().map(|(_, pile)| pile).chain(merged(&others)).chain(merged(&waiting)).collect()
+
+    let waiting = if waiting.len() > WAITING_PILES { Vec::from_iter(merged(&waiting)) } else { waiting };
+    drawn.into_iter().map(|(_, pile)| pile).chain(merged(&others)).chain(waiting).collect()
 }
 
 /// Several piles as one. Its coins have different values.

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde_json::{Value, json};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Amount;
+use tally_testnet_core::attack::{Standing, Verdict};
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::refusal::Refusal;
 
@@ -155,10 +156,9 @@ impl<'a> Facts<'a> {
     }
 
     /// The verdict on the last attack.
-    fn verdict(&self) -> Option<&'a Value> {
+    fn verdict(&self) -> Option<&'a Verdict> {
         let attack = self.room.attack.as_ref()?;
-        let is_new = attack["started_ms"].as_u64().is_some_and(|started| started >= self.since_ms);
-        Some(&attack["verdict"]).filter(|verdict| is_new && verdict.is_object())
+        attack.verdict.as_ref().filter(|_| attack.started_ms >= self.since_ms)
     }
 }
 
@@ -418,7 +418,7 @@ fn three_blocks(facts: &Facts, _: &Memory) -> Outcome {
 fn standstill(facts: &Facts, _: &Memory) -> Outcome {
     let nodes = facts.running.len();
     // While an attack waits for the lecturer, the miners pause by themselves.
-    let is_held = facts.room.attack.as_ref().is_some_and(|attack| !attack["waits_for"].is_null());
+    let is_held = facts.room.attack.as_ref().is_some_and(Standing::is_waiting);
     let is_still = (facts.room.speed <= 0.0 && !is_held) || rates(facts).is_empty();
     let waits = |payment: &PaymentView| payment.blocks.is_empty() && payment.nodes.len() == nodes;
     result(is_still && nodes > 0 && facts.payments().any(waits), json!({ "nodes": nodes }))
@@ -557,7 +557,7 @@ fn percent(share: f64) -> f64 {
 const BOB: &str = "bob";
 
 fn bob_loses(facts: &Facts, memory: &Memory) -> Outcome {
-    let is_attacked = facts.verdict().is_some_and(|verdict| verdict["double_spent"] == true);
+    let is_attacked = facts.verdict().is_some_and(|verdict| verdict.double_spent);
     let lost = facts.payments().any(|payment| {
         let is_bobs = payment.to.as_deref() == Some(BOB) && payment.from.as_deref() != Some(BOB);
         // The nodes take a payment back whose block was dropped, unless its coin was spent elsewhere. After another
@@ -569,14 +569,14 @@ fn bob_loses(facts: &Facts, memory: &Memory) -> Outcome {
 }
 
 fn failed_attack(facts: &Facts, _: &Memory) -> Outcome {
-    let failed = facts.verdict().filter(|verdict| verdict["double_spent"] == false).ok_or(json!({}))?;
-    Ok(json!({ "own": failed["attacker_blocks"], "honest": failed["honest_blocks"] }))
+    let failed = facts.verdict().filter(|verdict| !verdict.double_spent).ok_or(json!({}))?;
+    Ok(json!({ "own": failed.attacker_blocks, "honest": failed.honest_blocks }))
 }
 
 fn double_spend(facts: &Facts, _: &Memory) -> Outcome {
-    let verdict = facts.verdict().filter(|verdict| verdict["double_spent"] == true).ok_or(json!({ "blocks": 0 }))?;
-    let blocks = verdict["confirmations_seen"].as_u64().unwrap_or(0);
-    let values = json!({ "blocks": blocks, "own": verdict["attacker_blocks"], "honest": verdict["honest_blocks"] });
+    let verdict = facts.verdict().filter(|verdict| verdict.double_spent).ok_or(json!({ "blocks": 0 }))?;
+    let blocks = u64::from(verdict.confirmations_seen);
+    let values = json!({ "blocks": blocks, "own": verdict.attacker_blocks, "honest": verdict.honest_blocks });
     counted(blocks >= DEEP.into(), blocks, values)
 }
 

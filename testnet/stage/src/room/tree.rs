@@ -3,12 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
-use serde_json::Value;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
-use tally_testnet_core::attack::{Eclipse, PrivateBlock, SelfishPool};
+use tally_testnet_core::attack::{Chains, Eclipse, PrivateBlock, SelfishPool, Standing};
 
 use super::Room;
 use crate::model::{BlockView, Event};
@@ -202,22 +200,21 @@ impl Tree {
 pub(super) type Private = BTreeMap<BlockHash, BlockView>;
 
 impl Room {
-    /// Takes over the attack's record, from its file.
-    pub fn attack(&mut self, attack: Option<Value>, now_ms: u64) {
+    /// Takes over the state of the attack.
+    pub fn attack(&mut self, attack: Option<Standing>, now_ms: u64) {
+        // Pages do not get `chains`, so a change in it is not an event.
+        let attack = attack.map(|attack| Standing { chains: Chains::default(), ..attack });
         if self.attack == attack {
             return;
         }
-        let miner = attack.as_ref().and_then(|attack| attack["node"]["name"].as_str()).map(str::to_owned);
-        let blocks = attack.as_ref().and_then(|attack| attack["blocks"].as_array()).cloned().unwrap_or_default();
-        let blocks = blocks
-            .iter()
-            .filter_map(|block| PrivateBlock::deserialize(block).ok())
-            .map(|block| private(block, miner.clone(), now_ms))
-            .collect();
+
+        let miner = attack.as_ref().and_then(|attack| attack.node.as_ref()).map(|node| &node.name);
+        let blocks = attack.iter().flat_map(|attack| &attack.blocks);
+        let blocks = blocks.map(|block| private(*block, miner.cloned(), now_ms)).collect();
         let before = std::mem::take(&mut self.private);
         self.private = self.withhold(&before, blocks);
         self.attack.clone_from(&attack);
-        self.tell(Event::Attack { attack });
+        self.tell(Event::Attack { attack: attack.map(Box::new) });
     }
 
     /// Takes over the state of a selfish pool; `None` when it has stopped.

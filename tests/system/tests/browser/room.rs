@@ -40,11 +40,11 @@ impl RoomPage {
         RoomPage { web: text("web"), token: text("token"), browser, net, _dir: dir }
     }
 
-    /// Opens the page, and goes past the first screen.
+    /// Opens the page, and goes past the invitation to a class.
     #[track_caller]
     pub fn visit(&self, url: &str) {
         self.arrive(url);
-        if self.browser.count("body[data-view='start'], body[data-view='class']") == 1 {
+        if self.browser.count("body[data-view='class']") == 1 {
             self.show("");
         }
     }

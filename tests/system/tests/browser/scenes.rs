@@ -248,6 +248,8 @@ fn the_attack_step_by_step() {
     room.sees("Bob has a coin", || double_spend(&room) == json!(["unspent", "waiting"]));
     assert_eq!(room.browser.count("#network [data-person='alice']"), 1, "Alice is in two places");
     assert_eq!(room.browser.count(".goods[data-holder='bob']"), 1);
+    room.offers("Bob hands over the goods");
+    assert!(sentence(&room).starts_with("Alice spends one coin twice"));
     go(&room, "Bob hands over the goods");
     room.sees("she has them", || room.browser.count(".goods[data-holder='alice']") == 1);
     room.sees("she is ahead", || room.browser.texts("#go:not([hidden])") == ["Alice shows her history"]);
@@ -287,8 +289,32 @@ fn the_attack_step_by_step() {
 #[test]
 fn the_attack_is_one_click_from_the_start() {
     let room = RoomPage::open(&["--nodes", "2", "--hashrate", "20k", "--spacing", "1"]);
-    room.show("start");
-    room.click("#see-attack");
+    room.sees("the button", || room.browser.count("#live:not([hidden])") == 1);
+    room.click("#watch-attack");
     room.offers("Alice pays Bob");
+    assert_eq!(room.browser.texts("#network .enemy .number"), ["Alice's", "node"]);
     room.browser.no_complaints();
+
+    room.browser.open("about:blank");
+    room.sees("the attack ends with its last page", || {
+        let now = state(&room);
+        now["attack"]["phase"] == "done" && now["speed"] == 1.0
+    });
+}
+
+fn state(room: &RoomPage) -> Value {
+    ureq::get(format!("{}/api/state", room.web)).call().expect("an answer").body_mut().read_json().expect("JSON")
+}
+
+#[test]
+fn a_scene_restores_the_speed() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]);
+    room.control(&json!({ "action": "speed", "factor": 0.25 }));
+    room.sees("the button", || room.browser.count("#live:not([hidden])") == 1);
+    room.click("#watch-tour");
+    room.offers("Let the miners work");
+    assert_eq!(state(&room)["speed"], 0.0);
+
+    room.click("#close-scene");
+    room.sees("the speed before the scene", || state(&room)["speed"] == 0.25);
 }

@@ -65,21 +65,19 @@ fn one_button_begins() {
     let room = RoomPage::start(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]);
     let is_in_sight = |when| everything_is_in_sight(&room.browser, &[(1366, 768)], when);
     room.arrive(&format!("{}/#token={}", room.web, room.token));
-    assert_eq!(
-        room.browser.texts("#view-start:not([hidden]) :is(h1, button)"),
-        ["Alice pays Bob. There is no bank.", "Watch a 51 % attack", "See how"]
-    );
+    assert_eq!(room.browser.eval("document.body.dataset.view"), "stage");
+    room.sees("the state", || room.browser.texts("#condition").concat().starts_with("2 nodes are in sync at block 0"));
+    assert_eq!(room.browser.texts("#live:not([hidden]) button"), ["Follow a payment", "Watch a 51 % attack"]);
     is_in_sight("the first screen");
-    room.click("#view-start a");
+    room.click("#to-more");
     room.sees("everything else", || room.browser.count("#view-more:not([hidden]) #more-scenes a") == 6);
     is_in_sight("more");
     room.click("#view-more .foot a");
-    room.click("#see-how");
+    room.click("#watch-tour");
     // The payment needs no answer first.
     room.offers("Let the miners work");
     room.click("#close-scene");
     room.reload();
-    assert_eq!(room.browser.eval("document.body.dataset.view"), "stage", "nobody is greeted twice");
     room.click("#do-pay");
     room.click("#pay button");
     room.answered("#pay-answer");

@@ -1,6 +1,7 @@
 //! The blocks of an attacker.
 
-use serde_json::{Value, json};
+use tally_primitives::units::Height;
+use tally_testnet_core::attack::{AttackersNode, PrivateBlock, Standing};
 
 use super::{START_MS, block, described, hash, room, spread};
 use crate::model::Event;
@@ -8,12 +9,12 @@ use crate::model::Event;
 #[test]
 fn an_attackers_blocks_are_private_until_published() {
     let mut room = room();
-    let chain = |numbers: &[u8]| -> Value {
-        let blocks: Vec<Value> = numbers
-            .iter()
-            .map(|number| json!({ "hash": hash(*number), "prev": hash(number - 1), "height": number }))
-            .collect();
-        json!({ "phase": "mining", "node": { "name": "attacker" }, "blocks": blocks })
+    let private =
+        |&number: &u8| PrivateBlock { hash: hash(number), prev: hash(number - 1), height: Height::new(number.into()) };
+    let chain = |numbers: &[u8]| Standing {
+        node: Some(AttackersNode { name: "attacker".to_owned(), rpc: String::new() }),
+        blocks: numbers.iter().map(private).collect(),
+        ..Standing::default()
     };
     room.attack(Some(chain(&[1])), START_MS + 10);
     room.attack(Some(chain(&[1, 2])), START_MS + 20);
@@ -48,8 +49,5 @@ fn an_attackers_blocks_are_private_until_published() {
     let snapshot = room.snapshot(START_MS);
     let miners = [1, 2, 3].map(|number| block(&snapshot, number).miner.clone().unwrap_or_default());
     assert_eq!(miners, ["attacker", "attacker", "node-2"]);
-    for odd in [json!(7), json!({ "blocks": [7, {}, { "hash": "x", "prev": "y", "height": -1 }] })] {
-        room.attack(Some(odd), START_MS + 50);
-    }
     assert_eq!(room.snapshot(START_MS).blocks.len(), 4);
 }

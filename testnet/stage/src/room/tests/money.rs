@@ -62,6 +62,13 @@ fn equal_coins_pile_up_and_incoming_ones_wait() {
         format!("{sign}{}x{}", pile.value.map(Amount::short).unwrap_or_default(), pile.count)
     };
     assert_eq!(bob.coins.iter().map(drawn).collect::<Vec<_>>(), ["100x2", "30x1", "*50x1", "x3", "?2.5x1"]);
+
+    // Unconfirmed change is never folded with the small coins, and counts as money.
+    coins.push(coin("7.5", Maturity::Change));
+    room.set_coins("bob", &coins);
+    let bob = room.snapshot(START_MS).wallets.remove(1);
+    assert_eq!(bob.coins[3..].iter().map(drawn).collect::<Vec<_>>(), ["x3", "?2.5x1", "?7.5x1"]);
+    assert_eq!(bob.balance.map(Amount::short).as_deref(), Some("243.4999974"));
 }
 
 #[test]
