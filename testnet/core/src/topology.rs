@@ -1,8 +1,10 @@
 //! Which nodes are linked: a ring with chords. Every node can be reached, even without one of the links, but only
 //! through others, so blocks and payments have to be relayed.
 
+use serde::{Deserialize, Serialize};
+
 /// A link: `from` dials `to`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Link {
     pub from: usize,
     pub to: usize,

@@ -72,7 +72,7 @@ pub fn clean_up(layout: &Layout) -> Result<usize, Error> {
     for name in node_names(layout)? {
         remove_traces(layout, &name);
     }
-    for path in [layout.state(), layout.control(), layout.attack(), layout.pace()] {
+    for path in [layout.state(), layout.condition(), layout.control(), layout.attack(), layout.pace()] {
         files::remove_if_there(&path)?;
     }
     Ok(ended.len())
@@ -116,6 +116,8 @@ pub fn delete(layout: &Layout) -> Result<(), Error> {
         layout.people_names(),
         layout.attack_log(),
         layout.room(),
+        layout.ports(),
+        layout.up_log(),
         layout.token_key(),
         layout.dir().join(CERTIFICATE_FILE),
         layout.dir().join(CERTIFICATE_KEY_FILE),

@@ -11,6 +11,8 @@ use tally_stage::model::Event;
 use tally_stage::room::{Room, Setup};
 use tokio::sync::broadcast;
 
+use crate::journal::Journal;
+
 /// Batches that are kept for slow pages.
 const BATCHES_KEPT: usize = 64;
 
@@ -18,6 +20,7 @@ const BATCHES_KEPT: usize = 64;
 /// the whole state instead, so nothing piles up.
 pub(crate) struct Hub {
     room: Mutex<Room>,
+    journal: Mutex<Journal>,
     nodes: Mutex<Vec<NodeState>>,
     /// Opens the RPC server of a node, by its name.
     pub auth: Box<dyn Fn(&str) -> Auth + Send + Sync>,
@@ -30,6 +33,7 @@ impl Hub {
     pub fn new(setup: Setup, auth: impl Fn(&str) -> Auth + Send + Sync + 'static) -> Arc<Hub> {
         Arc::new(Hub {
             room: Mutex::new(Room::new(setup)),
+            journal: Mutex::default(),
             nodes: Mutex::default(),
             auth: Box::new(auth),
             batches: broadcast::channel(BATCHES_KEPT).0,
@@ -82,6 +86,10 @@ impl Hub {
         self.batches.receiver_count() > 0
     }
 
+    pub fn journal(&self) -> Vec<String> {
+        lock(&self.journal).take_lines(self.clock.now_ms())
+    }
+
     pub fn flush(&self) {
         // Sent under the lock, so that a new page gets each event either as part of the state or after it.
         self.with(|room, now_ms| self.send(room, now_ms));
@@ -89,6 +97,7 @@ impl Hub {
 
     fn send(&self, room: &mut Room, now_ms: u64) {
         let events = room.drain(now_ms);
+        lock(&self.journal).hear(&events, lock(&self.nodes).len(), now_ms);
         if !events.is_empty() && self.is_watched() {
             // Fails if the last page was closed just now.
             let _ = self.batches.send(json(&events));

@@ -5,14 +5,14 @@ use std::sync::{Arc, Mutex};
 
 use tally_class::{ClassBridge, ClassPlan};
 use tally_net::files::{self, Error, Layout};
-use tally_net::network::{Conditions, Person, Programs, Settings, State, people, rules};
-use tally_net::nodes::Supervisor;
-use tally_primitives::sync::lock;
+use tally_net::network::{Person, Settings, State, people, rules};
+use tally_net::testnet::Testnet;
 use tally_process::threads;
 use tally_rpc::client::Auth;
 use tally_stage::model::{NetworkView, WalletView};
 use tally_stage::room::Setup;
 use tally_testnet_core::languages::Said;
+use tally_testnet_core::state::NetworkState;
 use tally_testnet_core::topology::{self, Link};
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::server::ServerCertificate;
@@ -47,17 +47,11 @@ pub struct Opening {
 
 impl ControlRoom {
     /// Starts to observe the nodes, and serves the page.
-    pub fn open(
-        address: SocketAddr,
-        opening: Opening,
-        layout: &Layout,
-        programs: &Programs,
-        settings: &Settings,
-        supervisor: &Arc<Mutex<Supervisor>>,
-    ) -> Result<ControlRoom, Error> {
+    pub fn open(address: SocketAddr, opening: Opening, net: &Arc<Testnet>) -> Result<ControlRoom, Error> {
         let Opening { is_closed, certificate, public, class } = opening;
+        let Testnet { layout, programs, settings, .. } = &**net;
         let (state, links) = {
-            let supervisor = lock(supervisor);
+            let supervisor = net.supervisor();
             (supervisor.state(), supervisor.links())
         };
         let dir = layout.clone();
@@ -67,10 +61,7 @@ impl ControlRoom {
             bridge.set_network(&state.nodes, &bridge.plan.people);
         }
         let controls = Arc::new(Controls {
-            layout: layout.clone(),
-            programs: programs.clone(),
-            settings: settings.clone(),
-            supervisor: Arc::clone(supervisor),
+            net: Arc::clone(net),
             hub: Arc::clone(&hub),
             bridge: bridge.clone(),
             attack: AttackProcess::default(),
@@ -96,8 +87,8 @@ impl ControlRoom {
     }
 
     /// Call this once if the network was saved elsewhere.
-    pub fn resume(&self, conditions: &Conditions) -> Result<(), Error> {
-        self.controls.resume(conditions)
+    pub fn resume(&self) -> Result<(), Error> {
+        self.controls.resume()
     }
 
     pub fn page(&self) -> String {
@@ -115,12 +106,20 @@ impl ControlRoom {
 
     /// Call this when nodes started, ended, or changed their addresses, or when people came.
     pub fn network_changed(&self, state: &State, people: &[Person]) {
-        self.controls.hub.set_nodes(&state.nodes);
         let wallets = wallet_views(people, state.nodes.len());
         self.controls.hub.with(|room, _| room.set_wallets(wallets));
         if let Some(bridge) = &self.controls.bridge {
             bridge.set_network(&state.nodes, people);
         }
+    }
+
+    pub fn show_state(&self, state: &NetworkState) {
+        self.controls.hub.with(|room, _| room.set_condition(state.sentences()));
+    }
+
+    /// One line for each payment and reorg since the last call.
+    pub fn journal(&self) -> Vec<String> {
+        self.controls.hub.journal()
     }
 
     pub fn say(&self, said: Said) {
@@ -132,10 +131,10 @@ impl ControlRoom {
         let controls = &self.controls;
         controls.mend();
         controls.tell_date();
-        if controls.attack.is_killed(&controls.layout) {
+        if controls.attack.is_killed(&controls.net.layout) {
             controls.forget_unfinished_attack();
         }
-        let said = controls.attack.failure(&controls.layout)?;
+        let said = controls.attack.failure(&controls.net.layout)?;
         let text = said.to_string();
         self.say(said);
         Some(text)
@@ -144,12 +143,12 @@ impl ControlRoom {
 
 impl Drop for ControlRoom {
     fn drop(&mut self) {
-        let Controls { hub, attack, layout, .. } = &*self.controls;
+        let Controls { hub, attack, net, .. } = &*self.controls;
         hub.close();
         self.server.take();
-        attack.close(layout);
+        attack.close(&net.layout);
         // If this fails, the next `up` overwrites the file.
-        let _ = files::remove_if_there(&layout.control());
+        let _ = files::remove_if_there(&net.layout.control());
     }
 }
 

@@ -6,44 +6,16 @@ use std::sync::Arc;
 
 use axum::http::header;
 use axum::http::request::Parts;
-use tally_net::files::{self, Error, Layout};
+use tally_net::files::{Error, Layout};
 use tally_net::network::now_seconds;
-use tally_process::files::shared_secret;
 use tally_rpc::rights::Rights;
-use tally_rpc::token::{Claims, KEY_BYTES, TokenError, TokenKey};
-use tally_testnet_core::topology;
+use tally_rpc::token::{Claims, TokenError, TokenKey};
 use tally_web::door::Porter;
 
 use super::access::{self, TOKEN_HEADER, same_token};
 
 /// How long a browser stays logged in that has the token of the controls.
 const OWNERS_SECONDS: u32 = 30 * 24 * 60 * 60;
-
-/// Gives all servers of the network the same key. Keeps the last one, so that tokens still open a network that was
-/// stopped.
-pub fn share_key(layout: &Layout, nodes: usize) -> Result<(), Error> {
-    distribute(layout, nodes, &key(layout, |text| TokenKey::from_file(text).is_some())?)
-}
-
-/// Ends all tokens of the network.
-pub fn revoke_all(layout: &Layout, nodes: usize) -> Result<(), Error> {
-    distribute(layout, nodes, &key(layout, |_| false)?)
-}
-
-fn key(layout: &Layout, is_valid: impl Fn(&str) -> bool) -> Result<String, Error> {
-    let mut random = [0; KEY_BYTES];
-    getrandom::fill(&mut random).map_err(Error::system("get random bytes"))?;
-    let path = layout.token_key();
-    shared_secret(&path, &TokenKey::new(random).to_file(), is_valid).map_err(Error::file("use", path))
-}
-
-fn distribute(layout: &Layout, nodes: usize, key: &str) -> Result<(), Error> {
-    for name in (0..nodes).map(topology::node_name) {
-        files::make_private_directory(&layout.node_dir(&name))?;
-        files::replace_private(&layout.node_token_key(&name), key)?;
-    }
-    Ok(())
-}
 
 /// An address that only looks, for this many seconds. The token is in its fragment: browsers never send that part, so
 /// no server logs it.

@@ -12,11 +12,14 @@ use tally_net::network::{NodeState, State, people};
 use tally_net::nodes::homes::{Traversal, calls};
 use tally_net::nodes::{Health, Watch, our_processes};
 use tally_net::terminal::{Colours, Size, aligned, print_json, print_line};
+use tally_net::testnet::Survey;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_process::lines::say;
 use tally_process::shell;
+use tally_process::tally::commands_in;
 use tally_room::access::ControlFile;
+use tally_testnet_core::state::{Agreement, NetworkState, Sentence};
 use tally_testnet_core::words::short;
 
 use super::CommonArgs;
@@ -41,15 +44,33 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
     if is_held && attack_waits(&layout) {
         say(ATTACK_WAITS);
     }
-    let health = Watch::default().ask(&layout, &state.nodes);
-    let report = Report { calls: calls(&layout, &state), ..Report::new(&layout, &state, &health) };
-    if args.json {
-        return print_json(&report);
+
+    let calls = calls(&layout, &state);
+    let survey = Survey { calls, ..Survey::take(&layout, state, &mut Watch::default()) };
+    let report = Report::new(&layout, &survey);
+    if args.json { print_json(&report) } else { print_text(&report) }?;
+
+    if report.state.agreement == Agreement::NoAnswer {
+        let hint = format!("`testnet restart node-1{}` starts one", report.dir_option);
+        return Err(Error::Refused { message: "no node answers".to_owned(), hint: Some(hint), code: 5 });
     }
+    Ok(())
+}
+
+fn print_text(report: &Report) -> Result<(), Error> {
     // A file has no width.
     let columns = if io::stdout().is_terminal() { Size::of_stdout().columns } else { usize::MAX };
-    let lines = table_within(&report, Colours::of_stdout(), columns);
-    lines.iter().chain(&report.call_lines()).chain(report.warnings().values()).try_for_each(|line| print_line(line))
+
+    let mut lines = report.state_lines();
+    lines.extend(table_within(report, Colours::of_stdout(), columns));
+    lines.extend(report.call_lines());
+    lines.extend(report.warnings().into_values());
+    lines.extend(match &report.web {
+        Some(room) => Some(format!("Control room: {room}/")),
+        None => report.nodes.iter().find_map(|node| Some(format!("Explorer: {}/", node.web.as_ref()?))),
+    });
+
+    lines.iter().try_for_each(|line| print_line(line))
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -63,6 +84,10 @@ pub struct Report {
     /// Who has reached whom; missing for a network without routers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub calls: Vec<Traversal>,
+    pub state: NetworkState,
+    /// ` --dir DIR`, if commands do not find this network without it.
+    #[serde(skip)]
+    pub dir_option: String,
 }
 
 /// What we cannot know, because the node does not run or does not answer, is null.
@@ -92,17 +117,38 @@ pub struct NodeReport {
 }
 
 impl Report {
-    pub fn new(layout: &Layout, state: &State, health: &[Option<Health>]) -> Report {
-        let health = health.iter().map(Option::as_ref).chain(std::iter::repeat(None));
+    pub fn new(layout: &Layout, survey: &Survey) -> Report {
+        let is_found = Layout::open(None).is_ok_and(|found| found == *layout);
+        let health = survey.health.iter().map(Option::as_ref).chain(std::iter::repeat(None));
         let people = PEOPLE.into_iter().map(str::to_owned).chain(people::added_names(layout).unwrap_or_default());
         Report {
-            nodes: state.nodes.iter().zip(health).map(|(node, health)| node_report(layout, node, health)).collect(),
+            nodes: survey
+                .processes
+                .nodes
+                .iter()
+                .zip(health)
+                .map(|(node, health)| node_report(layout, node, health))
+                .collect(),
             wallets: people.map(|person| (person.clone(), layout.wallet(&person))).collect(),
             network_file: layout.network_file(),
             // Not worth an error here: commands that need a damaged file report it.
             web: ControlFile::load(layout).ok().flatten().map(|file| file.web),
-            calls: Vec::new(),
+            calls: survey.calls.clone(),
+            state: survey.state.clone(),
+            dir_option: if is_found { String::new() } else { format!(" --dir {}", shell::word(layout.dir())) },
         }
+    }
+
+    pub fn state_lines(&self) -> Vec<String> {
+        self.state.sentences().into_iter().map(|sentence| self.line(sentence)).collect()
+    }
+
+    /// A sentence with its command as the user must type it.
+    pub fn line(&self, mut sentence: Sentence) -> String {
+        if let Some(command) = &mut sentence.command {
+            command.push_str(&self.dir_option);
+        }
+        commands_in(&sentence.to_string()).into_owned()
     }
 
     /// One line for each kind of warning, which is known by its first words: the numbers in it change all the time.

@@ -44,7 +44,7 @@ pub fn run(args: &TokenArgs) -> Result<(), Error> {
     let layout = args.common.dir.open()?;
     if args.revoke_all {
         let settings = Settings::of_existing(&layout)?;
-        visitors::revoke_all(&layout, settings.nodes.into())?;
+        tally_net::web::revoke_all(&layout, settings.nodes.into())?;
         return print_done(args.common.json, &Invitation { address: None, end: None }, || {
             "all addresses of this network have ended".to_owned()
         });

@@ -16,7 +16,8 @@ use tally_primitives::text;
 use tally_process::disks;
 use tally_process::files::{self, FileLock, LockError, Readers, is_lock_file, open_lock_file};
 use tally_process::home::usual_testnet;
-use tally_process::system::DirBuilderExt;
+use tally_process::system::{DirBuilderExt, is_own};
+use tally_process::testnet;
 use tally_rpc::token::TOKEN_KEY_FILE;
 
 pub use error::Error;
@@ -45,7 +46,7 @@ pub struct Layout {
 impl Layout {
     /// This directory, or the usual one. Makes it if there is none.
     pub fn create(dir: Option<&Path>) -> Result<Layout, Error> {
-        let dir = dir.map_or_else(usual_testnet, Path::to_owned);
+        let dir = named_or_here(dir)?;
         // It will hold wallets and cookies.
         make_private_directory(&dir)?;
         let layout = Layout::absolute(&dir)?;
@@ -57,9 +58,21 @@ impl Layout {
         Ok(layout)
     }
 
-    /// This directory, or the usual one. Fails if there is none.
+    /// This directory, or the usual one here or in a parent directory. Fails if there is none.
     pub fn open(dir: Option<&Path>) -> Result<Layout, Error> {
-        let dir = dir.map_or_else(usual_testnet, Path::to_owned);
+        Layout::open_here(testnet::find_directory(dir).as_deref())
+    }
+
+    /// The same without parent directories, for commands that delete something.
+    pub fn open_here(dir: Option<&Path>) -> Result<Layout, Error> {
+        if dir.is_none()
+            && !usual_testnet().is_dir()
+            && let Some(dir) = testnet::find_directory(None)
+        {
+            return Err(Error::NotChosen { dir, reason: "is not in this directory" });
+        }
+
+        let dir = named_or_here(dir)?;
         if !dir.is_dir() {
             return Err(Error::NotRunning { dir });
         }
@@ -102,7 +115,7 @@ impl Layout {
     /// Locks the directory, as soon as it is free. Fails with [`Error::InUse`] if it is still in use after this time.
     pub fn lock(&self, limit: Duration) -> Result<FileLock, Error> {
         let path = self.lock_file();
-        FileLock::acquire(|| open_lock_file(&path), limit).map_err(|error| match error {
+        FileLock::acquire(|| open_lock_file(&path), limit.max(PROBE_TIME)).map_err(|error| match error {
             LockError::Held { pid } => Error::InUse { dir: self.dir.clone(), pid },
             LockError::Open(source) => Error::file("open", path)(source),
             LockError::Unsupported(source) => Error::file("lock", path)(source),
@@ -137,7 +150,7 @@ impl Layout {
     }
 
     pub fn network_file(&self) -> PathBuf {
-        self.dir.join("network.toml")
+        self.dir.join(testnet::NETWORK_FILE)
     }
 
     /// The same network without its newest rules. Earlier versions refuse a network file that names them.
@@ -155,9 +168,24 @@ impl Layout {
         self.dir.join("state.json")
     }
 
+    /// The network's state in words, for wallets. Missing when nothing runs.
+    pub fn condition(&self) -> PathBuf {
+        self.dir.join("condition.json")
+    }
+
+    /// The nodes' last addresses, which the next start prefers.
+    pub fn ports(&self) -> PathBuf {
+        self.dir.join("ports.json")
+    }
+
+    /// The output of `up --detach`.
+    pub fn up_log(&self) -> PathBuf {
+        self.dir.join("up.log")
+    }
+
     /// Locked by the `up` that uses the directory.
     pub fn lock_file(&self) -> PathBuf {
-        self.dir.join("up.lock")
+        self.dir.join(testnet::LOCK_FILE)
     }
 
     pub fn wallet(&self, person: &str) -> PathBuf {
@@ -170,7 +198,7 @@ impl Layout {
 
     /// The addresses of the network's people, for their wallets and the explorers.
     pub fn people_names(&self) -> PathBuf {
-        self.dir.join("names.toml")
+        self.dir.join(testnet::NAMES_FILE)
     }
 
     pub fn node_dir(&self, name: &str) -> PathBuf {
@@ -257,6 +285,20 @@ impl Layout {
         self.dir.join("attack.log")
     }
 }
+
+fn named_or_here(dir: Option<&Path>) -> Result<PathBuf, Error> {
+    let usual = usual_testnet();
+    match dir {
+        Some(dir) => Ok(dir.to_owned()),
+        None if usual.is_dir() && !is_own(&usual) => {
+            Err(Error::NotChosen { dir: usual, reason: "belongs to another user" })
+        }
+        None => Ok(usual),
+    }
+}
+
+/// A wallet that checks whether the network runs holds its lock for a moment.
+const PROBE_TIME: Duration = Duration::from_millis(100);
 
 /// Enough for the last lines of a log.
 const TAIL_BYTES: u64 = 16 * 1024;

@@ -22,6 +22,8 @@ use tally_process::files::is_lock_file;
 use tally_process::threads;
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::refusal::Refusal;
+use tally_testnet_core::state::Mining;
+use tally_testnet_core::topology::Link;
 
 use crate::files::{self, Error, FIRST_OWNERS, Layout, load_json, save_json};
 use crate::routers::Router;
@@ -199,6 +201,10 @@ pub struct State {
     /// The router of each node; empty without `--routers`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub routers: Vec<Router>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub cut: BTreeSet<Link>,
+    #[serde(default)]
+    pub mining: Mining,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,10 +10,12 @@ use std::time::Duration;
 
 use serde_json::json;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::error::{CLIENT_NODE_ALREADY_ADDED, CLIENT_NODE_NOT_ADDED, CLIENT_NODE_NOT_CONNECTED};
+use tally_testnet_core::state::components;
 use tally_testnet_core::topology::{Link, degrees, links};
 
 use super::{Cable, Wiring};
@@ -130,6 +132,7 @@ const TIMEOUTS: Timeouts = Timeouts { connect: Duration::from_millis(500), call:
 pub struct Health {
     pub height: Height,
     pub tip: BlockHash,
+    pub work: Work,
     /// Peers with a finished handshake.
     pub peers: u32,
     pub waiting: u64,
@@ -200,6 +203,7 @@ fn health(client: &Client) -> Result<Health, ClientError> {
     Ok(Health {
         height: chain.blocks,
         tip: chain.bestblockhash,
+        work: chain.chainwork,
         peers: client.connection_count()?,
         waiting: client.mempool_info()?.size,
         warnings: chain.warnings,
@@ -209,6 +213,19 @@ fn health(client: &Client) -> Result<Health, ClientError> {
 /// What is missing until the nodes are in step: all answer, have their links, and have the same tip as those that they
 /// can reach. `None` if they are.
 pub fn missing(health: &[Option<Health>], cut: &BTreeSet<Link>) -> Option<String> {
+    missing_peers(health, cut).or_else(|| {
+        let together = count_agreeing(health, cut, |node| node.tip);
+        (together < health.len()).then(|| format!("{together} of {} nodes are at the same tip", health.len()))
+    })
+}
+
+/// Whether no node can get a better chain from those that it can reach.
+pub fn have_equal_work(health: &[Option<Health>], cut: &BTreeSet<Link>) -> bool {
+    count_agreeing(health, cut, |node| node.work) == health.len()
+}
+
+/// What is missing until all nodes answer and have their links.
+pub fn missing_peers(health: &[Option<Health>], cut: &BTreeSet<Link>) -> Option<String> {
     let count = health.len();
     let answering: Vec<&Health> = health.iter().flatten().collect();
     if answering.len() < count {
@@ -220,25 +237,18 @@ pub fn missing(health: &[Option<Health>], cut: &BTreeSet<Link>) -> Option<String
         wanted[link.to] -= 1;
     }
     let linked = answering.iter().zip(&wanted).filter(|(health, wanted)| health.peers as usize >= **wanted).count();
-    if linked < count {
-        return Some(format!("{linked} of {count} nodes have all their peers"));
-    }
-    let first = first_reached(count, cut);
-    let together = answering.iter().zip(first).filter(|(health, first)| health.tip == answering[*first].tip).count();
-    (together < count).then(|| format!("{together} of {count} nodes are at the same tip"))
+    (linked < count).then(|| format!("{linked} of {count} nodes have all their peers"))
 }
 
-/// For each node, the first one that it can reach over links that are not cut.
-fn first_reached(count: usize, cut: &BTreeSet<Link>) -> Vec<usize> {
-    let mut first: Vec<usize> = (0..count).collect();
-    // Each round spreads the first nodes by at least one link.
-    for _ in 0..count {
-        for link in links(count).iter().filter(|link| !cut.contains(link)) {
-            let both = first[link.from].min(first[link.to]);
-            (first[link.from], first[link.to]) = (both, both);
-        }
-    }
-    first
+/// How many nodes agree with the first node that they can reach.
+fn count_agreeing<T: PartialEq>(health: &[Option<Health>], cut: &BTreeSet<Link>, about: fn(&Health) -> T) -> usize {
+    let mut open = links(health.len());
+    open.retain(|link| !cut.contains(link));
+    let all: Vec<usize> = (0..health.len()).collect();
+    let sides = components(&all, |a, b| open.contains(&Link { from: a.max(b), to: a.min(b) }));
+
+    let value = |index: usize| health[index].as_ref().map(about);
+    sides.iter().map(|side| side.iter().filter(|index| value(**index) == value(side[0])).count()).sum()
 }
 
 #[cfg(test)]

@@ -96,7 +96,7 @@ impl Supervisor {
             speed,
         };
         for plan in plans {
-            let process = plan.at_speed(speed).start(layout, None, &[])?;
+            let process = plan.at_speed(speed).start(layout, plan.preferred, &[])?;
             supervisor.nodes.push(Node {
                 plan,
                 log_start: process.log_start(),
@@ -128,6 +128,11 @@ impl Supervisor {
         match &mut self.nodes[index].phase {
             Phase::Starting { process } => {
                 if let Some(how) = process.ended(&self.layout, &name) {
+                    // Another program may have taken one of the preferred ports just now.
+                    if self.nodes[index].plan.preferred.take().is_some() {
+                        self.nodes[index].phase = Phase::Waiting { until: now };
+                        return None;
+                    }
                     let pause = self.pause_after_failure(index, now);
                     return Some(self.crashed(index, &how, pause));
                 }
@@ -150,6 +155,7 @@ impl Supervisor {
         let leads_here = |(link, _): &(&Link, &Arc<Cable>)| link.to == index;
         self.wiring.cables.iter().filter(leads_here).for_each(|(_, cable)| cable.lead_to(addresses.listen));
         node.failed_starts = 0;
+        node.plan.preferred = None;
         let phase = std::mem::replace(&mut node.phase, Phase::Down);
         if let Phase::Starting { process } = phase {
             node.phase = Phase::Ready { process, leaving: None };
@@ -234,7 +240,16 @@ impl Supervisor {
             addresses: node.addresses,
         };
         let routers = self.wiring.homes.as_ref().map(|homes| homes.routers.clone()).unwrap_or_default();
-        State { nodes: self.nodes.iter().map(node).collect(), routers }
+        State {
+            nodes: self.nodes.iter().map(node).collect(),
+            routers,
+            cut: self.wiring.cut.clone(),
+            ..State::default()
+        }
+    }
+
+    pub fn layout(&self) -> &Layout {
+        &self.layout
     }
 
     /// Says that the plans have put the nodes into these homes.
@@ -313,13 +328,15 @@ impl Supervisor {
         self.nodes[node].plan.has_old_rules
     }
 
+    /// Whether the miner of any node works.
+    pub fn mines(&self) -> bool {
+        self.limits().into_iter().enumerate().any(|(index, limit)| limit > Some(0.0) && !self.is_down(index))
+    }
+
     /// Whether no node makes blocks: those that are up neither mine nor let miners connect.
     pub fn is_idle(&self) -> bool {
-        let makes_blocks = |node: &Node| {
-            let mines = node.plan.mining.as_ref().is_some_and(|mining| mining.limit * self.speed > 0.0);
-            (mines || node.plan.stratum.is_some()) && !matches!(node.phase, Phase::Down)
-        };
-        !self.nodes.is_empty() && !self.nodes.iter().any(makes_blocks)
+        let accepts_miners = |node: &Node| node.plan.stratum.is_some() && !matches!(node.phase, Phase::Down);
+        !self.nodes.is_empty() && !self.mines() && !self.nodes.iter().any(accepts_miners)
     }
 
     /// How far the network's date is ahead of the machine's clock.

@@ -23,6 +23,10 @@ pub struct Plan {
     pub program: Program,
     /// Fixed ports instead of free ones.
     pub ports: Option<Ports>,
+    /// Addresses to try at its first start.
+    pub preferred: Option<Addresses>,
+    /// Its log filter.
+    pub log: Option<String>,
     pub mining: Option<Mining>,
     /// Receives the rewards of miners that connect by Stratum and name no address.
     pub payout: Option<Address>,
@@ -69,6 +73,8 @@ impl Plan {
             name,
             program,
             ports: None,
+            preferred: None,
+            log: None,
             mining: None,
             payout: None,
             stratum: None,
@@ -146,6 +152,9 @@ impl Plan {
         add("--rpc-listen", rpc.to_string());
         add("--web-listen", web.to_string());
         add("--web-names", path(layout.people_names()));
+        if let Some(filter) = &self.log {
+            add("--log", filter.clone());
+        }
         if self.closed {
             add("--web-closed", "true".to_owned());
         }

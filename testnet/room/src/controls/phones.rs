@@ -8,6 +8,7 @@ use tally_class_core::{Command, End};
 use tally_net::files::{Error, PEOPLE};
 use tally_net::network::{Wallet, rules};
 use tally_net::nodes::{save_date, set_date_of_all};
+use tally_net::testnet::MINE_LIMIT;
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::LockHash;
@@ -17,7 +18,7 @@ use tally_stage::model::change_payment;
 use tally_testnet_core::answer::{Answer, Pair, Payment};
 use tally_testnet_core::refusal::Refusal;
 
-use super::{Controls, MINE_LIMIT};
+use super::Controls;
 
 /// What a fraud is about, in TALLY.
 const PRICE: &str = "5";
@@ -50,7 +51,7 @@ impl Controls {
 
     /// Tells the phones the network's date. Blocks on demand move it forward.
     pub fn tell_date(&self) {
-        let ahead = self.supervisor().clock_ahead_seconds();
+        let ahead = self.net.supervisor().clock_ahead_seconds();
         self.tell_class(Command::DateAhead(u64::from(ahead) * 1_000));
     }
 
@@ -64,7 +65,7 @@ impl Controls {
 
     /// One of the network's nodes or a phone.
     pub(super) fn end(&self, name: &str) -> Result<End, Error> {
-        self.seat(name).map_or_else(|| Ok(End::Node(self.node(name)?.0)), |seat| Ok(End::Seat(seat)))
+        self.seat(name).map_or_else(|| Ok(End::Node(self.net.node(name)?.0)), |seat| Ok(End::Seat(seat)))
     }
 
     pub(super) fn between(&self, a: &str, b: &str, command: impl FnOnce(End, End) -> Command) -> Result<Answer, Error> {
@@ -92,9 +93,9 @@ impl Controls {
     pub(super) fn mine_on_phone(&self, name: &str, seat: usize) -> Result<Answer, Error> {
         let bridge = self.class()?;
         let found = || bridge.with(|class, _| class.seats().all[seat].found);
-        let (ahead, nodes) = self.advance_clock(rules::load(&self.layout)?.spacing_seconds);
-        set_date_of_all(&self.layout, &nodes, ahead);
-        save_date(&self.layout, ahead)?;
+        let (ahead, nodes) = self.net.advance_clock(rules::load(&self.net.layout)?.spacing_seconds);
+        set_date_of_all(&self.net.layout, &nodes, ahead);
+        save_date(&self.net.layout, ahead)?;
         self.tell_date();
         let before = found();
         if !bridge.with(|class, _| class.seats().all[seat].is_node()) {
@@ -102,14 +103,14 @@ impl Controls {
         }
         bridge.command(Command::MineNow(seat));
         // A block of somebody else may reach the phone first.
-        let mined = self.wait(MINE_LIMIT, || found().filter(|now| Some(*now) != before));
+        let mined = self.net.wait(MINE_LIMIT, || found().filter(|now| Some(*now) != before));
         let (height, hash) = mined.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
         Ok(Answer::Mined { node: name.to_owned(), hash, height, blocks: 1 })
     }
 
     /// Where the phones of the class receive money.
     fn addresses(&self) -> Result<Vec<Address>, Error> {
-        let prefix = rules::load(&self.layout)?.address_prefix;
+        let prefix = rules::load(&self.net.layout)?.address_prefix;
         let known: Vec<LockHash> =
             self.class()?.with(|class, _| class.seats().all.iter().filter_map(|seat| seat.state.lock).collect());
         if known.is_empty() {
@@ -120,7 +121,7 @@ impl Controls {
 
     /// Alice pays what the class gets.
     fn alice(&self) -> Wallet<'_> {
-        self.wallet(PEOPLE[0])
+        self.net.wallet(PEOPLE[0])
     }
 
     pub(super) fn give_coins(&self, amount: &str) -> Result<Answer, Error> {
@@ -134,13 +135,13 @@ impl Controls {
     /// node keeps what it hears of first.
     pub(super) fn cheat(&self) -> Result<Answer, Error> {
         let (all, wallet) = (self.addresses()?, self.alice());
-        let other = if all.len() > 1 { &all[all.len() - 1] } else { &self.settings.miner };
+        let other = if all.len() > 1 { &all[all.len() - 1] } else { &self.net.settings.miner };
         // The same wallet chooses the same coins for the same amount.
         let payments = [&all[0], other].map(|to| wallet.prepare(to, PRICE).and_then(|prepared| wallet.sign(&prepared)));
         let [first, second] = payments;
         let second = encode::decode_hex(&second?, MAX_ENCODED_SIZE).map_err(|error| Error::bad(error.to_string()))?;
         let clients = self.hub.clients();
-        let (name, client) = clients.first().ok_or_else(|| self.layout.not_running())?;
+        let (name, client) = clients.first().ok_or_else(|| self.net.layout.not_running())?;
         client.send_raw_transaction(&first?).map_err(|error| Error::node(name, error))?;
         self.class()?.offer(second);
         Ok(Answer::Done {})
@@ -151,7 +152,7 @@ impl Controls {
         let (all, wallet) = (self.addresses()?, self.alice());
         let signed = wallet.sign(&wallet.prepare(&all[0], PRICE)?)?;
         let amount = PRICE.parse::<Amount>().unwrap_or_default();
-        let forged = change_payment(&signed, 0, self.settings.miner.lock, amount).map_err(Error::bad)?;
+        let forged = change_payment(&signed, 0, self.net.settings.miner.lock, amount).map_err(Error::bad)?;
         self.class()?.offer(forged);
         Ok(Answer::Done {})
     }

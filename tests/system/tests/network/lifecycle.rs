@@ -133,7 +133,7 @@ fn plain_output_is_a_table_and_commands_that_work() {
     let heading: Vec<&str> = lines[0].split_whitespace().collect();
     assert_eq!(heading, ["node", "peers", "height", "tip", "mempool", "RPC", "pid"], "{stdout}");
     assert!(lines[1].trim_start().starts_with("node-1") && lines[2].trim_start().starts_with("node-2"));
-    assert!(lines.iter().any(|line| line.starts_with("2 nodes are in sync after ")), "{stdout}");
+    assert!(lines.iter().any(|line| line.starts_with("2 nodes are in sync at block 0.")), "{stdout}");
     assert!(!stdout.contains('\u{1b}'), "colours without a terminal");
     assert!(lines.contains(&"Wallets: alice 1000 TALLY, bob 1000 TALLY."), "{stdout}");
     let title = lines.iter().position(|line| *line == "Try in another terminal:").expect("commands");
@@ -164,7 +164,7 @@ fn a_dumb_terminal_gets_plain_lines() {
         without_settings(command.env_remove("NO_COLOR"));
         let (code, stdout, stderr) = outcome(&mut command);
         assert_eq!(code, 0, "{stdout}{stderr}");
-        assert!(stdout.contains("1 nodes are in sync after "), "{stdout}");
+        assert!(stdout.contains("1 node is at block 0."), "{stdout}");
         assert_eq!(stdout.contains('\u{1b}'), is_redrawn, "{kind}: {stdout:?}");
     }
 }

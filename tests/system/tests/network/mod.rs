@@ -17,5 +17,6 @@ mod payment;
 mod people;
 mod released;
 mod saved;
+mod state;
 mod upgrade;
 mod watching;

@@ -3,8 +3,11 @@ use tally_net::files::Layout;
 use tally_net::network::{Addresses, NodeState, State};
 use tally_net::nodes::Health;
 use tally_net::terminal::Colours;
+use tally_net::testnet::Survey;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
+use tally_testnet_core::state::NetworkState;
 use tally_testnet_core::words::short;
 
 use super::{NodeReport, Report, table, table_within};
@@ -23,8 +26,8 @@ fn the_json_has_the_documented_fields() {
     let node = |name: &str, pid| NodeState { name: name.to_owned(), pid, addresses: Some(addresses) };
     let state = State { nodes: vec![node("node-1", Some(7)), node("node-2", None)], ..State::default() };
     let tip = BlockHash::from_bytes([1; 32]);
-    let health = Health { height: Height::new(5), tip, peers: 3, waiting: 1, warnings: Vec::new() };
-    let report = Report::new(&layout, &state, &[Some(health), None]);
+    let health = Health { height: Height::new(5), tip, work: Work::ZERO, peers: 3, waiting: 1, warnings: Vec::new() };
+    let report = Report::new(&layout, &Survey::new(state, vec![Some(health), None]));
     let path = |name: &str| layout.dir().join(name);
     assert_eq!(
         json!(report),
@@ -44,6 +47,10 @@ fn the_json_has_the_documented_fields() {
             "wallets": { "alice": path("alice.wallet"), "bob": path("bob.wallet"), "carol": path("carol.wallet") },
             "network_file": path("network.toml"),
             "web": null,
+            "state": {
+                "agreement": { "kind": "in_sync", "nodes": [0], "height": 5 },
+                "mining": { "kind": "unknown" }, "down": [1], "silent": [], "cut_links": 0,
+            },
         })
     );
 }
@@ -74,6 +81,8 @@ fn report() -> Report {
             node("node-10", Some(40_004), None),
             node("node-11", Some(5), Some(0xab)),
         ],
+        state: NetworkState::default(),
+        dir_option: String::new(),
         wallets: std::collections::BTreeMap::new(),
         network_file: "network.toml".into(),
         web: None,

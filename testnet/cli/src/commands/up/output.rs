@@ -2,26 +2,27 @@
 //! output does not stop the network.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::fs::File;
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
-use serde_json::json;
 use tally_net::files::{Error, Layout, PEOPLE};
 use tally_net::network::wallets::balances;
-use tally_net::network::{NodeState, Person, Programs, Settings};
-use tally_net::nodes::Notice;
 use tally_net::terminal::{Colours, Screen, Size, clock, print_line, to_json};
+use tally_net::testnet::Testnet;
 use tally_primitives::hash::BlockHash;
 use tally_process::home::usual_testnet;
 use tally_process::lines::{self, is_capable};
 use tally_process::log::{Log, dropped_lines};
 use tally_process::shell;
-use tally_process::tally::{commands_in, typed};
-use tally_testnet_core::languages::Said;
+use tally_process::system::is_background_job;
+use tally_process::tally::commands_in;
+use tally_testnet_core::state::{Agreement, Mining, NetworkState, Sentence};
 use tally_testnet_core::words::short;
 
+use super::detach;
 use crate::commands::status::{self, Report, common_tip};
 
 /// Lines of notices that stay on the screen: the latest ones.
@@ -31,6 +32,12 @@ enum Mode {
     Live(Box<Screen<Log>>),
     Plain,
     Json,
+    /// `up --detach` still waits, and will print the summary.
+    Detaching {
+        json: bool,
+        summary: Vec<String>,
+    },
+    Detached,
 }
 
 pub(super) struct Output {
@@ -46,12 +53,14 @@ pub(super) struct Output {
     is_class_shown: bool,
     last_progress: String,
     last_tip: Option<BlockHash>,
+    changes: Changes,
 }
 
 impl Output {
-    pub(super) fn new(json: bool) -> Output {
+    pub(super) fn new(json: bool, detaches: bool) -> Output {
         let log = if json { Log::stderr(dropped_lines) } else { Log::stdout() };
         let mode = match (json, is_capable(&io::stdout())) {
+            _ if detaches => Mode::Detaching { json, summary: Vec::new() },
             (true, _) => Mode::Json,
             (false, true) => Mode::Live(Box::new(Screen::new(log.clone()))),
             (false, false) => Mode::Plain,
@@ -67,12 +76,13 @@ impl Output {
             is_class_shown: false,
             last_progress: String::new(),
             last_tip: None,
+            changes: Changes::default(),
         }
     }
 
     /// Shows on a terminal what `up` waits for.
     pub(super) fn progress(&mut self, text: &str) {
-        if text == self.last_progress {
+        if text == self.last_progress || is_background_job() {
             return;
         }
         text.clone_into(&mut self.last_progress);
@@ -88,34 +98,62 @@ impl Output {
             Mode::Live(screen) => {
                 let _ = screen.print(&[text.into_owned()]);
             }
-            Mode::Plain | Mode::Json => self.log.line(&text),
+            Mode::Detaching { .. } => detach::note(&text),
+            Mode::Plain | Mode::Json | Mode::Detached => self.log.line(&text),
         }
     }
 
-    /// Tells that all nodes are in step for the first time, and what the user can do now.
-    pub(super) fn in_sync(&mut self, report: &Report, page: Option<&str>, words: &[String]) -> Result<(), Error> {
-        let took = self.started.elapsed().as_secs_f64();
-        let mut lines =
-            vec![self.colours.strong(&format!("{} nodes are in sync after {took:.1} s.", report.nodes.len()))];
-        lines.extend(report.call_lines());
-        lines.extend_from_slice(words);
-        if let Some(page) = page {
-            lines.extend([String::new(), "Watch and control it in a browser:".to_owned(), format!("  {page}")]);
-        }
-        lines.push(String::new());
+    /// Says that the network is ready, and what the user can do now.
+    pub(super) fn ready(&mut self, net: &Testnet, report: &Report, page: Option<&str>) -> Result<(), Error> {
         self.last_tip = common_tip(report);
+        self.changes.since_last(&report.state);
+
         match &mut self.mode {
             Mode::Live(screen) => {
-                let _ = screen.print(&lines);
+                // The state is redrawn below these lines, unless another job has the terminal.
+                let state = if is_background_job() { report.state_lines() } else { Vec::new() };
+                let _ = screen.print(&[state, first_words(net, report, page)].concat());
                 self.refresh(report);
             }
             Mode::Plain => {
-                let table = status::table(report, self.colours);
-                table.iter().chain(&lines).for_each(|line| self.log.line(line));
+                let lines = [status::table(report, self.colours), report.state_lines(), first_words(net, report, page)];
+                lines.iter().flatten().for_each(|line| self.log.line(line));
             }
             Mode::Json => drop(print_line(&to_json(report)?)),
+            Mode::Detaching { json: true, summary } => *summary = vec![to_json(report)?],
+            Mode::Detaching { json: false, summary } => *summary = summarize(net, report, page),
+            Mode::Detached => {}
         }
         Ok(())
+    }
+
+    /// With `--detach`, lets the command return. Later lines go to a file.
+    pub(super) fn detach(&mut self, layout: &Layout) -> Result<(), Error> {
+        let Mode::Detaching { summary, .. } = &self.mode else { return Ok(()) };
+        let file = File::create(layout.up_log()).map_err(Error::file("write", layout.up_log()))?;
+        detach::release(summary)?;
+
+        self.log = Log::waiting(file);
+        self.mode = Mode::Detached;
+        Ok(())
+    }
+
+    /// Nobody reads the standard error of a detached network.
+    pub(super) fn log_failure(&mut self, error: &Error) {
+        if matches!(self.mode, Mode::Detached) {
+            self.notice(&format!("error: {error}"));
+        }
+    }
+
+    /// Prints a line about a payment, a split or a reorg. It stays, above the table.
+    pub(super) fn event(&mut self, text: &str) {
+        match &mut self.mode {
+            Mode::Json => return,
+            Mode::Live(screen) if !is_background_job() => drop(screen.print(&[])),
+            _ => {}
+        }
+        self.log.line(&commands_in(&format!("{}  {text}", clock(self.started.elapsed()))));
+        self.draw();
     }
 
     /// Tells once where phones join, with a QR code for the lecturer's own phone.
@@ -141,15 +179,19 @@ impl Output {
 
     /// Tells what happened just now, with the time.
     pub(super) fn notice(&mut self, text: &str) {
+        if matches!(self.mode, Mode::Detaching { .. }) {
+            return text.lines().for_each(detach::note);
+        }
+
         let text = format!("{}  {text}", clock(self.started.elapsed()));
         match &mut self.mode {
-            Mode::Live(_) => {
+            Mode::Live(_) if !is_background_job() => {
                 self.notices.extend(text.lines().map(str::to_owned));
                 let surplus = self.notices.len().saturating_sub(NOTICES_SHOWN);
                 self.notices.drain(..surplus);
                 self.draw();
             }
-            Mode::Plain | Mode::Json => self.log.line(&commands_in(&text)),
+            _ => self.log.line(&commands_in(&text)),
         }
     }
 
@@ -158,10 +200,15 @@ impl Output {
         let warnings = report.warnings();
         let before = std::mem::replace(&mut self.warnings, warnings.keys().cloned().collect());
         warnings.iter().filter(|(kind, _)| !before.contains(*kind)).for_each(|(_, line)| self.notice(line));
+
+        for sentence in self.changes.since_last(&report.state) {
+            self.event(&report.line(sentence));
+        }
+
         match self.mode {
             Mode::Live(_) => self.draw(),
             Mode::Plain => self.plain_line(report),
-            Mode::Json => {}
+            Mode::Json | Mode::Detaching { .. } | Mode::Detached => {}
         }
     }
 
@@ -195,10 +242,17 @@ impl Output {
         let (Mode::Live(screen), false) = (&mut self.mode, self.log.is_stalled()) else {
             return;
         };
+        if is_background_job() {
+            // Other commands print below the drawn lines, so those can never be replaced.
+            **screen = Screen::new(self.log.clone());
+            return;
+        }
+
         let size = Size::of_stdout();
         let mut lines = Vec::new();
         if let Some(report) = &self.report {
-            lines = status::table_within(report, self.colours, size.columns);
+            lines.extend(report.state_lines().iter().map(|line| self.colours.strong(line)));
+            lines.extend(status::table_within(report, self.colours, size.columns));
             let time = clock(self.started.elapsed());
             let text = format!("  running for {time}; Ctrl-C stops all nodes, the chain stays");
             lines.extend([String::new(), self.colours.faint(&text)]);
@@ -214,26 +268,33 @@ impl Drop for Output {
     }
 }
 
-/// A notice as text. After a crash, the last lines of the node's log follow.
-pub(super) fn describe(notice: &Notice, node: &NodeState) -> Said {
-    let name = &node.name;
-    let seconds = |pause: &Duration| format!("{} s", pause.as_secs_f64());
-    let stays_down = || json!({ "name": name, "command": format!("`{} start {name}`", typed("testnet")) });
-    match notice {
-        Notice::Ready { before } => {
-            let values = json!({ "name": name, "pid": node.pid.unwrap_or_default() });
-            Said::new(if before.is_some() { "notice.runs-again" } else { "notice.runs" }, values)
+/// Finds the changes of a network's state that deserve a line. A new block does not.
+#[derive(Default)]
+struct Changes {
+    sides: Vec<Vec<usize>>,
+    mining: Mining,
+}
+
+impl Changes {
+    fn since_last(&mut self, state: &NetworkState) -> Vec<Sentence> {
+        let sides = match &state.agreement {
+            Agreement::Split { sides } => sides.iter().map(|side| side.nodes.clone()).collect(),
+            // A split is over when the sides have exchanged their blocks.
+            Agreement::CatchingUp { .. } => self.sides.clone(),
+            _ => Vec::new(),
+        };
+
+        let mut sentences = Vec::new();
+        if sides != self.sides {
+            sentences.push(state.headline());
         }
-        Notice::Crashed { how, last_log_lines, pause } => {
-            let log: String = last_log_lines.iter().map(|line| format!("\n      its log: {line}")).collect();
-            Said::new("notice.crashed", json!({ "name": name, "how": how, "pause": seconds(pause), "log": log }))
+        if state.mining != self.mining {
+            sentences.push(state.about_miners().unwrap_or_else(|| state.headline()));
         }
-        Notice::Killed => Said::new("notice.killed", stays_down()),
-        Notice::Stopped => Said::new("notice.stopped", stays_down()),
-        Notice::Adopted { pid } => Said::new("notice.adopted", json!({ "name": name, "pid": pid })),
-        Notice::NotStarted { reason, pause } => {
-            Said::new("notice.not-started", json!({ "name": name, "reason": reason, "pause": seconds(pause) }))
-        }
+        sentences.dedup();
+
+        *self = Changes { sides, mining: state.mining };
+        sentences
     }
 }
 
@@ -243,32 +304,46 @@ const MAX_NAMES: usize = 6;
 /// With fewer nodes, one side of a partition would be a single node.
 const NODES_TO_PART: usize = 3;
 
-/// The lines between the table of nodes and the address of the control room.
-pub(super) fn first_words(
-    layout: &Layout,
-    programs: &Programs,
-    settings: &Settings,
-    people: &[Person],
-    report: &Report,
-    has_room: bool,
-) -> Vec<String> {
-    let mut lines: Vec<String> = money(layout, programs, settings, people).into_iter().collect();
-    let is_usual = Layout::open(None).is_ok_and(|usual| usual == *layout);
-    let dir = if is_usual { shell::word(usual_testnet()) } else { shell::word(layout.dir()) };
-    let (nodes, has_miners) = (report.nodes.len(), settings.hashrate > 0);
-    let suggestions = Suggestions { dir: &dir, is_usual, nodes, has_miners, has_room };
-    let testnet = programs.testnet.typed();
-    if !suggestions.has_miners {
-        lines.push(format!(
-            "The nodes do not mine: their hash rate is 0. `{testnet} up --dir {dir} --hashrate 400k` changes that."
-        ));
-    }
+/// All that `up --detach` prints.
+fn summarize(net: &Testnet, report: &Report, page: Option<&str>) -> Vec<String> {
+    let mut lines = report.state_lines();
+    lines.extend(report.call_lines());
+    lines.extend(money(net));
+    lines.extend(report.nodes.iter().filter_map(|node| Some(format!("Stratum: {}", node.stratum.as_ref()?))));
+    lines.extend(page.map(|page| format!("Control room: {page}")));
+    lines.push(commands_in(&format!("`testnet down{}` stops it.", report.dir_option)).into_owned());
+    lines
+}
+
+/// The people's money, commands to try, and the address of the control room.
+fn first_words(net: &Testnet, report: &Report, page: Option<&str>) -> Vec<String> {
+    let Testnet { layout, programs, settings, .. } = net;
+    let is_usual = report.dir_option.is_empty();
+    let is_here = Layout::open(Some(&usual_testnet())).is_ok_and(|usual| usual == *layout);
+    let dir = if is_here { shell::word(usual_testnet()) } else { shell::word(layout.dir()) };
+
+    let mut lines = report.call_lines();
+    lines.extend(money(net));
+
     lines.extend([String::new(), "Try in another terminal:".to_owned()]);
+    // Without its name, a default wallet of the user would pay.
     let alice = if is_usual { PEOPLE[0].to_owned() } else { shell::word(layout.wallet(PEOPLE[0])) };
     lines.push(format!("  {} --wallet {alice} send {} 12.5", programs.wallet.typed(), PEOPLE[1]));
-    lines.extend(suggestions.commands(&testnet));
+    let suggestions = Suggestions {
+        dir: &dir,
+        is_usual,
+        nodes: report.nodes.len(),
+        has_miners: settings.hashrate > 0,
+        has_room: page.is_some(),
+    };
+    lines.extend(suggestions.commands(&programs.testnet.typed()));
     let stratum = report.nodes.iter().filter_map(|node| node.stratum.as_ref());
     lines.extend(stratum.map(|url| format!("  minerd -a sha256d -o {url} -u {} -p x", settings.miner)));
+
+    if let Some(page) = page {
+        lines.extend([String::new(), "Watch and control it in a browser:".to_owned(), format!("  {page}")]);
+    }
+    lines.push(String::new());
     lines
 }
 
@@ -308,7 +383,9 @@ impl Suggestions<'_> {
 
 /// How much money the people have; `None` if no wallet answers. The miners' money changes with every block, and is not
 /// shown.
-fn money(layout: &Layout, programs: &Programs, settings: &Settings, people: &[Person]) -> Option<String> {
+fn money(net: &Testnet) -> Option<String> {
+    let Testnet { layout, programs, settings, .. } = net;
+    let people = net.people();
     let others = people.iter().filter(|person| person.address != settings.miner);
     let names: Vec<String> = others.map(|person| person.name.clone()).collect();
     let named = &names[..names.len().min(MAX_NAMES)];

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 
 use tally_primitives::hash::BlockHash;
+use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_testnet_core::topology::links;
 
@@ -10,6 +11,7 @@ fn health(tip: u8, peers: u32) -> Option<Health> {
     Some(Health {
         height: Height::new(5),
         tip: BlockHash::from_bytes([tip; 32]),
+        work: Work::ZERO,
         peers,
         waiting: 0,
         warnings: Vec::new(),

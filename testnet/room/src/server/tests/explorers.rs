@@ -76,7 +76,7 @@ fn links_and_redirects_follow_the_public_path() {
 #[test]
 fn a_closed_room_passes_no_credentials_on() {
     let fixture = fixture_that("", true);
-    visitors::share_key(&fixture.layout, 1).expect("a key");
+    tally_net::web::share_key(&fixture.layout, 1).expect("a key");
     let node = fixture.node_answers(PAGE, "blocks");
     assert_eq!(fixture.get("/explorer/node-1/").0, 401);
 

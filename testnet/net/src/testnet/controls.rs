@@ -1,0 +1,327 @@
+//! What one can do to a running network: mine, pay, cut links, and stop nodes.
+
+use std::sync::atomic::Ordering;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+use tally_process::threads;
+use tally_rpc::client::{Client, ClientError};
+use tally_testnet_core::answer::{Answer, Obstacles, Pair, Payment};
+use tally_testnet_core::refusal::Refusal;
+use tally_testnet_core::topology::{self, Link};
+
+use super::{START_LIMIT, Testnet};
+use crate::files::Error;
+use crate::network::{MAX_RATE, NodeState, Person, Wallet, people, saved};
+use crate::nodes::{Cable, Wiring, change_settings, client, links, patient_client, save_date, set_date_of_all};
+
+pub const MINE_LIMIT: Duration = Duration::from_secs(120);
+
+/// After this time, a request for many blocks returns with those that are mined.
+const MANY_BLOCKS_LIMIT: Duration = Duration::from_secs(10);
+
+/// How long two nodes may take to connect through a cable.
+const CABLE_LIMIT: Duration = Duration::from_secs(10);
+
+const KILL_LIMIT: Duration = Duration::from_secs(10);
+
+const LOOK: Duration = Duration::from_millis(20);
+
+impl Testnet {
+    /// Mines blocks until there are enough or [`MANY_BLOCKS_LIMIT`] is over. Before each block the nodes' date moves on
+    /// by the spacing: blocks that come faster than the rules expect would raise the difficulty.
+    pub fn mine(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
+        let (_, node) = self.node(name)?;
+        let client = self.client(&node)?;
+        let failed = |error: ClientError| Error::node(name, error);
+        let started = Instant::now();
+        let (mut mined, mut last) = (0, None);
+        while mined < blocks && (mined == 0 || started.elapsed() < MANY_BLOCKS_LIMIT) && !self.is_stopping() {
+            let (ahead, nodes) = self.advance_clock(self.spacing_seconds);
+            client.set_clock_ahead(ahead).map_err(failed)?;
+            set_date_of_all(&self.layout, &nodes, ahead);
+            last = client.generate_one(MINE_LIMIT, &self.settings.miner).map_err(failed)?;
+            mined += 1;
+        }
+        let ahead = self.supervisor().clock_ahead_seconds();
+        save_date(&self.layout, ahead)?;
+        let hash = last.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
+        let height = client.header(&hash).map_err(failed)?.height;
+        Ok(Answer::Mined { node: name.to_owned(), hash, height, blocks: mined })
+    }
+
+    /// Returns how far the date is ahead then, and the nodes that must learn it.
+    pub fn advance_clock(&self, seconds: u32) -> (u32, Vec<NodeState>) {
+        let mut supervisor = self.supervisor();
+        (supervisor.advance_clock(seconds), supervisor.state().nodes)
+    }
+
+    pub fn limit(&self, name: &str, rate: f64) -> Result<Answer, Error> {
+        if !(0.0..=MAX_RATE).contains(&rate) {
+            let values = json!({ "high": format!("{MAX_RATE:e}"), "rate": rate });
+            return Err(Refusal::new("refusal.bad-rate", values).into());
+        }
+        let (index, node) = self.node(name)?;
+        // Saved first, because a node that is down, or ends just now, gets it at its next start.
+        if !self.supervisor().set_limit(index, rate) {
+            return Err(Refusal::about("refusal.no-miner", name).with_code(1).into());
+        }
+        self.save_state()?;
+        if node.pid.is_some() {
+            let now = self.supervisor().limits()[index];
+            self.client(&node)?.set_mining_limit(now).map_err(|error| Error::node(name, error))?;
+        }
+        Ok(Answer::Limited { node: name.to_owned(), rate })
+    }
+
+    pub fn pay(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Answer, Error> {
+        let people = people::all(&self.layout, &self.settings)?;
+        let no_such_wallet = |name: &str| no_such_wallet(name, &people);
+        let payer = people.iter().position(|person| person.name == from).ok_or_else(|| no_such_wallet(from))?;
+        let nodes = self.supervisor().state().nodes;
+        let first = match node {
+            Some(name) => {
+                // Fails if this node is down: the wallet would silently take another one.
+                let (index, state) = self.node(name)?;
+                self.client(&state)?;
+                index
+            }
+            None => topology::home(payer, nodes.len()),
+        };
+        let receiver = people.iter().find(|person| person.name == to);
+        if receiver.is_none() && people::parse_name(to).is_ok() {
+            return Err(no_such_wallet(to));
+        }
+        let address = receiver.map_or_else(|| to.to_owned(), |person| person.address.to_string());
+        let wallet = Wallet::of(&self.programs.wallet, &self.layout, from).by_way_of(&nodes, first);
+        let sent = wallet.send(&address, amount)?;
+        Ok(Answer::Paid(Payment { obstacles: self.obstacles(), ..sent }))
+    }
+
+    pub fn person(&self, name: &str) -> Result<Person, Error> {
+        let people = people::all(&self.layout, &self.settings)?;
+        people.iter().find(|person| person.name == name).cloned().ok_or_else(|| no_such_wallet(name, &people))
+    }
+
+    /// A person's wallet, which asks the first node that answers.
+    pub fn wallet<'a>(&'a self, person: &'a str) -> Wallet<'a> {
+        Wallet::of(&self.programs.wallet, &self.layout, person).by_way_of(&self.supervisor().state().nodes, 0)
+    }
+
+    pub fn link(&self, a: &str, b: &str) -> Result<Link, Error> {
+        let (first, second) = (self.node(a)?.0, self.node(b)?.0);
+        let all = self.supervisor().links();
+        let wanted = Link { from: first.max(second), to: first.min(second) };
+        if all.contains(&wanted) {
+            return Ok(wanted);
+        }
+        let ends = all.iter().filter_map(|link| match first {
+            _ if link.from == first => Some(link.to),
+            _ if link.to == first => Some(link.from),
+            _ => None,
+        });
+        let neighbours = ends.map(topology::node_name).collect::<Vec<_>>().join(", ");
+        Err(Refusal::new("refusal.link-list", json!({ "a": a, "b": b, "neighbours": neighbours })).into())
+    }
+
+    /// Makes messages over a link take this long. Returns when its nodes are connected again.
+    pub fn slow(&self, link: Link, delay: Duration) -> Result<Answer, Error> {
+        let (wiring, nodes) = {
+            let mut supervisor = self.supervisor();
+            supervisor.set_delay(link, delay)?;
+            (supervisor.wiring().clone(), supervisor.state().nodes)
+        };
+        let (a, b) = (&nodes[link.to], &nodes[link.from]);
+        if let Some(cable) = wiring.cables.get(&link).filter(|_| !wiring.cut.contains(&link)) {
+            let moved = links::move_to_cable(&self.layout, &nodes, cable, link);
+            moved.map_err(|error| Error::node(&b.name, error))?;
+            if a.pid.is_some() && b.pid.is_some() {
+                self.wait_for_cable(cable);
+            }
+        }
+        Ok(Answer::Slowed { a: a.name.clone(), b: b.name.clone(), seconds: delay.as_secs_f64() })
+    }
+
+    /// Cuts or heals links. If a node does not answer now, [`Testnet::mend`] can do the rest later.
+    pub fn set_cut(&self, which: &[Link], cut: bool) -> Answer {
+        let (changed, wiring, nodes) = {
+            let mut supervisor = self.supervisor();
+            let changed = supervisor.set_cut(which, cut);
+            (changed, supervisor.wiring().clone(), supervisor.state().nodes)
+        };
+        thread::scope(|scope| {
+            for link in &changed {
+                let (layout, nodes, wiring) = (&self.layout, &nodes, &wiring);
+                threads::beside(scope, move || links::set_cut(layout, nodes, wiring, *link, cut));
+            }
+        });
+        // The links have changed even if `status` cannot learn it.
+        let _ = self.save_state();
+
+        let names = |link: &Link| Pair { a: nodes[link.to].name.clone(), b: nodes[link.from].name.clone() };
+        let links = changed.iter().map(names).collect();
+        if cut { Answer::Cut { cut: links } } else { Answer::Healed { healed: links } }
+    }
+
+    /// The links that a partition cuts.
+    pub fn links_across(&self, is_on_side: impl Fn(usize) -> bool) -> Vec<Link> {
+        let mut links = self.supervisor().links();
+        links.retain(|link| is_on_side(link.from) != is_on_side(link.to));
+        links
+    }
+
+    /// Heals all links that are cut or slow.
+    pub fn heal(&self) -> Answer {
+        let Wiring { cut, cables, .. } = self.supervisor().wiring().clone();
+        let all: Vec<Link> = cut.into_iter().chain(cables.into_keys()).collect();
+        self.set_cut(&all, false)
+    }
+
+    /// Tells the node that dials a link again whether it is cut.
+    pub fn mend(&self, link: Link) -> Result<(), ClientError> {
+        let (wiring, nodes) = self.wiring_and_nodes();
+        links::set_cut(&self.layout, &nodes, &wiring, link, wiring.cut.contains(&link))
+    }
+
+    /// Makes all miners work at this share of their hash rates, from 0 to 1. `is_held` says that an attack is the cause.
+    /// A node that does not answer learns it when it starts again.
+    pub fn set_speed(&self, speed: f64, is_held: bool) {
+        let (limits, nodes) = {
+            let mut supervisor = self.supervisor();
+            supervisor.set_speed(speed);
+            self.is_held.store(is_held, Ordering::SeqCst);
+            (supervisor.limits(), supervisor.state().nodes)
+        };
+
+        thread::scope(|scope| {
+            for (node, limit) in nodes.iter().zip(limits) {
+                if let Some((client, limit)) = client(&self.layout, node).zip(limit) {
+                    threads::beside(scope, move || client.set_mining_limit(Some(limit)));
+                }
+            }
+        });
+        // The speed has changed even if `status` cannot learn it.
+        let _ = self.save_state();
+    }
+
+    /// Saves the network as [`Layout::saved`](crate::files::Layout::saved). All nodes stop until their files are copied. Returns when they answer
+    /// again.
+    pub fn save(&self) -> Result<(), Error> {
+        let (saved, ran) = {
+            // Until the end: nobody may start a node now.
+            let mut supervisor = self.supervisor();
+            let conditions = supervisor.conditions();
+            supervisor.while_stopped(|| saved::save(&self.layout, &conditions, &self.layout.saved(), &|| Ok(())))
+        };
+        for node in ran {
+            self.wait_until_ready(node, &topology::node_name(node), None)?;
+        }
+        saved
+    }
+
+    pub fn kill(&self, name: &str) -> Result<Answer, Error> {
+        let (index, node) = self.node(name)?;
+        if !self.supervisor().kill(index) {
+            return Err(Error::node_down(name));
+        }
+        self.wait(KILL_LIMIT, || self.supervisor().is_down(index).then_some(())).ok_or_else(|| Error::DoesNotStop {
+            dir: self.layout.dir().to_owned(),
+            pid: node.pid.unwrap_or_default(),
+        })?;
+        Ok(Answer::Killed { node: name.to_owned() })
+    }
+
+    pub fn start_node(&self, name: &str) -> Result<Answer, Error> {
+        let (index, node) = self.node(name)?;
+        if node.pid.is_some() {
+            return Err(Refusal::about("refusal.runs", name).with_hint("hint.restart").with_code(1).into());
+        }
+        self.supervisor().restart(index, Instant::now());
+        self.wait_until_ready(index, name, None)
+    }
+
+    pub fn restart(&self, name: &str) -> Result<Answer, Error> {
+        let (index, _) = self.node(name)?;
+        let ended = self.supervisor().restart(index, Instant::now());
+        self.wait_until_ready(index, name, ended)
+    }
+
+    /// Restarts a node with the newest rules. It keeps its chain.
+    pub fn upgrade(&self, name: &str) -> Result<Answer, Error> {
+        let (index, _) = self.node(name)?;
+        if !self.supervisor().upgrade(index) {
+            return Err(Refusal::about("refusal.new-rules", name).into());
+        }
+        change_settings(&self.layout, |settings| settings.old_rules.retain(|old| *old != index))?;
+        self.restart(name)
+    }
+
+    pub fn node(&self, name: &str) -> Result<(usize, NodeState), Error> {
+        let state = self.supervisor().state();
+        let node = state.node(name)?.clone();
+        let index = state.nodes.iter().position(|node| node.name == name).unwrap_or_default();
+        Ok((index, node))
+    }
+
+    /// A client for a node. Fails if the node is down.
+    pub fn client(&self, node: &NodeState) -> Result<Client, Error> {
+        patient_client(&self.layout, node).ok_or_else(|| Error::node_down(&node.name))
+    }
+
+    /// Both as they are at one moment.
+    pub fn wiring_and_nodes(&self) -> (Wiring, Vec<NodeState>) {
+        let supervisor = self.supervisor();
+        (supervisor.wiring().clone(), supervisor.state().nodes)
+    }
+
+    /// Supervises the nodes until `look` returns something. `None` if the time is over or the network stops.
+    pub fn wait<T>(&self, limit: Duration, mut look: impl FnMut() -> Option<T>) -> Option<T> {
+        tally_launch::until(limit, LOOK, || {
+            // Looking first, the caller returns only after the files say what it saw.
+            let seen = look();
+            if let Err(error) = self.supervise() {
+                tracing::warn!("{error}");
+            }
+            if self.is_stopping() { Some(None) } else { seen.map(Some) }
+        })?
+    }
+
+    pub fn obstacles(&self) -> Obstacles {
+        let nobody_mines = self.supervisor().is_idle();
+        Obstacles { nobody_mines, attack_waits: self.is_held.load(Ordering::SeqCst) }
+    }
+
+    /// Waits until messages over a cable are slow. A node that hangs must not turn this into an error: the link is slow
+    /// as soon as there is one.
+    fn wait_for_cable(&self, cable: &Cable) {
+        self.wait(CABLE_LIMIT, || cable.is_in_use().then_some(()));
+    }
+
+    /// Waits until a node answers, from another process than `before`.
+    fn wait_until_ready(&self, index: usize, name: &str, before: Option<u32>) -> Result<Answer, Error> {
+        let ready = || {
+            let supervisor = self.supervisor();
+            let pid = supervisor.state().nodes.get(index)?.pid;
+            pid.filter(|pid| supervisor.is_ready(index) && Some(*pid) != before)
+        };
+        let log = self.layout.node_log(name).display().to_string();
+        let values = json!({ "name": name, "seconds": START_LIMIT.as_secs(), "log": log });
+        let late = || Refusal::new("refusal.not-back", values).with_hint("hint.see-file").with_code(5);
+        let pid = self.wait(START_LIMIT, ready).ok_or_else(late)?;
+        let (wiring, nodes) = self.wiring_and_nodes();
+        let runs = |node: usize| nodes.get(node).is_some_and(|node| node.pid.is_some());
+        for link in wiring.slow().into_keys().filter(|link| [link.from, link.to].contains(&index)) {
+            if !wiring.cut.contains(&link) && runs(link.from) && runs(link.to) {
+                self.wait_for_cable(&wiring.cables[&link]);
+            }
+        }
+        Ok(Answer::Started { node: name.to_owned(), pid })
+    }
+}
+
+fn no_such_wallet(name: &str, people: &[Person]) -> Error {
+    let names: Vec<&str> = people.iter().map(|person| person.name.as_str()).collect();
+    let values = json!({ "name": format!("{name:?}"), "known": names.join(", ") });
+    Refusal::new("refusal.wallet", values).with_hint("hint.person").into()
+}

@@ -1,0 +1,278 @@
+//! From options to running processes: makes or opens the network, and plans its nodes.
+
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::time::Duration;
+
+use tally_primitives::params::Params;
+use tally_testnet_core::topology::Link;
+
+use super::{Claim, Testnet};
+use crate::cleanup::{clean_up, delete, delete_all};
+use crate::files::{Error, Layout, json_in};
+use crate::network::{
+    self, Addresses, Conditions, MAX_NODES, NetworkSize, Programs, Settings, State, people, rules, saved,
+};
+use crate::nodes::{Homes, Plan, Ports, Supervisor, delay};
+use crate::routers::{Internet, Router};
+use crate::terminal::Interrupts;
+use crate::web::{THIS_MACHINE, share_key};
+
+const DEFAULT_NODES: u8 = 4;
+
+/// Seconds between blocks.
+const DEFAULT_SPACING: u32 = 3;
+
+/// The same for a class. Phones on a busy network need a moment for each block.
+const CLASS_SPACING: u32 = 10;
+
+/// In hashes a second. Little enough to leave the machine to its user: one core makes a hundred times as many.
+const DEFAULT_HASHRATE: u64 = 400_000;
+
+/// The same for a class: a slow phone makes as many hashes as a fast one.
+const CLASS_HASHRATE: u64 = 20_000;
+
+/// How to start a network. `testnet up --help` explains each option and its default.
+#[derive(Clone, Debug, Default)]
+pub struct Options {
+    pub dir: Option<PathBuf>,
+    /// A saved network to continue.
+    pub from: Option<PathBuf>,
+    pub nodes: Option<u8>,
+    pub hashrate: Option<u64>,
+    pub made_for: Option<u64>,
+    pub spacing: Option<u32>,
+    pub base_port: Option<u16>,
+    pub old_rules: Option<u8>,
+    pub routers: Vec<Router>,
+    pub stratum: Option<SocketAddr>,
+    /// The nodes' log filter.
+    pub log: Option<String>,
+    /// Whether a new network is made slow enough for phones.
+    pub is_class: bool,
+    /// Whether the explorers need a token.
+    pub is_closed: bool,
+    /// Whether the network is deleted when it stops.
+    pub is_temporary: bool,
+}
+
+impl Testnet {
+    /// The first step of [`Testnet::start`]: starts the processes. `note` receives remarks for the user.
+    pub fn launch(
+        programs: Programs,
+        mut options: Options,
+        interrupts: &Interrupts,
+        note: &mut dyn FnMut(&str),
+    ) -> Result<Testnet, Error> {
+        options.nodes = options.nodes.or(nodes_for(&options.routers)?);
+        let layout = Layout::create(options.dir.as_deref())?;
+        // Before anything is written or removed there.
+        match options.from {
+            Some(_) => saved::refuse_unless_empty(&layout)?,
+            None => network::refuse_strangers_beside_wallets(&layout)?,
+        }
+        let lock = layout.lock(Duration::ZERO)?;
+
+        let conditions = options.from.as_ref().map(|file| unpack(file, &layout, &options, interrupts)).transpose()?;
+        stop_earlier_nodes(&layout, note)?;
+        let prepared = open_network(&layout, &programs, &options, note).and_then(|settings| {
+            rules::save_old(&layout)?;
+            let plans = plans(&layout, &settings, &programs, &options)?;
+            Ok((settings, plans))
+        });
+        if prepared.is_err() && options.from.is_some() {
+            // The same command, with better options, needs an empty directory again.
+            let _ = delete_all(&layout);
+        }
+        let (settings, mut plans) = prepared?;
+        let spacing_seconds = rules::load(&layout)?.spacing_seconds;
+
+        let rates = conditions.iter().flat_map(|conditions| &conditions.hashrates);
+        for (mining, rate) in plans.iter_mut().filter_map(|plan| plan.mining.as_mut()).zip(rates) {
+            mining.limit = *rate;
+        }
+        if options.is_closed {
+            share_key(&layout, plans.len())?;
+        }
+        let homes = (!options.routers.is_empty()).then(|| Homes::build(&options.routers, &mut plans)).transpose()?;
+
+        let speed = conditions.as_ref().map_or(1.0, |conditions| conditions.speed);
+        let mut supervisor = Supervisor::start_at_speed(&layout, plans, speed)?;
+        supervisor.set_homes(homes);
+        supervisor.advance_clock(settings.clock_ahead_seconds);
+        if let Some(conditions) = &conditions {
+            restore_links(&mut supervisor, conditions)?;
+        }
+
+        let mut testnet = Testnet::around(supervisor, programs, settings, spacing_seconds);
+        testnet.claim = Mutex::new(Some(Claim { _lock: lock, is_temporary: options.is_temporary }));
+        testnet.save_state()?;
+        Ok(testnet)
+    }
+}
+
+/// How many nodes these routers make; `None` if there are none. Fails early on a machine without namespaces.
+fn nodes_for(routers: &[Router]) -> Result<Option<u8>, Error> {
+    let Some(first) = routers.first() else { return Ok(None) };
+    let nodes = u8::try_from(routers.len() + 1).ok().filter(|nodes| *nodes <= MAX_NODES);
+    let nodes =
+        nodes.ok_or_else(|| Error::bad(format!("--routers: a network has at most {} routers", MAX_NODES - 1)))?;
+    Internet::new()?.add_home(*first)?;
+    Ok(Some(nodes))
+}
+
+/// Cuts and slows the links as they were in a saved network. With another number of nodes there are other links.
+fn restore_links(supervisor: &mut Supervisor, conditions: &Conditions) -> Result<(), Error> {
+    let links = supervisor.links();
+    let is_cut = |link: &Link| conditions.cut.contains(&(link.from, link.to));
+    supervisor.set_cut(&links.iter().copied().filter(is_cut).collect::<Vec<_>>(), true);
+    for (from, to, seconds) in &conditions.slow {
+        let link = Link { from: *from, to: *to };
+        if links.contains(&link) {
+            supervisor.set_delay(link, delay(*seconds)?)?;
+        }
+    }
+    Ok(())
+}
+
+/// Puts a saved network into the directory. With `--hashrate`, its miners do not keep their hash rates.
+fn unpack(file: &Path, layout: &Layout, options: &Options, interrupts: &Interrupts) -> Result<Conditions, Error> {
+    // Another `up` may have made a network before we had the lock.
+    saved::refuse_unless_empty(layout)?;
+    let unpacked = saved::unpack(file, layout, || interrupts.pause(Duration::ZERO));
+    let mut conditions = unpacked.inspect_err(|_| drop(delete(layout)))?;
+    if options.hashrate.is_some() {
+        (conditions.hashrates, conditions.speed) = (Vec::new(), 1.0);
+    }
+    Ok(conditions)
+}
+
+/// Stops nodes that an earlier `up` left behind because it was killed.
+fn stop_earlier_nodes(layout: &Layout, note: &mut dyn FnMut(&str)) -> Result<(), Error> {
+    // First, so that a damaged file is reported before anything changes.
+    State::load(layout)?;
+    match clean_up(layout)? {
+        0 => {}
+        1 => note("stopped 1 node that an earlier run left behind"),
+        count => note(&format!("stopped {count} nodes that an earlier run left behind")),
+    }
+    Ok(())
+}
+
+/// The network in this directory. Makes one if there is none.
+fn open_network(
+    layout: &Layout,
+    programs: &Programs,
+    options: &Options,
+    note: &mut dyn FnMut(&str),
+) -> Result<Settings, Error> {
+    let Some(mut settings) = Settings::load(layout)? else {
+        network::refuse_all_but_wallets(layout)?;
+        // A directory with half a network would be refused next time.
+        return create(layout, programs, options).inspect_err(|_| drop(delete(layout)));
+    };
+    let params = rules::load(layout)?;
+    // A damaged file is reported before anything starts.
+    people::added(layout)?;
+    if let Some(spacing) = options.spacing.filter(|spacing| *spacing != params.spacing_seconds) {
+        note(&format!(
+            "note: blocks stay {} s apart, because the spacing is a rule of this chain; `testnet reset --spacing {spacing}` starts a new \
+             chain for the same people",
+            params.spacing_seconds,
+        ));
+    }
+    settings.nodes = options.nodes.unwrap_or(settings.nodes);
+    settings.hashrate = options.hashrate.unwrap_or(settings.hashrate);
+    choose_old(&mut settings, &params, options)?;
+    settings.save(layout)?;
+    if settings.hashrate > 0 && settings.hashrate < settings.made_for_hashrate / 2 {
+        note(&format!(
+            "note: the difficulty of this network was chosen for {} hashes a second; with {}, blocks take {} times as long",
+            settings.made_for_hashrate,
+            settings.hashrate,
+            settings.made_for_hashrate / settings.hashrate,
+        ));
+    }
+    Ok(settings)
+}
+
+fn create(layout: &Layout, programs: &Programs, options: &Options) -> Result<Settings, Error> {
+    let (usual_rate, usual_spacing) = match options.is_class {
+        true => (CLASS_HASHRATE, CLASS_SPACING),
+        false => (DEFAULT_HASHRATE, DEFAULT_SPACING),
+    };
+    let hashrate = options.hashrate.unwrap_or(usual_rate);
+    let made_for_hashrate = options.made_for.unwrap_or(if hashrate == 0 { usual_rate } else { hashrate });
+    let params = rules::fresh(made_for_hashrate, options.spacing.unwrap_or(usual_spacing))?;
+    let size = NetworkSize { nodes: options.nodes.unwrap_or(DEFAULT_NODES), hashrate, made_for_hashrate };
+    let mut settings = network::create(layout, &programs.wallet, params.clone(), size)?;
+    choose_old(&mut settings, &params, options)?;
+    settings.save(layout)?;
+    Ok(settings)
+}
+
+/// Chooses the nodes that lack the newest rules.
+fn choose_old(settings: &mut Settings, params: &Params, options: &Options) -> Result<(), Error> {
+    let Some(old) = options.old_rules else { return Ok(()) };
+    if old > 0 && params.deployments.is_empty() {
+        return Err(Error::bad(
+            "--old-rules: this chain has no new rules, since an earlier version made it; `testnet reset` starts one that has",
+        ));
+    }
+    let Some(first) = settings.nodes.checked_sub(old) else {
+        return Err(Error::bad(format!("--old-rules {old}: the network has only {} nodes", settings.nodes)));
+    };
+    settings.old_rules = (first.into()..settings.nodes.into()).collect();
+    Ok(())
+}
+
+fn plans(layout: &Layout, settings: &Settings, programs: &Programs, options: &Options) -> Result<Vec<Plan>, Error> {
+    let mut plans = Plan::all(settings, &programs.node);
+    if let Some(base) = options.base_port {
+        for (number, plan) in (0..).zip(&mut plans) {
+            plan.ports = Some(fixed_ports(base, number, &plan.name)?);
+        }
+    }
+    if let Some(first) = plans.first_mut() {
+        first.stratum = options.stratum;
+    }
+    for plan in &mut plans {
+        plan.closed = options.is_closed;
+        plan.log.clone_from(&options.log);
+    }
+
+    if options.base_port.is_none() && options.routers.is_empty() {
+        // If the file is damaged, the nodes only get other ports.
+        let last: Vec<Option<Addresses>> = json_in(&layout.ports()).unwrap_or_default();
+        for (plan, last) in plans.iter_mut().zip(last) {
+            plan.preferred = last.map(|last| still_free(last, plan.stratum));
+        }
+    }
+    Ok(plans)
+}
+
+/// The ports of a node, counted from the base. Fails if another program uses one.
+fn fixed_ports(base: u16, number: u8, name: &str) -> Result<Ports, Error> {
+    let ports = Ports::counted_from(base, number);
+    for (port, purpose) in [(ports.peers, "peers"), (ports.rpc, "RPC"), (ports.explorer, "explorer")] {
+        if TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_err() {
+            return Err(Error::PortInUse { port, purpose: format!("{name}, {purpose}") });
+        }
+    }
+    Ok(ports)
+}
+
+/// A node's last addresses, with port 0 in place of those that another program has taken.
+fn still_free(last: Addresses, stratum: Option<SocketAddr>) -> Addresses {
+    let at = |any: SocketAddr, last: SocketAddr| {
+        let again = SocketAddr::new(any.ip(), last.port());
+        if TcpListener::bind(again).is_ok() { again } else { any }
+    };
+    Addresses {
+        listen: at(THIS_MACHINE, last.listen),
+        rpc: at(THIS_MACHINE, last.rpc),
+        web: last.web.map(|web| at(THIS_MACHINE, web)),
+        stratum: stratum.filter(|wanted| wanted.port() == 0).zip(last.stratum).map(|(any, last)| at(any, last)),
+    }
+}

@@ -1,0 +1,338 @@
+//! A running network as one value. `launch.rs` starts it, this file supervises and stops it, and `controls.rs` has
+//! what one can do to it.
+
+mod controls;
+mod launch;
+mod survey;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard};
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+use tally_primitives::sync::lock;
+use tally_process::files::FileLock;
+use tally_process::tally::typed;
+use tally_rpc::chain::ChainTipStatus;
+use tally_testnet_core::languages::Said;
+use tally_testnet_core::state::{Mining, NetworkState};
+use tally_testnet_core::topology;
+use tally_testnet_core::words::{counted, whole};
+
+use crate::cleanup::delete_all;
+use crate::files::{Error, Layout, remove_if_there, save_json};
+use crate::network::{NodeState, Person, Programs, Settings, State, people, wallets};
+use crate::nodes::homes::{Traversal, calls};
+use crate::nodes::{Notice, Supervisor, Watch, client, links, save_date, set_date_of_all};
+use crate::terminal::Interrupts;
+
+pub use controls::MINE_LIMIT;
+pub use launch::Options;
+pub use survey::Survey;
+
+/// How long the nodes may take until they are in step. At the start they read the whole chain, which may be long.
+const START_LIMIT: Duration = Duration::from_secs(120);
+
+/// Between two looks at nodes that start. Short, because the user waits.
+const START_PAUSE: Duration = Duration::from_millis(5);
+
+/// The same while nodes behind routers meet, which may take seconds.
+const MEETING_PAUSE: Duration = Duration::from_millis(100);
+
+/// How long a start waits for the miners to decide a tie.
+const TIE_LIMIT: Duration = Duration::from_secs(10);
+
+/// A network of real processes. Threads can share it. Dropping it stops it.
+pub struct Testnet {
+    pub layout: Layout,
+    pub programs: Programs,
+    /// As they were at the start.
+    pub settings: Settings,
+    spacing_seconds: u32,
+    supervisor: Mutex<Supervisor>,
+    /// Locked for a whole round of supervision.
+    upkeep: Mutex<Upkeep>,
+    watch: Mutex<Watch>,
+    /// What `state.json` and `condition.json` hold.
+    saved_state: Mutex<Option<State>>,
+    saved_condition: Mutex<Option<NetworkState>>,
+    /// Whether an attack has paused the miners.
+    is_held: AtomicBool,
+    is_stopping: AtomicBool,
+    claim: Mutex<Option<Claim>>,
+}
+
+/// The right to use the directory, until the network stops.
+struct Claim {
+    _lock: FileLock,
+    is_temporary: bool,
+}
+
+#[derive(Default)]
+struct Upkeep {
+    /// Everybody whose wallet is configured for these nodes.
+    people: Vec<Person>,
+    /// For the next [`Testnet::tick`].
+    notices: Vec<Said>,
+}
+
+impl Testnet {
+    /// Starts a network, and returns when it is ready.
+    pub fn start(programs: Programs, options: Options) -> Result<Testnet, Error> {
+        let (_sender, interrupts) = Interrupts::channel();
+        let testnet = Testnet::launch(programs, options, &interrupts, &mut |_| {})?;
+        testnet.wait_for_nodes(&interrupts, &mut |_| {})?;
+        testnet.connect(&interrupts, &mut |_| {})?;
+        Ok(testnet)
+    }
+
+    /// Controls nodes that are started already. Their directory stays the caller's.
+    pub fn around(supervisor: Supervisor, programs: Programs, settings: Settings, spacing_seconds: u32) -> Testnet {
+        Testnet {
+            layout: supervisor.layout().clone(),
+            programs,
+            settings,
+            spacing_seconds,
+            supervisor: Mutex::new(supervisor),
+            upkeep: Mutex::default(),
+            watch: Mutex::default(),
+            saved_state: Mutex::default(),
+            saved_condition: Mutex::default(),
+            is_held: AtomicBool::new(false),
+            is_stopping: AtomicBool::new(false),
+            claim: Mutex::default(),
+        }
+    }
+
+    /// The second step of [`Testnet::start`]: waits until all nodes answer, and points the wallets to them.
+    pub fn wait_for_nodes(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<(), Error> {
+        let started = Instant::now();
+        let count = usize::from(self.settings.nodes);
+        while self.supervisor().ready() < count {
+            // A node that ends before it was ever ready would end again.
+            self.supervisor().check(None)?;
+            let text = format!("starting {}: {} answer", counted(count, "node"), self.supervisor().ready());
+            if started.elapsed() >= START_LIMIT {
+                return Err(self.layout.not_in_sync(START_LIMIT, text));
+            }
+            progress(&text);
+            interrupts.pause(START_PAUSE)?;
+        }
+
+        let state = self.publish(&mut lock(&self.upkeep))?;
+        set_date_of_all(&self.layout, &state.nodes, self.supervisor().clock_ahead_seconds());
+        Ok(())
+    }
+
+    /// The last step of [`Testnet::start`]: links the nodes, and waits until they have exchanged their blocks.
+    pub fn connect(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<Survey, Error> {
+        let started = Instant::now();
+        let (wiring, nodes) = self.wiring_and_nodes();
+        links::make_all(&self.layout, &nodes, &wiring)
+            .map_err(|error| self.layout.not_in_sync(START_LIMIT, error.to_string()))?;
+
+        loop {
+            self.supervise()?;
+            let calls = calls(&self.layout, &self.processes());
+            let survey = Survey { calls, ..self.survey() };
+            let Some(text) = self.missing(&survey, started.elapsed()) else { return Ok(survey) };
+            if started.elapsed() >= START_LIMIT {
+                return Err(self.layout.not_in_sync(START_LIMIT, text));
+            }
+            progress(&text);
+            interrupts.pause(if survey.calls.is_empty() { START_PAUSE } else { MEETING_PAUSE })?;
+        }
+    }
+
+    /// What a start still waits for. It does not wait for the end of a fork that only the user can decide.
+    fn missing(&self, survey: &Survey, waited: Duration) -> Option<String> {
+        let mut absent = self.supervisor().wiring().cut.clone();
+        let open = survey.calls.iter().find(|call| !call.is_settled() && !absent.contains(&call.link));
+        absent.extend(survey.calls.iter().filter(|call| call.reached_by.is_none()).map(|call| call.link));
+        absent.retain(|link| topology::links(survey.health.len()).contains(link));
+        if let Some(text) = open.map(Traversal::to_string).or_else(|| links::missing_peers(&survey.health, &absent)) {
+            return Some(text);
+        }
+
+        let text = links::missing(&survey.health, &absent)?;
+        let expects_block = matches!(survey.state.mining, Mining::Running { .. }) && waited < TIE_LIMIT;
+        let stays_tied = !expects_block && links::have_equal_work(&survey.health, &absent);
+        (!stays_tied && !self.rules_divide(survey)).then_some(text)
+    }
+
+    /// Whether a node refuses the chain that a node with old rules follows.
+    fn rules_divide(&self, survey: &Survey) -> bool {
+        let old_nodes = self.settings.old_rules.iter().filter_map(|index| survey.processes.nodes.get(*index));
+        let mut old_clients = old_nodes.filter_map(|node| client(&self.layout, node));
+
+        old_clients.any(|old| {
+            let clients = survey.processes.nodes.iter().filter_map(|node| client(&self.layout, node));
+            let tips = clients.flat_map(|client| client.chain_tips().unwrap_or_default());
+            let mut invalid = tips.filter(|tip| tip.status == ChainTipStatus::Invalid);
+            invalid.any(|tip| old.header(&tip.hash).is_ok_and(|header| header.confirmations > 0))
+        })
+    }
+
+    pub fn supervisor(&self) -> MutexGuard<'_, Supervisor> {
+        lock(&self.supervisor)
+    }
+
+    pub fn people(&self) -> Vec<Person> {
+        lock(&self.upkeep).people.clone()
+    }
+
+    /// What runs now. It asks no node.
+    pub fn processes(&self) -> State {
+        let supervisor = self.supervisor();
+        let speed = supervisor.conditions().speed;
+        let mining = match (supervisor.mines(), supervisor.is_idle()) {
+            _ if self.is_held.load(Ordering::SeqCst) => Mining::HeldByAttack,
+            (true, _) if speed < 1.0 => Mining::Slowed { percent: whole((speed * 100.0).round()) },
+            (true, _) => Mining::Running { spacing_seconds: self.spacing_seconds },
+            (false, false) => Mining::OnlyStratum,
+            (false, true) if speed <= 0.0 => Mining::Paused,
+            (false, true) => Mining::NoHashRate,
+        };
+        State { mining, ..supervisor.state() }
+    }
+
+    /// Asks all nodes, and saves the network's state for programs that do not import this crate.
+    pub fn survey(&self) -> Survey {
+        let survey = Survey::take(&self.layout, self.processes(), &mut lock(&self.watch));
+
+        let mut saved = lock(&self.saved_condition);
+        if saved.as_ref() != Some(&survey.state) && !self.is_stopping() {
+            let condition = json!({ "lines": survey.state.lines(), "can_mine": survey.state.can_mine() });
+            // The file only explains a wait, so a full disk must not end the network.
+            *saved = save_json(&self.layout.condition(), &condition).ok().map(|()| survey.state.clone());
+        }
+        survey
+    }
+
+    /// Restarts nodes that have crashed. Returns what happened since the last call. Call it often.
+    pub fn tick(&self) -> Result<Vec<Said>, Error> {
+        self.supervise()?;
+        Ok(std::mem::take(&mut lock(&self.upkeep).notices))
+    }
+
+    fn supervise(&self) -> Result<(), Error> {
+        let mut upkeep = lock(&self.upkeep);
+        if self.is_stopping() {
+            return Ok(());
+        }
+
+        let notices = self.supervisor().tick(Instant::now());
+        // `testnet person` may have added a person.
+        let people_changed = people::all(&self.layout, &self.settings).is_ok_and(|people| people != upkeep.people);
+        if notices.is_empty() && !people_changed {
+            return Ok(());
+        }
+
+        let state = self.publish(&mut upkeep)?;
+        for (node, notice) in &notices {
+            if let Notice::Ready { before: Some(before) } = notice {
+                let wiring = self.supervisor().wiring().clone();
+                links::renew(&self.layout, &state.nodes, *node, before, &wiring);
+                let ahead = self.supervisor().clock_ahead_seconds();
+                set_date_of_all(&self.layout, &state.nodes[*node..=*node], ahead);
+            }
+            upkeep.notices.push(describe(notice, &state.nodes[*node]));
+        }
+        Ok(())
+    }
+
+    /// Saves what runs now: for `status`, and for the next `up` should this one crash.
+    fn save_state(&self) -> Result<State, Error> {
+        let mut saved = lock(&self.saved_state);
+        let state = self.processes();
+        if saved.as_ref() != Some(&state) && !self.is_stopping() {
+            state.save(&self.layout)?;
+            *saved = Some(state.clone());
+        }
+        Ok(state)
+    }
+
+    /// Also tells the wallets and the next start where the nodes are.
+    fn publish(&self, upkeep: &mut Upkeep) -> Result<State, Error> {
+        let state = self.save_state()?;
+        let addresses: Vec<_> = state.nodes.iter().map(|node| node.addresses).collect();
+        save_json(&self.layout.ports(), &addresses)?;
+
+        // A file that is damaged now must not end a running network. The people stay as they were.
+        if let Ok(people) = people::all(&self.layout, &self.settings) {
+            upkeep.people = people;
+        }
+        people::publish_names(&self.layout, &upkeep.people)?;
+
+        let mut others = wallets::unconfigured(&self.layout)?;
+        let mut names: Vec<&str> = upkeep.people.iter().map(|person| person.name.as_str()).collect();
+        others.retain(|other| !names.contains(&other.as_str()));
+        names.extend(others.iter().map(String::as_str));
+        wallets::configure(&self.layout, &names, &wallets::endpoints(&self.layout, &state))?;
+        Ok(state)
+    }
+
+    /// Makes controls that still work return soon. Only [`Testnet::stop`] may follow.
+    pub fn cancel_controls(&self) {
+        self.is_stopping.store(true, Ordering::SeqCst);
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.is_stopping.load(Ordering::SeqCst)
+    }
+
+    /// Stops all nodes, and releases the directory. Kills the nodes as soon as `hurry` is true.
+    pub fn stop(&self, mut hurry: impl FnMut() -> bool) -> Result<(), Error> {
+        self.cancel_controls();
+        let _upkeep = lock(&self.upkeep);
+        let claim = lock(&self.claim).take();
+        let is_temporary = claim.as_ref().is_some_and(|claim| claim.is_temporary);
+
+        // Nodes need not save what is deleted next.
+        self.supervisor().stop(|| is_temporary || hurry());
+        if claim.is_none() {
+            return Ok(());
+        }
+
+        let _no_writer = lock(&self.saved_state);
+        for path in [self.layout.state(), self.layout.condition(), self.layout.entrance()] {
+            remove_if_there(&path)?;
+        }
+        // A control that was interrupted while it mined did not save the date of its blocks.
+        let ahead = self.supervisor().clock_ahead_seconds();
+        if ahead > self.settings.clock_ahead_seconds {
+            save_date(&self.layout, ahead)?;
+        }
+        if is_temporary { delete_all(&self.layout) } else { Ok(()) }
+    }
+}
+
+impl Drop for Testnet {
+    fn drop(&mut self) {
+        // A caller that wants the error calls `stop` itself.
+        let _ = self.stop(|| false);
+    }
+}
+
+/// A notice as text. After a crash, the last lines of the node's log follow.
+fn describe(notice: &Notice, node: &NodeState) -> Said {
+    let name = &node.name;
+    let seconds = |pause: &Duration| format!("{} s", pause.as_secs_f64());
+    let stays_down = || json!({ "name": name, "command": format!("`{} start {name}`", typed("testnet")) });
+    match notice {
+        Notice::Ready { before } => {
+            let values = json!({ "name": name, "pid": node.pid.unwrap_or_default() });
+            Said::new(if before.is_some() { "notice.runs-again" } else { "notice.runs" }, values)
+        }
+        Notice::Crashed { how, last_log_lines, pause } => {
+            let log: String = last_log_lines.iter().map(|line| format!("\n      its log: {line}")).collect();
+            Said::new("notice.crashed", json!({ "name": name, "how": how, "pause": seconds(pause), "log": log }))
+        }
+        Notice::Killed => Said::new("notice.killed", stays_down()),
+        Notice::Stopped => Said::new("notice.stopped", stays_down()),
+        Notice::Adopted { pid } => Said::new("notice.adopted", json!({ "name": name, "pid": pid })),
+        Notice::NotStarted { reason, pause } => {
+            Said::new("notice.not-started", json!({ "name": name, "reason": reason, "pause": seconds(pause) }))
+        }
+    }
+}
