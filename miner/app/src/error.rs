@@ -4,11 +4,18 @@ use std::fmt::Display;
 
 use tally_kernels::EngineError;
 use tally_primitives::address::AddressError;
+use tally_process::testnet::FindError;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::FORBIDDEN;
 
 #[derive(Debug, thiserror::Error)]
 pub enum MinerError {
+    #[error("the miner needs a source of work: --network local, --rpc URL or --stratum HOST:PORT")]
+    NoSource,
+    #[error(transparent)]
+    Testnet(#[from] FindError),
+    #[error("the local testnet has no person called {name}: its people are {people}")]
+    UnknownPerson { name: String, people: String },
     #[error(transparent)]
     BadAddress(#[from] AddressError),
     #[error("the node at {url} does not accept the address {address}: {reason}")]
@@ -47,7 +54,9 @@ impl MinerError {
     /// 2 for wrong usage, 4 if the node refuses, 5 if no node can be reached, 1 for anything else.
     pub fn exit_code(&self) -> u8 {
         match self {
-            MinerError::BadAddress(_)
+            MinerError::NoSource
+            | MinerError::UnknownPerson { .. }
+            | MinerError::BadAddress(_)
             | MinerError::AddressRefused { .. }
             | MinerError::BadUrl { .. }
             | MinerError::BadServer { .. }
@@ -61,7 +70,9 @@ impl MinerError {
                 ClientError::Unauthorized { .. } | ClientError::Untrusted { .. } | ClientError::Rpc(_),
             )
             | MinerError::LoginRefused { .. } => 4,
-            MinerError::Node(ClientError::Unreachable { .. }) | MinerError::ServerUnreachable { .. } => 5,
+            MinerError::Node(ClientError::Unreachable { .. })
+            | MinerError::ServerUnreachable { .. }
+            | MinerError::Testnet(_) => 5,
             MinerError::Engine(_)
             | MinerError::Node(ClientError::BadAnswer { .. })
             | MinerError::NoNonce
@@ -71,6 +82,8 @@ impl MinerError {
 
     pub fn hint(&self) -> Option<&'static str> {
         match self {
+            MinerError::NoSource => Some("`miner run --network local --address bob` mines in the local testnet"),
+            MinerError::UnknownPerson { .. } => Some("`testnet person NAME` adds one"),
             MinerError::BadAddress(_) => Some("`wallet address` prints one"),
             MinerError::AddressRefused { .. } => Some("use the address of a wallet on the same network as the node"),
             MinerError::BadUrl { .. } => Some("write it as http://127.0.0.1:9741"),

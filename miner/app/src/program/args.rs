@@ -12,7 +12,7 @@ const EXAMPLES: &str = "\
 Examples:
   miner bench
   miner run --rpc http://127.0.0.1:29741 --cookie ~/.tallystick/devnet/.cookie --address dtally1…
-  miner run --rpc 127.0.0.1:19741 --cookie node-0/.cookie --address ttally1… --threads 1 --limit 25k
+  miner run --network local --address bob --threads 1 --limit 25k
   miner bench --kernel sha2 --threads 1 --seconds 5 --json
   miner kernels
 
@@ -58,6 +58,7 @@ pub enum Command {
 
 const RUN_EXAMPLES: &str = "\
 Examples:
+  miner run --network local --address bob
   miner run --rpc http://127.0.0.1:29741 --cookie ~/.tallystick/devnet/.cookie --address dtally1…
   miner run --rpc 10.0.0.1:9741 --rpc 10.0.0.2:9741 --rpc-user me --address tally1…
   miner run --stratum 127.0.0.1:9743 --user tally1…
@@ -79,14 +80,12 @@ const RUN_HEADINGS: &Groups = &[
 #[derive(Args)]
 #[command(mut_args = help::group_options(RUN_HEADINGS))]
 pub struct RunArgs {
+    /// Mine for the nodes of the local testnet, instead of --rpc
+    #[arg(long, value_name = "local", value_parser = [tally_process::testnet::LOCAL], hide_possible_values = true)]
+    #[arg(requires = "address", conflicts_with_all = ["rpc", "stratum", "cookie", "rpc_user", "token_file", "certificate", "wait"])]
+    pub network: Option<String>,
     /// URL of a node's RPC; its host or port is enough. May be repeated
-    #[arg(
-        long,
-        required_unless_present = "stratum",
-        conflicts_with = "stratum",
-        requires = "address",
-        value_name = "URL"
-    )]
+    #[arg(long, conflicts_with = "stratum", requires = "address", value_name = "URL")]
     pub rpc: Vec<String>,
     /// Address of a pool's or node's Stratum server, instead of --rpc [default port: 3333]. May be repeated
     #[arg(long, requires = "user", conflicts_with_all = ["address", "cookie", "rpc_user"], value_name = "HOST:PORT")]
@@ -112,7 +111,7 @@ pub struct RunArgs {
     /// File with your certificate and its key, instead of a cookie, for nodes with https:// (or set TALLY_RPC_CERTIFICATE)
     #[arg(long, value_name = "FILE", conflicts_with_all = ["cookie", "rpc_user", "token_file", "stratum"])]
     pub certificate: Option<PathBuf>,
-    /// With --rpc: address that the blocks pay
+    /// Address that the blocks pay; with --network local also a person, such as bob
     #[arg(long, value_name = "ADDRESS")]
     pub address: Option<String>,
     /// Number of hashing threads [default: all cores]

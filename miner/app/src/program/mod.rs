@@ -2,6 +2,7 @@
 
 pub mod args;
 mod bench;
+mod local;
 mod solve;
 
 use std::ffi::OsString;
@@ -43,7 +44,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 
 fn execute(cli: Cli) -> Result<(), MinerError> {
     match cli.command {
-        Command::Run(args) => run(&args),
+        Command::Run(args) => run(*args),
         Command::Solve { header } => print(&format!("{}\n", solve::solve(&header)?)),
         Command::Bench(args) => bench::bench(&args),
         Command::Kernels { json } => list_kernels(json),
@@ -99,12 +100,18 @@ fn list_kernels(is_json: bool) -> Result<(), MinerError> {
 /// How long a node may take to say how the addresses of its network begin.
 const PREFIX_PATIENCE: Duration = Duration::from_secs(3);
 
-fn run(args: &RunArgs) -> Result<(), MinerError> {
-    if args.stratum.is_empty() { for_nodes(args) } else { for_pools(args) }
+fn run(mut args: RunArgs) -> Result<(), MinerError> {
+    if !args.stratum.is_empty() {
+        return for_pools(&args);
+    }
+    if args.network.is_some() {
+        local::complete(&mut args)?;
+    }
+    if args.rpc.is_empty() { Err(MinerError::NoSource) } else { for_nodes(&args) }
 }
 
 fn for_nodes(args: &RunArgs) -> Result<(), MinerError> {
-    // clap requires it with --rpc.
+    // clap requires it with --rpc and --network.
     let text = args.address.as_deref().unwrap_or_default();
     let address: Address = text.parse().map_err(|error| not_an_address(text, error, args))?;
     let engine = engine_config(args)?;

@@ -6,14 +6,16 @@ use std::time::Duration;
 use clap::Args;
 use serde::Deserialize;
 use serde_json::Value;
+use tally_primitives::params::Params;
 use tally_primitives::printable;
 use tally_process::lines;
 use tally_process::server::rpc_url;
+use tally_process::testnet::{self, LocalNode};
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::node_file::NodeFile;
 
-use super::config::Location;
 use super::config::settings::LocationArgs;
+use super::config::{Location, default_data_dir};
 use super::{print, print_json};
 use crate::machine::{CommandError, Result, exit_code};
 use crate::network::link::Route;
@@ -56,7 +58,7 @@ const CALL_LIMIT: Duration = Duration::from_secs(600);
 
 pub fn run(args: &RpcArgs) -> Result<()> {
     let params = args.params.iter().map(|text| parameter(text)).collect();
-    match call(&args.node, &args.method, params)? {
+    match call(&client_for(&args.node)?, &args.method, params)? {
         Value::Null => Ok(()),
         // Text without quotes, as bitcoin-cli prints it.
         Value::String(text) => print(format!("{}\n", printable::lines(&text)).as_bytes()),
@@ -66,9 +68,10 @@ pub fn run(args: &RpcArgs) -> Result<()> {
 
 /// Prints the node's identity and its peers, with how each connection came about.
 pub fn peers(args: &NodeArgs) -> Result<()> {
-    let network = call(args, "getnetworkinfo", Vec::new())?;
+    let client = client_for(args)?;
+    let network = call(&client, "getnetworkinfo", Vec::new())?;
     let mut text = network["node_id"].as_str().map(|id| format!("this node is {id}\n")).unwrap_or_default();
-    let peers = call(args, "getpeerinfo", Vec::new())?;
+    let peers = call(&client, "getpeerinfo", Vec::new())?;
     let peers = peers.as_array().map_or(&[][..], Vec::as_slice);
     let field = |peer: &Value, name: &str| peer[name].as_str().unwrap_or("-").to_owned();
     let width = peers.iter().map(|peer| field(peer, "addr").len()).fold("address".len(), usize::max);
@@ -85,8 +88,45 @@ pub fn peers(args: &NodeArgs) -> Result<()> {
     print(printable::lines(&text).as_bytes())
 }
 
-fn call(args: &NodeArgs, method: &str, params: Vec<Value>) -> Result<Value> {
-    let (location, own) = Location::resolve_with_rpc(&args.location)?;
+fn call(client: &Client, method: &str, params: Vec<Value>) -> Result<Value> {
+    client.call(method, params).map_err(|error| failure(&error))
+}
+
+/// The node of the local testnet to ask: with `--network local`, or without options if the user has no node.
+fn local_node(args: &NodeArgs) -> Result<Option<LocalNode>> {
+    let LocationArgs { network, data_dir, config } = &args.location;
+    if args.url.is_some() || data_dir.is_some() || config.is_some() {
+        return Ok(None);
+    }
+
+    let found = testnet::find(None);
+    let is_meant = match network {
+        Some(network) => testnet::is_local(network),
+        None => found.is_ok() && !has_own_node(args)?,
+    };
+    if !is_meant {
+        return Ok(None);
+    }
+
+    let node = found.and_then(|testnet| testnet.first_node());
+    let node = node.map_err(|error| CommandError::new(exit_code::UNREACHABLE, &error))?;
+    lines::say(&format!("note: this is {} of the local testnet", node.name));
+    Ok(Some(node))
+}
+
+/// A stopped node counts too: a script that watches it must not get the answers of another chain.
+fn has_own_node(args: &NodeArgs) -> Result<bool> {
+    if args.user.is_some() || Auth::given(args.token_file.clone(), args.certificate.clone()).is_some() {
+        return Ok(true);
+    }
+    let usual = default_data_dir(&Params::mainnet())?;
+    Ok(usual.is_symlink() || usual.try_exists().unwrap_or(true))
+}
+
+fn client_for(args: &NodeArgs) -> Result<Client> {
+    let local = local_node(args)?.map(|node| LocationArgs { network: None, data_dir: Some(node.dir), config: None });
+    let (location, own) = Location::resolve_with_rpc(local.as_ref().unwrap_or(&args.location))?;
+
     let file = NodeFile::read(location.data_dir());
     let url = match (&args.url, &file) {
         (Some(url), _) => rpc_url(url, location.params.rpc_port),
@@ -102,8 +142,7 @@ fn call(args: &NodeArgs, method: &str, params: Vec<Value>) -> Result<Value> {
         _ => return Err(CommandError::usage("--user and --password go together")),
     };
     let timeouts = Timeouts { call: CALL_LIMIT, ..Timeouts::default() };
-    let client = Client::with_timeouts(url, auth, timeouts).trusting_node_in(location.data_dir()).telling(lines::say);
-    client.call(method, params).map_err(|error| failure(&error))
+    Ok(Client::with_timeouts(url, auth, timeouts).trusting_node_in(location.data_dir()).telling(lines::say))
 }
 
 /// JSON stays JSON, everything else is text. A long word of digits is text too: it is a hash or hex, not a number.
@@ -119,10 +158,15 @@ fn parameter(text: &str) -> Value {
 fn failure(error: &ClientError) -> CommandError {
     match error {
         ClientError::Rpc(refused) => CommandError::new(exit_code::REFUSED, refused),
-        ClientError::Unauthorized { .. } => CommandError::new(exit_code::REFUSED, error)
-            .with_hint("give --user and --password, a token (`node token` makes one), or a certificate (`node user` makes one)"),
-        ClientError::Unreachable { .. } => CommandError::new(exit_code::UNREACHABLE, error)
-            .with_hint("is the node running, with this --network and --data-dir? If it has an --rpc-user, give --user and --password"),
+        ClientError::Unauthorized { .. } => CommandError::new(exit_code::REFUSED, error).with_hint(
+            "give --user and --password, a token (`node token` makes one), or a certificate (`node user` makes one)",
+        ),
+        ClientError::Unreachable { .. } => {
+            let hint = "is the node running, with this --network and --data-dir? If it has an --rpc-user, give --user and --password";
+            let is_running = testnet::find(None).is_ok_and(|testnet| testnet.is_running());
+            let local = if is_running { ". `testnet rpc METHOD` asks the local testnet" } else { "" };
+            CommandError::new(exit_code::UNREACHABLE, error).with_hint(format!("{hint}{local}"))
+        }
         ClientError::Untrusted { .. } => CommandError::new(exit_code::REFUSED, error),
         ClientError::BadAnswer { .. } => CommandError::failure(error),
     }

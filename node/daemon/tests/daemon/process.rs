@@ -205,7 +205,14 @@ fn the_default_configuration_may_name_another_place() {
     // The error about the missing cookie shows which directory was searched.
     let looked_for = |settings: &str| {
         std::fs::write(mainnet.join("node.toml"), settings).unwrap();
-        stderr(&program().env("HOME", home.path()).args(["rpc", "getblockcount"]).output().unwrap())
+        stderr(
+            &program()
+                .env("HOME", home.path())
+                .current_dir(home.path())
+                .args(["rpc", "getblockcount"])
+                .output()
+                .unwrap(),
+        )
     };
     for (settings, directory) in [
         ("", ".tallystick/mainnet"),

@@ -539,7 +539,7 @@ fn is_same(a: &Path, b: &Path) -> bool {
     a == b || fs::canonicalize(a).is_ok_and(|a| fs::canonicalize(b).is_ok_and(|b| a == b))
 }
 
-fn default_data_dir(params: &Params) -> Result<PathBuf> {
+pub fn default_data_dir(params: &Params) -> Result<PathBuf> {
     let home = std::env::home_dir().filter(|home| !home.as_os_str().is_empty());
     let home = home.ok_or_else(|| {
         CommandError::usage("there is no home directory to keep the chain in").with_hint("give --data-dir DIR")

@@ -1,0 +1,25 @@
+//! `miner run --network local`: the nodes and people of the local testnet.
+
+use tally_primitives::names::Name;
+use tally_process::testnet;
+
+use super::args::RunArgs;
+use crate::error::MinerError;
+
+/// Fills in the testnet's running nodes, and replaces a person's name with their address.
+pub fn complete(args: &mut RunArgs) -> Result<(), MinerError> {
+    let testnet = testnet::find(None)?;
+
+    if let Some(name) = args.address.take_if(|text| text.parse::<Name>().is_ok()) {
+        let Some(address) = testnet.address_of(&name) else {
+            return Err(MinerError::UnknownPerson { name, people: testnet.list_people() });
+        };
+        args.address = Some(address.to_string());
+    }
+
+    for node in testnet.nodes()? {
+        args.rpc.push(node.rpc);
+        args.cookie.push(node.cookie);
+    }
+    Ok(())
+}
