@@ -64,7 +64,7 @@ def is_a(value: Any, kind: Any) -> bool:
         return isinstance(value, dict) and all(is_a(item, parts[1]) for item in value.values())
     if kind is float:
         return isinstance(value, int | float) and not isinstance(value, bool)
-    return type(value) is (NoneType if kind is None else kind)
+    return kind is object or type(value) is (NoneType if kind is None else kind)
 
 
 def test_detail_decides_the_type(net: Network) -> None:
@@ -119,6 +119,8 @@ def test_answers_have_their_types(net: Network) -> None:
         ("testmempoolaccept", ([coin.hex],)),
         ("decoderawtransaction", (coin.hex,)),
         ("getlosttransaction", (txid,)),
+        ("gettransactionfate", (txid,)),
+        ("search", (txid[:12],)),
         ("sendrawtransaction", (coin.hex,)),
         ("submitpackage", ([coin.hex],)),
         ("getnetworkinfo", ()),

@@ -198,6 +198,35 @@ class LostTransaction(TransactionInfo):
     replaced_by: NotRequired[str]
 
 
+class Found(TypedDict):
+    """One result of a search."""
+
+    kind: Literal["block", "transaction", "coin", "address"]
+    id: str
+
+
+class Rival(TypedDict):
+    """The other transaction of a conflict, and what has become of the loser."""
+
+    txid: str
+    transaction: dict[str, object]
+    outcome: Literal["replaced", "cancelled", "double_spent"]
+
+
+class TransactionFate(TypedDict):
+    """What has become of a transaction and of its outputs."""
+
+    txid: str
+    transaction: dict[str, object]
+    place: dict[str, object]
+    spent: list[dict[str, object]] | None
+    roles: list[str]
+    fates: dict[str, dict[str, object]]
+    lost_to: Rival | None
+    won_against: Rival | None
+    address_prefix: str
+
+
 # A name with a hyphen does not fit into a class.
 _Reason = TypedDict("_Reason", {"reject-reason": str}, total=False)
 
@@ -786,6 +815,14 @@ class Rpc:
     def getlosttransaction(self, txid: str) -> LostTransaction | None:
         """A transaction that has lately left the chain or was replaced, with the winner of the double spend."""
         return self("getlosttransaction", txid)
+
+    def gettransactionfate(self, txid: str, n: int | None = None) -> TransactionFate:
+        """Where a transaction is, who spent its largest outputs and output `n`, and its conflicts."""
+        return self("gettransactionfate", txid, n)
+
+    def search(self, text: str) -> list[Found]:
+        """What fits a height, a whole or shortened id, `TXID:INDEX` or an address."""
+        return self("search", text)
 
     @overload
     def getrawtransaction(self, txid: str, verbosity: Literal[0] = 0, blockhash: str | None = None) -> str: ...

@@ -1,10 +1,13 @@
 //! What a picture of a transaction says about its coins. The wallet, the explorer and the stage only draw it.
 
 use core::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::filter_commitment::FilterCommitment;
 use crate::hash::LockHash;
+use crate::names::{Name, Names};
 use crate::transaction::{Output, Transaction};
 use crate::units::Amount;
 
@@ -23,7 +26,7 @@ pub enum CoinState {
 }
 
 /// What an output is for. The chain does not say it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
     /// Money for somebody else.
@@ -61,6 +64,48 @@ pub fn paid(transaction: &Transaction) -> Amount {
     sum(counted.map(|(output, _)| output.value))
 }
 
+/// Who pays whom, as far as their locks have names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Parties<'a> {
+    /// The owner of all inputs.
+    pub payer: Option<&'a Name>,
+    /// The owner of all outputs but the change.
+    pub payee: Option<&'a Name>,
+    /// See [`paid`].
+    pub amount: Amount,
+}
+
+impl<'a> Parties<'a> {
+    /// Looks up the locks of a transaction.
+    pub fn of(transaction: &Transaction, names: &'a Names) -> Parties<'a> {
+        let payers = transaction.inputs.iter().map(|input| input.witness.policy.hash());
+        let outputs = transaction.outputs.iter().zip(roles(transaction));
+        let payees = outputs.filter(|(_, role)| *role == Role::Payment).map(|(output, _)| output.lock);
+        Parties { payer: only_name(payers, names), payee: only_name(payees, names), amount: paid(transaction) }
+    }
+}
+
+/// The name of these locks, if they are all the same.
+fn only_name(mut locks: impl Iterator<Item = LockHash>, names: &Names) -> Option<&Name> {
+    let first = locks.next()?;
+    names.of(&first).filter(|_| locks.all(|lock| lock == first))
+}
+
+/// The notches that each lock receives.
+pub(crate) fn sums_by_lock(transaction: &Transaction) -> BTreeMap<LockHash, u64> {
+    let mut sums = BTreeMap::new();
+    for output in &transaction.outputs {
+        let sum = sums.entry(output.lock).or_insert(0);
+        *sum = output.value.to_notches().saturating_add(*sum);
+    }
+    sums
+}
+
+/// Whether an output only commits to filters, and pays nobody (BLK-07).
+pub fn is_commitment(transaction: &Transaction, index: usize) -> bool {
+    transaction.is_coinbase() && transaction.outputs.get(index).and_then(FilterCommitment::of_output).is_some()
+}
+
 /// A picture has room for this many inputs, and as many outputs.
 pub const MOST_DRAWN: usize = 4;
 
@@ -75,11 +120,16 @@ pub struct Pile {
 
 /// The positions of the coins that are drawn, and a pile of the others. If there are too many, the largest are drawn.
 pub fn fold(values: &[Amount]) -> (Vec<usize>, Option<Pile>) {
+    fold_around(values, None)
+}
+
+/// Like [`fold`], but the coin that the reader follows is never in the pile.
+pub fn fold_around(values: &[Amount], followed: Option<usize>) -> (Vec<usize>, Option<Pile>) {
     let mut drawn: Vec<usize> = (0..values.len()).collect();
     if values.len() <= MOST_DRAWN {
         return (drawn, None);
     }
-    drawn.sort_by_key(|position| Reverse(values[*position]));
+    drawn.sort_by_key(|index| (Some(*index) != followed, Reverse(values[*index])));
     let others = drawn.split_off(MOST_DRAWN - 1);
     (drawn, Some(Pile { count: others.len(), value: sum(others.iter().map(|position| values[*position])) }))
 }
@@ -97,4 +147,4 @@ fn sum(values: impl Iterator<Item = Amount>) -> Amount {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -24,7 +24,6 @@
 //! | [`batch`] | many signatures verified together |
 //! | [`spending`] | spending policies and witnesses |
 //! | [`transaction`] | outpoints, inputs, outputs, transactions, coins; txid, wtxid, signature hash |
-//! | [`flow`] | what a picture of a transaction says: which output is change, which coins are drawn |
 //! | [`block`] | the 80-byte header and the block |
 //! | [`miner_name`] | the name that a miner leaves in its block |
 //! | [`filter`] | compact block filters (BIP 158): which locks a block may concern |
@@ -34,12 +33,15 @@
 //! | [`deployment`] | changes of the rules, and how a network decides about them |
 //! | [`params`] | networks and network files |
 //! | [`twins`] | networks that are taken for each other |
+//! | [`flow`] | what a picture of a transaction says: which output is change, which coins are drawn |
+//! | [`conflict`] | whether a transaction was replaced, cancelled or double-spent |
 
 #![warn(missing_docs)]
 
 pub mod address;
 pub mod batch;
 pub mod block;
+pub mod conflict;
 pub mod date;
 pub mod deployment;
 pub mod encode;

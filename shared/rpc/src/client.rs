@@ -22,6 +22,7 @@ use ureq::unversioned::transport::{Connector, TcpConnector};
 use crate::address::{AddressHistory, AddressQuery, AddressTransaction, AddressUtxo, AddressUtxos};
 use crate::chain::{BlockInfo, BlockchainInfo, ChainTip, DeploymentsInfo, HeaderInfo, TxOutSetInfo};
 use crate::error::{INVALID_ADDRESS_OR_KEY, RpcError};
+use crate::fate::{Found, TransactionFate};
 use crate::jsonrpc::{Request, Response};
 use crate::mempool::{FeeEstimate, MempoolEntry, MempoolInfo};
 use crate::mining::{BlockTemplate, MiningInfo, OwnMiner, TemplateRequest};
@@ -424,6 +425,8 @@ calls! {
     mempool_entry(txid: &Txid) -> MempoolEntry = "getmempoolentry" [txid];
     estimate_fee(blocks: u32) -> FeeEstimate = "estimatesmartfee" [blocks];
     transaction(txid: &Txid) -> TransactionInfo = "getrawtransaction" [txid, 1];
+    transaction_fate(txid: &Txid, output: Option<u32>) -> TransactionFate = "gettransactionfate" [txid, output];
+    search(text: &str) -> Vec<Found> = "search" [text];
     /// `hex` is the encoded transaction.
     send_raw_transaction(hex: &str) -> Txid = "sendrawtransaction" [hex];
     /// Each text is an encoded transaction in hex.

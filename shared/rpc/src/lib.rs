@@ -22,6 +22,7 @@
 //! | [`node_file`] | `node.json`: the addresses of a running node |
 //! | [`token`] | tokens that expire, and the key for them |
 //! | [`transaction`] | results about transactions |
+//! | [`fate`] | what a search finds, and what has become of a transaction |
 //! | [`chain`] | results about blocks and the coin set |
 //! | [`mempool`] | results about waiting transactions |
 //! | [`mining`] | results about mining, and the block template |
@@ -42,6 +43,7 @@ pub mod chain;
 pub mod client;
 pub mod error;
 pub mod events;
+pub mod fate;
 pub mod fields;
 pub mod jsonrpc;
 pub mod mempool;

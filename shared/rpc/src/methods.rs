@@ -148,6 +148,7 @@ methods! {
         Read "gettxoutsetinfo" [] "Count, sum and hash of the UTXO set."
         Operator "invalidateblock" [required("blockhash")] "Treats a block and its descendants as invalid. A rebuilt index does not remember this, nor does the store that replaces a verified snapshot. Refused if a block that would leave the chain is pruned."
         Operator "reconsiderblock" [required("blockhash")] "Undoes `invalidateblock` for a block, its ancestors and its descendants."
+        Read "search" [required("text")] "Up to ten blocks, transactions, coins or addresses that fit a height, a whole or shortened id, `TXID:INDEX` or an address; error -5 if none does."
         Operator "verifychain" [optional("checklevel"), optional("nblocks")] "Checks the last `nblocks` blocks of the store again (default 6; 0 means all), at a level from 0 to 4."
     }
     Mempool {
@@ -163,6 +164,7 @@ methods! {
         Read "decoderawtransaction" [required("hexstring")] "The fields of an encoded transaction."
         Read "getlosttransaction" [required("txid")] "A transaction that recently left the chain or was replaced, with `replaced_by`, the winner of the double spend; null if there is none."
         Read "getrawtransaction" [required("txid"), optional("verbosity"), optional("blockhash")] "A transaction: 0 (default) hex, 1 fields, 2 with fee and spent coins."
+        Read "gettransactionfate" [required("txid"), optional("n")] "Where a transaction is, who spent its largest outputs and output `n`, and its conflicts: `lost_to` and `won_against`, whose `outcome` is `replaced`, `cancelled` or `double_spent`."
         Wallet "sendrawtransaction" [required("hexstring"), optional("maxfeerate")] "Adds a transaction to the mempool, relays it, and returns its id."
         Wallet "submitpackage" [required("package"), optional("maxfeerate")] "Adds a child and its parents to the mempool, and relays them. `package` lists them in hex, the child last. The child may pay for one parent below the minimum fee rate."
     }

@@ -13,7 +13,7 @@ use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::printable::is_misleading;
-use tally_primitives::transaction::{COINBASE_HEIGHT_SIZE, Transaction};
+use tally_primitives::transaction::{COINBASE_HEIGHT_SIZE, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, RpcError};
 use tally_web::page::{Frame, Link};
@@ -177,7 +177,7 @@ fn search_form() -> Markup {
     html! {
         form.search role="search" action="/search" {
             label for="q" { "Find a block, transaction or address" }
-            input #q name="q" value="" placeholder="height, first digits of a hash, or address" autocomplete="off" spellcheck="false" maxlength="200" required;
+            input #q name="q" value="" placeholder="height, start of an id, address or name" autocomplete="off" spellcheck="false" maxlength="200" required;
             button { "Find" }
         }
     }
@@ -235,6 +235,15 @@ pub(super) fn transaction_path(txid: &Txid, block: Option<&BlockHash>) -> String
         Some(block) => format!("/tx/{txid}?block={block}"),
         None => format!("/tx/{txid}"),
     }
+}
+
+/// The page of a coin's transaction, whose picture marks this coin.
+pub(super) fn coin_path(coin: &OutPoint) -> String {
+    format!("/tx/{}?coin={}", coin.txid, coin.index)
+}
+
+pub(super) fn coin(coin: &OutPoint) -> Markup {
+    html! { a.hash href=(coin_path(coin)) { (short_id(&coin.txid)) ":" (coin.index) } }
 }
 
 pub(super) fn transaction(txid: &Txid, block: Option<&BlockHash>) -> Markup {

@@ -9,7 +9,7 @@ fn amount(text: &str) -> Amount {
 }
 
 /// A transaction that spends a coin of owner 0, and pays these owners.
-fn paying(outputs: &[(u32, &str)]) -> Transaction {
+pub fn paying(outputs: &[(u32, &str)]) -> Transaction {
     let witness = Witness { policy: SpendingPolicy::Older(0), signatures: Vec::new(), preimages: Vec::new() };
     let inputs = vec![Input { outpoint: OutPoint { txid: Txid::default(), index: 0 }, witness }];
     let output =

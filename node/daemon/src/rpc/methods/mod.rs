@@ -3,9 +3,11 @@
 
 mod address;
 pub(crate) mod chain;
+pub(crate) mod fate;
 pub(crate) mod mining;
 pub(crate) mod network;
 mod package;
+pub(crate) mod search;
 pub(crate) mod spenders;
 pub(crate) mod transactions;
 
@@ -25,9 +27,8 @@ use super::Context;
 use crate::rpc::Result;
 
 pub(super) async fn call(context: &Context, name: &str, params: Params) -> Result<Answer> {
-    let arguments = arguments_of(name, params)?;
     let c = context;
-    let a = &arguments;
+    let a = &arguments_of(name, params)?;
     let value = match name {
         "getbestblockhash" => json_of(&c.node.glance()?.tip.hash),
         "getblock" => return chain::getblock(c, a).await,
@@ -53,6 +54,8 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "decoderawtransaction" => transactions::decoderawtransaction(c, a),
         "getlosttransaction" => spenders::getlosttransaction(c, a).await,
         "getrawtransaction" => transactions::getrawtransaction(c, a).await,
+        "gettransactionfate" => fate::gettransactionfate(c, a).await,
+        "search" => search::search(c, a).await,
         "sendrawtransaction" => transactions::sendrawtransaction(c, a).await,
         "submitpackage" => package::submitpackage(c, a).await,
         "addnode" => network::addnode(c, a).await,

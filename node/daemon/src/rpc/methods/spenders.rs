@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::store::{ChainStore, StoreError};
+use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::Height;
@@ -36,6 +37,9 @@ const INPUTS_SEARCHED: usize = 20;
 
 /// Number of blocks outside the active chain in which a transaction is searched. The highest come first.
 const STALE_BLOCKS: usize = 50;
+
+/// A search through whole blocks ends after this many bytes.
+const BYTES_READ: usize = 2 << 20;
 
 /// Searches the transactions that spent outputs. A spender is also in the history of the coin's lock, so this reads the
 /// next transactions there that spent something.
@@ -144,16 +148,35 @@ pub(crate) async fn find_lost(context: &Context, txid: Txid) -> Result<Option<(L
             return Ok(Some((Located { transaction, block: Some((hash, position)) }, rival)));
         }
     }
-    let removed = context.node.call(move |core, _| {
-        let mut removed = core.node.mempool().removed().map(|(_, transaction)| transaction);
-        removed.find(|transaction| transaction.txid() == txid).map(Arc::clone)
-    });
-    let Some(transaction) = removed.await? else { return Ok(None) };
+    let removed = removed(context).await?.into_iter().find(|transaction| transaction.txid() == txid);
+    let Some(transaction) = removed else { return Ok(None) };
     let rival = rival_of(context, &transaction).await?;
     Ok(rival.map(|rival| (Located { transaction: Transaction::clone(&transaction), block: None }, Some(rival))))
 }
 
-fn stale_blocks(chain: &Chain) -> Vec<BlockHash> {
+/// The transactions that have recently left the mempool.
+pub(super) async fn removed(context: &Context) -> Result<Vec<Arc<Transaction>>> {
+    let removed =
+        context.node.call(|core, _| core.node.mempool().removed().map(|(_, left)| Arc::clone(left)).collect());
+    Ok(removed.await?)
+}
+
+/// The first of these blocks, up to [`BYTES_READ`]. Pruned blocks are left out.
+pub(super) async fn read_some(context: &Context, hashes: Vec<BlockHash>) -> Result<Vec<Arc<Block>>> {
+    let mut blocks = Vec::new();
+    let mut bytes = 0;
+    for hash in hashes {
+        let Some(block) = body(context, hash).await? else { continue };
+        bytes += block.transactions.iter().map(Transaction::encoded_size).sum::<usize>();
+        blocks.push(block);
+        if bytes >= BYTES_READ {
+            break;
+        }
+    }
+    Ok(blocks)
+}
+
+pub(super) fn stale_blocks(chain: &Chain) -> Vec<BlockHash> {
     let (index, mut tips) = (chain.index(), chain.tips());
     tips.retain(|tip| {
         matches!(tip.status, ChainTipStatus::ValidFork | ChainTipStatus::ValidHeaders) || tip.connectedlen > 0

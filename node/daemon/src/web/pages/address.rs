@@ -9,6 +9,7 @@ use tally_node_core::chain::store::StoreError;
 use tally_node_core::mempool::Entry;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::names::Name;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height};
@@ -30,6 +31,8 @@ const MAX_WAITING: usize = 50;
 #[derive(Serialize)]
 pub(super) struct AddressPage {
     address: Address,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<Name>,
     lock: LockHash,
     height: Height,
     balance: Amount,
@@ -83,7 +86,8 @@ pub(super) async fn read(app: &App, text: &str, asked: &Asked) -> Result<Address
     let read = context.read(move |store| {
         Reading { view: &store.view(), picture: &picture, params: &params }.page(address, before, page)
     });
-    read.await?
+    let page = read.await??;
+    Ok(AddressPage { name: app.names().await?.of(&page.lock).cloned(), ..page })
 }
 
 /// Parses a place in the links between pages.
@@ -136,6 +140,7 @@ impl Reading<'_> {
             spent_by: pending.spenders.get(outpoint).copied(),
         };
         Ok(AddressPage {
+            name: None,
             lock,
             height,
             balance: sum(coins.iter().map(|(_, coin)| coin.output.value)),
@@ -212,7 +217,7 @@ fn effect(entry: &Entry, lock: &LockHash, own: &BTreeMap<OutPoint, Amount>) -> (
 
 impl Page for AddressPage {
     fn title(&self) -> String {
-        "Address".to_owned()
+        self.name.as_ref().map_or_else(|| "Address".to_owned(), |name| format!("An address of {name}"))
     }
 
     fn content(&self) -> Markup {
@@ -248,11 +253,11 @@ impl Page for AddressPage {
 
 impl AddressPage {
     fn coin_list(&self) -> Markup {
-        let headings = html! { th { "Made by" } th.number { "Value (TALLY)" } th.number { "Height" } th { "Spent" } };
+        let headings = html! { th { "Coin" } th.number { "Value (TALLY)" } th.number { "Height" } th { "Spent" } };
         let rows = html! {
             @for coin in &self.coins {
                 tr {
-                    td { (parts::transaction(&coin.outpoint.txid, None)) " output " (coin.outpoint.index) @if coin.coinbase { " " span.faint { "coinbase" } } }
+                    td { (parts::coin(&coin.outpoint)) @if coin.coinbase { " " span.faint { "coinbase" } } }
                     td.number { (coin.value) }
                     td.number { (parts::block_at(coin.height)) }
                     td { @if let Some(spender) = &coin.spent_by { "by " (parts::transaction(spender, None)) ", " span.warn { "unconfirmed" } } @else { "no" } }

@@ -7,14 +7,13 @@
 mod address;
 mod block;
 mod bytes;
-mod fate;
 mod mempool;
 mod overview;
+mod spender;
 mod story;
 mod transaction;
 mod witness;
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -27,18 +26,15 @@ use axum::response::Response;
 use axum::routing::{MethodRouter, get};
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
-use tally_primitives::address::Address;
-use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::names::{self, Names};
 use tally_primitives::text;
-use tally_primitives::units::Height;
+use tally_rpc::fate::Found;
 use tokio::sync::Semaphore;
 
 use super::parts::{self, Failure, Format, FoundDamage, Page, Result, refuse, respond};
 use crate::machine::task::blocking;
 use crate::rpc::Context;
-use crate::rpc::methods::spenders::find_lost;
-use crate::rpc::methods::transactions::find;
+use crate::rpc::methods::search;
 use mempool::Pool;
 
 /// Maximum number of pages that are made at the same time. There are more threads that read the disk, so RPC always
@@ -94,6 +90,8 @@ pub(super) struct Asked {
     pub(super) after: Option<String>,
     /// The block of a transaction that is not in the active chain.
     pub(super) block: Option<String>,
+    /// The output of a transaction that the reader follows.
+    pub(super) coin: Option<usize>,
 }
 
 async fn explore(
@@ -119,7 +117,7 @@ async fn explore(
         ["block", id] => respond(network, format, block::read(&app, id, &asked).await),
         ["tx", txid] => respond(network, format, transaction::read(&app, txid, &asked).await),
         ["spender", txid, index] => {
-            respond(network, format, fate::read_spender(&app.context, txid, index, asked.after.as_deref()).await)
+            respond(network, format, spender::read(&app.context, txid, index, asked.after.as_deref()).await)
         }
         ["address", address] => respond(network, format, address::read(&app, address, &asked).await),
         ["mempool"] => respond(network, format, mempool::read(&app).await),
@@ -139,8 +137,6 @@ async fn refuse_method(State(app): State<Arc<App>>, headers: HeaderMap) -> Respo
     refuse(&app.context.params.name, Format::wanted(&headers), failure)
 }
 
-const MAX_LETTERS: usize = 100;
-
 /// The page that was found. HTML redirects to it, JSON has its path.
 #[derive(Serialize)]
 struct SearchPage {
@@ -148,50 +144,40 @@ struct SearchPage {
     path: String,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum ItemKind {
     Block,
     Transaction,
+    Coin,
     Address,
 }
 
 async fn read_search(app: &App, asked: &str) -> Result<SearchPage> {
     let asked = asked.trim();
-    if asked.is_empty() {
-        return Err(Failure::bad("Give a height, the hash of a block, the id of a transaction or an address."));
-    }
-    if let Some(height) = parts::height(asked) {
-        let (found, tip) = app.context.ask(move |chain| (chain.block_at(height), chain.tip().height)).await?;
-        if found.is_some() {
-            return Ok(SearchPage { kind: ItemKind::Block, path: format!("/block/{height}") });
+    let names = app.names().await?;
+    let named = asked.parse().map(|name| names.addresses_of(&name)).unwrap_or_default();
+    let found = match named[..] {
+        [] => search::find_all(&app.context, asked).await?,
+        _ => named.into_iter().cloned().map(Found::Address).collect(),
+    };
+
+    let (kind, path) = match &found[..] {
+        [Found::Block(hash)] => {
+            let hash = *hash;
+            let height = app.context.ask(move |chain| chain.height_of(&hash)).await?;
+            let typed = height.filter(|_| height == parts::height(asked));
+            (ItemKind::Block, typed.map_or_else(|| format!("/block/{hash}"), |height| format!("/block/{height}")))
         }
-        // The first letters of an id may also be digits only.
-        let page = find_shortened(app, asked).await?;
-        return page.ok_or_else(|| Failure::unknown(format!("The chain has no block {height}: its tip is {tip}.")));
-    }
-    if let Ok(hash) = asked.parse::<BlockHash>() {
-        if app.context.ask(move |chain| chain.header(&hash).is_some()).await? {
-            return Ok(SearchPage { kind: ItemKind::Block, path: format!("/block/{hash}") });
+        [Found::Transaction(txid)] => (ItemKind::Transaction, parts::transaction_path(txid, None)),
+        [Found::Coin(coin)] => (ItemKind::Coin, parts::coin_path(coin)),
+        [Found::Address(address)] => (ItemKind::Address, format!("/address/{address}")),
+        several => {
+            let list = several.iter().map(Found::to_string).collect::<Vec<_>>().join(", ");
+            return Err(Failure::unknown(format!("“{asked}” fits several things. Give more digits: {list}.")));
         }
-        let txid = Txid::from_bytes(hash.to_bytes());
-        if find(&app.context, txid, None).await?.is_some() || find_lost(&app.context, txid).await?.is_some() {
-            return Ok(SearchPage { kind: ItemKind::Transaction, path: format!("/tx/{txid}") });
-        }
-        return Err(Failure::unknown(format!("This node knows no block and no transaction {hash}.")));
-    }
-    if let Ok(address) = Address::parse_for(asked, &app.context.params) {
-        return Ok(SearchPage { kind: ItemKind::Address, path: format!("/address/{address}") });
-    }
-    if let Some(page) = find_shortened(app, asked).await? {
-        return Ok(page);
-    }
-    let short: String = asked.chars().take(MAX_LETTERS).collect();
-    let dots = if short.len() < asked.len() { "…" } else { "" };
-    Err(Failure::unknown(format!(
-        "Nothing found for “{short}{dots}”. Give a height, a hash or id (64 hexadecimal digits, or the first of them) or an address of this network ({}1…).",
-        app.context.params.address_prefix
-    )))
+    };
+    Ok(SearchPage { kind, path })
 }
 
 impl Page for SearchPage {
@@ -207,84 +193,3 @@ impl Page for SearchPage {
         html! { a href=(self.path) { (self.path) } }
     }
 }
-
-/// Fewer digits are probably a word or a number.
-const MIN_DIGITS: usize = 4;
-
-const ALL_DIGITS: usize = 64;
-
-/// Number of recent blocks that are searched first, because people mostly look for these.
-const LAST_BLOCKS: u32 = 5_000;
-
-const ROWS_READ: usize = 10_000;
-
-/// With two results, the search ends, and the user must give more digits.
-const ENOUGH: usize = 2;
-
-/// A shortened id: the first digits, or the first and the last ones with dots in between, as the pages show them.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct ShortId {
-    beginning: String,
-    end: String,
-}
-
-impl ShortId {
-    fn parse(text: &str) -> Option<ShortId> {
-        let parts = ["…", "...", ".."].iter().find_map(|dots| text.split_once(dots));
-        let (beginning, end) = parts.unwrap_or((text, ""));
-        let are_digits = beginning.bytes().chain(end.bytes()).all(|letter| letter.is_ascii_hexdigit());
-        let has_room = (MIN_DIGITS..ALL_DIGITS).contains(&(beginning.len() + end.len()));
-        let short = || ShortId { beginning: beginning.to_ascii_lowercase(), end: end.to_ascii_lowercase() };
-        (are_digits && has_room).then(short)
-    }
-
-    fn fits(&self, id: &str) -> bool {
-        id.starts_with(&self.beginning) && id.ends_with(&self.end)
-    }
-
-    /// The last complete bytes. The index can search for ids by their end.
-    fn last_bytes(&self) -> Vec<u8> {
-        let odd = self.end.len() % 2;
-        hex::decode(&self.end[odd..]).unwrap_or_default()
-    }
-}
-
-/// The only block or transaction with a shortened id; `None` if there is none. Several are an error.
-async fn find_shortened(app: &App, asked: &str) -> Result<Option<SearchPage>> {
-    let Some(short) = ShortId::parse(asked) else {
-        return Ok(None);
-    };
-    let mut found: BTreeSet<(ItemKind, String)> = BTreeSet::new();
-    let picture = app.pool.picture().await?;
-    let waiting = picture.waiting.iter().map(|waiting| waiting.txid.to_string()).filter(|txid| short.fits(txid));
-    found.extend(waiting.take(ENOUGH).map(|txid| (ItemKind::Transaction, txid)));
-    let last = app.context.ask(|chain| {
-        let tip = chain.tip().height.get();
-        let heights = (tip.saturating_sub(LAST_BLOCKS)..=tip).rev().map(Height::new);
-        heights.filter_map(|height| chain.block_at(height)).collect::<Vec<_>>()
-    });
-    let blocks = last.await?.into_iter().map(|hash| hash.to_string()).filter(|hash| short.fits(hash));
-    found.extend(blocks.take(ENOUGH).map(|hash| (ItemKind::Block, hash)));
-    if found.len() < ENOUGH {
-        let wanted = short.clone();
-        let ids = app
-            .context
-            .read(move |store| store.view().ids_ending(&wanted.last_bytes(), ROWS_READ, ENOUGH, |id| wanted.fits(id)));
-        let (blocks, transactions) = ids.await??;
-        found.extend(blocks.into_iter().map(|hash| (ItemKind::Block, hash.to_string())));
-        found.extend(transactions.into_iter().map(|txid| (ItemKind::Transaction, txid.to_string())));
-    }
-    if found.len() >= ENOUGH {
-        let dots = if short.end.is_empty() { "" } else { "…" };
-        let name = format!("{}{dots}{}", short.beginning, short.end);
-        return Err(Failure::unknown(format!("“{name}” could be several blocks or transactions: give more digits.")));
-    }
-    let path = |kind, id: String| match kind {
-        ItemKind::Transaction => format!("/tx/{id}"),
-        _ => format!("/block/{id}"),
-    };
-    Ok(found.pop_first().map(|(kind, id)| SearchPage { kind, path: path(kind, id) }))
-}
-
-#[cfg(test)]
-mod tests;

@@ -1,86 +1,50 @@
 //! The top of a transaction's page: who pays whom, and the coins with their links. A name is one that the node's
 //! operator has given to the address.
 
-use std::collections::BTreeMap;
-
 use maud::{Markup, html};
 use tally_primitives::address::Address;
+use tally_primitives::conflict::Outcome;
 use tally_primitives::flow::{self, CoinState, Pile, Role};
-use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::hash::LockHash;
 use tally_primitives::miner_name::MinerName;
-use tally_primitives::names::{Name, Names};
+use tally_primitives::names::Names;
 use tally_primitives::params::Params;
-use tally_primitives::transaction::{Coin, Transaction};
+use tally_primitives::transaction::Coin;
 use tally_primitives::units::{Amount, Height};
+use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 
-use super::fate::{SpendStatus, Status};
 use crate::store::records::fee;
 use crate::web::flow::{self as drawing, Row, Side};
 use crate::web::parts::{self, count};
 
 pub(super) struct Story<'a> {
-    pub transaction: &'a Transaction,
-    pub spent: Option<&'a [Coin]>,
-    pub place: Status,
-    /// At least of the outputs that are drawn.
-    pub fates: &'a BTreeMap<usize, SpendStatus>,
+    pub fate: &'a TransactionFate,
+    /// The output by which the reader has come here.
+    pub followed: Option<usize>,
     pub names: &'a Names,
     pub params: &'a Params,
 }
 
-/// The outputs that are drawn, and the pile of the others. A commitment is not a coin.
-pub(super) fn drawn_outputs(transaction: &Transaction) -> (Vec<usize>, Option<Pile>) {
-    let (mut drawn, pile) = flow::fold(&transaction.outputs.iter().map(|output| output.value).collect::<Vec<_>>());
-    drawn.retain(|index| !super::fate::is_commitment(transaction, *index));
-    (drawn, pile)
-}
-
 impl Story<'_> {
-    pub fn headline(&self) -> String {
-        if self.transaction.is_coinbase() {
-            return match self.place.height() {
-                Height::GENESIS => "The first coins of the network".to_owned(),
-                height => format!("The reward of block {height}"),
-            };
-        }
-        let outputs = self.transaction.outputs.iter().zip(flow::roles(self.transaction));
-        let payees: Vec<LockHash> =
-            outputs.filter(|(_, role)| *role == Role::Payment).map(|(output, _)| output.lock).collect();
-        let payer = self.only_name(self.transaction.inputs.iter().map(|input| input.witness.policy.hash()));
-        let (payee, amount) = (self.only_name(payees.iter().copied()), flow::paid(self.transaction).short());
-        match (self.place.is_lost(), payer, payee) {
-            // Another block or the mempool may have it.
-            (true, ..) if self.place.rival().is_none() => format!("A payment of {amount} TALLY in a dropped block"),
-            (true, Some(payer), Some(payee)) => format!("{payer}’s payment to {payee} is undone"),
-            (true, None, Some(payee)) => format!("A payment to {payee} is undone"),
-            (true, ..) => format!("A payment of {amount} TALLY is undone"),
-            (_, Some(payer), Some(payee)) => format!("{payer} pays {payee} {amount} TALLY"),
-            (_, None, Some(payee)) => format!("{payee} gets {amount} TALLY"),
-            (_, Some(payer), None) if payees.is_empty() => format!("{amount} TALLY return to {payer}"),
-            (_, Some(payer), None) => format!("{payer} pays {amount} TALLY"),
-            (_, None, None) => format!("A payment of {amount} TALLY"),
-        }
-    }
-
-    /// The name of these locks, if they are all the same.
-    fn only_name(&self, mut locks: impl Iterator<Item = LockHash>) -> Option<&Name> {
-        let first = locks.next()?;
-        self.names.of(&first).filter(|_| locks.all(|lock| lock == first))
-    }
-
     pub fn markup(&self) -> Markup {
-        let roles = flow::roles(self.transaction);
-        let winner = self.place.rival().map(winner);
+        let roles = &self.fate.roles;
+        let winner = self.fate.lost_to.as_ref().map(winner);
+        let outcome = self.fate.lost_to.as_ref().or(self.fate.won_against.as_ref()).map(|rival| rival.outcome);
         html! {
-            (drawing::flow(&self.inputs(), &self.outputs(&roles), winner.as_ref()))
+            (drawing::flow(&self.inputs(), &self.outputs(roles), winner.as_ref()))
             p.terms {
-                @if winner.is_some() { b { "Double spend:" } " two transactions with the same input. A chain can hold only one." }
-                @else if self.transaction.is_coinbase() { b { "Coinbase:" } " a block’s first transaction. It makes new coins (the subsidy) and collects the fees." }
+                @if outcome == Some(Outcome::DoubleSpent) { b { "Double spend:" } " two transactions with the same input. A chain can hold only one." }
+                @else if outcome.is_some() { b { "Replace by fee (RBF):" } " until it is confirmed, a transaction gives way to one with the same input and a higher fee." }
+                @else if self.fate.transaction.is_coinbase() { b { "Coinbase:" } " a block’s first transaction. It makes new coins (the subsidy) and collects the fees." }
                 @else { b { "UTXO:" } " unspent transaction output." }
                 @if roles.contains(&Role::Change) { br; b { "Change:" } " what returns to the payer. Here it goes to the address of an input." }
                 @if roles.contains(&Role::GuessedChange) { br; b { "Change:" } " what returns to the payer. Here a guess, because the other amount is round." }
             }
         }
+    }
+
+    fn is_replaced(&self) -> bool {
+        self.fate.lost_to.as_ref().is_some_and(|winner| winner.outcome == Outcome::Replaced)
     }
 
     fn address(&self, lock: LockHash) -> Address {
@@ -95,19 +59,19 @@ impl Story<'_> {
     }
 
     fn inputs(&self) -> Side {
-        let inputs = &self.transaction.inputs;
-        if self.transaction.is_coinbase() {
-            let (height, value) = (self.place.height(), flow::paid(self.transaction));
+        let inputs = &self.fate.transaction.inputs;
+        if self.fate.transaction.is_coinbase() {
+            let (height, value) = (self.fate.place.height(), flow::paid(&self.fate.transaction));
             let row = Row {
                 picture: Some(drawing::cube("block", &height.to_string())),
                 value,
-                is_lost: self.place.is_lost(),
+                is_lost: self.fate.place.is_lost(),
                 lines: [html! { "New money and fees" }, html! { (value) }, html! { "of block " (height) }],
-                link: self.place.block().map(|block| format!("/block/{block}")),
+                link: self.fate.place.block().map(|block| format!("/block/{block}")),
             };
             return Side { title: "No inputs".to_owned(), remark: "no coin is spent".to_owned(), rows: vec![row] };
         }
-        let coin = |index: usize| self.spent.and_then(|spent| spent.get(index));
+        let coin = |index: usize| self.fate.spent.as_ref().and_then(|spent| spent.get(index));
         let value = |index: usize| coin(index).map_or(Amount::ONE_TALLY, |coin| coin.output.value);
         let (drawn, pile) = flow::fold(&(0..inputs.len()).map(value).collect::<Vec<_>>());
         let row = |index: usize| {
@@ -115,7 +79,7 @@ impl Story<'_> {
                 Some(Coin { output, height, coinbase }) => {
                     let is_reward = *coinbase && *height > Height::GENESIS;
                     let origin = match height {
-                        _ if self.place.block().is_none() && *height == self.place.height() => {
+                        _ if self.fate.place.block().is_none() && *height == self.fate.place.height() => {
                             "made in the mempool".to_owned()
                         }
                         _ if is_reward => format!("reward of block {height}"),
@@ -126,10 +90,10 @@ impl Story<'_> {
                 None => (drawing::cube("coin", "?"), "an unknown value".to_owned(), "its transaction".to_owned()),
             };
             let lines = [self.owner(inputs[index].witness.policy.hash()), html! { (amount) }, html! { (origin) }];
-            let link = Some(parts::transaction_path(&inputs[index].outpoint.txid, None));
+            let link = Some(parts::coin_path(&inputs[index].outpoint));
             Row { picture: Some(picture), value: value(index), is_lost: false, lines, link }
         };
-        let pile = pile.map(|pile| piled(pile, self.spent.is_some(), CoinState::Spent, "#inputs"));
+        let pile = pile.map(|pile| piled(pile, self.fate.spent.is_some(), CoinState::Spent, "#inputs"));
         let remark = match inputs.len() {
             1 => "a coin that is spent, whole",
             _ if pile.is_some() => "the largest first",
@@ -140,10 +104,11 @@ impl Story<'_> {
     }
 
     fn outputs(&self, roles: &[Role]) -> Side {
-        let (drawn, pile) = drawn_outputs(self.transaction);
-        let (is_lost, height) = (self.place.is_lost(), self.place.height());
-        let is_reward = self.transaction.is_coinbase() && height > Height::GENESIS;
-        let (state, remark) = match self.place {
+        let (drawn, pile) = self.fate.drawn_outputs(self.followed);
+        let (is_lost, height) = (self.fate.place.is_lost(), self.fate.place.height());
+        let is_reward = self.fate.transaction.is_coinbase() && height > Height::GENESIS;
+        let (state, remark) = match self.fate.place {
+            _ if self.is_replaced() => (CoinState::Lost, "the newer version pays instead".to_owned()),
             _ if is_lost => (CoinState::Lost, "lost: nobody can spend them".to_owned()),
             Status::Waiting { .. } => (CoinState::Waiting, "waiting for a block".to_owned()),
             _ if is_reward => (
@@ -155,20 +120,20 @@ impl Story<'_> {
         let mut rows: Vec<Row> =
             drawn.into_iter().map(|index| self.output(index, roles[index], state, is_reward)).collect();
         rows.extend(pile.map(|pile| piled(pile, true, state, "#outputs")));
-        rows.extend(self.spent.map(|spent| {
-            let value = fee(self.transaction, spent);
+        rows.extend(self.fate.spent.as_ref().map(|spent| {
+            let value = fee(&self.fate.transaction, spent);
             let text = if is_lost { "not paid" } else { "the rest, for the miner" };
-            let link = self.place.block().filter(|_| !is_lost).map(|block| format!("/block/{block}"));
+            let link = self.fate.place.block().filter(|_| !is_lost).map(|block| format!("/block/{block}"));
             Row { picture: None, value, is_lost, lines: [html! { "Fee" }, html! { (value) }, html! { (text) }], link }
         }));
-        Side { title: count(self.transaction.outputs.len(), "output"), remark, rows }
+        Side { title: count(self.fate.transaction.outputs.len(), "output"), remark, rows }
     }
 
     /// An output links to its spender, or else to its address. `unspent` is its state until it has one.
     fn output(&self, index: usize, role: Role, unspent: CoinState, is_reward: bool) -> Row {
-        let output = self.transaction.outputs[index];
+        let output = self.fate.transaction.outputs[index];
         let spent = |text: String, link: String| (CoinState::Spent, text, link);
-        let (state, text, link) = match self.fates.get(&index) {
+        let (state, text, link) = match self.fate.fates.get(&index) {
             Some(SpendStatus::Spent { spent_by, spent_at }) => {
                 spent(format!("spent in block {spent_at}"), parts::transaction_path(spent_by, None))
             }
@@ -176,10 +141,11 @@ impl Story<'_> {
                 spent("spent in the mempool".to_owned(), parts::transaction_path(spent_by, None))
             }
             Some(SpendStatus::SpentSomewhere) => {
-                spent("spent: search where".to_owned(), format!("/spender/{}/{index}", self.transaction.txid()))
+                spent("spent: search where".to_owned(), format!("/spender/{}/{index}", self.fate.transaction.txid()))
             }
             _ => {
                 let text = match unspent {
+                    CoinState::Lost if self.is_replaced() => "replaced",
                     CoinState::Lost => "lost",
                     CoinState::Waiting => "unconfirmed",
                     _ => "unspent: a UTXO",
@@ -187,7 +153,7 @@ impl Story<'_> {
                 (unspent, text.to_owned(), format!("/address/{}", self.address(output.lock)))
             }
         };
-        let miner = MinerName::of_coinbase(self.transaction).filter(|_| is_reward);
+        let miner = MinerName::of_coinbase(&self.fate.transaction).filter(|_| is_reward);
         let who = html! {
             @match (role, miner) {
                 (_, Some(miner)) => { bdi { (miner) } " " small { "a claim" } }
@@ -195,6 +161,7 @@ impl Story<'_> {
                 (Role::Change, _) => { (self.owner(output.lock)) " " small { "change" } }
                 _ => (self.owner(output.lock)),
             }
+            @if self.followed == Some(index) { " " small { mark { "this coin" } } }
         };
         Row {
             picture: Some(drawing::coin(output.value, state, is_reward)),
@@ -212,12 +179,17 @@ fn piled(Pile { count: coins, value }: Pile, is_known: bool, state: CoinState, l
     Row { picture: Some(drawing::pile(coins, state)), value, is_lost, lines, link: Some(list.to_owned()) }
 }
 
-fn winner(txid: Txid) -> Row {
+fn winner(&Rival { txid, outcome, .. }: &Rival) -> Row {
+    let title = match outcome {
+        Outcome::Replaced => "The newer version",
+        Outcome::Cancelled => "The cancellation",
+        Outcome::DoubleSpent => "The winner",
+    };
     Row {
         picture: Some(drawing::cube("other", "tx")),
         value: Amount::ZERO,
         is_lost: false,
-        lines: [html! { "The winner" }, html! { "spends the same coin" }, html! { (parts::short_id(&txid)) }],
+        lines: [html! { (title) }, html! { "spends the same coin" }, html! { (parts::short_id(&txid)) }],
         link: Some(parts::transaction_path(&txid, None)),
     }
 }

@@ -3,18 +3,19 @@
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_primitives::address::Address;
+use tally_primitives::conflict::Outcome;
 use tally_primitives::flow::{self, Role};
 use tally_primitives::hash::{BlockHash, SigHash, Txid, Wtxid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, FeeRate, Height};
+use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 
-use super::fate::{self, SpendStatus, Status};
-use super::story::{Story, drawn_outputs};
+use super::story::Story;
 use super::witness::{Facts, WitnessReport};
 use super::{App, Asked, bytes};
 use crate::machine::task::blocking;
-use crate::rpc::methods::spenders::coins_of;
+use crate::rpc::methods::fate;
 use crate::store::records::fee;
 use crate::web::parts::{self, Failure, Memo, Page, Paging, Result};
 
@@ -43,9 +44,28 @@ pub(super) struct TransactionPage {
     inputs: Vec<InputRow>,
     outputs: Vec<OutputRow>,
     headline: String,
+    lost_to: Option<RivalRow>,
+    won_against: Option<RivalRow>,
     /// The coins and the bytes.
     #[serde(skip)]
     pictures: Markup,
+}
+
+#[derive(Serialize)]
+struct RivalRow {
+    txid: Txid,
+    outcome: Outcome,
+}
+
+impl RivalRow {
+    fn of(rival: &Rival) -> RivalRow {
+        RivalRow { txid: rival.txid, outcome: rival.outcome }
+    }
+
+    fn markup(&self, words: fn(Outcome) -> [&'static str; 2]) -> Markup {
+        let [before, after] = words(self.outcome);
+        html! { p.bad[self.outcome == Outcome::DoubleSpent] { (before) (parts::transaction(&self.txid, None)) (after) "." } }
+    }
 }
 
 pub(super) async fn read(app: &App, txid: &str, asked: &Asked) -> Result<TransactionPage> {
@@ -53,25 +73,26 @@ pub(super) async fn read(app: &App, txid: &str, asked: &Asked) -> Result<Transac
     let txid: Txid = txid.parse().map_err(|_| Failure::bad("Give the id of a transaction: 64 hexadecimal digits."))?;
     let block = asked.block.as_deref().map(str::parse::<BlockHash>).transpose();
     let block = block.map_err(|_| Failure::bad("block must be the hash of a block: 64 hexadecimal digits."))?;
-    let (located, place) = fate::locate(context, txid, block).await?;
-    let spent = coins_of(context, &located).await?;
-    let transaction = located.transaction;
-    let spent = spent.filter(|spent| spent.len() == transaction.inputs.len() && !transaction.is_coinbase());
+    let mut fate = fate::read(context, txid, block).await?;
+
+    let transaction = &fate.transaction;
+    let followed = asked.coin;
     let paging = Paging::of(asked.page, transaction.inputs.len().max(transaction.outputs.len()), ROWS)?;
     let listed = paging.rows(&transaction.outputs).map(|(index, _)| index);
-    let wanted = drawn_outputs(&transaction).0.into_iter().chain(listed).collect();
-    let fates = fate::of_outputs(context, &transaction, place, wanted).await?;
-    let (params, names) = (context.params.clone(), app.names().await?);
+    let wanted = fate.drawn_outputs(followed).0.into_iter().chain(listed).collect();
+    fate.fates = fate::of_outputs(context, transaction, fate.place, wanted).await?;
+
     // Checking signatures takes time, so it is done on another thread.
-    let page = blocking(move || {
-        let (spent, params) = (spent.as_deref(), &params);
-        judge(&Story { transaction: &transaction, spent, place, fates: &fates, names: &names, params }, paging)
-    });
-    Ok(page.await?)
+    let params = context.params.clone();
+    let names = app.names().await?;
+    Ok(blocking(move || judge(&Story { fate: &fate, followed, names: &names, params: &params }, paging)).await?)
 }
 
 fn judge(story: &Story<'_>, paging: Paging) -> TransactionPage {
-    let Story { transaction, spent, place, fates, params, .. } = *story;
+    let TransactionFate { ref transaction, place, ref fates, ref roles, .. } = *story.fate;
+    let spent = story.fate.spent.as_deref();
+    let params = story.params;
+
     let sighash = spent.map(|spent| {
         let spent: Vec<Output> = spent.iter().map(|coin| coin.output).collect();
         transaction.sighash(&params.genesis_hash(), &spent)
@@ -93,13 +114,12 @@ fn judge(story: &Story<'_>, paging: Paging) -> TransactionPage {
             witness: WitnessReport::of(index, &input.witness, facts),
         }
     });
-    let roles = flow::roles(transaction);
     let outputs = paging.rows(&transaction.outputs).map(|(index, output)| OutputRow {
         index,
         value: output.value,
         address: address_of(output, params),
         role: roles[index],
-        is_filter_commitment: fate::is_commitment(transaction, index),
+        is_filter_commitment: flow::is_commitment(transaction, index),
         fate: fates.get(&index).copied().unwrap_or(SpendStatus::NoCoin),
     });
     TransactionPage {
@@ -119,7 +139,9 @@ fn judge(story: &Story<'_>, paging: Paging) -> TransactionPage {
         sighash,
         paging,
         outputs: outputs.collect(),
-        headline: story.headline(),
+        headline: story.fate.headline(story.names),
+        lost_to: story.fate.lost_to.as_ref().map(RivalRow::of),
+        won_against: story.fate.won_against.as_ref().map(RivalRow::of),
         pictures: html! { (story.markup()) (bytes::markup(transaction, paging.skipped())) },
     }
 }
@@ -135,7 +157,9 @@ impl Page for TransactionPage {
 
     fn content(&self) -> Markup {
         html! {
+            @if let Some(winner) = &self.lost_to { (winner.markup(Outcome::about_loser)) }
             (self.standing())
+            @if let Some(loser) = &self.won_against { (loser.markup(Outcome::about_winner)) }
             (self.pictures)
             h2 { "Details" }
             div.panel {
@@ -171,17 +195,15 @@ impl TransactionPage {
         html! {
             @match &self.place {
                 Status::Waiting { .. } => { p.warn { "Unconfirmed: this transaction is in the mempool, but not in a block yet." } }
-                Status::Replaced { by, .. } => {
-                    p.bad { "Replaced by " (parts::transaction(by, None)) ", which spends the same coins. Only one of the two can be confirmed." }
-                }
+                Status::Replaced { .. } => {}
                 Status::Confirmed { block, height, time, confirmations, .. } => {
                     p {
                         span.good { (parts::count(usize::try_from(*confirmations).unwrap_or(0), "confirmation")) }
                         ": in block " (parts::block_at(*height)) " (" (parts::block(block)) "), " (parts::time(*time))
                     }
                 }
-                Status::Stale { block, height, by: Some(by), .. } => {
-                    p.bad { "Lost against a double spend. Its block " (height) " (" (parts::block(block)) ") is not in the active chain, and " (parts::transaction(by, None)) " spends the same coin." }
+                Status::Stale { block, height, by: Some(_), .. } => {
+                    p { "Its block " (height) " (" (parts::block(block)) ") is not in the active chain." }
                 }
                 Status::Stale { block, height, .. } => {
                     p.bad { "In block " (height) " (" (parts::block(block)) "), which is not in the active chain. " a href={ "/tx/" (self.txid) } { "Look for it in the active chain" } }
@@ -239,7 +261,7 @@ impl InputRow {
                         None => { span.warn { "an unknown coin" } }
                     }
                 }
-                p.faint { "From output " (self.outpoint.index) " of " (parts::transaction(&self.outpoint.txid, None)) }
+                p.faint { "Coin " (parts::coin(&self.outpoint)) }
                 p {
                     "The revealed spending policy"
                     @match self.witness.valid {

@@ -40,6 +40,8 @@ fn names_come_only_from_the_operators_file() {
     std::fs::write(&names, format!("Alice = '{alice}'\nBob = '{bob}'")).unwrap();
     let page = html(&node, &path);
     assert!(page.contains("<h1>Alice pays Bob 0.5 TALLY</h1>") && page.contains("Change? <small>a guess"), "{page}");
+    assert_eq!(data(&node, "/search?q=bob")["path"], format!("/address/{bob}"));
+    assert!(html(&node, &format!("/address/{bob}")).contains("<h1>An address of Bob</h1>"));
     std::fs::write(&names, format!("'<b>' = '{bob}'")).unwrap();
     assert_eq!(data(&node, &path)["headline"], "A payment of 0.5 TALLY");
 }
@@ -66,6 +68,34 @@ fn a_lost_payment_leads_to_the_winner() {
     );
     let answer = node.call("getlosttransaction", &[json!(txid)]);
     assert_eq!((&answer["replaced_by"], &answer["fee"]), (&json!(winner.txid()), &json!(super::FEE)));
+
+    let path = format!("/tx/{}", winner.txid());
+    assert_eq!(data(&node, &path)["won_against"], json!({ "txid": txid, "outcome": "double_spent" }));
+    let page = html(&node, &path);
+    assert!(
+        page.contains("<h1>The double spend that undid") && page.contains(&format!("href=\"/tx/{txid}\"")),
+        "{page}"
+    );
+    let found = node.call("search", &[json!(txid.to_string()[..12])]);
+    assert_eq!(found, json!([{ "kind": "transaction", "id": txid }]));
+}
+
+#[test]
+fn a_followed_coin_is_never_folded_away() {
+    let place = Place::new(&params());
+    let node = start(&place);
+    let many = with_change(vec![output("0.0001", 5); 30]);
+    let parent = send(&node, &many);
+    let child =
+        send(&node, &testing::spend(&params(), &key(5), &outputs_of(&many)[25..26], vec![output("0.00005", 6)]));
+    node.generate(1);
+
+    let link = format!("/tx/{parent}?coin=25");
+    assert!(html(&node, &format!("/tx/{child}")).contains(&format!("class=\"row\" href=\"{link}\"")));
+    assert!(html(&node, &link).contains(&format!("class=\"row\" href=\"/tx/{child}\"")));
+    assert_eq!(get(&node, &format!("/search?q={parent}:25")).header("location"), Some(link.as_str()));
+    assert_eq!(get(&node, &format!("/search?q={parent}:31")).status, 404);
+    assert_eq!(node.call("gettransactionfate", &[json!(parent), json!(25)])["fates"]["25"]["spent_by"], json!(child));
 }
 
 #[test]

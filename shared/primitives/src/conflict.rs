@@ -1,0 +1,103 @@
+//! Two transactions spend the same coin, and a chain can hold only one. What does that mean for the loser's recipients?
+
+use serde::{Deserialize, Serialize};
+
+use crate::flow::{self, Role};
+use crate::hash::LockHash;
+use crate::transaction::{Output, Transaction};
+
+/// What has become of the losing transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outcome {
+    /// The winner pays the same recipients, as after a fee bump (RBF).
+    Replaced,
+    /// The payer took the coins back before any confirmation.
+    Cancelled,
+    /// A recipient has lost the payment in another way.
+    DoubleSpent,
+}
+
+impl Outcome {
+    /// The words before and after the winner's id, in a sentence about the loser.
+    pub fn about_loser(self) -> [&'static str; 2] {
+        match self {
+            Outcome::Replaced => ["Replaced by ", ", which pays the same recipients"],
+            Outcome::Cancelled => ["Cancelled by ", ", which returns the coins to the payer"],
+            Outcome::DoubleSpent => ["Lost against a double spend: ", " spends the same coin"],
+        }
+    }
+
+    /// The words before and after the loser's id, in a sentence about the winner.
+    pub fn about_winner(self) -> [&'static str; 2] {
+        match self {
+            Outcome::Replaced => ["It replaces ", ", which paid the same recipients"],
+            Outcome::Cancelled => ["It cancels ", ", which spent the same coin"],
+            Outcome::DoubleSpent => ["It won a double spend against ", ", which spent the same coin"],
+        }
+    }
+}
+
+/// Two transactions with a common input.
+#[derive(Clone, Copy, Debug)]
+pub struct Conflict<'a> {
+    /// It has left the mempool or the active chain.
+    pub loser: &'a Transaction,
+    /// It is in the mempool or the active chain.
+    pub winner: &'a Transaction,
+    /// Whether a block had the loser.
+    pub was_confirmed: bool,
+}
+
+impl Conflict<'_> {
+    /// The outcome as anybody can read it from the two transactions. It relies on the guess which output is change.
+    pub fn outcome(&self) -> Outcome {
+        let change = change_locks(self.loser);
+        self.outcome_for_payer(|lock| change.binary_search(lock).is_ok())
+    }
+
+    /// The outcome for a caller that knows the payer's locks.
+    pub fn outcome_for_payer(&self, is_payers: impl Fn(&LockHash) -> bool) -> Outcome {
+        let before = flow::sums_by_lock(self.loser);
+        let after = flow::sums_by_lock(self.winner);
+        let has_change = before.keys().any(&is_payers);
+
+        // Without known change, one output pays for the higher fee. A loss of more than a tenth is not a fee bump.
+        let mut may_shrink = !has_change && after.iter().all(|(lock, value)| before.get(lock) >= Some(value));
+        let pays_all = before.iter().filter(|(lock, _)| !is_payers(lock)).all(|(lock, promised)| {
+            let missing = promised.saturating_sub(after.get(lock).copied().unwrap_or(0));
+            missing == 0 || (missing <= promised / 10 && core::mem::take(&mut may_shrink))
+        });
+
+        if pays_all {
+            Outcome::Replaced
+        } else if !self.was_confirmed && after.keys().all(is_payers) {
+            Outcome::Cancelled
+        } else {
+            Outcome::DoubleSpent
+        }
+    }
+
+    /// The roles of the winner's outputs. A lock that got the loser's change gets change here too.
+    pub fn roles_of_winner(&self) -> Vec<Role> {
+        let change = change_locks(self.loser);
+        let role = |(output, role): (&Output, Role)| match role {
+            Role::Payment if change.binary_search(&output.lock).is_ok() => Role::GuessedChange,
+            other => other,
+        };
+        self.winner.outputs.iter().zip(flow::roles(self.winner)).map(role).collect()
+    }
+}
+
+/// The locks of the inputs and of the change, sorted.
+fn change_locks(transaction: &Transaction) -> Vec<LockHash> {
+    let outputs = transaction.outputs.iter().zip(flow::roles(transaction));
+    let change = outputs.filter(|(_, role)| *role != Role::Payment).map(|(output, _)| output.lock);
+
+    let mut locks: Vec<_> = transaction.inputs.iter().map(|input| input.witness.policy.hash()).chain(change).collect();
+    locks.sort_unstable();
+    locks
+}
+
+#[cfg(test)]
+mod tests;
