@@ -403,7 +403,10 @@ impl Payments {
     fn sign(wallet: &Wallet<'_>, merchant: &Address) -> Result<Payments, Error> {
         let price = PRICE_TALLY.to_string();
         let payment = Signed::by(wallet, merchant, &price)?;
-        let own = wallet.address().map_err(Error::without_code)?;
+
+        // In the explorer, a new address would look like a stranger.
+        let input = payment.transaction.inputs.first().ok_or_else(|| dry_run_failed("it has no input".to_owned()))?;
+        let own = Address::new(merchant.prefix.clone(), input.witness.policy.hash());
         let conflict = Signed::by(wallet, &own, &price)?;
         let conflict = if payment.conflicts_with(&conflict) { conflict } else { Signed::by(wallet, &own, "max")? };
         if payment.conflicts_with(&conflict) {
