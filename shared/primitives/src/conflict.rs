@@ -23,7 +23,7 @@ impl Outcome {
     pub fn about_loser(self) -> [&'static str; 2] {
         match self {
             Outcome::Replaced => ["Replaced by ", ", which pays the same recipients"],
-            Outcome::Cancelled => ["Cancelled by ", ", which returns the coins to the payer"],
+            Outcome::Cancelled => ["Cancelled by ", ", which spends the same coin without this payment"],
             Outcome::DoubleSpent => ["Lost against a double spend: ", " spends the same coin"],
         }
     }
@@ -53,10 +53,28 @@ impl Conflict<'_> {
     /// The outcome as anybody can read it from the two transactions. It relies on the guess which output is change.
     pub fn outcome(&self) -> Outcome {
         let change = change_locks(self.loser);
-        self.outcome_for_payer(|lock| change.binary_search(lock).is_ok())
+        let before = flow::sums_by_lock(self.loser);
+
+        // A wallet cancels by sending everything to one new address of its own.
+        let is_swept = matches!(&self.winner.outputs[..], [only] if !before.contains_key(&only.lock));
+        match self.outcome_for_payer(|lock| change.binary_search(lock).is_ok()) {
+            Outcome::Replaced if self.redirects_guessed_change() => Outcome::DoubleSpent,
+            Outcome::DoubleSpent if is_swept && !self.was_confirmed => Outcome::Cancelled,
+            outcome => outcome,
+        }
     }
 
-    /// The outcome for a caller that knows the payer's locks.
+    /// The guessed change may be the real payment. A fee bump makes it smaller, but gives it to nobody else.
+    fn redirects_guessed_change(&self) -> bool {
+        let before = flow::sums_by_lock(self.loser);
+        let after = flow::sums_by_lock(self.winner);
+
+        let mut outputs = self.loser.outputs.iter().zip(flow::roles(self.loser));
+        outputs.any(|(output, role)| role == Role::GuessedChange && after.get(&output.lock) < before.get(&output.lock))
+            && after.iter().any(|(lock, value)| before.get(lock) < Some(value))
+    }
+
+    /// The outcome for a caller that knows which locks do not belong to recipients.
     pub fn outcome_for_payer(&self, is_payers: impl Fn(&LockHash) -> bool) -> Outcome {
         let before = flow::sums_by_lock(self.loser);
         let after = flow::sums_by_lock(self.winner);

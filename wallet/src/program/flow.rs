@@ -38,6 +38,11 @@ pub struct Flow {
 impl Flow {
     /// Many inputs are folded. Outputs never are: the owner must see every recipient.
     pub fn lines(&self) -> Vec<String> {
+        self.lines_for(self.outputs.len())
+    }
+
+    /// For a caller that has folded this many outputs into fewer rows.
+    pub fn lines_for(&self, output_count: usize) -> Vec<String> {
         let (drawn, pile) = flow::fold(&self.inputs.iter().map(|row| row.value).collect::<Vec<_>>());
         let mut inputs: Vec<Row> = drawn.into_iter().map(|position| self.inputs[position].clone()).collect();
         inputs.extend(pile.map(|pile| {
@@ -60,7 +65,7 @@ impl Flow {
             add(&mut lines, if index == 0 { "┌──" } else { "├──" }, row);
         }
         lines.push(("│".to_owned(), String::new()));
-        lines.push(("│    ".to_owned(), counted(self.outputs.len(), "output") + self.remarks[1]));
+        lines.push(("│    ".to_owned(), counted(output_count, "output") + self.remarks[1]));
         for (index, row) in self.outputs.iter().enumerate() {
             let is_last = index + 1 == self.outputs.len() && self.fee.is_none();
             add(&mut lines, if is_last { "└─►" } else { "├─►" }, row);

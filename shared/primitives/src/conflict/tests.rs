@@ -9,7 +9,9 @@ fn the_recipients_decide_the_outcome() {
     let all = &[(1, "99.9999")][..];
     for (loser, winner, was_confirmed, expected) in [
         (round, &[(2, "89.9991"), (1, "10")][..], false, Replaced),
-        (round, &[(1, "10"), (3, "89.9991")], true, Replaced),
+        (round, &[(1, "10"), (2, "89.9991")], true, Replaced),
+        (round, &[(1, "10"), (3, "89.9991")], false, DoubleSpent),
+        (round, &[(3, "99.9991")], false, Cancelled),
         (round, &[(1, "9.9"), (2, "89.9999")], false, DoubleSpent),
         (round, &[(2, "99.9991")], false, Cancelled),
         (round, &[(0, "99.9991")], true, DoubleSpent),

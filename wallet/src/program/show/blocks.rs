@@ -1,0 +1,175 @@
+//! Lists of transactions: the last blocks, one block, and the mempool.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::time::UNIX_EPOCH;
+
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
+use tally_primitives::flow::{self, Parties};
+use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::miner_name::MinerName;
+use tally_primitives::names::Names;
+use tally_primitives::transaction::Transaction;
+use tally_primitives::units::{FeeRate, Height};
+use tally_primitives::{date, encode};
+use tally_process::signs;
+use tally_rpc::client::ClientError;
+use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR};
+use tally_rpc::mempool::MempoolEntry;
+
+use super::source::Source;
+use super::{MAX_ROWS, Result, ShowError, Shown, left_out, short};
+use crate::program::flow::counted;
+use crate::program::{table, wait};
+
+const LAST_BLOCKS: usize = 10;
+
+pub fn overview(source: &Source) -> Result<Shown> {
+    let chain = source.node.blockchain_info()?;
+    let waiting = source.node.mempool_info()?.size;
+    let state = source.testnet.as_ref().and_then(wait::condition).map(|condition| condition.lines).unwrap_or_default();
+
+    let mut rows = Vec::new();
+    let mut blocks = Vec::new();
+    let mut next = Some(chain.bestblockhash);
+    while let Some(hash) = next.filter(|_| rows.len() < LAST_BLOCKS) {
+        let header = source.node.header(&hash)?;
+        let transactions = transactions_of(source, &hash)?;
+        let miner = transactions.first().and_then(MinerName::of_coinbase);
+        let summary = match &transactions[..] {
+            [] => "pruned".to_owned(),
+            [_] => String::new(),
+            [_, only] => summary(only, &source.names),
+            [_, first, others @ ..] => format!("{}, and {} more", summary(first, &source.names), others.len()),
+        };
+
+        blocks.push(
+            json!({ "height": header.height, "hash": hash, "time": header.time, "miner": miner, "nTx": header.n_tx }),
+        );
+        let miner = miner.map(|miner| miner.to_string()).unwrap_or_default();
+        rows.push([header.height.to_string(), age(header.time), miner, summary]);
+        next = header.previousblockhash;
+    }
+
+    let node = source.local.as_ref().map_or(source.node.url(), |local| &local.name);
+    let mut lines = state.clone();
+    if state.is_empty() {
+        lines.push(format!("The chain of {} is at block {}.", chain.chain, chain.blocks));
+    }
+    lines.push(format!("\nThe last blocks of {node}:"));
+    lines.push(table::render([">block", ">age", "miner", "transactions"], rows));
+    if waiting > 0 {
+        lines.push(format!("\n{waiting} unconfirmed: `tally show mempool`"));
+    }
+
+    let json = json!({
+        "network": chain.chain, "node": node, "state": state, "height": chain.blocks, "unconfirmed": waiting, "blocks": blocks,
+    });
+    Ok(Shown { lines, json })
+}
+
+pub fn block(source: &Source, hash: &BlockHash) -> Result<Shown> {
+    let header = source.node.header(hash)?;
+    let transactions = transactions_of(source, hash)?;
+    let miner = transactions.first().and_then(MinerName::of_coinbase);
+
+    let mined_by = miner.as_ref().map(|miner| format!(", mined by {miner}")).unwrap_or_default();
+    let standing = match usize::try_from(header.confirmations) {
+        Ok(count @ 1..) => counted(count, "confirmation"),
+        _ => "not in the active chain".to_owned(),
+    };
+    let mut lines = vec![format!("Block {}{mined_by}, {standing}", header.height), format!("  hash      {hash}")];
+    let mut json = json!(header);
+    if let Some(previous) = header.previousblockhash {
+        lines.push(format!("  target    {}", json["target"].as_str().unwrap_or_default()));
+        lines.push(format!("  nonce     {}, which makes the hash lower than the target", header.nonce));
+        lines.push(format!("  previous  {previous}"));
+    }
+    lines.push(format!("  time      {} UTC, {} ago\n", date::utc(header.time), age(header.time)));
+
+    for transaction in transactions.iter().take(MAX_ROWS) {
+        let text = match header.height {
+            Height::GENESIS => format!("{}, the first coins", flow::paid(transaction).short()),
+            _ => summary(transaction, &source.names),
+        };
+        lines.push(format!("  {}  {text}", short(&transaction.txid())));
+    }
+    lines.extend(left_out(transactions.len()));
+    if transactions.is_empty() {
+        lines.push("  This node has only the header.".to_owned());
+    }
+
+    let entry = |transaction: &Transaction| {
+        let Parties { payer, payee, amount } = Parties::of(transaction, &source.names);
+        json!({ "txid": transaction.txid(), "payer": payer, "payee": payee, "paid": amount })
+    };
+    json["miner"] = json!(miner);
+    json["transactions"] = transactions.iter().map(entry).collect();
+    Ok(Shown { lines, json })
+}
+
+pub fn mempool(source: &Source) -> Result<Shown> {
+    let entries: BTreeMap<Txid, MempoolEntry> = source.node.call("getrawmempool", vec![json!(true)])?;
+    let rate = |entry: &MempoolEntry| FeeRate::of(entry.fees.base, usize::try_from(entry.vsize).unwrap_or(usize::MAX));
+    let mut sorted = Vec::from_iter(&entries);
+    sorted.sort_by_key(|(_, entry)| (Reverse(rate(entry)), entry.time));
+
+    let mut rows = Vec::new();
+    for (txid, entry) in sorted.into_iter().take(MAX_ROWS) {
+        let transaction = fetch(source, "getrawtransaction", &json!(txid))?;
+        let payment = transaction.map(|transaction| summary(&transaction, &source.names)).unwrap_or_default();
+        rows.push([short(txid), age(entry.time), rate(entry).to_string(), payment]);
+    }
+
+    let mut lines = vec![format!("The mempool has {}.", counted(entries.len(), "unconfirmed transaction"))];
+    if !rows.is_empty() {
+        lines.push(table::render(["id", ">age", ">fee rate", "payment"], rows));
+    }
+    lines.extend(left_out(entries.len()));
+    Ok(Shown { lines, json: json!({ "count": entries.len(), "transactions": entries }) })
+}
+
+/// Empty if the node has only the header.
+fn transactions_of(source: &Source, hash: &BlockHash) -> Result<Vec<Transaction>> {
+    let block: Option<Block> = fetch(source, "getblock", &json!(hash))?;
+    Ok(block.map(|block| block.transactions).unwrap_or_default())
+}
+
+/// Asks for something in hex. `None` if the node has pruned or dropped it.
+fn fetch<T: DeserializeOwned>(source: &Source, method: &str, id: &Value) -> Result<Option<T>> {
+    let hex: String = match source.node.call(method, vec![id.clone(), json!(0)]) {
+        Err(ClientError::Rpc(error)) if matches!(error.code, MISC_ERROR | INVALID_ADDRESS_OR_KEY) => return Ok(None),
+        answer => answer?,
+    };
+    let decoded = encode::decode_hex(&hex, MAX_BLOCK_SIZE).map(Some);
+    decoded.map_err(|error| ShowError::NotFound(format!("the node's answer about {id} does not decode: {error}")))
+}
+
+/// `alice → bob 12.5`. An address without a name is a question mark.
+fn summary(transaction: &Transaction, names: &Names) -> String {
+    let Parties { payer, payee, amount } = Parties::of(transaction, names);
+    let amount = amount.short();
+    if transaction.is_coinbase() {
+        return format!("* {amount} reward");
+    }
+    if payer.or(payee).is_none() {
+        return format!("{amount} TALLY");
+    }
+
+    let is_to_self = !flow::roles(transaction).contains(&flow::Role::Payment);
+    let payee = if is_to_self { payer } else { payee };
+    let [payer, payee] = [payer, payee].map(|name| name.map_or_else(|| "?".to_owned(), ToString::to_string));
+    let arrow = if signs::shown("►").is_ascii() { "->" } else { "→" };
+    format!("{payer} {arrow} {payee} {amount}")
+}
+
+fn age(time: u32) -> String {
+    match UNIX_EPOCH.elapsed().unwrap_or_default().as_secs().saturating_sub(time.into()) {
+        seconds @ ..120 => format!("{seconds} s"),
+        seconds @ 120..7200 => format!("{} min", seconds / 60),
+        seconds @ 7200..172_800 => format!("{} h", seconds / 3600),
+        seconds => format!("{} days", seconds / 86_400),
+    }
+}

@@ -1,0 +1,192 @@
+//! `tally show`, the explorer in the terminal. The node searches and works out the facts; the wallet's drawings show them.
+
+mod blocks;
+mod coins;
+mod source;
+mod transaction;
+
+use std::io::{self, Write};
+use std::process::ExitCode;
+
+use clap::Parser;
+use serde_json::Value;
+use tally_primitives::hash::Txid;
+use tally_primitives::printable;
+use tally_process::lines;
+use tally_process::tally::commands_in;
+use tally_process::testnet::FindError;
+use tally_rpc::client::ClientError;
+use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, METHOD_NOT_FOUND};
+use tally_rpc::fate::Found;
+
+use super::wait::{self, WaitArgs, WaitError};
+use super::{Code, ProgramError};
+use source::{Source, SourceArgs};
+
+const MAX_ROWS: usize = 20;
+
+const EXAMPLES: &str = "\
+Examples:
+  tally show               the state of the network, and its last blocks
+  tally show 40            a block
+  tally show c9a6 --wait   a transaction, as soon as it is confirmed
+  tally show c9a6:0        a coin: where it was made, and who spent it
+  tally show bob           a person or an address: balance and coins
+  tally show --node 3      what another node of the local testnet sees
+
+Exit codes: 0 done, 1 not found, 2 wrong usage, 4 refused by the node, 5 no node reachable, 6 not confirmed.";
+
+/// Show a block, a transaction, a coin, a person, an address or the mempool
+#[derive(Debug, Parser)]
+#[command(name = "show", after_help = EXAMPLES)]
+pub struct ShowArgs {
+    /// A height, an id or its start, TXID:INDEX, a name, an address, `tip` or `mempool` [default: the last blocks]
+    what: Option<String>,
+    /// People also type `show block 5`.
+    #[arg(hide = true)]
+    second_word: Option<String>,
+    #[command(flatten)]
+    waiting: WaitArgs,
+    /// Print JSON, with all amounts in notches
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    source: SourceArgs,
+}
+
+/// The same facts for people and for scripts.
+struct Shown {
+    lines: Vec<String>,
+    json: Value,
+}
+
+type Result<T> = std::result::Result<T, ShowError>;
+
+#[derive(Debug, thiserror::Error)]
+enum ShowError {
+    #[error("{0}")]
+    Usage(String),
+    #[error("{0}")]
+    NotFound(String),
+    #[error("{name} does not run: the local testnet runs {running}")]
+    NoSuchNode { name: String, running: String },
+    #[error("transaction {txid} is not confirmed: {source}")]
+    Wait { txid: Txid, source: WaitError },
+    #[error("cannot print the result: {0}")]
+    Output(io::Error),
+    #[error(transparent)]
+    Testnet(#[from] FindError),
+    #[error(transparent)]
+    Node(#[from] ClientError),
+    #[error(transparent)]
+    Wallet(#[from] ProgramError),
+}
+
+pub fn main(args: &ShowArgs) -> ExitCode {
+    let Err(error) = run(args).and_then(|shown| print(&shown, args.json)) else { return ExitCode::SUCCESS };
+
+    lines::failure(&error.to_string(), error.hint());
+    ExitCode::from(error.exit_code() as u8)
+}
+
+fn run(args: &ShowArgs) -> Result<Shown> {
+    let what = match (args.what.as_deref(), args.second_word.as_deref()) {
+        (what, None) | (Some("block" | "tx" | "transaction" | "coin" | "address" | "person"), what) => what,
+        _ => return Err(ShowError::Usage("name one thing to show, as in `tally show 5`".to_owned())),
+    };
+    let source = Source::choose(&args.source)?;
+    if args.waiting.wait.is_some() {
+        return wait_for(&source, what, args.waiting);
+    }
+
+    let Some(what) = what else { return blocks::overview(&source) };
+    if let Some(address) = source.testnet.as_ref().and_then(|testnet| testnet.address_of(what)) {
+        return coins::of_person(&source, &address);
+    }
+
+    match what {
+        "blocks" => blocks::overview(&source),
+        "mempool" => blocks::mempool(&source),
+        "tip" | "latest" => blocks::block(&source, &source.node.best_block_hash()?),
+        _ => match search(&source, what)? {
+            Found::Block(hash) => blocks::block(&source, &hash),
+            Found::Transaction(txid) => transaction::whole(&source, &txid),
+            Found::Coin(coin) => transaction::coin(&source, coin),
+            Found::Address(address) => coins::of_address(&source, &address),
+        },
+    }
+}
+
+fn wait_for(source: &Source, what: Option<&str>, waiting: WaitArgs) -> Result<Shown> {
+    let Some(Found::Transaction(txid)) = what.map(|what| search(source, what)).transpose()? else {
+        return Err(ShowError::Usage("--wait needs a transaction: `tally show TXID --wait`".to_owned()));
+    };
+    let confirmed = wait::for_transaction(&source.node, txid, waiting, source.testnet.as_ref());
+    transaction::whole(source, &confirmed.map_err(|source| ShowError::Wait { txid, source })?.txid)
+}
+
+fn search(source: &Source, text: &str) -> Result<Found> {
+    let found = match source.node.search(text) {
+        Err(ClientError::Rpc(error)) if matches!(error.code, INVALID_ADDRESS_OR_KEY | INVALID_PARAMETER) => {
+            let testnet = source.testnet.as_ref().filter(|_| text.chars().all(char::is_alphabetic));
+            let people = testnet.map(|testnet| format!(" The people are {}.", testnet.list_people()));
+            return Err(ShowError::NotFound(error.message + &people.unwrap_or_default()));
+        }
+        answer => answer?,
+    };
+
+    if let [only] = &found[..] {
+        return Ok(only.clone());
+    }
+    let list: Vec<String> = found.iter().map(Found::to_string).collect();
+    Err(ShowError::NotFound(format!("{text} fits several things. Give more digits:\n  {}", list.join("\n  "))))
+}
+
+/// The search accepts an id in this form.
+fn short(txid: &Txid) -> String {
+    format!("{:.8}", txid.to_string())
+}
+
+fn left_out(rows: usize) -> Option<String> {
+    (rows > MAX_ROWS).then(|| format!("  and {} more, which --json lists", rows - MAX_ROWS))
+}
+
+fn print(shown: &Shown, as_json: bool) -> Result<()> {
+    let text = match as_json {
+        true => printable::json(format!("{:#}", shown.json)),
+        false => printable::lines(&commands_in(&shown.lines.join("\n"))),
+    };
+    match writeln!(io::stdout().lock(), "{text}") {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(ShowError::Output(error)),
+        _ => Ok(()),
+    }
+}
+
+impl ShowError {
+    fn exit_code(&self) -> Code {
+        match self {
+            Self::Usage(_) => Code::Usage,
+            Self::NotFound(_) | Self::Output(_) | Self::Node(ClientError::BadAnswer { .. }) => Code::Failure,
+            Self::Wait { .. } => Code::NotConfirmed,
+            Self::Testnet(_) | Self::NoSuchNode { .. } | Self::Node(ClientError::Unreachable { .. }) => {
+                Code::Unreachable
+            }
+            Self::Node(_) => Code::Refused,
+            Self::Wallet(error) => error.exit_code(),
+        }
+    }
+
+    fn hint(&self) -> Option<&'static str> {
+        Some(match self {
+            Self::Testnet(_) | Self::Node(ClientError::Unreachable { .. }) => {
+                "name another node with --network NAME, or with --rpc URL --cookie FILE"
+            }
+            Self::NoSuchNode { .. } => "`testnet start NODE` starts a node that is down",
+            Self::Node(ClientError::Unauthorized { .. }) => "give --cookie, --rpc-user, --token-file or --certificate",
+            Self::Node(ClientError::Rpc(error)) if error.code == METHOD_NOT_FOUND => {
+                "the node is older than this program: upgrade it, or use its explorer"
+            }
+            _ => return None,
+        })
+    }
+}

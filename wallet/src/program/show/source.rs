@@ -1,0 +1,110 @@
+//! Chooses the node that `tally show` asks.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use tally_primitives::names::Names;
+use tally_primitives::params::Params;
+use tally_process::lines;
+use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet};
+use tally_rpc::client::{Auth, Client};
+
+use super::{Result, ShowError};
+use crate::files::{network, notice};
+use crate::program::ProgramError;
+use crate::program::args::Global;
+use crate::program::context::{has_own_node, typed_endpoint};
+
+#[derive(Debug, Args)]
+pub struct SourceArgs {
+    /// Node of the local testnet, such as 3 or node-3 [default: the first that runs]
+    #[arg(long, conflicts_with_all = ["rpc", "credentials"])]
+    node: Option<String>,
+    /// Directory of the local testnet [default: found in this directory or its parents]
+    #[arg(long, conflicts_with_all = ["rpc", "credentials"])]
+    dir: Option<PathBuf>,
+    /// Ask this machine's node of mainnet, testnet, devnet or a network file [default: local, the local testnet]
+    #[arg(long, value_name = "NAME|FILE")]
+    network: Option<String>,
+    /// Ask this node, given as URL, host or port
+    #[arg(long, value_name = "URL")]
+    rpc: Option<String>,
+    /// Cookie file of that node
+    #[arg(long, value_name = "FILE", group = "credentials")]
+    cookie: Option<PathBuf>,
+    /// User of that node, instead of a cookie
+    #[arg(long, value_name = "NAME", group = "credentials")]
+    rpc_user: Option<String>,
+    /// File with that user's password (or set TALLY_RPC_PASSWORD)
+    #[arg(long, value_name = "FILE", requires = "rpc_user")]
+    rpc_password_file: Option<PathBuf>,
+    /// File with a token, instead of a cookie (or set TALLY_RPC_TOKEN)
+    #[arg(long, value_name = "FILE", group = "credentials")]
+    token_file: Option<PathBuf>,
+    /// File with your certificate and its key, instead of a cookie (or set TALLY_RPC_CERTIFICATE)
+    #[arg(long, value_name = "FILE", group = "credentials")]
+    certificate: Option<PathBuf>,
+}
+
+pub struct Source {
+    pub node: Client,
+    pub names: Names,
+    /// Both are `None` for any other node.
+    pub testnet: Option<LocalTestnet>,
+    pub local: Option<LocalNode>,
+}
+
+impl Source {
+    /// The node that the options name, else the local testnet, else a node that runs on this machine.
+    pub fn choose(args: &SourceArgs) -> Result<Source> {
+        let network = args.network.as_deref().filter(|name| !testnet::is_local(name));
+        let has_file = args.cookie.is_some() || args.token_file.is_some() || args.certificate.is_some();
+        let wants_local = args.node.is_some() || args.dir.is_some();
+        if network.is_some() && wants_local {
+            return Err(ShowError::Usage("--node and --dir are for the local testnet: leave out --network".to_owned()));
+        }
+
+        if network.is_some() || args.rpc.is_some() || args.rpc_user.is_some() || has_file {
+            let params = network::resolve(network.unwrap_or("mainnet"), Path::new(".")).map_err(ProgramError::from)?;
+            return Source::other(args, &params);
+        }
+
+        match testnet::find(args.dir.as_deref()) {
+            Err(FindError::Nowhere) if !wants_local && args.network.is_none() => {
+                let own = [Params::mainnet(), Params::testnet(), Params::devnet()].into_iter().find(has_own_node);
+                let params = own.ok_or(FindError::Nowhere)?;
+                notice::note(format_args!("there is no local testnet, so this is your node of {}", params.name));
+                Source::other(args, &params)
+            }
+            found => Source::local(found?, args.node.as_deref()),
+        }
+    }
+
+    fn local(testnet: LocalTestnet, wanted: Option<&str>) -> Result<Source> {
+        let nodes = testnet.nodes()?;
+        let name = wanted.map(|text| format!("node-{}", text.trim_start_matches("node").trim_start_matches('-')));
+        let Some(local) = nodes.iter().find(|node| name.as_ref().is_none_or(|name| *name == node.name)) else {
+            let running = nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ");
+            return Err(ShowError::NoSuchNode { name: name.unwrap_or_default(), running });
+        };
+
+        let node = Client::new(&local.rpc, Auth::CookieFile(local.cookie.clone())).trusting_node_in(&local.dir);
+        Ok(Source { node, names: testnet.people(), testnet: Some(testnet), local: Some(local.clone()) })
+    }
+
+    fn other(args: &SourceArgs, params: &Params) -> Result<Source> {
+        let options = Global {
+            rpc: Vec::from_iter(args.rpc.clone()),
+            cookie: Vec::from_iter(args.cookie.clone()),
+            rpc_user: args.rpc_user.clone(),
+            rpc_password_file: args.rpc_password_file.clone(),
+            token_file: args.token_file.clone(),
+            certificate: args.certificate.clone(),
+            ..Global::default()
+        };
+        let endpoint = typed_endpoint(&options, params).map_err(ProgramError::from)?;
+
+        let node = Client::new(endpoint.url, endpoint.auth).telling(lines::say);
+        Ok(Source { node, names: Names::default(), testnet: None, local: None })
+    }
+}

@@ -1,0 +1,179 @@
+//! A transaction with its coins, and one of these coins.
+
+use serde_json::json;
+use tally_primitives::address::Address;
+use tally_primitives::conflict::Outcome;
+use tally_primitives::date;
+use tally_primitives::flow::{CoinState, Role};
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::names::Names;
+use tally_primitives::transaction::{Coin, Input, OutPoint};
+use tally_primitives::units::{Amount, FeeRate, Height};
+use tally_process::signs;
+use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
+
+use super::source::Source;
+use super::{Result, ShowError, Shown, short};
+use crate::ledger::{readable, saturating_sum};
+use crate::program::flow::{Flow, Row, counted};
+
+pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
+    let fate = source.node.transaction_fate(txid, None)?;
+    let picture = Picture { fate: &fate, names: &source.names };
+    let headline = fate.headline(&source.names);
+
+    let mut lines = vec![headline.clone(), standing(fate.place)];
+    lines.extend(fate.lost_to.as_ref().map(|winner| sentence(winner, Outcome::about_loser)));
+    lines.extend(fate.won_against.as_ref().map(|loser| sentence(loser, Outcome::about_winner)));
+    let memo = readable(&fate.transaction.memo).filter(|memo| !memo.is_empty() && !fate.transaction.is_coinbase());
+    lines.extend(memo.map(|memo| format!("Memo: {memo}")));
+    lines.push(String::new());
+    lines.extend(picture.flow().lines_for(fate.transaction.outputs.len()));
+    lines.push(format!("\nTransaction {txid}"));
+
+    let mut json = json!(fate);
+    json["headline"] = json!(headline);
+    json["fee"] = json!(picture.fee());
+    Ok(Shown { lines, json })
+}
+
+pub fn coin(source: &Source, coin: OutPoint) -> Result<Shown> {
+    let fate = source.node.transaction_fate(&coin.txid, Some(coin.index))?;
+    let picture = Picture { fate: &fate, names: &source.names };
+    let index = coin.index as usize;
+    let output =
+        fate.transaction.outputs.get(index).ok_or_else(|| ShowError::NotFound(format!("there is no coin {coin}")))?;
+
+    let (state, status) = picture.status_of(index);
+    let sign = signs::coin(state, picture.is_reward()).to_string();
+    let name = source.names.of(&output.lock);
+    let owner = name.map(|name| format!(" of {name}")).unwrap_or_default();
+    let address = picture.address(output.lock);
+    let lines = vec![
+        format!("{} {} TALLY{owner}, {status}", signs::shown(&sign), output.value.short()),
+        format!("  made by  {}  {}", short(&coin.txid), fate.headline(&source.names)),
+        format!("           {}", standing(fate.place)),
+        format!("  address  {address}"),
+        format!("\nCoin {coin}"),
+    ];
+
+    let mut json = json!(fate.fates.get(&index).unwrap_or(&SpendStatus::NoCoin));
+    json["coin"] = json!(coin.to_string());
+    json["value"] = json!(output.value);
+    json["address"] = json!(address);
+    json["name"] = json!(name);
+    json["place"] = json!(fate.place);
+    Ok(Shown { lines, json })
+}
+
+fn standing(place: Status) -> String {
+    match place {
+        Status::Waiting { .. } => "Unconfirmed: in the mempool".to_owned(),
+        Status::Confirmed { height, time, confirmations, .. } => {
+            format!("{}: in block {height} ({} UTC)", counted(confirmations as usize, "confirmation"), date::utc(time))
+        }
+        Status::Replaced { .. } => "In no block, and no longer in the mempool".to_owned(),
+        Status::Stale { height, .. } => format!("Its block {height} is not in the active chain"),
+    }
+}
+
+fn sentence(rival: &Rival, words: fn(Outcome) -> [&'static str; 2]) -> String {
+    words(rival.outcome).join(&short(&rival.txid))
+}
+
+struct Picture<'a> {
+    fate: &'a TransactionFate,
+    names: &'a Names,
+}
+
+impl Picture<'_> {
+    fn flow(&self) -> Flow {
+        let transaction = &self.fate.transaction;
+        let inputs = transaction.inputs.iter().zip(self.fate.spent.iter().flatten());
+        let origin = match self.fate.spent {
+            Some(_) => "",
+            None if transaction.is_coinbase() => "No inputs: a coinbase makes new money",
+            None => "The inputs are unknown",
+        };
+
+        let (drawn, pile) = self.fate.drawn_outputs(None);
+        let pile = pile.map(|pile| Row { value: pile.value, text: counted(pile.count, "more coin"), ..Row::default() });
+        let size = transaction.encoded_size();
+        Flow {
+            inputs: inputs.map(|(input, coin)| self.input(input, coin)).collect(),
+            outputs: drawn.into_iter().map(|index| self.output(index)).chain(pile).collect(),
+            remarks: [origin, ""],
+            fee: self.fee().map(|fee| (fee, vec![format!("fee: {size} bytes at {}", FeeRate::of(fee, size))])),
+        }
+    }
+
+    fn input(&self, input: &Input, coin: &Coin) -> Row {
+        // The winner of a conflict has spent one of the inputs, but perhaps not all.
+        let is_spent =
+            !self.fate.place.is_lost() || (self.fate.lost_to.is_some() && self.fate.transaction.inputs.len() == 1);
+        let OutPoint { txid, index } = input.outpoint;
+        Row {
+            state: is_spent.then_some(CoinState::Spent),
+            is_reward: false,
+            value: coin.output.value,
+            text: format!("{}coin {}:{index}", self.owner(&coin.output.lock), short(&txid)),
+            address: Some(self.address(coin.output.lock)),
+        }
+    }
+
+    fn output(&self, index: usize) -> Row {
+        let output = self.fate.transaction.outputs[index];
+        let (state, status) = self.status_of(index);
+        let owner = self.owner(&output.lock);
+        let role = match self.fate.roles.get(index) {
+            Some(Role::Change) => "change, ",
+            Some(Role::GuessedChange) if owner.is_empty() => "change (a guess), ",
+            _ => "",
+        };
+
+        Row {
+            state: Some(state),
+            is_reward: self.is_reward(),
+            value: output.value,
+            text: format!(":{index} {owner}{role}{status}"),
+            address: Some(self.address(output.lock)),
+        }
+    }
+
+    fn status_of(&self, index: usize) -> (CoinState, String) {
+        let is_replaced = self.fate.lost_to.as_ref().is_some_and(|winner| winner.outcome == Outcome::Replaced);
+        match self.fate.fates.get(&index) {
+            Some(SpendStatus::Spent { spent_by, spent_at }) => {
+                (CoinState::Spent, format!("spent by {} in block {spent_at}", short(spent_by)))
+            }
+            Some(SpendStatus::SpenderWaits { spent_by }) => {
+                (CoinState::Spent, format!("spent by {} in the mempool", short(spent_by)))
+            }
+            Some(SpendStatus::SpentSomewhere) => (CoinState::Spent, "spent".to_owned()),
+            Some(SpendStatus::Unspent) if self.fate.place.block().is_none() => {
+                (CoinState::Waiting, "unconfirmed".to_owned())
+            }
+            Some(SpendStatus::Unspent) => (CoinState::Unspent, "unspent (a UTXO)".to_owned()),
+            _ if is_replaced => (CoinState::Lost, "replaced".to_owned()),
+            _ if self.fate.place.is_lost() => (CoinState::Lost, "lost".to_owned()),
+            _ => (CoinState::Lost, "a commitment to filters, not a coin".to_owned()),
+        }
+    }
+
+    fn fee(&self) -> Option<Amount> {
+        let spent = saturating_sum(self.fate.spent.as_ref()?.iter().map(|coin| coin.output.value));
+        spent.checked_sub(saturating_sum(self.fate.transaction.outputs.iter().map(|output| output.value)))
+    }
+
+    fn is_reward(&self) -> bool {
+        self.fate.transaction.is_coinbase() && self.fate.place.height() > Height::GENESIS
+    }
+
+    fn owner(&self, lock: &LockHash) -> String {
+        self.names.of(lock).map(|name| format!("{name}, ")).unwrap_or_default()
+    }
+
+    fn address(&self, lock: LockHash) -> Address {
+        Address::new(self.fate.address_prefix.clone(), lock)
+    }
+}
