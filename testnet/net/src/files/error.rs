@@ -26,6 +26,9 @@ pub enum Error {
     DoesNotStop { dir: PathBuf, pid: u32 },
     #[error("no network runs in {}", dir.display())]
     NotRunning { dir: PathBuf },
+    /// A command uses this directory only if the user names it.
+    #[error("the network in {} {reason}", dir.display())]
+    NotChosen { dir: PathBuf, reason: &'static str },
     #[error("{} holds {found}, but is not a network that `testnet up` made", dir.display())]
     NotOurs { dir: PathBuf, found: String },
     /// `testnet save` would replace a file that is not a saved network.
@@ -179,6 +182,7 @@ impl Error {
             Error::InUse { dir, .. } => {
                 format!("stop it with `testnet down --dir {}`, or choose another --dir", shell::word(dir))
             }
+            Error::NotChosen { dir, .. } => format!("if you mean it, add --dir {}", shell::word(dir)),
             Error::NotRunning { dir } => {
                 format!("start one with `testnet up --dir {}`, or choose another --dir", shell::word(dir))
             }
@@ -202,7 +206,10 @@ impl Error {
             }
             Error::NotInSync { dir, .. } => format!("see {}/node-*/node.log", dir.display()),
             Error::NobodyMines { dir } => {
-                format!("start it with miners: `testnet up --dir {} --hashrate 400k`", shell::word(dir))
+                let dir = shell::word(dir);
+                format!(
+                    "`testnet speed 1 --dir {dir}` ends a pause; if all hash rates are 0, run `testnet limit node-1 400k --dir {dir}`"
+                )
             }
             Error::UnderAttack { .. } => {
                 "wait until it is over; `testnet stop-attack` ends one that was started in the control room".to_owned()
