@@ -9,4 +9,5 @@ pub mod network;
 pub mod notice;
 pub mod replace;
 pub mod state_file;
+pub mod waiter;
 pub mod wallet_file;

@@ -243,6 +243,11 @@ impl Wallet {
         self.view.is_confirmed(txid) || self.ledger.records().any(|record| record.txid == *txid)
     }
 
+    /// The block of one of the wallet's own transactions, as of the last look.
+    pub fn height_of(&self, txid: &Txid) -> Option<Height> {
+        self.ledger.records().find(|record| record.txid == *txid)?.height
+    }
+
     pub fn address_at(&mut self, path: KeyPath) -> Result<Address> {
         Ok(self.addresses.address(path)?)
     }

@@ -45,22 +45,21 @@ const GROUPS: &Groups = &[
 
 const EXAMPLES: &str = "\
 Examples:
-  testnet person carol             make a wallet with 100 TALLY in the local testnet, while `testnet up` runs
-  wallet --wallet carol balance    show its balance
-  wallet --wallet carol receive    show one of its addresses
-  testnet pay 2.5 --to carol       pay it from the wallet of alice
-  wallet --wallet carol send bob 12.5
-  wallet create --network devnet   make your default wallet, for a node of your own (`node --network devnet`)
+  wallet send bob 12.5             pay in the local testnet; without a wallet of your own, alice pays
+  wallet -w bob balance            use the wallet of another person there
+  wallet create --network local    make your default wallet, for the local testnet
+  wallet create --network devnet   the same for a node of your own (`node --network devnet`)
   wallet --wallet shop.wallet --rpc http://127.0.0.1:19741 --cookie node/.cookie history
 
 Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not enough funds, 4 refused by the node, 5 no node reachable (a payment \
-may have been sent: `wallet retry` of its order is safe).";
+may have been sent: `wallet retry` of its order is safe), 6 sent, but --wait has failed (do not pay again).";
 
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(mut_args = |option| option.help_heading("Options of every command"))]
 pub struct Global {
-    /// Wallet file, or a person of the local testnet, such as alice [default: ~/.tallystick/wallet]
-    #[arg(long, global = true, value_name = "FILE", env = "TALLY_WALLET", hide_env_values = true)]
+    /// Wallet file, or a person of the local testnet, such as alice [default: ~/.tallystick/wallet if it exists,
+    /// else alice]
+    #[arg(short, long, global = true, value_name = "FILE", env = "TALLY_WALLET", hide_env_values = true)]
     pub wallet: Option<PathBuf>,
     /// Node to ask, as URL, host or port; if repeated, the first that answers is used [default: those in the wallet's
     /// settings (FILE.toml), else this machine's]
@@ -94,7 +93,7 @@ pub struct Global {
     /// user and password in the wallet's settings
     #[arg(long, global = true, value_name = "ADDR")]
     pub proxy: Option<ProxyAddress>,
-    /// mainnet, testnet, devnet, or a network file [default: the wallet's own; mainnet for a new one]
+    /// mainnet, testnet, devnet, local (the local testnet), or a network file [default: the wallet's own; mainnet for a new one]
     #[arg(long, global = true, value_name = "NAME|FILE")]
     pub network: Option<String>,
     /// Read the wallet's passphrase from the first line of a file (or set TALLY_PASSPHRASE)
@@ -111,6 +110,7 @@ pub struct Global {
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Make a new wallet and show its recovery phrase
+    #[command(alias = "new")]
     Create(create::Create),
     /// Restore a wallet from its recovery phrase (BIP 39)
     Restore(create::Restore),

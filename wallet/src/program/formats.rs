@@ -13,26 +13,7 @@ use super::context::ContextError;
 use crate::files::notice;
 use crate::files::replace::read_limited;
 
-/// The table's lines, with the heading first. `>` before a title aligns its column to the right.
-pub fn render<const N: usize>(heading: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
-    let rows = Vec::from_iter(rows);
-    let titles = heading.map(|title| title.trim_start_matches('>'));
-    let width = |column: usize| {
-        let cells = rows.iter().map(|row| row[column].chars().count());
-        cells.chain([titles[column].chars().count()]).max().unwrap_or(0)
-    };
-    let widths: [usize; N] = core::array::from_fn(width);
-    let line = |cells: [&str; N]| {
-        let cell = |column: usize| match (cells[column], widths[column]) {
-            (cell, width) if heading[column].starts_with('>') => format!("{cell:>width$}"),
-            (cell, width) => format!("{cell:<width$}"),
-        };
-        (0..N).map(cell).collect::<Vec<_>>().join("  ").trim_end().to_owned()
-    };
-    let mut lines = vec![line(titles)];
-    lines.extend(rows.iter().map(|row| line(core::array::from_fn(|column| row[column].as_str()))));
-    lines.join("\n")
-}
+pub use super::table::render;
 
 /// The text of a cell that may be empty.
 pub fn text_or(value: &Option<impl ToString>, nothing: &str) -> String {

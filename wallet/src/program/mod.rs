@@ -9,9 +9,14 @@ pub mod commands;
 mod context;
 mod flow;
 pub mod formats;
+pub mod ids;
+mod local;
 pub mod prompt;
 mod recipients;
+pub mod show;
 mod spreadsheet;
+mod table;
+pub mod wait;
 
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -20,9 +25,11 @@ use std::process::ExitCode;
 use clap::error::ErrorKind;
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::encode::DecodeError;
+use tally_primitives::names::Name;
 use tally_primitives::printable::one_line;
 use tally_primitives::units::Amount;
 use tally_process::system::forbid_core_dumps;
+use tally_process::testnet::LocalTestnet;
 use tally_process::{arguments, lines, shell};
 use tally_rpc::error::FORBIDDEN;
 
@@ -32,7 +39,7 @@ use crate::files::state_file;
 use crate::files::wallet_file::{self, FileError};
 use crate::keys::messages::MessageError;
 use crate::keys::{AccountKeyError, KeysError, WordsError};
-use crate::orders::{OrderError, Status};
+use crate::orders::{OrderError, OrderId, Status};
 use crate::payments::WalletError;
 use crate::payments::addresses::UriError;
 use crate::payments::fees::WaitingError;
@@ -57,9 +64,11 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     tally_process::threads::exit_when_refused();
     // Before the first secret is read: no core dump may contain one.
     forbid_core_dumps();
-    let arguments = match arguments::try_parse::<Arguments>(arguments) {
+
+    let words: Vec<OsString> = arguments.into_iter().collect();
+    let arguments = match arguments::try_parse::<Arguments>(words.clone()) {
         Ok(arguments) => arguments,
-        Err(error) => return wrong_usage(&error),
+        Err(error) => return wrong_usage(&error, &words),
     };
     let named = context::wallet_named(&arguments.global).map(shell::word);
     match commands::run(arguments) {
@@ -70,15 +79,15 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
                 printed.note_printed();
             }
             let code = code_after_printing(written, &printed);
-            printed.doubt.as_ref().map_or(code, |doubt| fail(doubt, named.as_deref()))
+            printed.doubt.as_ref().map_or(code, |doubt| fail(doubt, named.as_deref(), &words))
         }
-        Err(error) => fail(&error, named.as_deref()),
+        Err(error) => fail(&error, named.as_deref(), &words),
     }
 }
 
-fn fail(error: &ProgramError, wallet: Option<&str>) -> ExitCode {
+fn fail(error: &ProgramError, wallet: Option<&str>, words: &[OsString]) -> ExitCode {
     let hint = error.hint().map(|hint| wallet.map_or(hint.clone(), |wallet| for_wallet(&hint, wallet)));
-    lines::failure(&error.to_string(), hint.as_deref());
+    lines::failure(&error.to_string(), local::hint(error, words).or(hint).as_deref());
     ExitCode::from(error.exit_code() as u8)
 }
 
@@ -106,7 +115,7 @@ fn code_after_printing(written: io::Result<()>, printed: &Printed) -> ExitCode {
 }
 
 /// Prints help as it is. Of a mistake it prints only the first paragraph, as one line.
-fn wrong_usage(error: &clap::Error) -> ExitCode {
+fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
     match error.kind() {
         ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
             let _ = error.print();
@@ -120,8 +129,8 @@ fn wrong_usage(error: &clap::Error) -> ExitCode {
             let paragraph: Vec<&str> = text.lines().take_while(|line| !line.trim().is_empty()).map(str::trim).collect();
             lines::say(&one_line(&paragraph.join(" ")));
             let mut tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
-            match tips.find(|tip| tip.contains("similar")) {
-                Some(similar) => lines::say(&format!("hint: {}", one_line(similar))),
+            match local::usage_hint(error, words).as_deref().or(tips.find(|tip| tip.contains("similar"))) {
+                Some(hint) => lines::say(&format!("hint: {}", one_line(hint))),
                 None => lines::say("hint: `wallet --help` and `wallet COMMAND --help` list all commands and options"),
             }
         }
@@ -139,6 +148,8 @@ pub enum Code {
     /// A node answered, and refused.
     Refused = 4,
     Unreachable = 5,
+    /// The payment was sent, but the wait for it has failed. A script must not send it again.
+    NotConfirmed = 6,
 }
 
 /// Of every command.
@@ -166,12 +177,19 @@ pub enum ProgramError {
     Contract(#[from] ContractError),
     #[error(transparent)]
     Sweep(#[from] SweepError),
+    #[error(transparent)]
+    Id(#[from] ids::IdError),
+    #[error("the payment was sent as order {order}, but {source}")]
+    Wait { order: OrderId, source: wait::WaitError },
     /// The command line is wrong in a way that its parser does not see.
     #[error("{problem}")]
     Usage { problem: String },
     /// The name of an address is unknown, taken or ambiguous.
     #[error("{problem}")]
     Name { problem: String },
+    /// No address has this name, neither in the wallet nor in the local testnet that it belongs to.
+    #[error("{problem}")]
+    UnknownName { problem: String, name: Name, testnet: Option<LocalTestnet> },
     #[error("{address} is not an address of this wallet")]
     NotOurs { address: Address },
     #[error("this is not a transaction: {source}")]
@@ -201,12 +219,14 @@ impl ProgramError {
     pub fn exit_code(&self) -> Code {
         match self {
             ProgramError::Wallet(error) => exit_code_of(error),
+            ProgramError::Wait { .. } => Code::NotConfirmed,
             ProgramError::Context(_)
             | ProgramError::Config(
                 ConfigError::Invalid { .. } | ConfigError::Names { .. } | ConfigError::Unreadable { .. },
             )
             | ProgramError::Address(_)
             | ProgramError::AccountKey(_)
+            | ProgramError::Id(_)
             | ProgramError::NotOurs { .. }
             | ProgramError::Message(MessageError::Malformed { .. })
             | ProgramError::Transaction { .. }
@@ -219,6 +239,7 @@ impl ProgramError {
             | ProgramError::Prompt(PromptError::NoTerminal { .. })
             | ProgramError::Usage { .. }
             | ProgramError::Name { .. }
+            | ProgramError::UnknownName { .. }
             | ProgramError::Sweep(SweepError::NoKeys | SweepError::NotAKey { .. } | SweepError::SameWallet) => {
                 Code::Usage
             }
@@ -231,6 +252,12 @@ impl ProgramError {
     pub fn hint(&self) -> Option<String> {
         match self {
             ProgramError::Wallet(WalletError::Order(error)) => Some(for_order(error)),
+            ProgramError::Wait { source: wait::WaitError::Lost(_), .. } => {
+                Some("do not pay again: `wallet orders` shows what the order needs".to_owned())
+            }
+            ProgramError::Wait { order, .. } => {
+                Some(format!("do not pay again: `wallet retry {order} --wait` waits again"))
+            }
             ProgramError::Wallet(WalletError::Unanswered { next_command, .. }) => Some(format!(
                 "do not pay again: `wallet {next_command}` finishes this payment. `wallet orders` shows it, and `wallet cancel TXID` takes it back"
             )),
@@ -256,9 +283,10 @@ impl ProgramError {
             ProgramError::Contract(ContractError::WalletGone { .. }) => {
                 "if it is lost, restore it from its recovery phrase with `wallet restore`; then name it with --wallet FILE"
             }
-            ProgramError::Name { .. } => {
+            ProgramError::Name { .. } | ProgramError::UnknownName { .. } => {
                 "`wallet name` lists the names, `wallet name NAME ADDRESS` adds one, and `wallet name NAME --remove` removes one"
             }
+            ProgramError::Id(_) => "`wallet history` lists the transactions; a whole id always works",
             ProgramError::NotOurs { .. } => "`wallet addresses` lists them",
             ProgramError::Transaction { .. } => "give it in hex, or name a file that holds it",
             ProgramError::Address(AddressError::Malformed { .. }) => {
@@ -391,7 +419,9 @@ fn for_selection(error: &SelectionError) -> &'static str {
 
 fn for_file(error: &FileError) -> Option<&'static str> {
     Some(match error {
-        FileError::Missing { .. } => "make one with `wallet create`, or name another with --wallet FILE",
+        FileError::Missing { .. } => {
+            "make one with `wallet create`, or name another with --wallet FILE; `testnet up` starts a local testnet with funded wallets"
+        }
         FileError::Exists { .. } => "name another file with --wallet FILE",
         FileError::Occupied { .. } => "name a file that does not exist yet",
         FileError::Corrupt { .. } => {
@@ -415,7 +445,6 @@ fn for_nodes(error: &NodesError) -> Option<&'static str> {
         NodesError::Unanswered { .. } => {
             "repeat this command now: the wallet does not send this transaction again automatically, and a time lock does not wait"
         }
-        NodesError::Unreachable { is_testnet: true, .. } => "start it again with `testnet up --dir` and that directory",
         NodesError::Unreachable { .. } => "start a node, or name one with --rpc URL --cookie FILE",
         NodesError::Unauthorized { .. } => {
             "name the node's cookie with --cookie FILE (it is in the node's data directory), a token with --token-file FILE, or a certificate of `node user`"

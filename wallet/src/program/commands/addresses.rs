@@ -24,6 +24,7 @@ use crate::payments::plan::PaymentError;
 use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::program::args::pasted;
 use crate::program::formats::{self, render, text_or};
+use crate::program::ids::{TypedCoin, TypedTxid};
 use crate::program::{Context, ProgramError, Result};
 use crate::sources::{NodesError, Scope};
 
@@ -293,9 +294,10 @@ struct Noted {
 pub(super) fn set_label(context: &Context, options: &LabelArgs) -> Result<Printed> {
     let mut wallet = context.open()?;
     let text = options.subject.trim();
-    let subject = match (text.parse(), text.parse()) {
-        (Ok(txid), _) => Subject::Txid(txid),
-        (_, Ok(coin)) => Subject::Coin(coin),
+    let subject = match (text.parse::<TypedTxid>(), text.parse::<TypedCoin>()) {
+        // A name such as `cafe` wins over the start of an id.
+        (Ok(txid), _) if context.address_in(text, &wallet.params).is_err() => Subject::Txid(txid.resolve(context)?),
+        (_, Ok(coin)) => Subject::Coin(coin.resolve(context)?),
         _ => Subject::Address(context.address_in(text, &wallet.params)?),
     };
     let label = options.text.clone();

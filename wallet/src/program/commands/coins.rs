@@ -20,6 +20,7 @@ use crate::payments::plan::{self, FeeLimit, Payment, Request, key_input};
 use crate::payments::{OnlineWallet, Wallet, WalletError, fees};
 use crate::program::args::{Paying, pasted};
 use crate::program::formats::{render, text_or};
+use crate::program::ids::{TypedCoin, resolve_coins};
 use crate::program::{Context, Result};
 use crate::sources::{NodesError, Scope};
 
@@ -44,8 +45,8 @@ pub enum CoinsAction {
 #[derive(Debug, Args)]
 pub struct CoinList {
     /// Coins, as `wallet coins` names them
-    #[arg(value_name = "TXID:INDEX", required = true, value_parser = pasted::<OutPoint>)]
-    pub coins: Vec<OutPoint>,
+    #[arg(value_name = "TXID:INDEX", required = true, value_parser = pasted::<TypedCoin>)]
+    pub coins: Vec<TypedCoin>,
 }
 
 /// See [`Balance`] for what each part counts.
@@ -125,8 +126,10 @@ struct ShownCoin {
 pub(super) fn show_or_change_coins(context: &Context, options: &CoinsArgs) -> Result<Printed> {
     match &options.action {
         None => list(context),
-        Some(CoinsAction::Freeze(list)) => freeze(context, &list.coins),
-        Some(CoinsAction::Unfreeze(list)) => set_frozen(context, &mut context.open()?, &list.coins, false),
+        Some(CoinsAction::Freeze(list)) => freeze(context, &resolve_coins(context, &list.coins)?),
+        Some(CoinsAction::Unfreeze(list)) => {
+            set_frozen(context, &mut context.open()?, &resolve_coins(context, &list.coins)?, false)
+        }
         Some(CoinsAction::Merge(options)) => merge_coins(context, options),
     }
 }

@@ -13,6 +13,7 @@ mod attempt;
 pub mod channel;
 mod channel_steps;
 pub mod coins;
+mod confirming;
 mod contract;
 pub mod create;
 pub mod history;
@@ -36,8 +37,8 @@ use tally_primitives::printable;
 use tally_process::arguments;
 
 use super::args::{Arguments, Command};
-use super::context::{Context, command_for, wallet_of_testnet};
-use super::{ProgramError, Result};
+use super::context::{Context, command_for};
+use super::{ProgramError, Result, local};
 use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::ledger::Snapshot;
@@ -121,11 +122,8 @@ fn look(context: &Context, scope: Scope) -> Result<(OnlineWallet, Snapshot)> {
     Ok((online, snapshot))
 }
 
-pub fn run(mut arguments: Arguments) -> Result<Printed> {
-    if !matches!(arguments.command, Command::Create(_) | Command::Restore(_)) {
-        arguments.global.wallet = arguments.global.wallet.map(wallet_of_testnet);
-    }
-    let context = Context::resolve(arguments.global)?;
+pub fn run(arguments: Arguments) -> Result<Printed> {
+    let context = local::context_for(&arguments.command, arguments.global)?;
     match arguments.command {
         Command::Create(options) => create::create(&context, &options),
         Command::Restore(options) => create::restore(&context, &options),

@@ -30,7 +30,7 @@ pub(super) struct Sent {
     /// `None` after a dry run.
     #[serde(skip_serializing_if = "Option::is_none")]
     order: Option<OrderId>,
-    txid: Txid,
+    pub txid: Txid,
     fee: Amount,
     size: usize,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -286,7 +286,12 @@ impl Sent {
         Printed { reported: order.map(|order| Box::new(Reported { wallet, lock, order })), ..self.print(context) }
     }
 
-    fn text(&self) -> String {
+    /// The order, if a node has its transaction.
+    pub fn accepted_order(&self) -> Option<OrderId> {
+        self.order.filter(|_| self.doubt.is_none() && self.hex.is_none())
+    }
+
+    pub fn text(&self) -> String {
         if let Some(partial) = &self.partial {
             let wallet = typed("wallet");
             let replace = if self.replaces.is_some() { " --replace" } else { "" };

@@ -22,14 +22,15 @@ use crate::payments::plan::{self, Payment, PaymentError, Recipient, Request, Sen
 use crate::payments::selection::SelectionError;
 use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
 use crate::program::args::{FeeOptions, Paying, pasted};
+use crate::program::ids::TypedTxid;
 use crate::program::{Context, Result, prompt};
 use crate::sources::{Parents, Scope};
 
 #[derive(Debug, Args)]
 pub struct ChangeWaiting {
     /// The unconfirmed transaction, as `wallet history` shows it
-    #[arg(value_name = "TXID", value_parser = pasted::<Txid>)]
-    pub payment: Txid,
+    #[arg(value_name = "TXID", value_parser = pasted::<TypedTxid>)]
+    pub payment: TypedTxid,
     #[command(flatten)]
     pub paying: Paying,
 }
@@ -143,9 +144,10 @@ fn others(wallet: &Wallet, snapshot: &Snapshot, waiting: &WaitingPayment) -> Vec
 /// The higher fee comes from the change and from other coins. If these are not enough, and after `send … max`, only the recipient's amount is left.
 /// If the wallet has paid only itself, the fee comes from that payment first.
 pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
+    let txid = options.change.payment.resolve(context)?;
     let mut online = context.paying(options.change.paying.consent)?;
     let look = online.lock_and_sync(Scope::Coins)?;
-    let mut old = Replacing::new((context, &options.change), online, look, options.change.payment)?;
+    let mut old = Replacing::new((context, &options.change), online, look, txid)?;
     let change = change_of(&mut old.online.wallet, &old.waiting, &old.spendable)?;
     let pays_itself = pays_itself(&mut old.online.wallet, &old.waiting, &old.spendable)?;
     let request = Request {
@@ -253,10 +255,11 @@ fn recipients_of(waiting: &WaitingPayment, change: Option<LockHash>) -> Vec<Reci
 
 /// Cancels the order that has this transaction, whichever of its attempts it is.
 pub(super) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
+    let mut txid = options.payment.resolve(context)?;
     let mut online = context.paying(options.paying.consent)?;
     online.wallet.may_resend = false;
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
-    let (Wallet { book, view, .. }, mut txid) = (&online.wallet, options.payment);
+    let Wallet { book, view, .. } = &online.wallet;
     if let Some(order) = book.order_with(&txid).filter(|_| !view.is_confirmed(&txid)) {
         let id = order.id();
         let review = book.review(view);
@@ -279,7 +282,7 @@ pub(super) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Print
             (Some(current), _) if !view.is_confirmed(&current.txid) && online.wallet.can_spend(&current.txid) => {
                 txid = current.txid
             }
-            _ => return stop_sending(context, options, (&mut online.wallet, &lock), id),
+            _ => return stop_sending(context, options, (&mut online.wallet, &lock), id, txid),
         }
     }
     replace(Replacing::new((context, options), online, (lock, snapshot), txid)?)
@@ -299,8 +302,9 @@ fn stop_sending(
     options: &ChangeWaiting,
     (wallet, lock): (&mut Wallet, &FileLock),
     id: OrderId,
+    txid: Txid,
 ) -> Result<Printed> {
-    let (txid, consent) = (options.payment, options.paying.consent);
+    let consent = options.paying.consent;
     if !wallet.book.order(id)?.is_cancelled() && !consent.dry_run {
         let question =
             format!("The coins of {txid} cannot be spent now. Drop it, so that it is not sent if they come back?");
@@ -348,9 +352,10 @@ fn replace(old: Replacing<'_>) -> Result<Printed> {
 }
 
 pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
+    let txid = options.payment.resolve(context)?;
     let mut online = context.paying(options.paying.consent)?;
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
-    let waiting = WaitingPayment::find(options.payment, &mut online)?;
+    let waiting = WaitingPayment::find(txid, &mut online)?;
     let output = waiting.best_output(&online.wallet, &snapshot)?;
     let parents = waiting.with_parents()?;
     let paid = FeeRate::of(parents.fee, parents.size);

@@ -5,21 +5,23 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 use tally_primitives::address::Address;
-use tally_primitives::transaction::OutPoint;
 
-use super::Printed;
 use super::attempt::{self, Asked};
 use super::paying::{Sent, settle};
+use super::{Printed, confirming};
 use crate::files::notice;
 use crate::files::replace::FileLock;
+use crate::files::waiter::Waiter;
 use crate::ledger::{Label, Snapshot, saturating_sum, sum};
 use crate::orders::{
     Balances, Caller, Command, Intent, Options, OrderError, OrderId, Receipt, Recipient, Step, Terms, Wish,
 };
-use crate::payments::OnlineWallet;
+use crate::payments::{OnlineWallet, Wallet};
 use crate::policies::PolicyUseError;
 use crate::program::args::{Paying, parse_order, pasted};
+use crate::program::ids::{TypedCoin, resolve_coins};
 use crate::program::recipients::{self, Payee};
+use crate::program::wait::WaitArgs;
 use crate::program::{Context, Result, prompt, spreadsheet};
 use crate::sources::Scope;
 
@@ -32,6 +34,7 @@ Examples:
   wallet send ttally1… 12.5 ttally1… 3 ttally1… max
   wallet send \"tallystick:ttally1…?amount=12.5\"
   wallet send ttally1… 12.5 --label \"rent of May\"
+  wallet send ttally1… 12.5 --wait=6 --timeout 600
   wallet send --from-csv wages.csv
   wallet send ttally1… 12.5 --purpose ORDER-17 --yes
   wallet send ttally1… max --confirm-within 2 --yes --json
@@ -59,8 +62,8 @@ pub struct Send {
     #[arg(long, hide = true, conflicts_with_all = ["purpose", "again"])]
     pub new_order: bool,
     /// Spend exactly these coins: TXID:N, as `wallet coins` shows them [default: the wallet selects them]
-    #[arg(long, value_name = "TXID:N", value_delimiter = ',', value_parser = pasted::<OutPoint>)]
-    pub coins: Vec<OutPoint>,
+    #[arg(long, value_name = "TXID:N", value_delimiter = ',', value_parser = pasted::<TypedCoin>)]
+    pub coins: Vec<TypedCoin>,
     /// Pay from a policy that this wallet's keys can spend alone; for example savings or an inheritance after their
     /// time lock [default: the wallet's own coins]
     #[arg(long, value_name = "POLICY")]
@@ -70,6 +73,8 @@ pub struct Send {
     pub memo: Option<String>,
     #[command(flatten)]
     pub paying: Paying,
+    #[command(flatten)]
+    pub wait: WaitArgs,
 }
 
 #[derive(Debug, Args)]
@@ -88,11 +93,14 @@ pub struct Retry {
     pub anyway: bool,
     #[command(flatten)]
     pub paying: Paying,
+    #[command(flatten)]
+    pub wait: WaitArgs,
 }
 
 pub(super) fn send(context: &Context, options: &Send) -> Result<Printed> {
     // Before the passphrase: nobody should type it for a command line with a mistake.
     let mut payees = recipients::read(context, &options.recipients)?;
+    let coins = resolve_coins(context, &options.coins)?;
 
     let online = context.paying(options.paying.consent)?;
     for payee in &payees {
@@ -102,16 +110,16 @@ pub(super) fn send(context: &Context, options: &Send) -> Result<Printed> {
         payees = spreadsheet::read(path, &online.wallet.params, &online.wallet.names)?;
     }
 
-    let mut session = Session::begin(context, online, &options.paying)?;
+    let mut session = Session::begin(context, online, &options.paying, options.wait)?;
     let mut wish = session.wish_of(options, &payees)?;
     let step = session.step_for_send(&mut wish)?;
 
-    let asked = Asked { wish, payees, from: options.from.clone(), coins: &options.coins, fee: &options.paying.fee };
+    let asked = Asked { wish, payees, from: options.from.clone(), coins: &coins, fee: &options.paying.fee };
     session.take_step(step, asked)
 }
 
 pub(super) fn retry(context: &Context, options: &Retry) -> Result<Printed> {
-    let mut session = Session::begin(context, context.paying(options.paying.consent)?, &options.paying)?;
+    let mut session = Session::begin(context, context.paying(options.paying.consent)?, &options.paying, options.wait)?;
     session.caller.pays_anyway = options.anyway;
 
     let step = match session.online.wallet.review().retry(options.order, &session.caller) {
@@ -129,10 +137,18 @@ pub(super) fn retry(context: &Context, options: &Retry) -> Result<Printed> {
     session.take_step(step, asked)
 }
 
+/// The owner has no reason to doubt an order that goes well while another command waits for it.
+fn doubts_of_owner(wallet: &Wallet) -> Vec<OrderId> {
+    let has_setback = |id| wallet.book.order(id).is_ok_and(|order| wallet.review().status(order).is_setback());
+    let is_doubted = |id: &OrderId| !Waiter::is_alive(&wallet.file.path, *id) || has_setback(*id);
+    wallet.earlier_doubts.iter().copied().filter(is_doubted).collect()
+}
+
 /// A wallet that has looked at the chain, and that no other process can pay with.
 struct Session<'a> {
     context: &'a Context,
     paying: &'a Paying,
+    wait: WaitArgs,
     online: OnlineWallet,
     lock: FileLock,
     snapshot: Snapshot,
@@ -140,11 +156,16 @@ struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    fn begin(context: &'a Context, mut online: OnlineWallet, paying: &'a Paying) -> Result<Session<'a>> {
+    fn begin(
+        context: &'a Context,
+        mut online: OnlineWallet,
+        paying: &'a Paying,
+        wait: WaitArgs,
+    ) -> Result<Session<'a>> {
         let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
         let can_be_asked = !paying.consent.yes && !paying.consent.dry_run && online.wallet.account.can_sign();
-        let caller = Caller { doubts: online.wallet.earlier_doubts.clone(), can_be_asked, pays_anyway: false };
-        Ok(Session { context, paying, online, lock, snapshot, caller })
+        let caller = Caller { doubts: doubts_of_owner(&online.wallet), can_be_asked, pays_anyway: false };
+        Ok(Session { context, paying, wait, online, lock, snapshot, caller })
     }
 
     fn wish_of(&mut self, send: &Send, payees: &[Payee]) -> Result<Wish> {
@@ -257,7 +278,7 @@ impl<'a> Session<'a> {
         };
 
         let sent = settle(online, &self.lock, &self.snapshot, draft, self.paying.consent)?;
-        Ok(sent.report(self.context, self.online.wallet, self.lock))
+        Ok(confirming::report(self.context, sent, self.online, self.lock, self.wait))
     }
 
     /// Prints an order that needs no new attempt.
@@ -265,6 +286,7 @@ impl<'a> Session<'a> {
         if receipt.pays_otherwise {
             return Err(OrderError::PaidOtherwise { txid: receipt.txid }.into());
         }
-        Ok(Sent::before(&self.online.wallet, receipt).report(self.context, self.online.wallet, self.lock))
+        let sent = Sent::before(&self.online.wallet, receipt);
+        Ok(confirming::report(self.context, sent, self.online, self.lock, self.wait))
     }
 }

@@ -4,11 +4,13 @@ use clap::Args;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tally_primitives::address::Address;
+use tally_primitives::conflict::{Conflict, Outcome};
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
 use tally_primitives::names::{Name, Names};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate, Height};
+use tally_rpc::fate::Rival;
 use tally_rpc::transaction::{InputInfo, LostTransaction, OutputInfo, TransactionInfo};
 
 use super::{Printed, look};
@@ -19,6 +21,7 @@ use crate::payments::{OnlineWallet, Wallet};
 use crate::policies::UnixTime;
 use crate::program::args::pasted;
 use crate::program::flow::{Flow, Row, counted};
+use crate::program::ids::TypedTxid;
 use crate::program::{Context, Result};
 use crate::sources::{Nodes, Scope, describe};
 
@@ -28,8 +31,8 @@ const MAX_ASKED: u32 = 20;
 #[derive(Debug, Args)]
 pub struct TransactionArgs {
     /// The transaction's id
-    #[arg(value_parser = pasted::<Txid>)]
-    pub txid: Txid,
+    #[arg(value_parser = pasted::<TypedTxid>)]
+    pub txid: TypedTxid,
 }
 
 #[derive(Serialize)]
@@ -49,6 +52,8 @@ struct ShownTransaction {
     lost: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     replaced_by: Option<Txid>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outcome: Option<Outcome>,
     #[serde(skip)]
     is_coinbase: bool,
     /// `None` while it is unconfirmed.
@@ -95,9 +100,10 @@ struct Memo {
 }
 
 pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printed> {
+    let txid = options.txid.resolve(context)?;
+
     // A look first: it tells which addresses are the wallet's.
     let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
-    let txid = options.txid;
     let entry = snapshot.history.iter().find(|entry| entry.txid == txid);
     let (ended, unsent) = entry.map_or((None, false), |entry| (entry.ended.clone(), entry.is_unsent));
     let status = wallet.book.order_with(&txid).map(|order| wallet.review().status(order));
@@ -113,6 +119,7 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
             _ => return Err(unknown.into()),
         },
     };
+    let winner = if lost { winner_against(&mut wallet, &mut nodes, &txid)? } else { None };
     let place = info.place.as_ref().filter(|place| place.in_active_chain);
     let names = context.names().unwrap_or_default();
     let inputs = inputs_of(&mut wallet, &names, &snapshot, &info)?;
@@ -135,7 +142,8 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         ended,
         unsent,
         lost,
-        replaced_by,
+        replaced_by: winner.as_ref().map(|winner| winner.txid).or(replaced_by),
+        outcome: winner.map(|winner| winner.outcome),
         is_coinbase: matches!(info.vin[..], [InputInfo::Coinbase { .. }]),
         height: place.map(|place| Height::new((snapshot.height.get() + 1).saturating_sub(place.confirmations))),
         time: place.map(|place| UnixTime(place.time)),
@@ -147,6 +155,27 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         outputs,
     };
     Ok(Printed::new(context, &shown, shown.text()))
+}
+
+/// The node has to guess which outputs are the payer's. The wallets of the payer and of a recipient know better.
+fn winner_against(wallet: &mut Wallet, nodes: &mut Nodes, txid: &Txid) -> Result<Option<Rival>> {
+    let Ok(fate) = nodes.ask(|node| node.transaction_fate(txid, None)) else { return Ok(None) };
+    let Some(mut winner) = fate.lost_to else { return Ok(None) };
+    let Some(input) = fate.transaction.inputs.first() else { return Ok(None) };
+
+    let mut own = Vec::new();
+    for output in fate.transaction.outputs.iter().chain(&winner.transaction.outputs) {
+        own.extend(wallet.path_of(&output.lock)?.map(|_| output.lock));
+    }
+
+    let was_confirmed = fate.place.block().is_some();
+    let conflict = Conflict { loser: &fate.transaction, winner: &winner.transaction, was_confirmed };
+    if wallet.path_of(&input.witness.policy.hash())?.is_some() {
+        winner.outcome = conflict.outcome_for_payer(|lock| own.contains(lock));
+    } else if winner.outcome == Outcome::Replaced {
+        winner.outcome = conflict.outcome_for_payer(|lock| !own.contains(lock));
+    }
+    Ok(Some(winner))
 }
 
 /// A transaction that the wallet has stored, and that the node does not have.
@@ -249,6 +278,10 @@ impl ShownTransaction {
     }
 
     fn standing(&self) -> String {
+        if let Some((winner, outcome)) = self.replaced_by.zip(self.outcome) {
+            return outcome.about_loser().join(&winner.to_string());
+        }
+
         match (self.height.zip(self.time), &self.ended, self.replaced_by) {
             (Some((height, time)), ..) => {
                 let count = counted(self.confirmations as usize, "confirmation");
@@ -260,7 +293,7 @@ impl ShownTransaction {
             (_, Some(ended @ Ending { by: Some(_), .. }), _) | (_, Some(ended), None) => {
                 format!("No confirmations: {ended}")
             }
-            (.., Some(winner)) => format!("Lost against a double spend: {winner} spends the same coin"),
+            (.., Some(winner)) => format!("No confirmations: {winner} spends the same coin"),
             _ if self.lost => "Lost: its block is not in the chain any more".to_owned(),
             _ => "No confirmations yet".to_owned(),
         }
@@ -286,6 +319,7 @@ impl ShownTransaction {
                 CoinState::Unspent => "unspent (a UTXO)",
                 CoinState::Spent => "spent",
                 CoinState::Waiting => "unconfirmed",
+                CoinState::Lost if self.outcome == Some(Outcome::Replaced) => "replaced",
                 CoinState::Lost => "lost",
             });
             row(part, part.state, self.is_coinbase, word.map(str::to_owned))

@@ -1,0 +1,121 @@
+//! Tables. A pipe gets every cell in full, with one line for each row. A terminal gets a table that fits its width.
+
+use std::io;
+
+use terminal_size::{Width, terminal_size_of};
+
+use super::ids;
+
+const GAP: &str = "  ";
+
+/// The table's lines, with the heading first. `>` before a title aligns its column to the right.
+pub fn render<const N: usize>(heading: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
+    let table = Table::new(heading, rows);
+    match terminal_size_of(io::stdout()) {
+        Some((Width(width), _)) => table.fitted_to(width.into()),
+        None => table.lines(),
+    }
+    .join("\n")
+}
+
+struct Table {
+    columns: Vec<Column>,
+}
+
+struct Column {
+    title: String,
+    is_right_aligned: bool,
+    cells: Vec<String>,
+}
+
+impl Table {
+    fn new<const N: usize>(heading: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> Table {
+        let mut columns = heading.map(|title| Column {
+            title: title.trim_start_matches('>').to_owned(),
+            is_right_aligned: title.starts_with('>'),
+            cells: Vec::new(),
+        });
+        for row in rows {
+            for (column, cell) in columns.iter_mut().zip(row) {
+                column.cells.push(cell);
+            }
+        }
+        Table { columns: columns.into() }
+    }
+
+    fn width(&self) -> usize {
+        self.columns.iter().map(|column| column.width() + GAP.len()).sum::<usize>().saturating_sub(GAP.len())
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let mut lines = vec![String::new(); 1 + self.columns.first().map_or(0, |column| column.cells.len())];
+        for column in &self.columns {
+            let width = column.width();
+            for (line, cell) in lines.iter_mut().zip([&column.title].into_iter().chain(&column.cells)) {
+                line.push_str(&match column.is_right_aligned {
+                    true => format!("{cell:>width$}{GAP}"),
+                    false => format!("{cell:<width$}{GAP}"),
+                });
+            }
+        }
+        lines.iter().map(|line| line.trim_end().to_owned()).collect()
+    }
+
+    /// Shortens ids and times. Columns that still do not fit move below their row, so no amount, address or label is ever cut.
+    fn fitted_to(mut self, width: usize) -> Vec<String> {
+        self.columns.retain(|column| column.width() > 0);
+        if self.width() > width {
+            self.columns.iter_mut().for_each(Column::shorten);
+        }
+
+        let mut moved = Vec::new();
+        while self.width() > width && self.columns.len() > 1 {
+            moved.extend(self.columns.pop());
+        }
+
+        let mut rows = self.lines().into_iter();
+        let mut lines = Vec::from_iter(rows.next());
+        for (index, row) in rows.enumerate() {
+            let filled = moved.iter().rev().filter(|column| !column.cells[index].is_empty());
+            let rest: Vec<String> = filled.map(|column| format!("{}: {}", column.title, column.cells[index])).collect();
+            lines.push(row);
+            lines.extend(wrap_indented(&rest.join("; "), width));
+        }
+        lines
+    }
+}
+
+impl Column {
+    fn width(&self) -> usize {
+        self.cells.iter().chain([&self.title]).map(|cell| cell.chars().count()).max().unwrap_or(0)
+    }
+
+    fn shorten(&mut self) {
+        let without_seconds = |time: &String| time.rsplit_once(':').map_or(time.as_str(), |(rest, _)| rest).to_owned();
+        match self.title.as_str() {
+            "transaction" | "coin" => self.cells = self.cells.iter().map(|id| ids::shorten(id)).collect(),
+            "time (UTC)" => self.cells = self.cells.iter().map(without_seconds).collect(),
+            _ => {}
+        }
+        match self.title.as_str() {
+            "transaction" => self.title = "txid".to_owned(),
+            "confirmations" => self.title = "conf.".to_owned(),
+            _ => {}
+        }
+    }
+}
+
+/// Breaks lines only at spaces, so that a key or an address can be copied.
+fn wrap_indented(text: &str, width: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split_whitespace() {
+        match lines.last_mut().filter(|line| line.chars().count() + word.chars().count() < width) {
+            Some(line) => line.extend([" ", word]),
+            None => lines.push(format!("{GAP}{word}")),
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests;

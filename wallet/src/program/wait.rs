@@ -1,0 +1,184 @@
+//! `--wait`: looks at a payment until it has enough confirmations. `wallet send` follows an order, and `tally show` a transaction.
+
+use std::time::{Duration, Instant};
+use std::{fmt, thread};
+
+use clap::{Args, value_parser};
+use serde::{Deserialize, Serialize};
+use tally_primitives::conflict::Outcome;
+use tally_primitives::hash::Txid;
+use tally_primitives::miner_name::MinerName;
+use tally_primitives::printable::one_line;
+use tally_primitives::units::Height;
+use tally_process::testnet::LocalTestnet;
+use tally_rpc::client::{Client, ClientError};
+use tally_rpc::fate::Rival;
+
+use crate::files::notice;
+use crate::files::replace::read_text;
+
+/// The pause between looks grows with the time waited: a testnet answers quickly, and a public node is not flooded.
+const MIN_PAUSE: Duration = Duration::from_millis(100);
+const MAX_PAUSE: Duration = Duration::from_secs(5);
+/// Long enough for a node to restart.
+const MAX_SILENCE: Duration = Duration::from_secs(20);
+const MAX_CONDITION_BYTES: u64 = 64 << 10;
+
+#[derive(Clone, Copy, Debug, Args)]
+pub struct WaitArgs {
+    /// Wait until the payment has N confirmations, or one without N; follows a fee bump
+    #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true, default_missing_value = "1")]
+    #[arg(value_parser = value_parser!(u32).range(1..))]
+    pub wait: Option<u32>,
+    /// Stop waiting after this time, with exit code 6 [default: never]
+    #[arg(long, value_name = "SECONDS", requires = "wait")]
+    pub timeout: Option<u32>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Confirmed {
+    /// After a fee bump, this is the replacement.
+    pub txid: Txid,
+    pub height: Height,
+    pub confirmations: u32,
+    pub miner: Option<MinerName>,
+}
+
+/// The result of one look.
+pub(super) enum Progress {
+    Unconfirmed(Txid),
+    Confirmed(Confirmed),
+}
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum WaitError {
+    #[error("it has {confirmations} of {wanted} confirmations after {seconds} s")]
+    TimedOut { confirmations: u32, wanted: u32, seconds: u32 },
+    #[error("{0}")]
+    Lost(String),
+    #[error("its status is unknown: {0}")]
+    Unknown(String),
+    #[error("the wait was interrupted")]
+    Interrupted,
+}
+
+impl fmt::Display for Confirmed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Confirmed in block {}", self.height)?;
+        if let Some(miner) = &self.miner {
+            write!(f, ", mined by {miner}")?;
+        }
+        if self.confirmations > 1 {
+            write!(f, ", {} confirmations", self.confirmations)?;
+        }
+        f.write_str(".")
+    }
+}
+
+/// Waits for any transaction, without a wallet. With `testnet`, a note says why no block can come.
+pub fn for_transaction(
+    node: &Client,
+    txid: Txid,
+    args: WaitArgs,
+    testnet: Option<&LocalTestnet>,
+) -> Result<Confirmed, WaitError> {
+    poll(txid, args, testnet, |txid| match node.transaction_fate(&txid, None).map_err(unknown)?.lost_to {
+        None => locate(node, txid).map_err(unknown),
+        // The next look finds out whether the replacement was replaced too.
+        Some(Rival { txid, outcome: Outcome::Replaced, .. }) => {
+            Ok(locate(node, txid).unwrap_or(Progress::Unconfirmed(txid)))
+        }
+        Some(Rival { txid, outcome: Outcome::Cancelled, .. }) => {
+            Err(WaitError::Lost(format!("transaction {txid} has cancelled it")))
+        }
+        Some(Rival { txid, .. }) => Err(WaitError::Lost(format!("it has lost against the double spend {txid}"))),
+    })
+}
+
+pub(super) fn unknown(error: impl fmt::Display) -> WaitError {
+    WaitError::Unknown(error.to_string())
+}
+
+/// The block of the active chain that has this transaction.
+pub(super) fn locate(node: &Client, txid: Txid) -> Result<Progress, ClientError> {
+    let Some(place) = node.transaction(&txid)?.place.filter(|place| place.in_active_chain) else {
+        return Ok(Progress::Unconfirmed(txid));
+    };
+    let block = node.block(&place.blockhash)?;
+    let confirmations = place.confirmations;
+    Ok(Progress::Confirmed(Confirmed { txid, height: block.header.height, confirmations, miner: block.miner }))
+}
+
+/// Calls `look` with the newest version of the transaction until the wait is over.
+pub(super) fn poll(
+    mut txid: Txid,
+    args: WaitArgs,
+    testnet: Option<&LocalTestnet>,
+    mut look: impl FnMut(Txid) -> Result<Progress, WaitError>,
+) -> Result<Confirmed, WaitError> {
+    let wanted = args.wait.unwrap_or(1);
+    let limit = args.timeout.map_or(Duration::MAX, |seconds| Duration::from_secs(seconds.into()));
+    let start = Instant::now();
+    let mut last_answer = start;
+    let mut seemed_lost = false;
+    let mut reported = Vec::new();
+
+    loop {
+        let progress = look(txid);
+        if let Ok(Progress::Unconfirmed(newest) | Progress::Confirmed(Confirmed { txid: newest, .. })) = progress {
+            last_answer = Instant::now();
+            if newest != txid {
+                notice::note(format_args!("transaction {newest} has replaced it, and pays the same recipients"));
+                txid = newest;
+            }
+        }
+
+        let timed_out =
+            |confirmations| WaitError::TimedOut { confirmations, wanted, seconds: args.timeout.unwrap_or(0) };
+        let failure = match progress {
+            Ok(Progress::Confirmed(confirmed)) if confirmed.confirmations >= wanted => return Ok(confirmed),
+            Ok(Progress::Confirmed(confirmed)) => timed_out(confirmed.confirmations),
+            Ok(Progress::Unconfirmed(_)) => timed_out(0),
+            Err(error) => error,
+        };
+
+        let obstacles = testnet.map(obstacles).unwrap_or_default();
+        obstacles.iter().filter(|line| !reported.contains(*line)).for_each(notice::note);
+        reported = obstacles;
+
+        // A single look may fall into the middle of a reorg or of a fee bump.
+        let is_lost = matches!(failure, WaitError::Lost(_));
+        if (is_lost && seemed_lost) || start.elapsed() >= limit || last_answer.elapsed() > MAX_SILENCE {
+            return Err(failure);
+        }
+        seemed_lost = is_lost;
+
+        let waited = start.elapsed();
+        thread::sleep((waited / 20).clamp(MIN_PAUSE, MAX_PAUSE).min(limit.saturating_sub(waited)));
+    }
+}
+
+/// What `testnet up` says about its network.
+#[derive(Deserialize)]
+pub(super) struct Condition {
+    pub lines: Vec<String>,
+    can_mine: bool,
+}
+
+pub(super) fn condition(testnet: &LocalTestnet) -> Option<Condition> {
+    serde_json::from_str(&read_text(&testnet.dir().join("condition.json"), MAX_CONDITION_BYTES).ok()?).ok()
+}
+
+/// Why no block can come. The wait goes on, because somebody may mine from another terminal.
+fn obstacles(testnet: &LocalTestnet) -> Vec<String> {
+    if let Err(error) = testnet.nodes() {
+        return vec![error.to_string()];
+    }
+    match condition(testnet) {
+        Some(Condition { lines, can_mine: false }) => lines.iter().map(|line| one_line(line)).collect(),
+        _ => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests;
