@@ -11,12 +11,15 @@ use std::process::ExitCode;
 use std::sync::LazyLock;
 
 use clap::builder::{Resettable, StyledStr};
-use clap::{Arg, ArgMatches, Command, CommandFactory, value_parser};
+use clap::{Arg, ArgMatches, Command, CommandFactory, FromArgMatches, value_parser};
 use clap_complete::Shell;
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, roman};
 use tally_process::tally::TALLY;
 use tally_process::{arguments, help, lines};
+use tally_wallet::program::show::{self, ShowArgs};
+
+use crate::guesses;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -50,6 +53,7 @@ pub fn command() -> Command {
         .subcommands([
             tally_testnet::commands::Args::command(),
             tally_wallet::program::args::Arguments::command(),
+            ShowArgs::command(),
             tally_node::commands::Cli::command(),
             tally_miner::program::args::Cli::command(),
         ])
@@ -59,10 +63,16 @@ pub fn command() -> Command {
 /// Runs the commands of `tally` itself. Wrong usage and `--help` end the process.
 pub fn main(arguments: &[OsString]) -> ExitCode {
     let all = command().subcommand(generate_command());
-    let matches = arguments::matches(&all, arguments).unwrap_or_else(|error| error.exit());
+    let matches = match arguments::matches(&all, arguments) {
+        Ok(matches) => matches,
+        Err(error) => return wrong_usage(&all, arguments, &error),
+    };
     let done = match matches.subcommand() {
         Some(("completions", matches)) => {
             matches.get_one::<Shell>("shell").map_or(Ok(()), |shell| print_completions(*shell))
+        }
+        Some(("show", matches)) => {
+            return show::main(&ShowArgs::from_arg_matches(matches).unwrap_or_else(|error| error.exit()));
         }
         Some(("generate", matches)) => generate(matches),
         // The commands of the programs do not get here.
@@ -75,6 +85,18 @@ pub fn main(arguments: &[OsString]) -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+fn wrong_usage(all: &Command, arguments: &[OsString], error: &clap::Error) -> ExitCode {
+    let words: Vec<&str> = arguments.iter().skip(1).filter_map(|word| word.to_str()).collect();
+    let Some(unknown) = words.first().filter(|first| all.find_subcommand(first).is_none()) else { error.exit() };
+    let meant = guesses::meant(all, &words);
+    if meant.is_empty() {
+        error.exit();
+    }
+
+    lines::failure(&format!("{TALLY} has no command '{unknown}'"), Some(&format!("try {}", meant.join(" or "))));
+    ExitCode::from(2)
 }
 
 fn print_completions(shell: Shell) -> Result<(), String> {

@@ -9,6 +9,7 @@
 //! | module | what |
 //! |---|---|
 //! | [`call`] | finds out which program a command line starts |
+//! | [`guesses`] | what an unknown command probably means |
 //! | [`cli`] | the commands of `tally` itself: help, version, completions, manual pages |
 
 use std::ffi::OsString;
@@ -18,6 +19,7 @@ use tally_process::tally;
 
 pub mod call;
 pub mod cli;
+pub mod guesses;
 
 use call::Call;
 

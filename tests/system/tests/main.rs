@@ -6,6 +6,7 @@ mod benches;
 mod book;
 mod browser;
 mod build;
+mod daily;
 mod examiner;
 mod hostile;
 mod labs;

@@ -1,6 +1,7 @@
 //! The controls as subcommands: each does what the page of the control room can do. It sends a request to the running
 //! `up`, and prints its answer.
 
+use clap::{Args as ClapArgs, value_parser};
 use tally_net::files::{Error, Layout};
 use tally_net::network::{Programs, State, Wallet};
 use tally_net::terminal::{self, print_done};
@@ -10,7 +11,7 @@ use tally_testnet_core::answer::{Answer, Pair};
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::refusal::BAD_REQUEST;
 
-use super::CommonArgs;
+use super::{CommonArgs, nodes, parse_node};
 
 /// Why a network stands still that somebody left in the middle of a lesson.
 pub const ATTACK_WAITS: &str =
@@ -82,14 +83,59 @@ fn in_words(action: &Action, answer: &Answer) -> String {
     }
 }
 
+#[derive(Clone, Debug, ClapArgs)]
+#[command(after_help = "\
+Examples:
+  testnet mine                     mine one block now, with real proof of work
+  testnet mine --blocks 100        mine 100 blocks
+  testnet mine 2                   mine one block with node-2
+  testnet mine node-2 100          mine 100 blocks with it
+
+With each of these blocks the date of all nodes moves on by the usual time between blocks. So the difficulty does \
+not rise, and a coin that is locked for 1,000 blocks can be spent within a minute or two.")]
+pub struct MineArgs {
+    /// The node's name or number, e.g. node-2 or 2 [default: the first one that runs]
+    pub node: Option<String>,
+    /// Number of blocks
+    #[arg(value_name = "BLOCKS", default_value_t = 1, value_parser = value_parser!(u32).range(1..=100_000))]
+    pub count: u32,
+    /// Number of blocks, also without a node
+    #[arg(long, value_name = "N", conflicts_with = "count", value_parser = value_parser!(u32).range(1..=100_000))]
+    pub blocks: Option<u32>,
+    /// Mine one block that breaks the newest rule, on a node that does not know it
+    #[arg(long, requires = "node", conflicts_with_all = ["count", "blocks"])]
+    pub wrong: bool,
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+pub fn mine(args: &MineArgs) -> Result<(), Error> {
+    let layout = args.common.dir.open()?;
+    let node = match &args.node {
+        Some(typed) => parse_node(typed).map_err(Error::bad)?,
+        None => nodes::running(&layout, None)?.name,
+    };
+    if args.wrong {
+        return run(&Action::MineWrong { node }, &args.common);
+    }
+
+    let blocks = args.blocks.unwrap_or(args.count);
+    mine_blocks(&layout, &node, blocks, &args.common).map_err(|error| {
+        match args.node.as_deref().map(str::parse::<u32>) {
+            Some(Ok(number @ 1..)) if blocks == 1 && error.exit_code() == BAD_REQUEST => error
+                .with_hint(&format!("a number names a node; `testnet mine --blocks {number}` mines {number} blocks")),
+            _ => error,
+        }
+    })
+}
+
 /// Asks until all blocks are mined. One request mines only as many as it can in a few seconds.
-pub fn mine(node: &str, blocks: u32, common: &CommonArgs) -> Result<(), Error> {
-    let layout = common.dir.open()?;
+fn mine_blocks(layout: &Layout, node: &str, blocks: u32, common: &CommonArgs) -> Result<(), Error> {
     let bar = terminal::progress_bar("mining", blocks.into(), common.json || blocks == 1);
     let mut left = blocks;
     loop {
         let action = Action::Mine { node: node.to_owned(), blocks: Some(left).filter(|left| *left > 1) };
-        let mut answer = access::ask(&layout, &action)?;
+        let mut answer = access::ask(layout, &action)?;
         let mined =
             if let Answer::Mined { blocks: mined, .. } = &mut answer { std::mem::replace(mined, blocks) } else { 1 };
         left = left.saturating_sub(mined.max(1));

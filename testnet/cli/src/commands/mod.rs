@@ -6,8 +6,13 @@ mod control;
 mod down;
 mod examine;
 mod guard;
+pub mod guesses;
+mod logs;
 mod mission;
+mod nodes;
+mod open;
 mod people;
+mod rpc;
 mod save;
 mod status;
 mod token;
@@ -28,6 +33,7 @@ use tally_labs::worksheet::{self, WorksheetArgs};
 use tally_net::files::{Error, Layout};
 use tally_net::network::MAX_RATE;
 use tally_net::terminal::written;
+use tally_primitives::names::Name;
 use tally_process::help::{self, Groups};
 use tally_process::{arguments, lines};
 use tally_room::remote::{self, WatchArgs};
@@ -35,17 +41,21 @@ use tally_testnet_core::controls::Action;
 use tally_testnet_core::words::whole;
 
 use attack::AttackArgs;
+use control::MineArgs;
 use down::DownArgs;
 use examine::ExamineArgs;
+use logs::LogsArgs;
 use mission::MissionArgs;
+use open::OpenArgs;
 use people::{PersonArgs, ResetArgs};
+use rpc::RpcArgs;
 use save::SaveArgs;
 use token::TokenArgs;
 use up::UpArgs;
 
 /// The command line starts with the program's name. Wrong usage ends the process.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    tally_process::threads::stop_when_refused(|| match run(arguments::parse_from::<Args>(arguments)) {
+    tally_process::threads::stop_when_refused(|| match parse(arguments).and_then(run) {
         // A closed output is no error: `| head -1` has read enough.
         Ok(()) | Err(Error::NobodyReads) => ExitCode::SUCCESS,
         Err(error) => {
@@ -55,9 +65,22 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     })
 }
 
+fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Args, Error> {
+    let arguments = Vec::from_iter(arguments);
+    arguments::try_parse(arguments.clone()).map_err(|error| {
+        let words: Vec<&str> = arguments.iter().skip(1).filter_map(|word| word.to_str()).collect();
+        let Some(meant) = guesses::meant(&words).filter(|_| error.use_stderr()) else { error.exit() };
+
+        let text = error.render().to_string();
+        let problem: Vec<&str> = text.lines().map(str::trim).take_while(|line| !line.is_empty()).collect();
+        Error::bad(problem.join(" ").trim_start_matches("error: ")).with_hint(&format!("try `{meant}`"))
+    })
+}
+
 /// Every command is in one group.
 const GROUPS: &Groups = &[
     ("Run a network", &["up", "status", "down", "reset", "save"]),
+    ("Look inside", &["open", "logs", "rpc"]),
     ("Pay and mine", &["pay", "person", "mine", "speed", "limit"]),
     (
         "Break it and mend it",
@@ -76,7 +99,7 @@ Examples:
   testnet up --nodes 8 --for 60    run eight nodes for a minute
   testnet status                   show the state of the nodes
   testnet person carol --with 50   add a person with a wallet and 50 TALLY
-  testnet mine node-1 100          mine 100 blocks now
+  testnet mine --blocks 100        mine 100 blocks now
   testnet partition node-1 node-2  split the network; each side mines its own chain until `testnet heal`
   testnet reset                    start a new chain for the same people
   testnet save lesson.tar.gz       save everything as one file; `testnet up --from` continues it
@@ -101,29 +124,17 @@ pub enum Command {
     /// Show the peers, the height and the tip of every node
     Status(CommonArgs),
     /// Stop a network
+    #[command(alias = "stop")]
     Down(DownArgs),
+    /// Open the control room or the explorer in the browser
+    Open(OpenArgs),
+    /// Print the logs of the nodes
+    #[command(alias = "log")]
+    Logs(LogsArgs),
+    /// Call an RPC method of a node
+    Rpc(RpcArgs),
     /// Mine blocks now
-    #[command(after_help = "\
-Examples:
-  testnet mine node-1              mine one block now, with real proof of work
-  testnet mine 2                   the same with node-2
-  testnet mine node-1 100          mine 100 blocks
-
-With each of these blocks the date of all nodes moves on by the usual time between blocks. So the difficulty does \
-not rise, and a coin that is locked for 1,000 blocks can be spent within a minute or two.")]
-    Mine {
-        /// The node's name or number, e.g. node-2 or 2
-        #[arg(value_parser = parse_node)]
-        node: String,
-        /// Number of blocks
-        #[arg(value_name = "BLOCKS", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100_000))]
-        blocks: u32,
-        /// Mine one block that breaks the newest rule, on a node that does not know it
-        #[arg(long, conflicts_with = "blocks")]
-        wrong: bool,
-        #[command(flatten)]
-        common: CommonArgs,
-    },
+    Mine(MineArgs),
     /// Pay from a wallet of the network
     #[command(after_help = "\
 Examples:
@@ -136,10 +147,10 @@ Exit codes: 3 not enough funds, 4 refused by the node, 5 no node reachable.")]
         /// Amount in TALLY
         amount: String,
         /// Owner of the wallet that pays: alice, bob, miner, or an added person
-        #[arg(long, value_name = "NAME", default_value = "alice")]
+        #[arg(long, value_name = "NAME", default_value = "alice", value_parser = parse_person)]
         from: String,
         /// Receiver: the owner of a wallet, or an address
-        #[arg(long, value_name = "NAME|ADDRESS", default_value = "bob")]
+        #[arg(long, value_name = "NAME|ADDRESS", default_value = "bob", value_parser = parse_person)]
         to: String,
         #[command(flatten)]
         common: CommonArgs,
@@ -233,6 +244,7 @@ Examples:
 Examples:
   testnet partition node-1 node-2      separate these two from all others
   testnet heal                         join both sides; the one with less work discards its blocks")]
+    #[command(alias = "split")]
     Partition {
         /// Nodes of one side
         #[arg(value_name = "NODE", required = true, value_parser = parse_node)]
@@ -302,8 +314,10 @@ pub fn run(args: Args) -> Result<(), Error> {
         Command::Completions { shell } => {
             return written(io::stdout().write_all(&arguments::completions(shell, Args::command(), "testnet")));
         }
-        Command::Mine { node, wrong: true, common, .. } => (Action::MineWrong { node }, common),
-        Command::Mine { node, blocks, common, .. } => return control::mine(&node, blocks, &common),
+        Command::Open(args) => return open::run(&args),
+        Command::Logs(args) => return logs::run(&args),
+        Command::Rpc(args) => return rpc::run(&args),
+        Command::Mine(args) => return control::mine(&args),
         Command::Pay { amount, from, to, common } => (Action::Pay { from, to, amount, node: None }, common),
         Command::Limit { node, rate, common } => (Action::Limit { node, rate: rate as f64 }, common),
         Command::Speed { factor, common } => (Action::Speed { factor }, common),
@@ -342,6 +356,11 @@ impl DirArgs {
     pub fn open(&self) -> Result<Layout, Error> {
         Layout::open(self.dir.as_deref())
     }
+
+    /// The same without a search in parent directories.
+    pub fn open_here(&self) -> Result<Layout, Error> {
+        Layout::open_here(self.dir.as_deref())
+    }
 }
 
 /// Reads `400000`, `400k`, `1.5M`, `2G`, with `H/s` behind it or not.
@@ -374,6 +393,11 @@ pub struct NodeArgs {
     pub node: String,
     #[command(flatten)]
     pub common: CommonArgs,
+}
+
+/// Names of people ignore letter case. Anything else may be an address or a link, and stays as it is.
+fn parse_person(text: &str) -> Result<String, String> {
+    Ok(if text.parse::<Name>().is_ok() { text.to_ascii_lowercase() } else { text.to_owned() })
 }
 
 /// Reads a node's name, `node-2`, or only its number.

@@ -28,7 +28,7 @@ The money comes from the miners' wallet, or from alice or bob while that has too
 contains a wallet carol.wallet without a passphrase, carol gets that one.")]
 pub struct PersonArgs {
     /// Name, of small letters, digits and hyphens
-    #[arg(value_parser = parse_name)]
+    #[arg(value_parser = |text: &str| parse_name(&text.to_ascii_lowercase()))]
     pub name: String,
     /// Money that the person gets, in TALLY
     #[arg(long = "with", value_name = "AMOUNT", default_value = "100")]
@@ -118,7 +118,7 @@ fn give(programs: &Programs, layout: &Layout, to: &Address, amount: Amount) -> R
         }
     }
     let hint = match layout.control().exists() {
-        true => "`testnet mine node-1 100` earns more for the miners' wallet, or give less with --with",
+        true => "`testnet mine --blocks 100` earns more for the miners' wallet, or give less with --with",
         false => "give less with --with",
     };
     Err(Error::Refused {
@@ -161,7 +161,7 @@ struct Reset {
 }
 
 pub fn reset(args: &ResetArgs) -> Result<(), Error> {
-    let layout = args.common.dir.open()?;
+    let layout = args.common.dir.open_here()?;
     network::refuse_strangers(&layout)?;
     let mut settings = Settings::of_existing(&layout)?;
     let old = rules::load(&layout)?;

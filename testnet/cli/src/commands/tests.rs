@@ -28,12 +28,9 @@ fn nodes_are_1_to_30() {
 
 #[test]
 fn a_number_names_a_node() {
-    for (words, node, blocks) in [(&["mine", "2"][..], "node-2", 1), (&["mine", "node-1", "100"], "node-1", 100)] {
-        let args = Args::try_parse_from([&["testnet"][..], words].concat()).expect("good arguments");
-        assert!(
-            matches!(args.command, Command::Mine { node: name, blocks: count, .. } if (name.as_str(), count) == (node, blocks)),
-            "{words:?}"
-        );
+    for node in ["2", "node-2"] {
+        let args = Args::try_parse_from(["testnet", "kill", node]).expect("good arguments");
+        assert!(matches!(args.command, Command::Kill(kill) if kill.node == "node-2"), "{node}");
     }
 }
 

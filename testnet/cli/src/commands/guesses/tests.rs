@@ -1,0 +1,21 @@
+use clap::Parser;
+
+use super::meant;
+use crate::commands::Args;
+
+#[test]
+fn wrong_commands_lead_to_valid_ones() {
+    for (typed, right) in [
+        ("pay bob 5 --dir x", "testnet pay 5 --to bob --dir x"),
+        ("pay 5 bob", "testnet pay 5 --to bob"),
+        ("pay bob carol 5", "testnet pay 5 --from bob --to carol"),
+        ("faucet carol", "testnet pay 5 --to carol"),
+        ("stop 2", "testnet kill 2"),
+        ("split", "testnet partition node-1 node-2"),
+    ] {
+        assert!(Args::try_parse_from(format!("testnet {typed}").split(' ')).is_err(), "{typed}");
+        assert_eq!(meant(&Vec::from_iter(typed.split(' '))).as_deref(), Some(right));
+        assert!(Args::try_parse_from(right.split(' ')).is_ok(), "{right}");
+    }
+    assert_eq!(meant(&["pay", "5", "--wrong"]), None);
+}

@@ -1,0 +1,35 @@
+//! Which node a command means.
+
+use tally_net::files::{Error, Layout};
+use tally_net::network::Settings;
+use tally_process::lines::say;
+use tally_process::testnet::{self, LocalNode};
+
+const FIRST: &str = "node-1";
+
+/// All nodes of the network, running or not.
+pub fn names(layout: &Layout) -> Result<Vec<String>, Error> {
+    Ok((1..=Settings::of_existing(layout)?.nodes).map(|number| format!("node-{number}")).collect())
+}
+
+pub fn require(names: &[String], node: &str) -> Result<(), Error> {
+    if names.iter().any(|name| name == node) {
+        return Ok(());
+    }
+    Err(Error::bad(format!("this network has no {node}; its nodes are {}", names.join(", "))))
+}
+
+/// The named node, or else the first one that runs.
+pub fn running(layout: &Layout, named: Option<&str>) -> Result<LocalNode, Error> {
+    layout.require_running()?;
+    let wanted = named.unwrap_or(FIRST);
+    require(&names(layout)?, wanted)?;
+
+    let nodes = testnet::find(Some(layout.dir())).and_then(|testnet| testnet.nodes()).unwrap_or_default();
+    let found = nodes.into_iter().find(|node| named.is_none() || node.name == wanted);
+    let node = found.ok_or_else(|| Error::node_down(wanted))?;
+    if node.name != wanted {
+        say(&format!("note: {wanted} is down, so this uses {}", node.name));
+    }
+    Ok(node)
+}

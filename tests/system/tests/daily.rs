@@ -1,0 +1,234 @@
+//! Everyday work with the local testnet: start it, pay, wait, look, and guess commands. No command names a directory, a port or a cookie.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+use tally_launch::{until, without_settings};
+use tally_system::network::PATIENCE;
+use tally_testing::programs::path_of;
+use tempfile::{NamedTempFile, TempDir};
+
+struct User {
+    home: TempDir,
+    program: PathBuf,
+    directory: PathBuf,
+}
+
+/// A running command, with both of its outputs in one file.
+struct Job {
+    child: Child,
+    screen: NamedTempFile,
+}
+
+impl User {
+    fn new() -> User {
+        let home = tempfile::tempdir().unwrap();
+        User { directory: home.path().to_owned(), program: path_of("tally"), home }
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = Command::new(&self.program);
+        without_settings(&mut command).args(line.split(' ')).current_dir(&self.directory).stdin(Stdio::null());
+        command.env("HOME", self.home.path()).env("BROWSER", "true").env("LC_ALL", "C.UTF-8");
+        command
+    }
+
+    fn start(&self, line: &str) -> Job {
+        let screen = NamedTempFile::new().unwrap();
+        let output = || File::options().append(true).open(screen.path()).unwrap();
+        Job { child: self.command(line).stdout(output()).stderr(output()).spawn().unwrap(), screen }
+    }
+
+    #[track_caller]
+    fn sees(&self, line: &str, texts: &[&str]) {
+        self.start(line).ends(0, texts);
+    }
+
+    #[track_caller]
+    fn json(&self, line: &str) -> Value {
+        let output = self.command(line).arg("--json").output().unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+
+    /// The miners are paused, so every height is known.
+    fn start_testnet(&self) {
+        self.sees(
+            "testnet up --detach --nodes 2 --hashrate 0 --log debug",
+            &["alice", "#token=", "tally testnet down"],
+        );
+    }
+
+    fn newest_short_id(&self) -> String {
+        format!("{}…", &self.json("wallet orders")[0]["txid"].as_str().unwrap()[..8])
+    }
+}
+
+impl Drop for User {
+    fn drop(&mut self) {
+        let _ = self.command("testnet down").output();
+    }
+}
+
+impl Job {
+    fn text(&self) -> String {
+        String::from_utf8_lossy(&fs::read(self.screen.path()).unwrap()).into_owned()
+    }
+
+    #[track_caller]
+    fn shows(self, text: &str) -> Job {
+        assert!(eventually(|| self.text().contains(text)), "no {text:?} in:\n{}", self.text());
+        self
+    }
+
+    #[track_caller]
+    fn ends(mut self, code: i32, texts: &[&str]) {
+        assert!(eventually(|| self.child.try_wait().unwrap().is_some()), "it does not end:\n{}", self.text());
+        assert_eq!(self.child.wait().unwrap().code(), Some(code), "{}", self.text());
+        for text in texts {
+            assert!(self.text().contains(text), "no {text:?} in:\n{}", self.text());
+        }
+    }
+}
+
+impl Drop for Job {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+fn eventually(mut holds: impl FnMut() -> bool) -> bool {
+    until(PATIENCE, Duration::from_millis(20), || holds().then_some(())).is_some()
+}
+
+#[test]
+fn a_day_in_a_clone() {
+    let mut user = User::new();
+    // `./testnet/up` makes this directory.
+    fs::create_dir_all(user.directory.join("testnet/data")).unwrap();
+    user.start_testnet();
+    assert!(user.directory.join("testnet/data/network.toml").exists());
+
+    user.directory.push("wallet/src");
+    fs::create_dir_all(&user.directory).unwrap();
+    spend_a_day(&user);
+}
+
+#[test]
+fn a_day_with_tally_installed() {
+    let mut user = User::new();
+    // No other program of ours is beside it.
+    let installed = user.home.path().join("tally");
+    assert!(Command::new("cp").arg(&user.program).arg(&installed).status().unwrap().success());
+    user.program = installed;
+
+    user.start_testnet();
+    spend_a_day(&user);
+}
+
+fn spend_a_day(user: &User) {
+    pay_and_look(user);
+    use_a_wallet_and_a_miner(user);
+    guess_commands(user);
+
+    user.sees("testnet split 1", &[]);
+    user.sees("testnet status", &["`tally testnet heal`", "Control room: http://127.0.0.1:"]);
+    user.sees("testnet stop", &[]);
+    user.sees("testnet logs", &["node-1  ", "node-2  ", "DEBUG"]);
+    user.start("testnet rpc getblockcount").ends(5, &["tally testnet up"]);
+}
+
+fn pay_and_look(user: &User) {
+    let paying = user.start("wallet send Bob 12.5 --wait --yes").shows("Sent in transaction").shows("`tally testnet ");
+    let id = user.newest_short_id();
+    user.sees("show mempool", &["alice → bob 12.5"]);
+    user.sees("testnet mine", &[]);
+    paying.ends(0, &["you have no wallet", "Confirmed in block 1, mined by node-1."]);
+
+    user.sees("show", &["alice → bob 12.5"]);
+    user.sees("show 1", &["Block 1, mined by node-1", "reward"]);
+    user.sees(&format!("show {id}:0"), &[&id[..8]]);
+    user.sees("show bob", &["1012.5"]);
+    user.sees(&format!("wallet transaction {id}"), &["bob"]);
+
+    let showing = user.start(&format!("show {id} --wait=3"));
+    user.sees("testnet mine --blocks 2", &[]);
+    showing.ends(0, &["3 confirmations"]);
+    assert_eq!(user.json("testnet rpc getblockcount"), 3);
+    assert!(eventually(|| user.json("testnet rpc getblockcount --node 2") == 3));
+    user.sees("show --node 2", &["alice → bob 12.5"]);
+
+    user.sees("testnet open", &["/#token="]);
+    let explorer = user.json("testnet status")["nodes"][1]["web"].clone();
+    assert_eq!(user.json("testnet open 1 --node 2")["url"], format!("{}/search?q=1", explorer.as_str().unwrap()));
+}
+
+fn use_a_wallet_and_a_miner(user: &User) {
+    let created = user.json("wallet -w mine.wallet create --network local --no-passphrase");
+    user.sees(&format!("testnet pay 5 --from Alice --to {}", created["address"].as_str().unwrap()), &[]);
+
+    let log = user.start("testnet logs node-2 --follow").shows("INFO");
+    user.sees("testnet mine", &[]);
+    log.shows("height=4");
+    assert_eq!(user.json("wallet -w mine.wallet balance")["confirmed"], 500_000_000);
+
+    let _miner = user.start("miner run --network local --address bob --threads 1");
+    assert!(eventually(|| user.json("testnet rpc getblockcount").as_u64() > Some(4)));
+}
+
+fn guess_commands(user: &User) {
+    for (typed, right) in [
+        ("up", "testnet up"),
+        ("send bob 5", "wallet send bob 5"),
+        ("attack", "testnet attack"),
+        ("bench", "miner bench"),
+        ("status", "testnet status"),
+        ("block 5", "show 5"),
+        ("tx c9a6", "show c9a6"),
+        ("pay bob 5", "testnet pay 5 --to bob"),
+        ("testnet pay bob 5", "testnet pay 5 --to bob"),
+        ("testnet faucet", "testnet pay 5 --to ADDRESS"),
+        ("testnet mine 10", "testnet mine --blocks 10"),
+    ] {
+        user.start(typed).ends(2, &[&format!("`tally {right}`")]);
+    }
+    user.start("wallet balance alice").ends(2, &["alice balance`"]);
+    user.start("wallet send bob 5 --from alice").ends(2, &["alice send bob 5"]);
+}
+
+#[test]
+fn waiting_never_loses_or_repeats_a_payment() {
+    let user = User::new();
+    user.start_testnet();
+    let send = |amount: u32| user.start(&format!("wallet send bob {amount} --yes --wait")).shows("Sent in transaction");
+
+    // Both kinds of wait follow a fee bump.
+    let waiting = send(1);
+    let first = user.newest_short_id();
+    let bumped = user.json(&format!("wallet bump {first} --yes"));
+    user.sees("testnet mine", &[]);
+    waiting.ends(0, &[bumped["txid"].as_str().unwrap(), "Confirmed in block 1"]);
+    user.sees(&format!("show {first} --wait"), &[bumped["txid"].as_str().unwrap()]);
+    assert_eq!(user.json("wallet orders")[0]["in_doubt"], false);
+    assert_eq!(user.json("wallet retry 1 --wait")["height"], 1);
+
+    // An equal payment is a second one while the wait lives, and the same one after its interruption.
+    let waiting = send(2);
+    assert_eq!(user.json("wallet send bob 2 --yes")["order"], 3);
+    kill_process(Pid::from_child(&waiting.child), Signal::TERM).unwrap();
+    waiting.ends(6, &["sent as order 2", "interrupted"]);
+    assert_eq!(user.json("wallet send bob 2 --yes")["order"], 2);
+
+    user.start("wallet send bob 3 --yes --wait --timeout 0").ends(6, &["0 of 1", "retry 4 --wait`"]);
+
+    let waiting = send(4);
+    let cancelled = user.newest_short_id();
+    user.json(&format!("wallet cancel {cancelled} --yes"));
+    waiting.ends(6, &["order 5", "cancelling"]);
+    user.start(&format!("show {cancelled} --wait")).ends(6, &["cancelled"]);
+}
