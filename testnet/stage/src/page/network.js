@@ -14,7 +14,7 @@ import { linkKey } from "./state.js";
 import { say } from "./words.js";
 
 /** The share of the width that an attacker needs beside a few nodes. */
-const ATTACKERS_SHARE = 0.35;
+const ATTACKERS_SHARE = 0.38;
 /** Smaller circles stand so close that their names must be short. */
 const ROOMY = 44;
 

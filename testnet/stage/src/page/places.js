@@ -70,8 +70,9 @@ export function fromLeft(room) {
 export function layout(nodes, { width, height }, reserved = 0) {
     if (nodes.length > CIRCLES)
         return nodes.every((node) => node.region) ? map(nodes, { width, height }) : crowd(nodes, { width, height });
-    const radius = radiusFor(nodes.length, width * (1 - reserved), height);
-    const space = { width: reserved > 0 ? width - 3.4 * Math.max(64, radius) : width, height };
+
+    const space = { width: width * (1 - reserved), height };
+    const radius = Math.min(radiusFor(nodes.length, space.width, height), reserved > 0 ? height / 8 : Infinity);
     return {
         radius,
         isCrowd: false,
