@@ -11,9 +11,10 @@ use tally_primitives::names::{self, Name, Names};
 use tally_primitives::params::Params;
 use tally_primitives::text::BYTE_ORDER_MARK;
 use tally_process::files::{beside, create_directory};
-use tally_process::home::{TESTNET_VARIABLE, expand, usual_testnet};
+use tally_process::home::expand;
 use tally_process::proxy::ProxyAddress;
 use tally_process::server::rpc_url;
+use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet};
 use tally_process::{arguments, shell};
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::client::Auth;
@@ -47,6 +48,8 @@ pub enum ContextError {
     ProxyWithoutLight,
     #[error("--rpc-user needs a password: set {RPC_PASSWORD_VARIABLE}, or give --rpc-password-file FILE")]
     NoPassword,
+    #[error(transparent)]
+    Testnet(#[from] FindError),
     #[error("cannot read {}: {source}", path.display())]
     Unreadable { path: PathBuf, source: io::Error },
 }
@@ -59,6 +62,9 @@ pub struct Context {
     pub passphrase: PassphraseSource,
     pub json: bool,
     pub is_background: bool,
+    /// Says whose wallet this is, if the program has chosen it.
+    pub note_on_opening: Option<String>,
+    has_typed_urls: bool,
     network: Option<String>,
     /// The settings beside the wallet, but with the nodes of the command line if it names any.
     config: Config,
@@ -90,13 +96,22 @@ impl Context {
             }
             config.proxy = Some(proxy);
         }
+
+        let mut network = global.network;
+        if network.as_deref().is_some_and(testnet::is_local) {
+            let found = testnet::find(None).map_err(ContextError::from)?;
+            network = Some(found.network_file().display().to_string());
+        }
+
         Ok(Context {
             wallet,
             is_named,
             passphrase: PassphraseSource::new(global.passphrase_file),
             json: global.json,
             is_background: global.background,
-            network: global.network,
+            note_on_opening: None,
+            has_typed_urls: !global.rpc.is_empty(),
+            network,
             config,
         })
     }
@@ -112,11 +127,23 @@ impl Context {
         })
     }
 
+    /// The local testnet that this wallet belongs to.
+    pub fn testnet(&self) -> Option<LocalTestnet> {
+        let file = match &self.network {
+            Some(name) => std::path::absolute(expand(Path::new(name))).ok()?,
+            None => folder_of(&self.wallet).join(expand(Path::new(self.config.network.as_ref()?))),
+        };
+        LocalTestnet::of_network_file(&file)
+    }
+
     /// Warnings for the owner of a new wallet, whose network may be taken for another one.
     pub fn confusions(&self, params: &Params) -> Vec<String> {
         match (&self.network, &self.config.network) {
             (Some(name), _) => network::confusions(params, name, Path::new(".")),
             (None, Some(name)) => network::confusions(params, name, &folder_of(&self.wallet)),
+            (None, None) if testnet::find(None).is_ok() => {
+                vec!["this wallet is for mainnet; one for the local testnet needs --network local".to_owned()]
+            }
             (None, None) => Vec::new(),
         }
     }
@@ -124,7 +151,8 @@ impl Context {
     /// The context of another wallet, which a state file names. The network and nodes of the command line belong to its own wallet. Those of
     /// the other one are in the settings beside it.
     pub fn for_wallet(&self, wallet: &Path) -> Result<Context, ProgramError> {
-        let (network, mut config) = match is_same_file(wallet, &self.wallet) {
+        let is_same = is_same_file(wallet, &self.wallet);
+        let (network, mut config) = match is_same {
             true => (self.network.clone(), self.config.clone()),
             false => (None, Config::load(wallet)?),
         };
@@ -132,7 +160,17 @@ impl Context {
         config.proxy = config.proxy.or_else(|| self.config.proxy.clone());
         let passphrase = self.passphrase.clone();
         let Context { json, is_background, .. } = *self;
-        Ok(Context { wallet: wallet.to_owned(), is_named: true, passphrase, json, is_background, network, config })
+        Ok(Context {
+            wallet: wallet.to_owned(),
+            is_named: true,
+            passphrase,
+            json,
+            is_background,
+            note_on_opening: self.note_on_opening.clone().filter(|_| is_same),
+            has_typed_urls: is_same && self.has_typed_urls,
+            network,
+            config,
+        })
     }
 
     /// The settings to write beside a new wallet.
@@ -166,6 +204,10 @@ impl Context {
 
     /// Opens the wallet, and asks for its passphrase if it has one.
     pub fn open(&self) -> Result<Wallet, ProgramError> {
+        if let Some(note) = &self.note_on_opening {
+            notice::note(note);
+        }
+
         let closed = Closed::read(&self.wallet)?;
         let params = self.params(Some(closed.mark()))?;
         network::check_mark(closed.mark(), &params)?;
@@ -177,7 +219,7 @@ impl Context {
 
         let mut wallet = Wallet::new(opened?, params)?;
         // A damaged file of names must not prevent a payment to an address.
-        wallet.names = self.names().unwrap_or_default();
+        wallet.names = self.names_and_people().unwrap_or_default();
         Ok(wallet)
     }
 
@@ -213,16 +255,27 @@ impl Context {
         Ok(names)
     }
 
+    /// Also the people of the wallet's local testnet, unless the owner uses their names for other addresses.
+    fn names_and_people(&self) -> Result<Names, ConfigError> {
+        let mut names = self.names()?;
+        let mut people = self.testnet().map(|testnet| testnet.people()).unwrap_or_default();
+        people.0.retain(|(name, _)| names.addresses_of(name).is_empty());
+        names.0.extend(people.0);
+        Ok(names)
+    }
+
     pub fn address_named(&self, name: &Name) -> Result<Address, ProgramError> {
-        let problem = match self.names()?.addresses_of(name)[..] {
-            [address] => return Ok(address.clone()),
-            [] => match name.to_string().parse::<Address>() {
-                Ok(address) => return Ok(address),
-                Err(error) => format!("{}; no address has this name either", self.with_own_prefix(error.into())),
-            },
-            [one, other, ..] => format!("{name} is the name of both {one} and {other}"),
-        };
-        Err(ProgramError::Name { problem })
+        match self.names_and_people()?.addresses_of(name)[..] {
+            [address] => Ok(address.clone()),
+            [] => name.to_string().parse().map_err(|error: AddressError| ProgramError::UnknownName {
+                problem: format!("{}; no address has this name either", self.with_own_prefix(error.into())),
+                name: name.clone(),
+                testnet: self.testnet(),
+            }),
+            [one, other, ..] => {
+                Err(ProgramError::Name { problem: format!("{name} is the name of both {one} and {other}") })
+            }
+        }
     }
 
     /// The nodes of the network, or its peers in light mode. Connects to nobody yet.
@@ -232,10 +285,38 @@ impl Context {
             let client = LightClient::new(light, &seed, proxy, params.clone(), self.wallet.clone());
             return Ok(Nodes::Light(Box::new(client)));
         }
-        let usual = [RpcEntry::default()];
-        let entries = if self.config.rpc.is_empty() { usual.as_slice() } else { &self.config.rpc };
+
+        let entries = if self.config.rpc.is_empty() { self.usual_nodes(params) } else { self.named_nodes() };
         let endpoints = entries.iter().map(|entry| endpoint(entry, params)).collect::<Result<_, _>>()?;
         Ok(Nodes::Rpc(Box::new(RpcNodes::new(endpoints, params))))
+    }
+
+    /// This machine's own node if it runs, else the nodes of the wallet's local testnet.
+    fn usual_nodes(&self, params: &Params) -> Vec<RpcEntry> {
+        let Some(testnet) = self.testnet().filter(|_| !has_own_node(params)) else { return vec![RpcEntry::default()] };
+
+        match testnet.nodes() {
+            Ok(nodes) => nodes.into_iter().map(RpcEntry::of_local).collect(),
+            // Some commands need no node. The others reach nothing at port 0, and report the stopped testnet.
+            Err(_) => {
+                vec![RpcEntry {
+                    cookie: Some(testnet.dir().join("node-1").join(COOKIE_FILE)),
+                    ..RpcEntry::at("127.0.0.1:0".to_owned())
+                }]
+            }
+        }
+    }
+
+    /// A node of the local testnet may have another port at each start, so its cookie file identifies it.
+    fn named_nodes(&self) -> Vec<RpcEntry> {
+        let testnet = self.testnet().filter(|_| !self.has_typed_urls);
+        let running = testnet.and_then(|testnet| testnet.nodes().ok()).unwrap_or_default();
+
+        let follow = |entry: &RpcEntry| {
+            let cookie = entry.cookie.as_ref()?;
+            running.iter().find(|node| is_same_file(cookie, &node.cookie)).cloned().map(RpcEntry::of_local)
+        };
+        self.config.rpc.iter().map(|entry| follow(entry).unwrap_or_else(|| entry.clone())).collect()
     }
 }
 
@@ -249,22 +330,6 @@ pub fn read_names(path: &Path) -> Result<Names, ConfigError> {
     }
 }
 
-/// `--wallet alice` means the wallet of that person in the local testnet, unless there is a file of this name. The
-/// owner may have meant a wallet in another directory, so this says what it has chosen.
-pub fn wallet_of_testnet(typed: PathBuf) -> PathBuf {
-    let is_missing = typed.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
-    let Some(name) = typed.to_str().and_then(|text| text.parse::<Name>().ok()).filter(|_| is_missing) else {
-        return typed;
-    };
-    let testnet = arguments::variable(TESTNET_VARIABLE).map_or_else(usual_testnet, |path| expand(Path::new(&path)));
-    let wallet = testnet.join(format!("{name}.wallet"));
-    if !wallet.is_file() {
-        return typed;
-    }
-    notice::note(format_args!("{name} is {}, of the local testnet", wallet.display()));
-    wallet
-}
-
 /// The wallet file, if this command line names it. The environment names one for all commands.
 pub fn wallet_named(global: &Global) -> Option<&Path> {
     let for_all = wallet_for_all();
@@ -275,7 +340,7 @@ fn wallet_for_all() -> Option<PathBuf> {
     arguments::variable(WALLET_VARIABLE).map(|path| expand(Path::new(&path)))
 }
 
-fn default_wallet() -> Result<PathBuf, ContextError> {
+pub(super) fn default_wallet() -> Result<PathBuf, ContextError> {
     wallet_for_all().map_or_else(|| Ok(home()?.join("wallet")), Ok)
 }
 
@@ -329,6 +394,15 @@ fn typed_nodes(global: &Global, known: &[RpcEntry]) -> Result<Vec<RpcEntry>, Con
         entry
     };
     Ok(base.into_iter().enumerate().map(with_credentials).collect())
+}
+
+pub(super) fn has_own_node(params: &Params) -> bool {
+    home().is_ok_and(|home| OwnNode::below(&home.join(&params.name)).url().is_some())
+}
+
+/// The node of the command line, else this machine's, for a command without a wallet.
+pub(super) fn typed_endpoint(global: &Global, params: &Params) -> Result<Endpoint, ContextError> {
+    endpoint(&typed_nodes(global, &[])?.pop().unwrap_or_default(), params)
 }
 
 fn endpoint(entry: &RpcEntry, params: &Params) -> Result<Endpoint, ContextError> {
@@ -487,6 +561,10 @@ pub struct RpcEntry {
 }
 
 impl RpcEntry {
+    fn of_local(node: LocalNode) -> RpcEntry {
+        RpcEntry { cookie: Some(node.cookie), ..RpcEntry::at(node.rpc) }
+    }
+
     fn at(url: String) -> RpcEntry {
         RpcEntry { url, ..RpcEntry::default() }
     }

@@ -4,7 +4,7 @@ pub mod light;
 mod scan;
 
 use std::cell::RefCell;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
@@ -18,6 +18,7 @@ use tally_primitives::transaction::{Input, MAX_ENCODED_SIZE, OutPoint, Output, T
 use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::{Amount, Height};
 use tally_process::threads;
+use tally_process::testnet::LocalTestnet;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN};
 use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo};
@@ -39,8 +40,8 @@ pub enum NodesError {
     Unreachable {
         /// One line for each node.
         reasons: Vec<String>,
-        /// Whether they are the nodes of a local testnet that is stopped.
-        is_testnet: bool,
+        /// The directory of their local testnet, if that is stopped.
+        testnet: Option<PathBuf>,
     },
     /// Nodes answer, but none accepts our cookie or password.
     #[error("{}", reasons.join("; "))]
@@ -166,7 +167,7 @@ impl Nodes {
             Ok(transaction) if transaction.txid() == *txid => Ok(transaction),
             _ => {
                 let reasons = vec![format!("the node's answer is not transaction {txid}")];
-                Err(NodesError::Unreachable { reasons, is_testnet: false })
+                Err(NodesError::Unreachable { reasons, testnet: None })
             }
         }
     }
@@ -378,10 +379,10 @@ impl RpcNodes {
     fn failure(&self, reasons: Vec<String>, is_any_unreachable: bool) -> NodesError {
         if let Some(directory) = self.stopped_testnet() {
             let reasons = vec![format!("the local testnet in {} is stopped", directory.display())];
-            return NodesError::Unreachable { reasons, is_testnet: true };
+            return NodesError::Unreachable { reasons, testnet: Some(directory.to_owned()) };
         }
         match is_any_unreachable {
-            true => NodesError::Unreachable { reasons, is_testnet: false },
+            true => NodesError::Unreachable { reasons, testnet: None },
             false => NodesError::Unauthorized { reasons },
         }
     }
@@ -393,7 +394,9 @@ impl RpcNodes {
         for node in &self.nodes {
             let Auth::CookieFile(cookie) = &node.endpoint.auth else { return None };
             let directory = cookie.parent()?.parent()?;
-            if cookie.exists() || !TESTNET_FILES.iter().all(|name| directory.join(name).is_file()) {
+            // A crash leaves the cookie behind.
+            let may_run = cookie.exists() && LocalTestnet::at(directory).is_none_or(|testnet| testnet.nodes().is_ok());
+            if may_run || !TESTNET_FILES.iter().all(|name| directory.join(name).is_file()) {
                 return None;
             }
             found = Some(directory);

@@ -34,7 +34,8 @@ struct Stopped {
 }
 
 pub fn run(args: &DownArgs) -> Result<(), Error> {
-    let layout = match args.dir.open() {
+    let found = if args.delete { args.dir.open_here() } else { args.dir.open() };
+    let layout = match found {
         Ok(layout) => layout,
         // Without a directory there is nothing to stop.
         Err(Error::NotRunning { .. }) => return report(args, 0, false, "nothing runs there".to_owned()),

@@ -29,11 +29,11 @@ use crate::sources::{Nodes, Scope, look_at_chain};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  wallet create --network devnet
+  wallet create --network local
   wallet create --words 24 --extension
   wallet --wallet watch.wallet create --network testnet --watch tpub…
 
-A wallet belongs to one network. The local testnet is a network of its own: `testnet person NAME` makes a wallet there.")]
+A wallet belongs to one network. That of `testnet up` is called local; `testnet person NAME` makes a funded wallet there.")]
 pub struct Create {
     /// Number of words in the recovery phrase
     #[arg(long, value_name = "COUNT", default_value = "12", value_parser = ["12", "24"])]

@@ -1,0 +1,162 @@
+//! How all programs find the local testnet, and when they must not use it.
+
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+const STAND_IN: &str = "note: you have no wallet, so this is alice's of the local testnet";
+
+/// A working directory that is also the home directory.
+struct Shell {
+    dir: PathBuf,
+    testnet_variable: Option<PathBuf>,
+}
+
+/// Stops the network when it is dropped: `wait` closes its standard input.
+struct Up(Child);
+
+impl Drop for Up {
+    fn drop(&mut self) {
+        let _ = self.0.wait();
+    }
+}
+
+impl Shell {
+    fn at(dir: &Path) -> Shell {
+        fs::create_dir_all(dir).expect("a directory");
+        Shell { dir: dir.to_owned(), testnet_variable: None }
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_tally"));
+        tally_net::network::programs::without_settings(&mut command);
+        command.args(line.split(' ')).current_dir(&self.dir).env("HOME", &self.dir).stdin(Stdio::null());
+        command.envs(self.testnet_variable.iter().map(|dir| ("TALLY_TESTNET_DIR", dir)));
+        command
+    }
+
+    /// Checks the exit code and a part of the output. Returns the whole output.
+    #[track_caller]
+    fn check(&self, line: &str, code: i32, part: &str) -> String {
+        let output = self.command(line).output().expect("it starts");
+        let text = String::from_utf8([output.stderr, output.stdout].concat()).expect("text");
+        assert!(output.status.code() == Some(code) && text.contains(part), "{line}: {}\n{text}", output.status);
+        text
+    }
+
+    fn up(&self) -> Up {
+        let mut command = self.command("testnet up --json --until-eof --nodes 1 --hashrate 0 --spacing 1");
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut up = Up(command.spawn().expect("it starts"));
+
+        let mut report = String::new();
+        BufReader::new(up.0.stdout.as_mut().expect("piped")).read_line(&mut report).expect("readable");
+        assert!(report.contains("node-1"), "{report}");
+        up
+    }
+}
+
+#[test]
+fn all_programs_find_it_from_a_subdirectory() {
+    let root = tempfile::tempdir().expect("a directory");
+    let _up = Shell::at(root.path()).up();
+    let below = Shell::at(&root.path().join("docs"));
+
+    below.check("testnet status", 0, "node-1");
+    below.check("wallet send Bob 12.5 --yes", 0, STAND_IN);
+    below.check("miner run --network local --address BOB --blocks 1 --threads 1", 0, "block 1 accepted");
+    below.check("node rpc getblockcount", 0, "node-1 of the local testnet\n1\n");
+    fs::create_dir(below.dir.join("Bob")).expect("made");
+    below.check("wallet -w Bob balance --json", 0, "\"confirmed\":101250000000");
+
+    below.check("wallet balance alice", 2, "`tally wallet -w alice balance`");
+    below.check("wallet send alice 1 --from bob --yes", 2, "`tally wallet -w bob send alice 1 --yes`");
+    below.check("wallet -w Carol balance", 1, "is running, and its people are alice, bob, miner");
+    below.check("wallet send carol 1", 2, "`tally testnet person carol`");
+    below.check("miner run --network local --address carol", 2, "alice, bob, miner");
+    below.check("miner run --address bob", 2, "`tally miner run --network local --address bob`");
+
+    // The user's own node wins, also when it is stopped.
+    fs::create_dir_all(below.dir.join(".tallystick/mainnet")).expect("made");
+    fs::write(below.dir.join(".tallystick/mainnet/node.toml"), "rpc-listen = '127.0.0.1:0'").expect("written");
+    below.check("node rpc getblockcount", 5, "`tally testnet rpc METHOD`");
+    below.check("node rpc --network local getblockcount", 0, "\n1\n");
+}
+
+#[test]
+fn only_harmless_commands_look_in_parent_directories() {
+    let root = tempfile::tempdir().expect("a directory");
+    let top = Shell::at(root.path());
+    let _up = top.up();
+    let mut below = Shell::at(&root.path().join("docs"));
+
+    below.check("testnet reset", 1, "add --dir");
+    below.check("testnet down --delete --yes", 1, "add --dir");
+    drop(below.up());
+    top.check("testnet status", 0, "node-1");
+
+    // The option wins over the variable, and that over the nearest directory.
+    below.check("wallet balance", 5, "is stopped");
+    below.testnet_variable = Some(root.path().join("testnet-data"));
+    below.check("wallet balance", 0, STAND_IN);
+    below.check("testnet status --dir testnet-data", 5, "docs");
+}
+
+#[test]
+fn alice_stands_in_only_if_nothing_is_named() {
+    let root = tempfile::tempdir().expect("a directory");
+    let shell = Shell::at(root.path());
+    drop(shell.up());
+    let without_alice = |line: &str, code, part| {
+        let text = shell.check(&format!("wallet {line}"), code, part);
+        assert!(!text.contains(STAND_IN), "{line}: {text}");
+    };
+
+    for line in ["wallet xpub", "wallet xpub --network local", "wallet xpub --network testnet-data/network.toml"] {
+        shell.check(line, 0, STAND_IN);
+    }
+    for option in ["-w my.wallet", "--network devnet", "--rpc 1", "--cookie c", "--light 127.0.0.1:1"] {
+        without_alice(&format!("xpub {option}"), 1, "the local testnet is stopped");
+    }
+    fs::write(root.path().join("words"), "abandon ".repeat(11) + "about").expect("written");
+    without_alice("passphrase", 1, "create --network local");
+    without_alice("sweep --words-file words", 1, "create --network local");
+
+    let folder = root.path().join(".tallystick");
+    without_alice("restore --network local --no-passphrase --words-file words", 0, ".tallystick/wallet");
+    fs::remove_dir_all(&folder).expect("removed");
+    without_alice("new --no-passphrase", 0, "needs --network local");
+    without_alice("send bob 1", 2, "`tally wallet -w alice send bob 1`");
+
+    fs::write(folder.join("wallet"), "damaged").expect("written");
+    without_alice("xpub", 1, ".tallystick/wallet");
+    fs::remove_dir_all(&folder).expect("removed");
+    symlink("unmounted", &folder).expect("linked");
+    without_alice("xpub", 1, ".tallystick");
+}
+
+#[test]
+fn own_wallets_follow_a_restart() {
+    let root = tempfile::tempdir().expect("a directory");
+    let shell = Shell::at(&root.path().join("here"));
+    shell.check("wallet -w new create --no-passphrase --network local", 2, "`tally testnet up`");
+
+    drop(shell.up());
+    shell.check("wallet -w new create --no-passphrase --network local", 0, "for local-");
+    let old_port = "--network testnet-data/network.toml --rpc 127.0.0.1:0 --cookie testnet-data/node-1/.cookie";
+    shell.check(&format!("wallet -w old create --no-passphrase {old_port}"), 0, "for local-");
+
+    // A crash leaves the cookie behind.
+    fs::write(shell.dir.join("testnet-data/node-1/.cookie"), "__cookie__:old").expect("written");
+    shell.check("wallet -w new balance", 5, "start it again with `tally testnet up`");
+    shell.check("node rpc getblockcount", 5, "`tally testnet up`");
+
+    let _up = shell.up();
+    let elsewhere = Shell::at(root.path());
+    for wallet in ["here/new", "here/old"] {
+        // Only a wallet that knows Bob and reaches a node finds that it lacks funds.
+        elsewhere.check(&format!("wallet -w {wallet} send bob 1 --yes"), 3, "spendable");
+    }
+}

@@ -1,0 +1,175 @@
+//! The wallet beside a local testnet: whose wallet a command means, and hints that name the testnet's people.
+
+use std::ffi::OsString;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use clap::error::ContextKind;
+use tally_primitives::names::Name;
+use tally_process::shell;
+use tally_process::testnet::{self, LocalTestnet};
+
+use super::ProgramError;
+use super::args::{Command, Global};
+use super::context::{Config, Context, default_wallet};
+use crate::files::notice;
+use crate::files::replace::is_same_file;
+use crate::files::wallet_file::FileError;
+use crate::payments::WalletError;
+use crate::policies::PolicyUseError;
+use crate::sources::NodesError;
+
+/// The person whose wallet stands in for a missing default wallet.
+const STAND_IN: &str = "alice";
+
+/// Chooses the wallet of a command, and resolves its settings.
+pub fn context_for(command: &Command, mut global: Global) -> Result<Context, ProgramError> {
+    if !matches!(command, Command::Create(_) | Command::Restore(_)) {
+        global.wallet = global.wallet.map(file_or_person);
+    }
+    let Some(wallet) = stand_in(command, &global) else { return Context::resolve(global) };
+
+    let mut context = Context::resolve(Global { wallet: Some(wallet), ..global })?;
+    context.is_named = false;
+
+    let note = format!("you have no wallet, so this is {STAND_IN}'s of the local testnet");
+    match command {
+        // These may need no wallet, or take it from a state file.
+        Command::Swap(_) | Command::Channel(_) | Command::Partial(_) | Command::Combine(_) => {
+            context.note_on_opening = Some(note);
+        }
+        _ => notice::note(note),
+    }
+    Ok(context)
+}
+
+/// `--wallet alice` means the wallet of that person, unless there is a file of this name. The owner may have meant a
+/// wallet in another directory, so this says what it has chosen.
+pub fn file_or_person(typed: PathBuf) -> PathBuf {
+    let person = typed.to_str().filter(|_| is_missing(&typed) || typed.is_dir());
+    let Some(wallet) = person.and_then(testnet::wallet_of) else { return typed };
+
+    notice::note(format_args!("{} is {}, of the local testnet", typed.display(), wallet.display()));
+    wallet
+}
+
+fn stand_in(command: &Command, global: &Global) -> Option<PathBuf> {
+    let needs_own_wallet =
+        matches!(command, Command::Create(_) | Command::Restore(_) | Command::Passphrase(_) | Command::Sweep(_));
+    let needs_no_wallet =
+        matches!(command, Command::Broadcast(_) | Command::VerifyMessage(_) | Command::Completions { .. });
+    if needs_own_wallet || needs_no_wallet || global.wallet.is_some() || names_a_node(global) {
+        return None;
+    }
+
+    // Settings without a wallet name a network or a node, too.
+    let default = default_wallet().ok()?;
+    if !is_missing(&default) || !is_missing(&Config::path_for(&default)) {
+        return None;
+    }
+
+    let network_file = testnet::find(None).ok()?.network_file();
+    let is_local = |network: &str| testnet::is_local(network) || is_same_file(Path::new(network), &network_file);
+    testnet::wallet_of(STAND_IN).filter(|_| global.network.as_deref().is_none_or(is_local))
+}
+
+fn names_a_node(global: &Global) -> bool {
+    let has_address = !global.rpc.is_empty() || !global.light.is_empty() || !global.seed.is_empty();
+    let has_file = !global.cookie.is_empty() || global.token_file.is_some() || global.certificate.is_some();
+    has_address || has_file || global.rpc_user.is_some() || global.proxy.is_some()
+}
+
+/// Whether a file certainly does not exist. Behind a broken link it may be on a disk that is not mounted.
+fn is_missing(path: &Path) -> bool {
+    let is_broken_link = |part: &Path| part.is_symlink() && !part.exists();
+    path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound)
+        && !path.ancestors().any(is_broken_link)
+}
+
+/// A hint that knows the local testnet, if that helps with this error. `words` is the command line.
+pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
+    match error {
+        ProgramError::Wallet(WalletError::File(FileError::Missing { path })) => for_missing_wallet(path),
+        ProgramError::Wallet(WalletError::Policy(PolicyUseError::Unknown { .. })) => for_payer(words),
+        ProgramError::UnknownName { name, testnet: Some(testnet), .. } => Some(for_new_person(testnet, name)),
+        ProgramError::UnknownName { name, testnet: None, .. } => for_payer(words).or_else(|| {
+            testnet::find(None).ok()?.address_of(&name.to_string())?;
+            Some(format!("{name} is in the local testnet, but this wallet is not: `{}`", as_person(STAND_IN, words)))
+        }),
+        ProgramError::Wallet(WalletError::Nodes(NodesError::Unreachable { testnet: Some(dir), .. })) => {
+            Some(match LocalTestnet::at(dir).filter(LocalTestnet::is_running) {
+                Some(running) => format!("`testnet status{}` shows which nodes are down", dir_option(&running)),
+                None => format!("start it again with `{}`", testnet::start_command(dir)),
+            })
+        }
+        ProgramError::Wallet(WalletError::Nodes(NodesError::Unreachable { .. })) => {
+            let testnet = testnet::find(None).ok().filter(LocalTestnet::is_running)?;
+            Some(format!("{}. {}: `wallet -w {STAND_IN} balance`", error.hint()?, describe("The", &testnet)))
+        }
+        _ => None,
+    }
+}
+
+/// The hint for `wallet balance alice`.
+pub fn usage_hint(error: &clap::Error, words: &[OsString]) -> Option<String> {
+    let word = error.get(ContextKind::InvalidArg).or(error.get(ContextKind::InvalidSubcommand))?.to_string();
+    testnet::wallet_of(&word)?;
+
+    let mut words = words.to_vec();
+    words.remove(words.iter().rposition(|other| *other == *word)?);
+    Some(format!("-w chooses a person's wallet: `{}`", as_person(&word, &words)))
+}
+
+/// The hint for `wallet send --from alice`.
+fn for_payer(words: &[OsString]) -> Option<String> {
+    let mut words = words.to_vec();
+    let person = take_option(&mut words, "--from")?;
+    testnet::wallet_of(&person)?;
+    Some(format!("--from names a policy, and -w a person's wallet: `{}`", as_person(&person, &words)))
+}
+
+fn for_missing_wallet(path: &Path) -> Option<String> {
+    let testnet = testnet::find(None).ok()?;
+    if let Some(name) = path.to_str().and_then(|text| text.parse().ok()) {
+        return Some(for_new_person(&testnet, &name));
+    }
+
+    let create = format!("{} create --network local", super::command_for(path));
+    Some(format!("{}: choose one with -w NAME, or make a wallet there with `{create}`", describe("the", &testnet)))
+}
+
+fn for_new_person(testnet: &LocalTestnet, name: &Name) -> String {
+    let name = name.to_string().to_ascii_lowercase();
+    format!("{}: `testnet person {name}{}` adds {name}", describe("the", testnet), dir_option(testnet))
+}
+
+fn describe(article: &str, testnet: &LocalTestnet) -> String {
+    let state = match testnet.is_running() {
+        true => "is running".to_owned(),
+        false => format!("is stopped (`{}` starts it)", testnet::start_command(testnet.dir())),
+    };
+    format!("{article} local testnet {state}, and its people are {}", testnet.list_people())
+}
+
+fn dir_option(testnet: &LocalTestnet) -> String {
+    if testnet.is_current() { String::new() } else { format!(" --dir {}", shell::word(testnet.dir())) }
+}
+
+/// The same command line with a person's wallet.
+fn as_person(person: &str, words: &[OsString]) -> String {
+    let mut words = words.to_vec();
+    take_option(&mut words, "--wallet");
+    take_option(&mut words, "-w");
+
+    let rest: Vec<String> = words.iter().skip(1).map(shell::word).collect();
+    format!("wallet -w {person} {}", if rest.is_empty() { "balance".to_owned() } else { rest.join(" ") })
+}
+
+/// Removes `OPTION VALUE` or `OPTION=VALUE`, and returns the value.
+fn take_option(words: &mut Vec<OsString>, option: &str) -> Option<String> {
+    let index = words.iter().position(|word| word.to_string_lossy().split('=').next() == Some(option))?;
+    match words.remove(index).to_string_lossy().split_once('=') {
+        Some((_, value)) => Some(value.to_owned()),
+        None => (index < words.len()).then(|| words.remove(index).to_string_lossy().into_owned()),
+    }
+}
