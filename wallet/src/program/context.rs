@@ -166,7 +166,7 @@ impl Context {
             passphrase,
             json,
             is_background,
-            note_on_opening: self.note_on_opening.clone().filter(|_| is_same),
+            note_on_opening: None,
             has_typed_urls: is_same && self.has_typed_urls,
             network,
             config,
