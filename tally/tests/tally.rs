@@ -191,3 +191,51 @@ fn programs_without_threads_name_the_limit() {
         assert!(stderr.contains("ulimit -u") && !stderr.contains("panicked"), "{line}: {stderr}");
     }
 }
+
+#[test]
+fn show_follows_a_payment_through_a_fee_bump() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let attempt = |line: &str| tally(directory.path(), &Vec::from_iter(line.split(' ')));
+    let text = |line: &str| {
+        let (is_done, stdout, stderr) = attempt(line);
+        assert!(is_done, "{line}: {stderr}");
+        stdout
+    };
+    let ask = |line: &str| -> Value { serde_json::from_str(&text(&format!("{line} --json"))).expect("JSON") };
+    let short_id = |line: &str| ask(line)["txid"].as_str().expect("an id")[..8].to_owned();
+
+    let up = ["testnet", "up", "--json", "--until-eof", "--nodes", "1", "--hashrate", "0"];
+    let mut up = command(Path::new(env!("CARGO_BIN_EXE_tally")), directory.path(), &up);
+    let mut up = up.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it starts");
+    let mut output = BufReader::new(up.stdout.take().expect("a pipe"));
+    output.read_line(&mut String::new()).expect("it is ready");
+
+    let first = short_id("wallet send bob 12.5 --yes");
+    let second = short_id(&format!("wallet bump {first} --fee-rate 5 --yes"));
+    assert!(text("show mempool").contains(&second));
+    assert!(attempt(&format!("show {second} --wait --timeout 0")).2.contains("0 of 1 confirmations"));
+    text("testnet mine node-1 1");
+
+    assert_eq!(short_id(&format!("show {first} --wait")), second);
+    assert_eq!(ask(&format!("wallet transaction {first}"))["outcome"], "replaced");
+    let input = &ask(&format!("show {second}"))["transaction"]["inputs"][0]["outpoint"];
+    for (line, part) in [
+        ("show".to_owned(), "> bob 12.5".to_owned()),
+        ("show 1 --node 1".to_owned(), "Block 1, mined by node-1, 1 confirmation".to_owned()),
+        ("show Alice".to_owned(), "alice has 987.499987 TALLY in 10 coins".to_owned()),
+        (format!("show {first}…"), format!("Replaced by {second}, which pays the same recipients")),
+        (format!("show {second}"), "alice pays bob 12.5 TALLY".to_owned()),
+        (
+            format!("show {:.8}:{}", input["txid"].as_str().expect("an id"), input["index"]),
+            format!("spent by {second} in block 1"),
+        ),
+    ] {
+        let shown = text(&line);
+        assert!(shown.replace('→', ">").contains(&part), "{line}: {shown}");
+        assert!(shown.lines().all(|line| line.chars().count() <= 80), "{line}: {shown}");
+    }
+    assert!(attempt("show carol").2.contains("alice, bob"));
+
+    drop(up.stdin.take());
+    assert!(up.wait().expect("it ends").success());
+}
