@@ -85,6 +85,7 @@ pub fn run(args: &JoinArgs) -> Result<(), Error> {
     let user = ["USER", "USERNAME"].into_iter().find_map(arguments::variable).and_then(|user| user.into_string().ok());
     let address = args.address.clone().or_else(|| StudentDir::last_class(&args.dir)).ok_or_else(|| {
         Error::bad(format!("{} knows no class yet: give the address that the lecturer shows", args.dir.display()))
+            .with_hint("to join the parts of a split network, use `testnet heal`")
     })?;
     let dir = StudentDir::open(&args.dir, args.name.clone(), user)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();

@@ -194,9 +194,11 @@ fn guess_commands(user: &User) {
         ("testnet pay bob 5", "testnet pay 5 --to bob"),
         ("testnet faucet", "testnet pay 5 --to ADDRESS"),
         ("testnet mine 10", "testnet mine --blocks 10"),
+        ("testnet join", "testnet heal"),
     ] {
         user.start(typed).ends(2, &[&format!("`tally {right}`")]);
     }
+    user.start("testnet mine 2").ends(0, &["node-2 mined", "`tally testnet mine --blocks 2`"]);
     user.start("wallet balance alice").ends(2, &["alice balance`"]);
     user.start("wallet send bob 5 --from alice").ends(2, &["alice send bob 5"]);
 }

@@ -120,13 +120,16 @@ pub fn mine(args: &MineArgs) -> Result<(), Error> {
     }
 
     let blocks = args.blocks.unwrap_or(args.count);
-    mine_blocks(&layout, &node, blocks, &args.common).map_err(|error| {
-        match args.node.as_deref().map(str::parse::<u32>) {
-            Some(Ok(number @ 1..)) if blocks == 1 && error.exit_code() == BAD_REQUEST => error
-                .with_hint(&format!("a number names a node; `testnet mine --blocks {number}` mines {number} blocks")),
-            _ => error,
-        }
-    })
+    let outcome = mine_blocks(&layout, &node, blocks, &args.common);
+
+    // People who type `mine 3` often mean three blocks.
+    let number = args.node.as_deref().and_then(|typed| typed.parse::<u32>().ok());
+    let Some(number) = number.filter(|number| *number > 1 && blocks == 1) else { return outcome };
+    let hint = format!("a number names a node; `testnet mine --blocks {number}` mines {number} blocks");
+    if outcome.is_ok() && !args.common.json {
+        say(&format!("note: {hint}"));
+    }
+    outcome.map_err(|error| if error.exit_code() == BAD_REQUEST { error.with_hint(&hint) } else { error })
 }
 
 /// Asks until all blocks are mined. One request mines only as many as it can in a few seconds.

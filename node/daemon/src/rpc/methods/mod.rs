@@ -26,6 +26,7 @@ use tally_rpc::methods::Method;
 use super::Context;
 use crate::rpc::Result;
 
+#[expect(clippy::too_many_lines, reason = "a table with one line for each method")]
 pub(super) async fn call(context: &Context, name: &str, params: Params) -> Result<Answer> {
     let c = context;
     let a = &arguments_of(name, params)?;

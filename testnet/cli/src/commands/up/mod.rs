@@ -59,10 +59,10 @@ pub struct UpArgs {
     #[command(flatten)]
     pub dir: DirArgs,
     /// Return when the network is ready, and leave it running; `testnet down` stops it
-    #[arg(long, short, conflicts_with = "until_eof")]
+    #[arg(long, short, aliases = ["background", "daemon"], conflicts_with = "until_eof")]
     pub detach: bool,
     /// Be the process that --detach leaves running
-    #[arg(long, hide = true)]
+    #[arg(long, hide = true, requires = "detach")]
     pub in_background: bool,
     /// What the nodes log, such as debug; see `testnet logs` [default: info]
     #[arg(long, value_name = "FILTER")]
