@@ -16,6 +16,9 @@ use crate::controls::Controls;
 /// How long a scene waits for a page that reloads or reconnects.
 const RELOAD_LIMIT: Duration = Duration::from_secs(5);
 
+/// The same while a browser is loading the page, which takes long on a slow machine.
+const LOADING_LIMIT: Duration = Duration::from_secs(60);
+
 /// A random number that each page chooses when it loads.
 pub type PageId = u32;
 
@@ -27,14 +30,24 @@ pub struct Scene {
 }
 
 impl Scene {
+    /// A browser has asked for the page. It may continue the scene.
+    pub fn expect_page(&self) {
+        lock(&self.pages).is_loading = true;
+    }
+
     /// The page counts as open until the result is dropped.
     pub fn connect(self: &Arc<Scene>, page: PageId) -> OpenPage {
-        lock(&self.pages).open.push(page);
+        let mut pages = lock(&self.pages);
+        pages.open.push(page);
+        if std::mem::take(&mut pages.is_loading) {
+            pages.deserted_since = None;
+        }
+
         OpenPage { scene: Arc::clone(self), page }
     }
 
     pub fn join(&self, page: PageId) {
-        let Pages { open, playing, deserted_since } = &mut *lock(&self.pages);
+        let Pages { open, playing, deserted_since, .. } = &mut *lock(&self.pages);
         playing.retain(|other| open.contains(other));
         playing.insert(page);
         *deserted_since = None;
@@ -47,7 +60,8 @@ impl Scene {
 
     /// Notices that the last page has closed. Call it regularly.
     pub fn tick(&self, controls: &Controls) {
-        self.undo_if_deserted(controls, RELOAD_LIMIT);
+        let limit = if lock(&self.pages).is_loading { LOADING_LIMIT } else { RELOAD_LIMIT };
+        self.undo_if_deserted(controls, limit);
     }
 
     /// Carries out a control of the scene or of the user.
@@ -105,6 +119,7 @@ struct Pages {
     open: Vec<PageId>,
     playing: BTreeSet<PageId>,
     deserted_since: Option<Instant>,
+    is_loading: bool,
 }
 
 impl Pages {

@@ -14,6 +14,7 @@ use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::extract::{DefaultBodyLimit, FromRequest, Path, Query, Request, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, StatusCode, header};
+use axum::middleware::map_request_with_state;
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
@@ -213,7 +214,7 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
     let bridge = app.controls.as_ref().and_then(|controls| controls.bridge.clone());
     tokio::spawn(watch_scene(app.clone()));
     let routes = Router::new()
-        .merge(router_assets())
+        .merge(router_assets().route_layer(map_request_with_state(app.clone(), notice_loading)))
         .route("/api/state", get(state))
         .route("/api/events", get(events))
         .route("/api/block/{hash}", get(block))
@@ -262,6 +263,13 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
         () = flushing => {}
         () = looking_after_class => {}
     }
+}
+
+async fn notice_loading(State(app): State<App>, request: Request) -> Request {
+    if request.uri().path() == "/" {
+        app.scene.expect_page();
+    }
+    request
 }
 
 async fn watch_scene(app: App) {
