@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::json;
 use tally_node_core::testing::{allocations, outputs_of, params, pay_on, split};
+use tally_primitives::transaction::Transaction;
 use tally_testing::node::{Place, TestNode, another, program, stderr, wait_for, wait_for_tip};
 
 use super::kept::{send, waiting};
@@ -16,17 +17,23 @@ fn start(place: &Place, peer: &TestNode, environment: &[(&str, &str)]) -> TestNo
     TestNode::start_with(place, "slow", &["--connect", &peer.listen()], environment)
 }
 
+/// Confirms 300 coins on both nodes. Without them, a node that is behind would get more orphans than it keeps.
+fn fund(node: &TestNode, peer: &TestNode) -> Transaction {
+    let params = params();
+    let funding = split(&params, &allocations(&params)[0], 300, 100_000);
+    send(peer, &funding);
+    wait_for_tip(&[node], peer.generate(1)[0]);
+    funding
+}
+
 /// Blocks one by one, a reorg of 200 blocks, and 300 transactions.
-fn keep_busy(peer: &TestNode) {
+fn keep_busy(peer: &TestNode, funding: &Transaction) {
     let blocks: Vec<_> = (0..200).flat_map(|_| peer.generate(1)).collect();
     peer.call("invalidateblock", &[json!(blocks[0])]);
     peer.generate_to(201, &another());
 
     let params = params();
-    let funding = split(&params, &allocations(&params)[0], 300, 100_000);
-    send(peer, &funding);
-    peer.generate(1);
-    for coin in outputs_of(&funding) {
+    for coin in outputs_of(funding) {
         send(peer, &pay_on(&params, &coin, 1_000));
     }
 }
@@ -47,9 +54,9 @@ fn a_slow_disk_survives_sync_reorg_and_reindex() {
     peer.generate(100);
     let slow = at_every_sync("slow@200");
     let node = start(&place, &peer, &[("TALLY_FAILPOINTS", &slow)]);
-    wait_for_tip(&[&node], peer.tip());
+    let funding = fund(&node, &peer);
 
-    keep_busy(&peer);
+    keep_busy(&peer, &funding);
     assert_catches_up(&node, &peer);
     assert_eq!(node.stop(), Some(0));
 
@@ -66,10 +73,10 @@ fn a_node_goes_on_after_its_disk_stalls() {
     let flag = place.directory.path().join("stalled");
     let node =
         start(&place, &peer, &[("TALLY_FAILPOINTS", &at_every_sync("stall")), ("STALL_WHILE", flag.to_str().unwrap())]);
-    wait_for_tip(&[&node], peer.generate(1)[0]);
+    let funding = fund(&node, &peer);
 
     fs::write(&flag, "").unwrap();
-    keep_busy(&peer);
+    keep_busy(&peer, &funding);
     wait_for("the disk stalls", || node.log().contains("lets this thread stall").then_some(()));
     fs::remove_file(&flag).unwrap();
 
