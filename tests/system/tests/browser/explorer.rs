@@ -61,7 +61,9 @@ fn links_lead_from_an_address_to_a_block() {
 #[test]
 fn the_explorer_works_below_the_room() {
     let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]);
-    assert_eq!(room.browser.eval("document.querySelector('#nodes a').href"), format!("{}/explorer/node-1", room.web));
+    room.show("details");
+    let explorer = format!("{}/explorer/node-1", room.web);
+    room.sees("the node has a link", || room.browser.eval("document.querySelector('#nodes a').href") == explorer);
 
     let has_logged_in = "performance.getEntriesByType('resource').some(({ name }) => name.endsWith('/log-in'))";
     room.sees("the page has the cookie", || room.browser.eval(has_logged_in) == true);
