@@ -5,7 +5,7 @@
 //! asked again when a file is unpacked, so nothing can come out that could not go in.
 //!
 //! Some browsers decompress what they download, and people pack such a file again. Then the entries have another order,
-//! a directory of their own, and files of the operating system beside them ([`is_of_system`]).
+//! a directory of their own, and files of the operating system beside them ([`is_clutter`]).
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
