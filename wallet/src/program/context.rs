@@ -1,6 +1,6 @@
 //! The command line, the environment and the settings beside the wallet, resolved once into what commands need.
 
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs, io};
@@ -307,17 +307,26 @@ impl Context {
         }
     }
 
-    /// A node of the local testnet may have another port at each start, so its cookie file identifies it.
+    /// A node of the local testnet may have another port at each start, so its cookie file identifies it. But a URL at
+    /// which something listens stays: it may be the owner's proxy.
     fn named_nodes(&self) -> Vec<RpcEntry> {
         let testnet = self.testnet().filter(|_| !self.has_typed_urls);
         let running = testnet.and_then(|testnet| testnet.nodes().ok()).unwrap_or_default();
 
         let follow = |entry: &RpcEntry| {
             let cookie = entry.cookie.as_ref()?;
-            running.iter().find(|node| is_same_file(cookie, &node.cookie)).cloned().map(RpcEntry::of_local)
+            let node = running.iter().find(|node| is_same_file(cookie, &node.cookie))?;
+            (node.rpc != entry.url && is_closed_local_port(&entry.url)).then(|| RpcEntry::of_local(node.clone()))
         };
         self.config.rpc.iter().map(|entry| follow(entry).unwrap_or_else(|| entry.clone())).collect()
     }
+}
+
+fn is_closed_local_port(url: &str) -> bool {
+    let address = url.trim_start_matches("http://").trim_end_matches('/').parse::<SocketAddr>();
+    address.is_ok_and(|address| {
+        address.ip().is_loopback() && TcpStream::connect_timeout(&address, CONNECT_LIMIT).is_err()
+    })
 }
 
 /// Without a file there are no names.
