@@ -8,8 +8,8 @@ use tally_primitives::units::{Amount, FeeRate};
 
 use super::plan::{PaymentError, ToBeat};
 use super::{OnlineWallet, Result, Wallet};
-use crate::ledger::{OwnedCoin, Snapshot};
-use crate::orders::Fate;
+use crate::ledger::{OwnedCoin, Snapshot, spends};
+use crate::orders::{Fate, Order};
 use crate::sources::{Nodes, NodesError, Parents, Relatives, known};
 
 /// The default number of blocks within which a payment should be confirmed.
@@ -165,8 +165,15 @@ impl WaitingPayment {
                 _ if wallet.view.is_confirmed(&txid) => Err(WaitingError::Confirmed { txid }.into()),
                 Fate::Blocked { by } => Err(WaitingError::Ended { txid, by }.into()),
                 _ => {
-                    // The node may have an earlier attempt in its place.
-                    let there = order.attempts().iter().rfind(|attempt| wallet.view.has(&attempt.txid));
+                    // In its place the node may have an earlier attempt, or one of another order whose cancellation
+                    // has not arrived.
+                    let graph = wallet.book.graph();
+                    let cancelled = wallet.book.orders().iter().filter(|other| other.is_cancelled());
+                    let rivals = cancelled
+                        .flat_map(Order::attempts)
+                        .filter(|attempt| graph.inputs(&attempt.txid).any(|coin| spends(transaction, coin)));
+                    let there =
+                        order.attempts().iter().rev().chain(rivals).find(|attempt| wallet.view.has(&attempt.txid));
                     let there = if wallet.view.has(&txid) { txid } else { there.map_or(txid, |attempt| attempt.txid) };
                     Ok(WaitingPayment { txid, transaction: transaction.clone(), relatives: nodes.relatives(&there)? })
                 }

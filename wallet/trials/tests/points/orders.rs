@@ -68,6 +68,19 @@ fn cancel_never_sends_the_payment() {
 }
 
 #[test]
+fn a_cancellation_outbids_what_the_node_has() {
+    let (mut world, alice) = one_coin();
+    let phone = world.copy(alice, "phone");
+    let payment = pay(&mut world, alice, &["send", &shop(0), "1", "--fee-rate", "3"]);
+    let rival = pay(&mut world, phone, &["cancel", &payment]);
+    world.fault = CUT;
+    pay(&mut world, alice, &["cancel", &rival]);
+
+    world.ok(alice, &["cancel", &payment, "--yes"]);
+    assert_got(world, &[0]);
+}
+
+#[test]
 fn a_killed_send_is_repeated_once() {
     let (mut world, alice, ..) = world();
     for (number, crash) in (0..).zip([("payment.written", 1), ("payment.sent", 1), ("file.done", 2)]) {
