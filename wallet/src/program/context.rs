@@ -324,9 +324,8 @@ impl Context {
 
 fn is_closed_local_port(url: &str) -> bool {
     let address = url.trim_start_matches("http://").trim_end_matches('/').parse::<SocketAddr>();
-    address.is_ok_and(|address| {
-        address.ip().is_loopback() && TcpStream::connect_timeout(&address, CONNECT_LIMIT).is_err()
-    })
+    address
+        .is_ok_and(|address| address.ip().is_loopback() && TcpStream::connect_timeout(&address, CONNECT_LIMIT).is_err())
 }
 
 /// Without a file there are no names.
