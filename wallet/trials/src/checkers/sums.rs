@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use tally_primitives::transaction::OutPoint;
+use tally_primitives::units::Amount;
 
 use super::{Complaint, End};
 use crate::ledger::address_of;
@@ -14,7 +15,9 @@ const RULE: &str = "sums fit to the notch";
 pub fn check(world: &World, End { ledger, views }: &End) -> Vec<Complaint> {
     let mut complaints = Vec::new();
     let shown: BTreeMap<OutPoint, u64> = views.values().flat_map(|view| view.all_coins()).collect();
-    for (outpoint, output) in ledger.held().filter(|(outpoint, _)| !shown.contains_key(outpoint)) {
+    // A block's filter commitment is an output without a value, and belongs to nobody.
+    let held = ledger.held().filter(|(_, output)| output.value != Amount::ZERO);
+    for (outpoint, output) in held.filter(|(outpoint, _)| !shown.contains_key(outpoint)) {
         let (value, address) = (output.value, address_of(output));
         complaints.push(format!("no wallet shows the coin {outpoint} of {value} TALLY at {address}"));
     }
