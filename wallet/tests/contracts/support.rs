@@ -51,7 +51,8 @@ pub struct Network {
 impl Network {
     /// The name makes the network different from others.
     pub fn start(name: &str) -> Network {
-        let directory = tempfile::tempdir().unwrap();
+        // Messages name real paths, and on macOS the temporary directory is behind a link.
+        let directory = tempfile::tempdir_in(std::env::temp_dir().canonicalize().unwrap()).unwrap();
         let params = Params { name: name.to_owned(), genesis_message: format!("contracts {name}"), ..Params::devnet() };
         fs::write(directory.path().join("network.toml"), params.to_toml()).unwrap();
         let (node, url, client) = run_node(directory.path());
