@@ -118,6 +118,7 @@ pub fn delete(layout: &Layout) -> Result<(), Error> {
         layout.room(),
         layout.ports(),
         layout.up_log(),
+        files::logs::old_path(&layout.up_log()),
         layout.token_key(),
         layout.dir().join(CERTIFICATE_FILE),
         layout.dir().join(CERTIFICATE_KEY_FILE),

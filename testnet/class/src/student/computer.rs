@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tally_class_core::words::SeatState;
 use tally_launch::NodeProcess;
-use tally_net::files::{self, Error, Layout};
+use tally_net::files::{self, Error, Layout, logs};
 use tally_net::network::wallets::{self, RpcEndpoint};
 use tally_net::network::{self, Addresses, Programs, Wallet, rules};
 use tally_net::nodes::processes::End;
@@ -140,6 +140,7 @@ pub struct Computer {
     pub address: Address,
     miner_name: Option<MinerName>,
     process: NodeProcess,
+    log: PathBuf,
     mining: Option<JoinHandle<()>>,
 }
 
@@ -165,11 +166,12 @@ impl Computer {
         };
         // Ctrl-C in a terminal reaches the whole process group. We stop the node ourselves.
         command.process_group(0);
-        let mut process = NodeProcess::start(command, &layout.node_dir(NODE), &layout.node_log(NODE))?;
+        let log = layout.node_log(NODE);
+        let mut process = NodeProcess::start(command, &layout.node_dir(NODE), &log)?;
         let file = loop {
             match process.ready() {
                 Some(file) => break file,
-                None => check(&mut process).and_then(|()| interrupts.pause(Duration::from_millis(20)))?,
+                None => check(&mut process, &log).and_then(|()| interrupts.pause(Duration::from_millis(20)))?,
             }
         };
         let (client, addresses) = (Arc::new(process.client(&file, TIMEOUTS)), Addresses::from(file));
@@ -182,12 +184,14 @@ impl Computer {
         print_line(&format!("Try in another terminal:\n  {wallet} balance\n  {wallet} send ADDRESS 1"))?;
         print_line(&format!("The addresses of the others are in {}.", layout.dir().join(PEOPLE_FILE).display()))?;
         let (listen, has_meeting_point) = (addresses.listen, meeting_point.is_some());
-        Ok(Computer { client, identity, listen, has_meeting_point, address, miner_name, process, mining: None })
+        Ok(Computer { client, identity, listen, has_meeting_point, address, miner_name, process, log, mining: None })
     }
 
-    /// Fails if the node has ended.
+    /// Fails if the node has ended. Otherwise rotates its log when that is full.
     pub fn check(&mut self) -> Result<(), Error> {
-        check(&mut self.process)
+        check(&mut self.process, &self.log)?;
+        logs::rotate(&self.log);
+        Ok(())
     }
 
     pub fn look(&self) -> Result<(SeatState, Vec<PeerInfo>), ClientError> {
@@ -237,8 +241,8 @@ impl Drop for Computer {
     }
 }
 
-fn check(process: &mut NodeProcess) -> Result<(), Error> {
+fn check(process: &mut NodeProcess, log: &Path) -> Result<(), Error> {
     let Ok(Some(status)) = process.status() else { return Ok(()) };
-    let log = one_line(process.log().lines().last().unwrap_or_default());
+    let log = files::last_lines(log, 0, 1).concat();
     Err(Error::NodeFailed { name: "the node".to_owned(), how: format!("ended ({status})"), log })
 }

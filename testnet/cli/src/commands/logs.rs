@@ -1,6 +1,5 @@
 //! `testnet logs`: the log of one node, or the logs of all nodes merged in order of time. The network need not run.
 
-use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::PathBuf;
 use std::thread;
@@ -8,7 +7,7 @@ use std::time::Duration;
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
-use tally_net::files::Error;
+use tally_net::files::{Error, logs};
 use tally_net::terminal::print_line;
 use tally_primitives::printable;
 
@@ -48,7 +47,7 @@ struct Line {
 struct Log {
     node: String,
     path: PathBuf,
-    reader: Option<BufReader<File>>,
+    reader: BufReader<logs::Reader>,
     /// The node may be in the middle of writing a line.
     unfinished: Vec<u8>,
     time: String,
@@ -88,26 +87,15 @@ fn take_oldest(logs: &mut [Log], follows: bool) -> Result<Option<Line>, Error> {
 
 impl Log {
     fn new(node: &str, path: PathBuf) -> Log {
-        Log { node: node.to_owned(), path, reader: None, unfinished: Vec::new(), time: String::new(), next: None }
+        let reader = BufReader::new(logs::Reader::new(&path));
+        Log { node: node.to_owned(), path, reader, unfinished: Vec::new(), time: String::new(), next: None }
     }
 
     fn read_ahead(&mut self, follows: bool) -> io::Result<()> {
-        let reader = match &mut self.reader {
-            Some(reader) => reader,
-            None => match File::open(&self.path) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-                file => self.reader.insert(BufReader::new(file?)),
-            },
-        };
-        reader.take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut self.unfinished)?;
+        self.reader.by_ref().take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut self.unfinished)?;
 
-        if self.unfinished.is_empty() {
-            // `testnet reset` deletes the log, and the next start begins a new one.
-            let length = reader.get_ref().metadata()?.len();
-            if !self.path.metadata().is_ok_and(|current| current.len() >= length) {
-                self.reader = None;
-            }
-        } else if !follows || self.unfinished.ends_with(b"\n") || self.unfinished.len() >= MAX_LINE_BYTES {
+        let is_complete = !follows || self.unfinished.ends_with(b"\n") || self.unfinished.len() >= MAX_LINE_BYTES;
+        if is_complete && !self.unfinished.is_empty() {
             let text = printable::lines(String::from_utf8_lossy(&self.unfinished).trim_end());
             let is_time = |word: &&str| word.ends_with('Z') && word.as_bytes().get(10) == Some(&b'T');
             if let Some(time) = text.split(' ').next().filter(is_time) {

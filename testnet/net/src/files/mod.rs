@@ -2,6 +2,7 @@
 //! are read and written. Each is written whole or not at all, so nobody reads half of one.
 
 pub mod error;
+pub mod logs;
 
 use std::env;
 use std::fs::{self, DirBuilder, File};

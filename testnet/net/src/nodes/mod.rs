@@ -17,7 +17,7 @@ use tally_process::system::{End, ending_signal};
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::topology::Link;
 
-use crate::files::{self, Error, Layout};
+use crate::files::{self, Error, Layout, logs};
 use crate::network::saved::date;
 use crate::network::{Addresses, Conditions, NodeState, Settings, State};
 
@@ -48,6 +48,7 @@ pub struct Supervisor {
     clock_ahead_seconds: u32,
     /// The share of their hash rates at which all miners work.
     speed: f64,
+    next_log_check: Instant,
 }
 
 #[derive(Debug)]
@@ -94,6 +95,7 @@ impl Supervisor {
             wiring: Wiring::default(),
             clock_ahead_seconds: 0,
             speed,
+            next_log_check: Instant::now(),
         };
         for plan in plans {
             let process = plan.at_speed(speed).start(layout, plan.preferred, &[])?;
@@ -110,7 +112,23 @@ impl Supervisor {
 
     /// Looks at all nodes once, and reports what happened. It never waits, so call it often.
     pub fn tick(&mut self, now: Instant) -> Vec<(usize, Notice)> {
-        (0..self.nodes.len()).filter_map(|index| Some((index, self.look_at(index, now)?))).collect()
+        let notices = (0..self.nodes.len()).filter_map(|index| Some((index, self.look_at(index, now)?))).collect();
+
+        // Only afterwards, because the notice of a crash quotes the log.
+        if now >= self.next_log_check {
+            self.next_log_check = now + logs::CHECK_EVERY;
+            self.rotate_logs();
+        }
+        notices
+    }
+
+    fn rotate_logs(&mut self) {
+        logs::rotate(&self.layout.up_log());
+        for node in &mut self.nodes {
+            if logs::rotate(&self.layout.node_log(&node.plan.name)) {
+                node.log_start = 0;
+            }
+        }
     }
 
     /// The same for nodes that are all needed: fails if one has ended. `name` replaces the node's own name in the

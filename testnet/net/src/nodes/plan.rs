@@ -1,6 +1,5 @@
 //! How a node is started, the first time and after a crash.
 
-use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -13,9 +12,6 @@ use tally_testnet_core::topology::{self, links};
 use crate::files::{Error, Layout};
 use crate::network::{Addresses, MAX_NODES, Program, Settings};
 use crate::routers::Namespace;
-
-/// A larger log is put aside at the next start, in place of the one that was put aside before.
-const MAX_LOG_BYTES: u64 = 8 << 20;
 
 #[derive(Clone, Debug)]
 pub struct Plan {
@@ -118,9 +114,6 @@ impl Plan {
         peers: &[String],
     ) -> Result<NodeProcess, Error> {
         let log = layout.node_log(&self.name);
-        if fs::metadata(&log).is_ok_and(|log| log.len() > MAX_LOG_BYTES) {
-            fs::rename(&log, log.with_extension("log.old")).map_err(Error::file("put aside", &log))?;
-        }
         let mut command = self.program.command();
         command.args(self.arguments(layout, usual, peers));
         // Ctrl-C in a terminal reaches the whole process group. We stop the nodes ourselves, in order.

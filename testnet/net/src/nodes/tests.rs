@@ -12,7 +12,7 @@ use tally_testnet_core::topology::{self, Link};
 use super::plan::Plan;
 use super::processes::our_processes;
 use super::{MAX_PAUSE, Notice, PAUSE, Supervisor};
-use crate::files::Layout;
+use crate::files::{Layout, logs};
 
 /// Writes `node.json`, then waits. Removes the file when asked to end. It waits for a `cat` that ends with it, because
 /// `read` would miss a signal that comes just before it.
@@ -324,4 +324,22 @@ fn a_missing_program_stops_the_whole_start() {
     let error = Supervisor::start(&fixture.layout, plans).expect_err("missing");
     assert!(error.to_string().starts_with("cannot start /nonexistent/node: "), "{error}");
     assert!(our_processes(&fixture.layout).is_empty(), "the first node was left running");
+}
+
+#[test]
+fn logs_rotate_while_nodes_run() {
+    let fixture = fixture(GOOD);
+    let mut supervisor = fixture.start(1);
+    all_ready(&mut supervisor, 1);
+
+    let paths = [fixture.layout.node_log("node-1"), fixture.layout.up_log()];
+    for path in &paths {
+        fs::File::create(path).and_then(|log| log.set_len(9 << 20)).expect("filled");
+    }
+    supervisor.tick(Instant::now() + logs::CHECK_EVERY);
+
+    for path in paths {
+        let sizes = [logs::old_path(&path), path].map(|file| file.metadata().expect("it exists").len());
+        assert_eq!(sizes, [9 << 20, 0]);
+    }
 }

@@ -2,13 +2,12 @@
 //! output does not stop the network.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::fs::File;
 use std::io;
 use std::time::Instant;
 
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
-use tally_net::files::{Error, Layout, PEOPLE};
+use tally_net::files::{Error, Layout, PEOPLE, logs};
 use tally_net::network::wallets::balances;
 use tally_net::terminal::{Colours, Screen, Size, clock, print_line, to_json};
 use tally_net::testnet::Testnet;
@@ -130,7 +129,7 @@ impl Output {
     /// With `--detach`, lets the command return. Later lines go to a file.
     pub(super) fn detach(&mut self, layout: &Layout) -> Result<(), Error> {
         let Mode::Detaching { summary, .. } = &self.mode else { return Ok(()) };
-        let file = File::create(layout.up_log()).map_err(Error::file("write", layout.up_log()))?;
+        let file = logs::create(&layout.up_log()).map_err(Error::file("write", layout.up_log()))?;
         detach::release(summary)?;
 
         self.log = Log::waiting(file);
