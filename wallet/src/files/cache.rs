@@ -52,6 +52,11 @@ fn decode(bytes: &[u8]) -> Option<(Contents, Later)> {
 }
 
 impl Cache {
+    pub fn empty(account: &Account, genesis: &BlockHash) -> Cache {
+        let key = tagged_hash(TAG, &[account.key().to_string().as_bytes(), genesis.as_bytes()]);
+        Cache { key, is_noted: false, details: BTreeMap::new(), written: (0, 0, None) }
+    }
+
     /// Reads the cache. A missing or damaged one counts as empty.
     pub fn load(
         wallet: &Path,
@@ -59,7 +64,7 @@ impl Cache {
         genesis: &BlockHash,
         prefix: &AddressPrefix,
     ) -> (Cache, Addresses, Ledger) {
-        let key = tagged_hash(TAG, &[account.key().to_string().as_bytes(), genesis.as_bytes()]);
+        let key = Cache::empty(account, genesis).key;
         let read = read_cache(wallet, &key).and_then(|bytes| decode(&bytes));
         let ((locks, mut ledger), (details, reorganised)) = read.unwrap_or_default();
         ledger.reorganised = reorganised;

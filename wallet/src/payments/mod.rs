@@ -3,6 +3,7 @@
 
 pub mod addresses;
 mod ancestors;
+mod excerpt;
 pub mod fees;
 mod incoming;
 mod news;
@@ -57,6 +58,8 @@ pub struct Wallet {
     pub names: Names,
     ledger: Ledger,
     cache: Cache,
+    /// If set, the cache is not loaded, and a look fetches only an excerpt with enough coins for this amount.
+    pub excerpt_for: Option<Amount>,
     /// Addresses in unconfirmed payments, as of the last look.
     waiting: BTreeSet<KeyPath>,
     /// The orders, and what the chain says about them, as of the last look. [`Wallet::handle`] changes the book here, and [`Wallet::store`] writes it.
@@ -80,20 +83,28 @@ pub struct Wallet {
 
 impl Wallet {
     /// Fails if the file belongs to another network.
-    pub fn new(mut file: WalletFile, params: Params) -> Result<Wallet> {
+    pub fn new(file: WalletFile, params: Params) -> Result<Wallet> {
+        let mut wallet = Wallet::without_cache(file, params)?;
+        wallet.load_cache();
+        Ok(wallet)
+    }
+
+    /// Knows only what the wallet file says, until [`Wallet::load_cache`].
+    pub fn without_cache(mut file: WalletFile, params: Params) -> Result<Wallet> {
         network::check_mark(&file.mark, &params)?;
         file.enter(params.genesis_hash());
         let account = file.keys.account(CoinType::from(&params.address_prefix))?;
-        let (cache, addresses, ledger) =
-            Cache::load(&file.path, &account, &params.genesis_hash(), &params.address_prefix);
-        let mut wallet = Wallet {
+        let cache = Cache::empty(&account, &params.genesis_hash());
+        let addresses = Addresses::new(&account, params.address_prefix.clone());
+        Ok(Wallet {
             file,
             account,
             addresses,
             params,
             names: Names::default(),
-            ledger,
+            ledger: Ledger::default(),
             cache,
+            excerpt_for: None,
             waiting: BTreeSet::new(),
             book: Book::default(),
             view: View::default(),
@@ -104,14 +115,20 @@ impl Wallet {
             may_resend: true,
             is_dry_run: false,
             is_contract_running: false,
-        };
+        })
+    }
+
+    pub fn load_cache(&mut self) {
+        self.excerpt_for = None;
+        (self.cache, self.addresses, self.ledger) =
+            Cache::load(&self.file.path, &self.account, &self.params.genesis_hash(), &self.params.address_prefix);
+
         // An old copy of the file may be beside a newer cache. Addresses that the cache saw paid must not be given out again.
         let mut used = ChangeSet::default();
         for keychain in Keychain::ALL {
-            used.merge(ChangeSet::used(keychain, wallet.ledger.used_count(keychain)));
+            used.merge(ChangeSet::used(keychain, self.ledger.used_count(keychain)));
         }
-        wallet.file.remember(&used);
-        Ok(wallet)
+        self.file.remember(&used);
     }
 
     pub fn review(&self) -> Review<'_> {
@@ -213,6 +230,13 @@ impl Wallet {
     }
 
     fn look_for(&mut self, rows: Rows, nodes: &mut Nodes, scope: Scope) -> Result<Snapshot> {
+        if let Some(amount) = self.excerpt_for {
+            match self.look_for_excerpt(amount, rows, nodes)? {
+                Some(snapshot) => return Ok(snapshot),
+                None => self.load_cache(),
+            }
+        }
+
         let place = Some(self.file.path.as_path());
         Ok(look_at_chain(&mut self.addresses, &mut self.ledger, rows, scope, nodes, place)?)
     }
@@ -220,7 +244,8 @@ impl Wallet {
     /// An unwritten cache only costs time. Findings of a node that is behind or lacks history are not kept: another node knows more. Neither are findings
     /// whose news the wallet's file lacks: only the old cache lets the next look notice that a payment has left the chain.
     fn save_cache(&mut self, snapshot: &Snapshot) {
-        if snapshot.is_behind || snapshot.gap_until.is_some() || self.file.has_unwritten_news() {
+        let is_partial = snapshot.gap_until.is_some() || self.excerpt_for.is_some();
+        if snapshot.is_behind || is_partial || self.file.has_unwritten_news() {
             return;
         }
         let _ = self.cache.save(&self.file.path, &self.addresses, &mut self.ledger);
@@ -236,6 +261,13 @@ impl Wallet {
         old.iter().chain(&changes.news).for_each(notice::say);
         changes.news.clear();
         changes.seen.extend(old.iter().cloned());
+    }
+
+    /// Shows the news that waits in the file, without a look at the chain.
+    pub fn tell_stored_news(&mut self) {
+        let mut changes = ChangeSet::default();
+        self.tell(&mut changes);
+        self.file.remember(&changes);
     }
 
     /// Whether a block has this transaction, as of the last look.

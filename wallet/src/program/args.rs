@@ -179,6 +179,9 @@ pub enum Command {
     Words(create::WordsArgs),
     /// Show the extended public key, for a watch-only wallet
     Xpub,
+    /// For the testnet: print the extended public key, the policies and the numbers of keys in use, as JSON
+    #[command(hide = true)]
+    Outline,
     /// Change, set or remove the passphrase of the wallet file
     Passphrase(create::PassphraseArgs),
     /// Print a completion script for a shell

@@ -204,6 +204,12 @@ impl Context {
 
     /// Opens the wallet, and asks for its passphrase if it has one.
     pub fn open(&self) -> Result<Wallet, ProgramError> {
+        let mut wallet = self.open_without_cache()?;
+        wallet.load_cache();
+        Ok(wallet)
+    }
+
+    pub fn open_without_cache(&self) -> Result<Wallet, ProgramError> {
         if let Some(note) = &self.note_on_opening {
             notice::note(note);
         }
@@ -217,7 +223,7 @@ impl Context {
             self.passphrase.forget(&self.wallet);
         }
 
-        let mut wallet = Wallet::new(opened?, params)?;
+        let mut wallet = Wallet::without_cache(opened?, params)?;
         // A damaged file of names must not prevent a payment to an address.
         wallet.names = self.names_and_people().unwrap_or_default();
         Ok(wallet)

@@ -20,6 +20,7 @@ pub mod history;
 pub mod messages;
 pub mod names;
 pub mod orders;
+mod outline;
 pub mod partial;
 mod paying;
 pub mod policy;
@@ -157,6 +158,7 @@ pub fn run(arguments: Arguments) -> Result<Printed> {
         Command::VerifyMessage(options) => messages::verify(&context, &options),
         Command::Words(options) => create::show_words(&context, &options),
         Command::Xpub => create::show_xpub(&context),
+        Command::Outline => outline::run(&context),
         Command::Passphrase(options) => create::change_passphrase(&context, &options),
         Command::Completions { shell } => Ok(Printed::plain(script(shell))),
     }

@@ -14,7 +14,7 @@ use crate::files::replace::FileLock;
 use crate::files::waiter::Waiter;
 use crate::ledger::{Label, Snapshot, saturating_sum, sum};
 use crate::orders::{
-    Balances, Caller, Command, Intent, Options, OrderError, OrderId, Receipt, Recipient, Step, Terms, Wish,
+    Balances, Caller, Command, Intent, Options, OrderError, OrderId, Receipt, Recipient, SendAmount, Step, Terms, Wish,
 };
 use crate::payments::{OnlineWallet, Wallet};
 use crate::policies::PolicyUseError;
@@ -61,6 +61,9 @@ pub struct Send {
     /// For programs: a new order in any case, even after an equal command without a result
     #[arg(long, hide = true, conflicts_with_all = ["purpose", "again"])]
     pub new_order: bool,
+    /// For programs that pay from a very large wallet: fetch only as many coins as the payment needs
+    #[arg(long, hide = true, requires = "new_order", conflicts_with_all = ["from_csv", "coins", "from", "dry_run", "wait"])]
+    pub few_coins: bool,
     /// Spend exactly these coins: TXID:N, as `wallet coins` shows them [default: the wallet selects them]
     #[arg(long, value_name = "TXID:N", value_delimiter = ',', value_parser = pasted::<TypedCoin>)]
     pub coins: Vec<TypedCoin>,
@@ -102,7 +105,14 @@ pub(super) fn send(context: &Context, options: &Send) -> Result<Printed> {
     let mut payees = recipients::read(context, &options.recipients)?;
     let coins = resolve_coins(context, &options.coins)?;
 
-    let online = context.paying(options.paying.consent)?;
+    let online = match payees.as_slice() {
+        [Payee { amount: SendAmount::Exactly(amount), .. }] if options.few_coins => {
+            let mut wallet = context.open_without_cache()?;
+            wallet.excerpt_for = Some(*amount);
+            context.with_nodes(wallet)?
+        }
+        _ => context.paying(options.paying.consent)?,
+    };
     for payee in &payees {
         Address::parse_for(&payee.address.to_string(), &online.wallet.params)?;
     }
