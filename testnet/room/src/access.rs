@@ -139,20 +139,24 @@ pub(crate) fn has_token(headers: &HeaderMap, token: &str) -> bool {
     given.is_some_and(|given| same_token(given, token))
 }
 
-/// For a whole request. A block on demand may take two minutes.
+/// For a whole request that only asks.
 const LIMIT: Duration = Duration::from_secs(150);
+
+/// A control takes as long as it makes progress, such as a node that opens an old chain. This only ends the wait for an
+/// `up` that hangs.
+pub(crate) const CONTROL_LIMIT: Duration = Duration::from_secs(3_600);
 
 /// An attack reports again if this time passes. Until then it cannot react to Ctrl-C.
 const REPORT_LIMIT: Duration = Duration::from_secs(5);
 
 /// Sends a request to the `up` that uses the directory, and returns its answer or its refusal.
 pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
-    Client::of(layout)?.post("/api/control", action, LIMIT)
+    Client::of(layout)?.post("/api/control", action, CONTROL_LIMIT)
 }
 
 /// Makes the `up` that uses the directory save its network as [`Layout::saved`].
 pub fn save(layout: &Layout) -> Result<(), Error> {
-    Client::of(layout)?.post::<Value>("/api/save", &(), LIMIT).map(drop)
+    Client::of(layout)?.post::<Value>("/api/save", &(), CONTROL_LIMIT).map(drop)
 }
 
 /// Keeps its connection open between requests.

@@ -73,8 +73,8 @@ const CONNECTIONS: usize = 2 * MAX_PAGES;
 /// Connections that are kept for requests with the token.
 const KEPT_PLACES: usize = MAX_PAGES / 2;
 
-/// An idle connection is closed after this time. No control takes longer: mining a block has a limit of two minutes.
-const IDLE_LIMIT: Duration = Duration::from_secs(180);
+/// An idle connection is closed after this time, or when another needs its slot. No control takes longer.
+const IDLE_LIMIT: Duration = crate::access::CONTROL_LIMIT;
 
 const CONTROLS_AT_ONCE: usize = 8;
 

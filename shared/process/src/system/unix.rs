@@ -343,5 +343,26 @@ pub fn command_lines() -> Vec<CommandLine> {
         .collect()
 }
 
+/// The processor time that a process has used.
+pub fn processor_seconds(pid: u32) -> Option<u64> {
+    /// Linux counts in these on all current processors.
+    const TICKS_PER_SECOND: u64 = 100;
+
+    if let Ok(stat) = std::fs::read_to_string(format!("/proc/{pid}/stat")) {
+        // The time in the program and in the kernel. They follow the name, which may contain anything.
+        let ticks = stat.rsplit(") ").next()?.split(' ').skip(11).take(2).map(|field| field.parse::<u64>().ok());
+        return Some(ticks.sum::<Option<u64>>()? / TICKS_PER_SECOND);
+    }
+
+    let output = std::process::Command::new("ps").args(["-o", "time=", "-p", &pid.to_string()]).output().ok()?;
+    parse_ps_time(&String::from_utf8_lossy(&output.stdout))
+}
+
+/// Reads `2:03.45` (macOS) or `00:02:03` as seconds.
+fn parse_ps_time(text: &str) -> Option<u64> {
+    let whole = text.trim().split(['.', ',']).next()?;
+    whole.split(':').try_fold(0, |seconds, part| Some(seconds * 60 + part.parse::<u64>().ok()?))
+}
+
 #[cfg(test)]
 mod tests;

@@ -350,6 +350,13 @@ pub fn ending_signal(_: ExitStatus) -> Option<i32> {
     None
 }
 
+/// The processor time that a process has used.
+pub fn processor_seconds(pid: u32) -> Option<u64> {
+    let script = format!("[long](Get-Process -Id {pid}).CPU");
+    let output = Command::new("powershell").args(["-NoProfile", "-Command", &script]).output().ok()?;
+    String::from_utf8_lossy(&output.stdout).trim().parse().ok()
+}
+
 /// Every process of this machine that shows its command line.
 pub fn command_lines() -> Vec<CommandLine> {
     let Ok(output) = Command::new("powershell").args(["-NoProfile", "-Command", LIST_PROCESSES]).output() else {

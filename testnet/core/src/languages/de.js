@@ -1046,6 +1046,8 @@ export const de = {
     "connection.status": "Der Kontrollraum hat mit Status {status} geantwortet.",
     "connection.silent": "Der Kontrollraum antwortet nicht.",
 
+    "story.syncing": "Der Knoten von Alice holt auf: Block {height} von {tip}.",
+    "story.copying": "Alice startet ihren eigenen Knoten mit einer Kopie der Kette, die {height} Blöcke hat.",
     "story.begin": "Die ehrlichen Miner haben {rate} auf {nodes|1 Knoten|# Knoten}. Alice, die Angreiferin, hat {own}, das sind {percent} % der ganzen Hashrate. Ihr eigener Knoten ist auf Höhe {height}, wie die anderen, und wird jetzt abgetrennt. {chance}",
     "story.chance": "Ihre Erfolgswahrscheinlichkeit ist {probability}.",
     "story.chance-changes": "Bei gleichbleibender Schwierigkeit wäre ihre Erfolgswahrscheinlichkeit {probability}; hier ändert sie sich.",

@@ -1046,6 +1046,8 @@ export const en = {
     "connection.status": "The control room answered with status {status}.",
     "connection.silent": "The control room does not answer.",
 
+    "story.syncing": "Alice's node is catching up: block {height} of {tip}.",
+    "story.copying": "Alice starts her own node on a copy of the chain, which has {height} blocks.",
     "story.begin": "The honest miners have {rate} on {nodes|1 node|# nodes}. Alice, the attacker, has {own}, which is {percent} % of the whole hash rate. Her own node is at height {height}, like the others, and is cut off now. {chance}",
     "story.chance": "She succeeds with a probability of {probability}.",
     "story.chance-changes": "At a constant difficulty she would succeed with a probability of {probability}; here it changes.",

@@ -5,15 +5,15 @@
 //! miners are limited. The attacker's chain reaches the others over the peer protocol, and an honest node gives the
 //! verdict over RPC.
 //!
-//! A module imports only from those above it: [`nodes`] of both sides, [`screen`], [`race`].
+//! A module imports only from those above it: [`copy`] of a chain, [`nodes`] of both sides, [`screen`], [`race`].
 
+mod copy;
 mod nodes;
 pub mod race;
 mod screen;
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::Txid;
@@ -23,10 +23,11 @@ use tally_testnet_core::attack::formula::{probability, usual_hits};
 use tally_testnet_core::attack::{Standing, Terms, Verdict};
 use tally_testnet_core::words::whole;
 
-use crate::files::{self, Error, FIRST_OWNERS, Layout, TemporaryDir};
-use crate::network::{self, Clock, NetworkSize, Programs, rules, wallets};
-use crate::nodes::{Plan, Supervisor, Watch, Wiring, links, missing};
+use crate::files::{self, Error, Layout, TemporaryDir};
+use crate::network::{self, Clock, NetworkSize, Programs, rules};
+use crate::nodes::{Plan, Supervisor};
 use crate::terminal::Interrupts;
+use crate::testnet::Testnet;
 
 pub use screen::AttackScreen;
 
@@ -132,11 +133,6 @@ impl Series {
     }
 }
 
-/// How long the nodes may take until they agree.
-const START_LIMIT: Duration = Duration::from_secs(120);
-
-const PAUSE: Duration = Duration::from_millis(10);
-
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Make {
     /// Honest nodes.
@@ -151,10 +147,9 @@ pub struct Make {
 
 /// A network made for one attack: the same nodes, wallets and files as `testnet up` makes, in a temporary directory.
 /// Only the difficulty is different: it never changes. Dropping it stops and removes everything.
-#[derive(Debug)]
 pub struct OwnNetwork {
     pub layout: Layout,
-    supervisor: Supervisor,
+    testnet: Testnet,
     _lock: FileLock,
     _dir: TemporaryDir,
 }
@@ -167,52 +162,28 @@ impl OwnNetwork {
         let lock = layout.lock(Duration::ZERO)?;
         let honest = whole((make.hashrate as f64 * (1.0 - make.share)).round()) as u64;
         let size = NetworkSize { nodes: make.nodes, hashrate: honest, made_for_hashrate: make.hashrate };
-        let settings = network::create(&layout, &programs.wallet, params(make)?, size)?;
+        let params = params(make)?;
+        let settings = network::create(&layout, &programs.wallet, params.clone(), size)?;
+
         let supervisor = Supervisor::start(&layout, Plan::all(&settings, &programs.node))?;
-        let mut network = OwnNetwork { layout, supervisor, _lock: lock, _dir: dir };
-        network.wait_until_in_sync(interrupts)?;
+        let testnet = Testnet::around(supervisor, programs.clone(), settings, params.spacing_seconds);
+        let network = OwnNetwork { layout, testnet, _lock: lock, _dir: dir };
+        network.testnet.wait_for_nodes(interrupts, &mut |_| {})?;
+        network.testnet.connect(interrupts, &mut |_| {})?;
         Ok(network)
     }
 
     pub fn check(&mut self) -> Result<(), Error> {
-        self.supervisor.check(None)
-    }
-
-    fn wait_until_in_sync(&mut self, interrupts: &Interrupts) -> Result<(), Error> {
-        let end = Instant::now() + START_LIMIT;
-        let count = self.supervisor.state().nodes.len();
-        while self.supervisor.ready() < count {
-            self.check()?;
-            self.in_time(end, "not all nodes answer")?;
-            interrupts.pause(PAUSE)?;
-        }
-        let state = self.supervisor.state();
-        state.save(&self.layout)?;
-        wallets::configure(&self.layout, &FIRST_OWNERS, &wallets::endpoints(&self.layout, &state))?;
-        links::make_all(&self.layout, &state.nodes, &Wiring::default())
-            .map_err(|source| Error::Node { name: "an honest node".to_owned(), source })?;
-        let mut watch = Watch::default();
-        while let Some(text) = missing(&watch.ask(&self.layout, &state.nodes), &BTreeSet::new()) {
-            self.check()?;
-            self.in_time(end, &text)?;
-            interrupts.pause(PAUSE)?;
-        }
-        Ok(())
-    }
-
-    fn in_time(&self, end: Instant, missing: &str) -> Result<(), Error> {
-        if Instant::now() < end {
-            return Ok(());
-        }
-        Err(self.layout.not_in_sync(START_LIMIT, missing.to_owned()))
+        self.testnet.supervisor().check(None)
     }
 }
 
 impl Drop for OwnNetwork {
     fn drop(&mut self) {
-        self.supervisor.stop(|| false);
         // If the directory is kept, it must not say that the network runs.
-        let _ = files::remove_if_there(&self.layout.state());
+        for path in [self.layout.state(), self.layout.condition()] {
+            let _ = files::remove_if_there(&path);
+        }
     }
 }
 

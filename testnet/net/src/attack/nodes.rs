@@ -1,6 +1,7 @@
 //! The nodes of both sides: the honest ones as RPC shows them, and the attacker's node with her miner. These have a
 //! directory of their own, so the next attack finds whatever a killed one left behind.
 
+use std::cmp::Reverse;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
@@ -20,12 +21,15 @@ use tally_rpc::chain::{ChainTip, ChainTipStatus, HeaderInfo};
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, VERIFY_ALREADY_IN_CHAIN};
 use tally_testnet_core::attack::PrivateBlock;
+use tally_testnet_core::languages::Said;
 use tally_testnet_core::topology;
 
+use super::copy::copy_chain;
 use crate::files::{self, ATTACKER, Error, Layout};
 use crate::network::{self, NodeState, Program, Programs, Settings, State};
 use crate::nodes::{Plan, Supervisor, end_attackers, end_child, links, patient_client, raw_block};
 use crate::terminal::Interrupts;
+use crate::testnet::progress::{Starting, Wait};
 
 /// A node with the name that errors give it.
 #[derive(Debug)]
@@ -136,6 +140,12 @@ impl Honest {
         Ok(Some(first))
     }
 
+    /// By how many blocks the lowest node is behind the highest.
+    pub(super) fn spread(&self) -> u32 {
+        let heights: Vec<u32> = self.nodes.iter().filter_map(|(node, _)| Some(node.tip().ok()?.height.get())).collect();
+        heights.iter().max().zip(heights.iter().min()).map_or(0, |(highest, lowest)| highest - lowest)
+    }
+
     /// Sends a transaction to all nodes at the same moment.
     pub(super) fn send(&self, hex: &str) -> Result<(), Error> {
         let send = |node: &NamedNode| match node.client.send_raw_transaction(hex) {
@@ -182,8 +192,14 @@ const STOP_LIMIT: Duration = Duration::from_secs(5);
 /// How long an attack waits for the control room, which may still be ending the node of one that was killed.
 const CLEARING_LIMIT: Duration = Duration::from_secs(1);
 
-/// How long the node may take to start, and to follow the others' chain.
-const START_LIMIT: Duration = Duration::from_secs(120);
+/// A shorter chain is fetched from peers about as quickly as it is copied.
+const COPY_FROM: Height = Height::new(1_000);
+
+/// Between two reports on a node that catches up.
+const REPORT_EVERY: Duration = Duration::from_secs(10);
+
+/// Tells people what takes so long.
+type Report<'a> = &'a mut dyn FnMut(Said) -> Result<(), Error>;
 
 const PAUSE: Duration = Duration::from_millis(10);
 
@@ -229,15 +245,27 @@ impl Attacker {
         net: &Layout,
         dir: AttackersDir,
         programs: &Programs,
+        honest: &Honest,
         interrupts: &Interrupts,
+        report: Report<'_>,
     ) -> Result<Attacker, Error> {
         let layout = &dir.layout;
         end_attackers(layout, STOP_LIMIT);
         let name = topology::node_name(0);
-        let old = layout.node_dir(&name);
-        if old.exists() {
-            fs::remove_dir_all(&old).map_err(Error::file("remove", &old))?;
+        let data = layout.node_dir(&name);
+        if data.exists() {
+            fs::remove_dir_all(&data).map_err(Error::file("remove", &data))?;
         }
+
+        let height = honest.merchants().tip()?.height;
+        if height >= COPY_FROM {
+            report(Said::new("story.copying", json!({ "height": height })))?;
+            if let Err(error) = copy_chain(&net.node_dir(&honest.merchants().name), &data) {
+                tracing::warn!("the attacker's node fetches the chain from peers, because copying it failed: {error}");
+                fs::remove_dir_all(&data).map_err(Error::file("remove", &data))?;
+            }
+        }
+
         fs::copy(net.network_file(), layout.network_file()).map_err(Error::file("copy", net.network_file()))?;
         let mut supervisor = Supervisor::start(layout, vec![Plan::new(name.clone(), &programs.node)])?;
         let node = wait_until_ready(&mut supervisor, interrupts)?;
@@ -267,20 +295,29 @@ impl Attacker {
     }
 
     /// Waits until the node has the honest nodes' tip.
-    pub(super) fn follow(&mut self, honest: &Honest, interrupts: &Interrupts) -> Result<(), Error> {
-        let end = Instant::now() + START_LIMIT;
+    pub(super) fn follow(&mut self, honest: &Honest, interrupts: &Interrupts, report: Report<'_>) -> Result<(), Error> {
+        let mut wait = Wait::start();
+        let mut reported_at = Instant::now();
         loop {
             self.check()?;
-            let (own, others) = (self.node.tip()?, honest.merchants().tip()?);
-            if own.hash == others.hash {
+            let own = self.node.ask(Client::blockchain_info)?;
+            let others = honest.merchants().tip()?;
+            if own.bestblockhash == others.hash {
                 return Ok(());
             }
-            if Instant::now() >= end {
+
+            let lacks = |height: Height| u64::from(others.height.get().saturating_sub(height.get()));
+            if wait.has_stalled(Instant::now(), || Reverse(lacks(own.headers) + lacks(own.blocks))) {
                 let missing =
-                    format!("the attacker's node is at height {}, the others at {}", own.height, others.height);
-                return Err(self.dir.layout.not_in_sync(START_LIMIT, missing));
+                    format!("the attacker's node is at height {}, the others at {}", own.blocks, others.height);
+                return Err(self.dir.layout.not_in_sync(wait.elapsed(), missing));
             }
-            interrupts.pause(PAUSE)?;
+
+            if reported_at.elapsed() >= REPORT_EVERY {
+                reported_at = Instant::now();
+                report(Said::new("story.syncing", json!({ "height": own.blocks, "tip": others.height })))?;
+            }
+            interrupts.pause(wait.pause())?;
         }
     }
 
@@ -383,16 +420,16 @@ impl Drop for Attacker {
 }
 
 fn wait_until_ready(supervisor: &mut Supervisor, interrupts: &Interrupts) -> Result<NodeState, Error> {
-    let end = Instant::now() + START_LIMIT;
+    let mut wait = Wait::start();
     loop {
         supervisor.check(Some(ATTACKER))?;
         if supervisor.ready() == 1 {
             return Ok(supervisor.state().nodes.remove(0));
         }
-        if Instant::now() >= end {
-            let how = format!("did not answer within {} s", START_LIMIT.as_secs());
+        if wait.has_stalled(Instant::now(), || Starting::of(supervisor)) {
+            let how = format!("did not answer within {} s", wait.elapsed().as_secs());
             return Err(Error::NodeFailed { name: ATTACKER.to_owned(), how, log: String::new() });
         }
-        interrupts.pause(PAUSE)?;
+        interrupts.pause(wait.pause())?;
     }
 }

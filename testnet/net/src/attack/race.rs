@@ -8,6 +8,7 @@
 //! In a lesson, each phase waits for the lecturer. On a terminal that is Enter, and the race goes on in the meantime.
 //! The control room pauses all miners instead.
 
+use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
@@ -25,6 +26,7 @@ use super::{CallRoom, Outcome, Record};
 use crate::files::{Error, Layout, PEOPLE};
 use crate::network::{Programs, Settings, State, Wallet, rules};
 use crate::terminal::Interrupts;
+use crate::testnet::progress::Wait;
 
 /// After this time on the same tip all miners include new payments at once.
 const CALM: Duration = Duration::from_millis(600);
@@ -103,11 +105,20 @@ impl<'a, 'r> Race<'a, 'r> {
         let others_rate = others_rate / speed;
         let rate = others_rate * setting.terms.share / (1.0 - setting.terms.share);
         wait_for_agreement(&honest, setting.layout, setting.interrupts)?;
-        let mut attacker = Attacker::start(setting.layout, dir, setting.programs, setting.interrupts)?;
+
+        let mut report = |said: Said| {
+            setting.screen.tell(&said.to_string())?;
+            record.now.tell(Phase::Preparing, said);
+            record.sync()
+        };
+        let mut attacker =
+            Attacker::start(setting.layout, dir, setting.programs, &honest, setting.interrupts, &mut report)?;
+        attacker.link(&honest)?;
+        attacker.follow(&honest, setting.interrupts, &mut report)?;
         let rpc = attacker.node.client.url().to_owned();
         record.now.node = Some(AttackersNode { name: attacker.node.name.clone(), rpc });
-        attacker.link(&honest)?;
-        attacker.follow(&honest, setting.interrupts)?;
+        let told = record.now.story.len();
+
         let wallet = Wallet::of(&setting.programs.wallet, setting.layout, PEOPLE[0]);
         let payments = sign_payments(&wallet, &settings.bob, &attacker, setting.interrupts)?;
         attacker.cut_off(&honest, setting.interrupts)?;
@@ -125,7 +136,7 @@ impl<'a, 'r> Race<'a, 'r> {
             honest_tip: None,
             own_tip: None,
             began: Instant::now(),
-            told: 0,
+            told,
         };
         race.introduce(others_rate)?;
         Ok(race)
@@ -366,10 +377,10 @@ fn hashes(rate: f64) -> String {
 /// Waits until the honest nodes are at one tip. If the network is partitioned, the attacker's links would heal it, and
 /// half of the miners would not take part in the race.
 fn wait_for_agreement(honest: &Honest, layout: &Layout, interrupts: &Interrupts) -> Result<(), Error> {
-    let end = Instant::now() + CALM_LIMIT;
+    let mut wait = Wait::start_at(Reverse(honest.spread()), CALM_LIMIT);
     while honest.common_tip()?.is_none() {
-        if Instant::now() >= end {
-            return Err(no_agreement(layout, CALM_LIMIT));
+        if wait.has_stalled(Instant::now(), || Reverse(honest.spread())) {
+            return Err(no_agreement(layout, wait.elapsed()));
         }
         interrupts.pause(ASK_EVERY)?;
     }

@@ -202,3 +202,20 @@ fn the_state_survives_json() {
     now.end_early(json!("the disk is full"));
     assert_eq!(serde_json::from_value::<Standing>(json!(now)).expect("a state"), now);
 }
+
+#[test]
+fn a_copy_has_the_chain_but_no_secrets() {
+    let dir = tempfile::tempdir().unwrap();
+    let from = dir.path().join("honest");
+    let to = dir.path().join("attacker");
+    let chain = ["genesis", "index/keyspaces/1/tables/0", "blocks/blocks-00000.dat"];
+    let others = ["node.key", ".cookie", "mempool.dat"];
+    for name in chain.iter().chain(&others) {
+        std::fs::create_dir_all(from.join(name).parent().unwrap()).unwrap();
+        std::fs::write(from.join(name), name).unwrap();
+    }
+
+    super::copy::copy_chain(&from, &to).unwrap();
+    assert_eq!(chain.map(|name| std::fs::read_to_string(to.join(name)).unwrap()), chain);
+    assert_eq!(others.map(|name| to.join(name).exists()), [false; 3]);
+}

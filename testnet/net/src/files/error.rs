@@ -61,7 +61,7 @@ pub enum Error {
     #[error("{name} {how}{}", if log.is_empty() { String::new() } else { format!("; its log ends with: {log}") })]
     NodeFailed { name: String, how: String, log: String },
     /// The nodes are not connected, or not at the same block.
-    #[error("the nodes are not in sync after {seconds} s: {missing}")]
+    #[error("the nodes are not in sync after {seconds} s, and make no progress: {missing}")]
     NotInSync { seconds: u64, missing: String, dir: PathBuf },
     /// A control, a playground link or a setting is refused.
     #[error(transparent)]

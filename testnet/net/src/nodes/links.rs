@@ -131,6 +131,8 @@ const TIMEOUTS: Timeouts = Timeouts { connect: Duration::from_millis(500), call:
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Health {
     pub height: Height,
+    /// The height of its best header.
+    pub headers: Height,
     pub tip: BlockHash,
     pub work: Work,
     /// Peers with a finished handshake.
@@ -202,6 +204,7 @@ fn health(client: &Client) -> Result<Health, ClientError> {
     let chain = client.blockchain_info()?;
     Ok(Health {
         height: chain.blocks,
+        headers: chain.headers,
         tip: chain.bestblockhash,
         work: chain.chainwork,
         peers: client.connection_count()?,

@@ -11,7 +11,8 @@ use tally_testnet_core::answer::{Answer, Obstacles, Pair, Payment};
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::{self, Link};
 
-use super::{START_LIMIT, Testnet};
+use super::Testnet;
+use super::progress::{STALL_LIMIT, Starting, Wait};
 use crate::files::Error;
 use crate::network::{MAX_RATE, NodeState, Person, Wallet, people, saved};
 use crate::nodes::{Cable, Wiring, change_settings, client, links, patient_client, save_date, set_date_of_all};
@@ -305,10 +306,19 @@ impl Testnet {
             let pid = supervisor.state().nodes.get(index)?.pid;
             pid.filter(|pid| supervisor.is_ready(index) && Some(*pid) != before)
         };
-        let log = self.layout.node_log(name).display().to_string();
-        let values = json!({ "name": name, "seconds": START_LIMIT.as_secs(), "log": log });
-        let late = || Refusal::new("refusal.not-back", values).with_hint("hint.see-file").with_code(5);
-        let pid = self.wait(START_LIMIT, ready).ok_or_else(late)?;
+
+        let mut wait = Wait::start();
+        let pid = loop {
+            if let Some(pid) = self.wait(STALL_LIMIT, ready) {
+                break pid;
+            }
+            if self.is_stopping() || wait.has_stalled(Instant::now(), || Starting::of(&self.supervisor())) {
+                let log = self.layout.node_log(name).display().to_string();
+                let values = json!({ "name": name, "seconds": wait.elapsed().as_secs(), "log": log });
+                return Err(Refusal::new("refusal.not-back", values).with_hint("hint.see-file").with_code(5).into());
+            }
+        };
+
         let (wiring, nodes) = self.wiring_and_nodes();
         let runs = |node: usize| nodes.get(node).is_some_and(|node| node.pid.is_some());
         for link in wiring.slow().into_keys().filter(|link| [link.from, link.to].contains(&index)) {

@@ -3,6 +3,7 @@
 
 mod controls;
 mod launch;
+pub(crate) mod progress;
 mod survey;
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,18 +26,13 @@ use crate::network::{NodeState, Person, Programs, Settings, State, people, walle
 use crate::nodes::homes::{Traversal, calls};
 use crate::nodes::{Notice, Supervisor, Watch, client, links, save_date, set_date_of_all};
 use crate::terminal::Interrupts;
+use progress::{Starting, Wait, describe_sync, lacking};
 
 pub use controls::MINE_LIMIT;
 pub use launch::Options;
 pub use survey::Survey;
 
-/// How long the nodes may take until they are in step. At the start they read the whole chain, which may be long.
-const START_LIMIT: Duration = Duration::from_secs(120);
-
-/// Between two looks at nodes that start. Short, because the user waits.
-const START_PAUSE: Duration = Duration::from_millis(5);
-
-/// The same while nodes behind routers meet, which may take seconds.
+/// Between two looks while nodes behind routers meet, which may take seconds.
 const MEETING_PAUSE: Duration = Duration::from_millis(100);
 
 /// How long a start waits for the miners to decide a tie.
@@ -106,17 +102,17 @@ impl Testnet {
 
     /// The second step of [`Testnet::start`]: waits until all nodes answer, and points the wallets to them.
     pub fn wait_for_nodes(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<(), Error> {
-        let started = Instant::now();
+        let mut wait = Wait::start();
         let count = usize::from(self.settings.nodes);
         while self.supervisor().ready() < count {
             // A node that ends before it was ever ready would end again.
             self.supervisor().check(None)?;
             let text = format!("starting {}: {} answer", counted(count, "node"), self.supervisor().ready());
-            if started.elapsed() >= START_LIMIT {
-                return Err(self.layout.not_in_sync(START_LIMIT, text));
+            if wait.has_stalled(Instant::now(), || Starting::of(&self.supervisor())) {
+                return Err(self.layout.not_in_sync(wait.elapsed(), text));
             }
             progress(&text);
-            interrupts.pause(START_PAUSE)?;
+            interrupts.pause(wait.pause())?;
         }
 
         let state = self.publish(&mut lock(&self.upkeep))?;
@@ -126,21 +122,21 @@ impl Testnet {
 
     /// The last step of [`Testnet::start`]: links the nodes, and waits until they have exchanged their blocks.
     pub fn connect(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<Survey, Error> {
-        let started = Instant::now();
+        let mut wait = Wait::start();
         let (wiring, nodes) = self.wiring_and_nodes();
         links::make_all(&self.layout, &nodes, &wiring)
-            .map_err(|error| self.layout.not_in_sync(START_LIMIT, error.to_string()))?;
+            .map_err(|error| self.layout.not_in_sync(wait.elapsed(), error.to_string()))?;
 
         loop {
             self.supervise()?;
             let calls = calls(&self.layout, &self.processes());
             let survey = Survey { calls, ..self.survey() };
-            let Some(text) = self.missing(&survey, started.elapsed()) else { return Ok(survey) };
-            if started.elapsed() >= START_LIMIT {
-                return Err(self.layout.not_in_sync(START_LIMIT, text));
+            let Some(text) = self.missing(&survey, wait.elapsed()) else { return Ok(survey) };
+            if wait.has_stalled(Instant::now(), || lacking(&survey.health)) {
+                return Err(self.layout.not_in_sync(wait.elapsed(), text));
             }
             progress(&text);
-            interrupts.pause(if survey.calls.is_empty() { START_PAUSE } else { MEETING_PAUSE })?;
+            interrupts.pause(if survey.calls.is_empty() { wait.pause() } else { MEETING_PAUSE })?;
         }
     }
 
@@ -157,7 +153,7 @@ impl Testnet {
         let text = links::missing(&survey.health, &absent)?;
         let expects_block = matches!(survey.state.mining, Mining::Running { .. }) && waited < TIE_LIMIT;
         let stays_tied = !expects_block && links::have_equal_work(&survey.health, &absent);
-        (!stays_tied && !self.rules_divide(survey)).then_some(text)
+        (!stays_tied && !self.rules_divide(survey)).then(|| describe_sync(&survey.health).unwrap_or(text))
     }
 
     /// Whether a node refuses the chain that a node with old rules follows.

@@ -17,3 +17,11 @@ fn a_failing_disk_is_not_an_unsupported_sync() {
     assert!(!is_unsupported(&Errno::IO.into()));
     assert!(!is_unsupported(&Errno::NOSPC.into()));
 }
+
+#[test]
+fn processor_time_is_read_in_all_forms() {
+    assert_eq!(super::parse_ps_time("  2:03.45\n"), Some(123));
+    assert_eq!(super::parse_ps_time("01:02:03"), Some(3723));
+    assert_eq!(super::parse_ps_time(""), None);
+    assert!(super::processor_seconds(std::process::id()).is_some());
+}

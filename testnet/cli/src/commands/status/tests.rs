@@ -26,7 +26,15 @@ fn the_json_has_the_documented_fields() {
     let node = |name: &str, pid| NodeState { name: name.to_owned(), pid, addresses: Some(addresses) };
     let state = State { nodes: vec![node("node-1", Some(7)), node("node-2", None)], ..State::default() };
     let tip = BlockHash::from_bytes([1; 32]);
-    let health = Health { height: Height::new(5), tip, work: Work::ZERO, peers: 3, waiting: 1, warnings: Vec::new() };
+    let health = Health {
+        height: Height::new(5),
+        headers: Height::new(5),
+        tip,
+        work: Work::ZERO,
+        peers: 3,
+        waiting: 1,
+        warnings: Vec::new(),
+    };
     let report = Report::new(&layout, &Survey::new(state, vec![Some(health), None]));
     let path = |name: &str| layout.dir().join(name);
     assert_eq!(

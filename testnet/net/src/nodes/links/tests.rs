@@ -10,6 +10,7 @@ use super::{Health, missing};
 fn health(tip: u8, peers: u32) -> Option<Health> {
     Some(Health {
         height: Height::new(5),
+        headers: Height::new(5),
         tip: BlockHash::from_bytes([tip; 32]),
         work: Work::ZERO,
         peers,

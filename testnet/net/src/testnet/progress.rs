@@ -1,0 +1,95 @@
+//! Waiting for nodes. An old chain may take an hour to open or to fetch, so a wait ends only when the progress does.
+
+use std::cmp::Reverse;
+use std::time::{Duration, Instant};
+
+use tally_process::system::processor_seconds;
+use tally_testnet_core::topology::node_name;
+
+use crate::nodes::{Health, Supervisor};
+
+/// A wait fails after this time without progress.
+pub const STALL_LIMIT: Duration = Duration::from_secs(60);
+
+/// A wait that compares a measure of progress at intervals. A greater value is better.
+#[derive(Debug)]
+pub struct Wait<T> {
+    started: Instant,
+    limit: Duration,
+    measured_at: Instant,
+    best: Option<T>,
+}
+
+impl<T: Ord> Wait<T> {
+    pub fn start() -> Wait<T> {
+        let started = Instant::now();
+        Wait { started, limit: STALL_LIMIT, measured_at: started, best: None }
+    }
+
+    /// A wait with its own limit, whose progress at the start is known.
+    pub fn start_at(progress: T, limit: Duration) -> Wait<T> {
+        Wait { limit, best: Some(progress), ..Wait::start() }
+    }
+
+    pub fn has_stalled(&mut self, now: Instant, measure: impl FnOnce() -> T) -> bool {
+        if now < self.measured_at + self.limit {
+            return false;
+        }
+
+        let progress = Some(measure());
+        if progress <= self.best {
+            return true;
+        }
+        self.best = progress;
+        self.measured_at = now;
+        false
+    }
+
+    pub fn elapsed(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    /// The time until the next look. Short at first, because the user waits; later the nodes need the processor.
+    pub fn pause(&self) -> Duration {
+        (self.elapsed() / 50).clamp(Duration::from_millis(5), Duration::from_millis(500))
+    }
+}
+
+/// How far the nodes' start is. A node that opens its chain answers nothing, but it uses the processor.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Starting {
+    ready: usize,
+    processor_seconds: u64,
+}
+
+impl Starting {
+    pub fn of(supervisor: &Supervisor) -> Starting {
+        let nodes = supervisor.state().nodes;
+        let pids = (0..nodes.len()).filter(|index| !supervisor.is_ready(*index)).filter_map(|index| nodes[index].pid);
+        Starting { ready: supervisor.ready(), processor_seconds: pids.filter_map(processor_seconds).sum() }
+    }
+}
+
+/// The headers and blocks that all nodes together still lack. Heights alone would not do as a measure: they also grow
+/// on two branches that never meet.
+pub fn lacking(health: &[Option<Health>]) -> Reverse<u64> {
+    let best = health.iter().flatten().map(|node| u64::from(node.headers.get())).max().unwrap_or(u32::MAX.into());
+    let has = |node: &Health| u64::from(node.headers.get()) + u64::from(node.height.get());
+    Reverse(health.iter().map(|node| (2 * best).saturating_sub(node.as_ref().map_or(0, has))).sum())
+}
+
+/// How far the slowest node is, unless it is only a few blocks behind.
+pub fn describe_sync(health: &[Option<Health>]) -> Option<String> {
+    const FEW_BLOCKS: u32 = 20;
+
+    let best = health.iter().flatten().map(|node| node.height).max()?;
+    let answering = health.iter().enumerate().filter_map(|(index, node)| Some((index, node.as_ref()?)));
+    let (index, node) = answering.min_by_key(|(_, node)| node.height)?;
+
+    let name = node_name(index);
+    let text = format!("{name} has {} headers and {} of {best} blocks", node.headers, node.height);
+    (best.get() - node.height.get() > FEW_BLOCKS).then_some(text)
+}
+
+#[cfg(test)]
+mod tests;
