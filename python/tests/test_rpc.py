@@ -140,6 +140,7 @@ def test_answers_have_their_types(net: Network) -> None:
         ("validateaddress", (address,)),
         ("help", ("stop",)),
         ("uptime", ()),
+        ("getclockbehind", ()),
         ("setclockahead", (0,)),
         ("generateblock", (address, [], False)),
         ("generatetoaddress", (1, address)),

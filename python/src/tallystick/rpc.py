@@ -926,6 +926,10 @@ class Rpc:
         """Stops the node cleanly."""
         return self("stop")
 
+    def getclockbehind(self) -> int:
+        """Seconds by which the times of the newest blocks are behind the date: a local testnet leaves out its pauses."""
+        return self("getclockbehind")
+
     def uptime(self) -> int:
         """Seconds since the node started."""
         return self("uptime")

@@ -23,6 +23,9 @@ const GENESIS_VERSION: u32 = 0x2000_0000;
 /// The longest message in the genesis coinbase: what its memo holds beside the height.
 pub const MAX_GENESIS_MESSAGE: usize = 92;
 
+/// The start of the genesis message of every network that `testnet up` makes.
+pub const LOCAL_TESTNET_MESSAGE: &str = "made by testnet up, ";
+
 /// The most seeds of a network.
 const MAX_SEEDS: usize = 32;
 
@@ -185,6 +188,11 @@ impl Params {
             "devnet" => Some(Params::devnet()),
             _ => None,
         }
+    }
+
+    /// Whether `testnet up` made this network.
+    pub fn is_local_testnet(&self) -> bool {
+        self.genesis_message.starts_with(LOCAL_TESTNET_MESSAGE)
     }
 
     /// Reads a network file.

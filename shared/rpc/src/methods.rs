@@ -198,6 +198,7 @@ methods! {
         Operator "stop" [] "Stops the node cleanly."
         Read "subscribe" [required("topics")] "WebSocket only: events of `blocks`, `transactions`, `peers`."
         Read "unsubscribe" [] "WebSocket only: no more events."
+        Read "getclockbehind" [] "Seconds by which the times of the newest blocks are behind the node's date. The clock of a local testnet stands still while no blocks come; on other networks this is 0."
         Read "uptime" [] "Seconds since the node started."
     }
 }

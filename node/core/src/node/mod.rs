@@ -48,6 +48,7 @@ use crate::input::{Random, Recent, WallClock};
 use crate::mempool::estimate::SavedEstimates;
 use crate::mempool::{Mempool, RelayPolicy};
 use crate::mining::BlockTemplate;
+use crate::mining::clock::{NetworkClock, Schedule};
 use crate::node::discovery::Discovery;
 use crate::node::discovery::address_book::AddressBook;
 use crate::node::discovery::buckets::Secret;
@@ -80,6 +81,8 @@ pub struct Node {
     outbox: Outbox,
     housekeeping_at: Timestamp,
     block_wait: Option<BlockWait>,
+    /// Only on a local testnet, from block 1 on.
+    network_clock: Option<NetworkClock>,
     /// The tip at which an unfinished reorganisation began. Its events wait for the end.
     reorg_from: Option<BlockHash>,
     /// When something is due, as of the end of the last turn.
@@ -138,12 +141,13 @@ impl Node {
             outbox: Outbox::default(),
             housekeeping_at: now.saturating_add_millis(HOUSEKEEPING_MS),
             block_wait: None,
+            network_clock: None,
             reorg_from: None,
             timeout: None,
             halted: false,
             config,
         };
-        node.turn(now, |_| ());
+        node.turn(now, Node::update_network_clock);
         Ok(node)
     }
 
@@ -256,8 +260,32 @@ impl Node {
     }
 
     pub fn template(&self, now: Timestamp) -> BlockTemplate {
-        let template = BlockTemplate::build(&self.chain, &self.mempool, now);
-        if self.config.signals { template } else { BlockTemplate { version: VERSION_TOP_BITS, ..template } }
+        let mut template = BlockTemplate::build(&self.chain, &self.mempool, now);
+        if !self.config.signals {
+            template.version = VERSION_TOP_BITS;
+        }
+        if let Some(clock) = self.network_clock {
+            template.current_time = clock.time(self.chain.date(now).as_seconds()).max(template.min_time);
+        }
+        template
+    }
+
+    /// How far the times of the newest blocks are behind the date, because a local testnet leaves out its pauses.
+    pub fn clock_behind_seconds(&self) -> u32 {
+        self.network_clock.map_or(0, |clock| clock.seconds_behind)
+    }
+
+    fn update_network_clock(&mut self) {
+        let params = self.chain.params();
+        if !params.is_local_testnet() || params.half_life_seconds.is_none() {
+            return;
+        }
+
+        self.network_clock = self.chain.index().anchor_time(self.chain.tip_id()).map(|anchor_time| {
+            let schedule = Schedule { anchor_time, spacing_seconds: params.spacing_seconds };
+            let date = self.chain.date(self.now).as_seconds();
+            NetworkClock::at_tip(self.network_clock, &self.chain.tip(), schedule, date)
+        });
     }
 
     pub fn sync_progress(&self) -> SyncProgress {

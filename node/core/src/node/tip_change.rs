@@ -65,6 +65,7 @@ impl Node {
         if !changes.is_empty() {
             self.announce_tip();
             self.reward_senders(changes);
+            self.update_network_clock();
         }
         self.report_when_settled(changes);
         self.update_mempool();

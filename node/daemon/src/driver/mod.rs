@@ -295,6 +295,7 @@ impl Loop {
     fn look_at_clock(&mut self) -> Timestamp {
         let now = clock::now();
         self.core.node.set_wall_clock(now, clock::date_ahead_millis());
+        clock::set_blocks_behind(self.core.node.clock_behind_seconds());
         let clock = self.core.node.chain().clock();
         self.work.send_if_modified(|work| {
             let is_set = std::mem::replace(&mut work.clock, clock) != clock;

@@ -6,7 +6,7 @@
 //! not have to wait.
 
 use std::sync::LazyLock;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tally_node_core::input::WallClock;
@@ -20,6 +20,8 @@ const SET_MILLIS: u64 = 1_000;
 static CLOCK: LazyLock<Clock> = LazyLock::new(|| Clock::start(steady_clock(), wall()));
 
 static AHEAD_MILLIS: AtomicU64 = AtomicU64::new(0);
+
+static BLOCKS_BEHIND_SECONDS: AtomicU32 = AtomicU32::new(0);
 
 /// The current time, for timeouts.
 pub fn now() -> Timestamp {
@@ -39,6 +41,15 @@ pub fn unix_seconds() -> u32 {
 pub fn set_ahead(seconds: u32) -> u64 {
     let millis = u64::from(seconds) * 1_000;
     AHEAD_MILLIS.fetch_max(millis, Ordering::Relaxed).max(millis) / 1_000
+}
+
+/// How far the times of the newest blocks are behind the date, in seconds. A local testnet leaves out its pauses.
+pub fn blocks_behind() -> u32 {
+    BLOCKS_BEHIND_SECONDS.load(Ordering::Relaxed)
+}
+
+pub fn set_blocks_behind(seconds: u32) {
+    BLOCKS_BEHIND_SECONDS.store(seconds, Ordering::Relaxed);
 }
 
 /// The time of the machine's wall clock. A time before 1970 counts as 1970.

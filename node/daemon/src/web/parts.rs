@@ -329,13 +329,30 @@ pub(super) fn scaled(number: f64) -> String {
 pub(super) fn time(seconds: u32) -> Markup {
     html! {
         time datetime=(date::iso(seconds)) { (utc(seconds)) }
-        " " span.faint { "(" (ago(seconds)) ")" }
+        " " span.faint { "(" (block_age(seconds)) ")" }
+        @if clock::blocks_behind() >= NOTED_SECONDS_BEHIND {
+            br; span.faint { "by the testnet's clock, which leaves out " (duration(clock::blocks_behind().into())) " of pauses" }
+        }
     }
 }
+
+/// From this difference on, a block's time needs an explanation.
+const NOTED_SECONDS_BEHIND: u32 = 120;
 
 /// A table cell that shows how long ago a time is. The title has the time itself.
 pub(super) fn time_cell(seconds: u32) -> Markup {
     html! { td.time title=(utc(seconds)) { (ago(seconds)) } }
+}
+
+/// The same for the time in a block's header.
+pub(super) fn block_time_cell(seconds: u32) -> Markup {
+    html! { td.time title=(utc(seconds)) { (block_age(seconds)) } }
+}
+
+pub(super) fn block_age(seconds: u32) -> String {
+    // Miners with other programs use the wall clock, so their blocks need no correction.
+    let corrected = seconds.saturating_add(clock::blocks_behind());
+    ago(if corrected <= clock::date().as_seconds() { corrected } else { seconds })
 }
 
 pub(super) fn ago(seconds: u32) -> String {

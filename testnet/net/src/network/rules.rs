@@ -5,7 +5,7 @@ use std::path::Path;
 
 use tally_primitives::address::Address;
 use tally_primitives::deployment::{Deployment, RuleChange};
-use tally_primitives::params::{Allocation, Params};
+use tally_primitives::params::{Allocation, LOCAL_TESTNET_MESSAGE, Params};
 use tally_primitives::pow::{CompactTarget, Target};
 use tally_primitives::text;
 use tally_primitives::units::{Amount, Height};
@@ -23,9 +23,6 @@ const HALF_LIFE_BLOCKS: u32 = 40;
 /// The first of the ports for nodes that are started without `--listen` and similar options.
 const DEFAULT_PORT: u16 = 39740;
 
-/// The start of the message in each genesis block. By this, `up` recognises its own network files.
-const MESSAGE: &str = "made by testnet up, ";
-
 /// The rules of a new network, without coins: the wallets that get them do not exist yet.
 pub fn fresh(hashrate: u64, spacing_seconds: u32) -> Result<Params, Error> {
     let magic = getrandom::u32().map_err(Error::system("get random numbers"))?;
@@ -42,16 +39,23 @@ pub fn fresh(hashrate: u64, spacing_seconds: u32) -> Result<Params, Error> {
         rpc_port: DEFAULT_PORT + 1,
         web_port: DEFAULT_PORT + 2,
         genesis_time: now_seconds(),
-        genesis_message: format!("{MESSAGE}{magic:08x}"),
+        genesis_message: format!("{LOCAL_TESTNET_MESSAGE}{magic:08x}"),
         deployments: vec![new_rules()],
         ..devnet
     })
 }
 
-/// The newest rules apply from block 60 on, if three quarters of the miners are ready. So somebody can watch it.
+/// The newest rules apply from block 60 on if the miners are ready, so somebody can watch it. Three of four miners need
+/// about four windows. One of four must not succeed by luck in a whole term, which has 160,000 windows.
 fn new_rules() -> Deployment {
-    let (start, end) = (Height::new(20), Height::new(2_000_000));
-    Deployment { name: RuleChange::FilterCommitments, bit: 0, start, end, threshold: 15, window: 20 }
+    Deployment {
+        name: RuleChange::FilterCommitments,
+        bit: 0,
+        start: Height::new(20),
+        end: Height::new(100_000_000),
+        threshold: 17,
+        window: 20,
+    }
 }
 
 /// Writes the network file for nodes without the newest rules.
@@ -78,7 +82,7 @@ pub fn named(name: &str) -> Result<Params, Error> {
 
 /// Whether the network file in a directory is one that `up` made.
 pub fn is_made_by_up(layout: &Layout) -> bool {
-    load(layout).is_ok_and(|params| params.genesis_message.starts_with(MESSAGE))
+    load(layout).is_ok_and(|params| params.is_local_testnet())
 }
 
 /// The target for which this hash rate needs one spacing, on average.

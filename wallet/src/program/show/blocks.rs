@@ -31,6 +31,7 @@ pub fn overview(source: &Source) -> Result<Shown> {
     let waiting = source.node.mempool_info()?.size;
     let state = source.testnet.as_ref().and_then(wait::condition).map(|condition| condition.lines).unwrap_or_default();
 
+    let behind = clock_behind(source);
     let mut rows = Vec::new();
     let mut blocks = Vec::new();
     let mut next = Some(chain.bestblockhash);
@@ -49,7 +50,7 @@ pub fn overview(source: &Source) -> Result<Shown> {
             json!({ "height": header.height, "hash": hash, "time": header.time, "miner": miner, "nTx": header.n_tx }),
         );
         let miner = miner.map(|miner| miner.to_string()).unwrap_or_default();
-        rows.push([header.height.to_string(), age(header.time), miner, summary]);
+        rows.push([header.height.to_string(), block_age(header.time, behind), miner, summary]);
         next = header.previousblockhash;
     }
 
@@ -87,7 +88,12 @@ pub fn block(source: &Source, hash: &BlockHash) -> Result<Shown> {
         lines.push(format!("  nonce     {}, which makes the hash lower than the target", header.nonce));
         lines.push(format!("  previous  {previous}"));
     }
-    lines.push(format!("  time      {} UTC, {} ago\n", date::utc(header.time), age(header.time)));
+    let behind = clock_behind(source);
+    lines.push(format!("  time      {} UTC, {} ago", date::utc(header.time), block_age(header.time, behind)));
+    if behind >= NOTED_SECONDS_BEHIND {
+        lines.push(format!("            by the testnet's clock, which leaves out {} of pauses", duration(behind)));
+    }
+    lines.push(String::new());
 
     for transaction in transactions.iter().take(MAX_ROWS) {
         let text = match header.height {
@@ -165,8 +171,25 @@ fn summary(transaction: &Transaction, names: &Names) -> String {
     format!("{payer} {arrow} {payee} {amount}")
 }
 
+/// From this difference on, a block's time needs an explanation.
+const NOTED_SECONDS_BEHIND: u32 = 120;
+
+/// How far the times of new blocks are behind the date. Nodes that lack the method use the date.
+fn clock_behind(source: &Source) -> u32 {
+    source.node.clock_behind().unwrap_or(0)
+}
+
+fn block_age(time: u32, behind: u32) -> String {
+    age(time.saturating_add(behind))
+}
+
 fn age(time: u32) -> String {
-    match UNIX_EPOCH.elapsed().unwrap_or_default().as_secs().saturating_sub(time.into()) {
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+    duration(u32::try_from(now).unwrap_or(u32::MAX).saturating_sub(time))
+}
+
+fn duration(seconds: u32) -> String {
+    match seconds {
         seconds @ ..120 => format!("{seconds} s"),
         seconds @ 120..7200 => format!("{} min", seconds / 60),
         seconds @ 7200..172_800 => format!("{} h", seconds / 3600),

@@ -80,6 +80,7 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "help" => network::help(a),
         "setclockahead" => network::setclockahead(c, a).await,
         "stop" => network::stop(c),
+        "getclockbehind" => json_of(&c.node.call(|core, _| core.node.clock_behind_seconds()).await?),
         "uptime" => json_of(&c.started.elapsed().as_secs()),
         "subscribe" | "unsubscribe" => {
             Err(RpcError::new(INVALID_REQUEST, format!("{name} only works over WebSocket, and not in a batch")))

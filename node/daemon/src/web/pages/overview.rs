@@ -177,7 +177,7 @@ impl Page for TipPage {
                 tr {
                     td.number { (parts::block_at(block.height)) }
                     td { (parts::block(&block.hash)) }
-                    (parts::time_cell(block.time))
+                    (parts::block_time_cell(block.time))
                     td.number { (parts::grouped(block.transactions as u64)) }
                     td.number { (parts::grouped(block.size as u64)) }
                     td {
@@ -282,7 +282,7 @@ fn drawing(blocks: &[BlockRow], waiting: usize) -> Markup {
                         strong { (block.height) }
                         span class={ "band " (parts::miner_class(miner)) } {}
                         span { @if let Some(miner) = miner { bdi { (miner) } } @else { "no name" } }
-                        span { @if paying > 0 { i.dot.gold {} (parts::count(paying, "payment")) } @else { (parts::ago(block.time)) } }
+                        span { @if paying > 0 { i.dot.gold {} (parts::count(paying, "payment")) } @else { (parts::block_age(block.time)) } }
                     }
                 }
             }
