@@ -377,14 +377,16 @@ fn few(coins: &[Worth], wanted: i128, seed: u64) -> Option<Vec<usize>> {
     }
     let mut chance = Random::new(seed);
     let mut to_spare = -missing;
+    let mut is_taken: Vec<bool> = (0..coins.len()).map(|index| index < places.len()).collect();
     // The smallest of them first, because it can be replaced by the most other coins.
     for number in (0..places.len()).rev() {
         let (place, coin) = (places[number], coins[places[number]]);
         let enough = coins.partition_point(|other| other.millinotches >= coin.millinotches - to_spare);
         let other = chance.index(enough);
-        if coins[other].fee <= coin.fee && !places.contains(&other) {
+        if coins[other].fee <= coin.fee && !is_taken[other] {
             to_spare += coins[other].millinotches - coins[place].millinotches;
             places[number] = other;
+            is_taken.swap(place, other);
         }
     }
     Some(places)

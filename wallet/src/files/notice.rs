@@ -5,6 +5,7 @@
 use std::cell::RefCell;
 use std::fmt::Display;
 use std::io::{self, IsTerminal};
+use std::time::{Duration, Instant};
 
 use tally_primitives::printable::one_line;
 use tally_process::lines;
@@ -50,6 +51,46 @@ pub fn is_watched() -> bool {
 /// Draws a line of progress over the last one.
 pub fn progress(text: impl Display) {
     lines::draw(&format!("\r\x1b[K{text}"));
+}
+
+/// Quick work shows no progress.
+const FIRST_PROGRESS: Duration = Duration::from_secs(2);
+
+const LOG_PROGRESS_EVERY: Duration = Duration::from_secs(5);
+
+/// The progress of long work. A terminal gets one line, which is erased at the end. A log gets a note every few seconds.
+#[derive(Debug)]
+pub struct Progress {
+    due: Instant,
+    is_drawn: bool,
+}
+
+impl Progress {
+    pub fn start() -> Progress {
+        Progress { due: Instant::now() + FIRST_PROGRESS, is_drawn: false }
+    }
+
+    pub fn show(&mut self, text: impl Display) {
+        if Instant::now() < self.due {
+            return;
+        }
+
+        if is_watched() {
+            progress(text);
+            self.is_drawn = true;
+        } else {
+            note(text);
+            self.due = Instant::now() + LOG_PROGRESS_EVERY;
+        }
+    }
+}
+
+impl Drop for Progress {
+    fn drop(&mut self) {
+        if self.is_drawn {
+            progress("");
+        }
+    }
 }
 
 /// Runs `work` and returns the notices of this thread with its result, instead of printing them.

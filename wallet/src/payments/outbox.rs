@@ -5,18 +5,22 @@
 //! The answer may never come: the connection breaks, or the program is killed. So every look at the chain [follows the
 //! orders](Wallet::follow_orders): it sends again what the node lacks, tells the owner what has changed, and forgets what is finished.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::transaction::Transaction;
+use tally_primitives::hash::{BlockHash, LockHash, Txid};
+use tally_primitives::transaction::{OutPoint, Transaction};
+use tally_primitives::units::Height;
 
+use super::plan::Payment;
 use super::{OnlineWallet, Result, Wallet, WalletError};
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::files::{failpoint, notice};
-use crate::ledger::{ChangeSet, OwnedCoin, Snapshot, spends};
-use crate::orders::{Answer, Command, Effect, Event, Order, OrderError, OrderId, Place, Sending, Signed, Terms};
+use crate::ledger::{ChangeSet, OwnedCoin, Snapshot};
+use crate::orders::{
+    Answer, Command, Effect, Event, Order, OrderError, OrderId, Place, Sending, Signed, Stored, Terms, Transfers,
+};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError, Scope};
 
@@ -51,14 +55,10 @@ impl OnlineWallet {
         let txid = transaction.txid();
         let mut notes = wallet.given_out_by(transaction);
 
-        let spent: Vec<OwnedCoin> = coins.iter().filter(|coin| spends(transaction, coin.outpoint)).cloned().collect();
+        let inputs: BTreeSet<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
+        let spent: Vec<OwnedCoin> = coins.iter().filter(|coin| inputs.contains(&coin.outpoint)).cloned().collect();
         wallet.learn_ancestors(nodes, snapshot, &spent)?;
-
-        // If a reorg replaces the block of any reward, it replaces the newest of them too.
-        let newest_reward = spent.iter().filter(|coin| coin.coinbase).filter_map(|coin| coin.height).max();
-        if let Some(height) = newest_reward.filter(|height| Place::at(Some(*height), snapshot.height) != Place::Final) {
-            signed.stored.reward = nodes.block_hash(height)?.map(|block| (height, block));
-        }
+        signed.stored.reward = newest_reward(nodes, &spent, snapshot.height)?;
 
         let effects = wallet.handle(Event::Signed(Box::new(signed)))?;
         let order = wallet.book.order_with(&txid).expect("the book has accepted the attempt");
@@ -90,12 +90,98 @@ impl OnlineWallet {
         Ok(())
     }
 
+    /// Sends payments of this wallet to itself, and stops at the first error. Calls `on_accepted` after each one that a node accepts.
+    pub fn send_transfers(
+        &mut self,
+        lock: &FileLock,
+        snapshot: &Snapshot,
+        mut transfers: &[(Payment, Transaction)],
+        on_accepted: &mut dyn FnMut(),
+    ) -> Result<()> {
+        while let Some((payment, transaction)) = transfers.first() {
+            let transactions = transfers.iter().map(|(_, transaction)| transaction);
+            let count = self.wallet.book.count_independent(&self.wallet.view, transactions).max(1);
+
+            if count > 1 {
+                let effects = self.store_batch(lock, snapshot, &transfers[..count])?;
+                self.send_batch(lock, effects, on_accepted)?;
+            } else {
+                let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
+                let signed = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
+                let outgoing = self.prepare(snapshot, &payment.spent, signed)?;
+                self.send_out(lock, outgoing)?;
+                on_accepted();
+            }
+            transfers = &transfers[count..];
+        }
+        Ok(())
+    }
+
+    /// Writes the wallet file once for all transfers. After a crash, the next command sends those that the node lacks.
+    fn store_batch(
+        &mut self,
+        lock: &FileLock,
+        snapshot: &Snapshot,
+        transfers: &[(Payment, Transaction)],
+    ) -> Result<Vec<Effect>> {
+        let OnlineWallet { wallet, nodes } = self;
+        let spent: Vec<OwnedCoin> = transfers.iter().flat_map(|(payment, _)| &payment.spent).cloned().collect();
+        wallet.learn_ancestors(nodes, snapshot, &spent)?;
+
+        let mut notes = ChangeSet::default();
+        let mut transactions = Vec::new();
+        for (payment, transaction) in transfers {
+            notes.merge(wallet.given_out_by(transaction));
+            let reward = newest_reward(nodes, &payment.spent, snapshot.height)?;
+            transactions.push(Stored { transaction: transaction.clone(), reward });
+        }
+
+        let batch = Transfers { transactions, time: UnixTime::now(), tip: snapshot.height };
+        let effects = wallet.handle(Event::BatchSigned(batch))?;
+        failpoint::hit("payment.decided");
+        wallet.store(lock, &notes).map_err(WalletError::NotWritten)?;
+        Ok(effects)
+    }
+
+    fn send_batch(&mut self, lock: &FileLock, effects: Vec<Effect>, on_accepted: &mut dyn FnMut()) -> Result<()> {
+        let mut accepted = Vec::new();
+        let mut unsent = Vec::new();
+        let mut failure = None;
+        for effect in effects {
+            let Effect::Send(sending) = effect else { continue };
+            if failure.is_some() {
+                unsent.push(sending.txid);
+            } else if let Err(error) = self.send_stored(sending.txid) {
+                failure = Some((sending, error));
+            } else {
+                accepted.push(sending.txid);
+                on_accepted();
+            }
+        }
+
+        let has_unsent = !unsent.is_empty();
+        if let Err(error) = self.wallet.record(lock, Event::BatchEnded { accepted, unsent })
+            && has_unsent
+        {
+            notice::warning(format_args!("the next command may send the remaining transactions: {error}"));
+        }
+        failure.map_or(Ok(()), |(sending, error)| self.record_answer(lock, sending, Err(error)))
+    }
+
     fn send_attempt(&mut self, lock: &FileLock, sending: Sending) -> Result<()> {
-        let txid = sending.txid;
+        let sent = self.send_stored(sending.txid);
+        self.record_answer(lock, sending, sent)
+    }
+
+    fn send_stored(&mut self, txid: Txid) -> Result<(), NodesError> {
         failpoint::hit("payment.written");
         let sent = self.submit(txid);
         failpoint::hit("payment.sent");
+        sent
+    }
 
+    fn record_answer(&mut self, lock: &FileLock, sending: Sending, sent: Result<(), NodesError>) -> Result<()> {
+        let txid = sending.txid;
         let answer = match &sent {
             Ok(()) => Answer::Accepted,
             Err(error) if error.is_unanswered() => Answer::Missing,
@@ -121,6 +207,13 @@ impl OnlineWallet {
         let has_looked = !error.is_unreachable() && wallet.look_again(nodes, &mut Snapshot::default()).is_ok();
         if has_looked && wallet.view.has(&txid) { Ok(()) } else { Err(error) }
     }
+}
+
+/// See [`Stored::reward`]. If a reorg replaces the block of any reward, it replaces the newest of them too.
+fn newest_reward(nodes: &mut Nodes, spent: &[OwnedCoin], tip: Height) -> Result<Option<(Height, BlockHash)>> {
+    let newest = spent.iter().filter(|coin| coin.coinbase).filter_map(|coin| coin.height).max();
+    let Some(height) = newest.filter(|height| Place::at(Some(*height), tip) != Place::Final) else { return Ok(None) };
+    Ok(nodes.block_hash(height)?.map(|block| (height, block)))
 }
 
 impl Wallet {

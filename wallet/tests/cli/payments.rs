@@ -312,6 +312,48 @@ fn a_merge_names_the_total_fee() {
 }
 
 #[test]
+fn a_merge_is_stored_whole_before_it_leaves() {
+    let (home, node, alice, _) = home();
+    node.pay_often(&alice, 660);
+    assert!(home.run_killed_at("payment.written@1", &["--wallet", "alice", "coins", "merge", "--yes"]));
+    assert_eq!(node.ledger().mempool.len(), 0);
+
+    run(&home, "alice", &["balance"]);
+    assert_eq!(node.ledger().mempool.len(), 2);
+}
+
+#[test]
+fn a_failed_merge_frees_its_unsent_coins() {
+    let (home, node, alice, _) = home();
+    node.pay_often(&alice, 660);
+    let merge = || home.run(&["--wallet", "alice", "coins", "merge", "--yes"]);
+
+    node.ledger().refuses = Some(RpcError::new(VERIFY_REJECTED, "the mempool is full"));
+    merge().fails_with(4, "the mempool is full");
+    node.ledger().refuses = None;
+    run(&home, "alice", &["balance"]);
+    assert_eq!(node.ledger().mempool.len(), 0);
+
+    assert_eq!(merge().code, 0);
+    assert_eq!(node.ledger().mempool.len(), 2);
+}
+
+#[test]
+fn a_merge_stops_at_a_missing_answer() {
+    let (home, node, alice, _) = home();
+    node.pay_often(&alice, 660);
+
+    node.ledger().hangs_up = Some("sendrawtransaction");
+    let merged = home.run(&["--wallet", "alice", "coins", "merge", "--yes"]);
+    assert_eq!(merged.stdout.matches("in transaction").count(), 1, "{merged:?}");
+    assert!(merged.stdout.contains("Perhaps sent"), "{merged:?}");
+
+    node.ledger().hangs_up = None;
+    run(&home, "alice", &["balance"]);
+    assert_eq!(node.ledger().mempool.len(), 1);
+}
+
+#[test]
 fn merged_coins_may_wait_for_a_block() {
     let (home, node, alice, bob) = home();
     let merge = |wallet: &str| home.run(&["--wallet", wallet, "coins", "merge", "--yes"]);

@@ -7,6 +7,7 @@
 //! | `Viewed` | `Send` for each transaction that the node lacks |
 //! | `OwnerLooks` | `Store`, then `Tell` for each piece of news |
 //! | `Signed` | `Store`, then `Send` |
+//! | `BatchSigned` | `Store`, then `Send` for each transaction |
 //! | all others | `Store` |
 
 use std::collections::BTreeMap;
@@ -16,8 +17,8 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 
 use super::{
-    Attempt, Book, Fate, Intent, News, Options, Order, OrderError, OrderId, Place, Stage, Status, Stored, Terms, View,
-    Wish, graph,
+    Attempt, Book, Fate, Intent, News, Options, Order, OrderError, OrderId, Place, Stage, Status, Stored, Terms,
+    Transfers, View, Wish, graph,
 };
 use crate::policies::UnixTime;
 
@@ -39,6 +40,12 @@ pub enum Event {
     LookEnded,
     Signed(Box<Signed>),
     Answered(Sending, Answer),
+    BatchSigned(Transfers),
+    /// A batch stops at the first transaction that no node accepts. Only that one gets an [`Event::Answered`].
+    BatchEnded {
+        accepted: Vec<Txid>,
+        unsent: Vec<Txid>,
+    },
     /// `send` or `retry` has printed this order as its result.
     ResultPrinted(OrderId),
     /// The owner cancels an order without a transaction, because it has no coins to pay back.
@@ -140,6 +147,10 @@ impl Signed {
 }
 
 impl Sending {
+    pub(super) fn first(txid: Txid) -> Sending {
+        Sending { stage_if_refused: Stage::Refused, ..Sending::again(txid) }
+    }
+
     /// A transaction that the book has already.
     pub fn again(txid: Txid) -> Sending {
         Sending { txid, stage_if_refused: Stage::Unanswered, displaced: Vec::new() }
@@ -153,6 +164,8 @@ impl Book {
             Event::Viewed(facts) => return Ok(self.follow_view(view, facts)),
             Event::OwnerLooks { has_resent } => return Ok(self.tell_news(view, has_resent)),
             Event::Signed(signed) => return self.add_attempt(view, *signed),
+            Event::BatchSigned(transfers) => return self.add_batch(view, transfers),
+            Event::BatchEnded { accepted, unsent } => self.end_batch(view, &accepted, &unsent),
             Event::Fetched(transactions) => self.graph.extend(transactions),
             Event::NewsPrinted => self.note_news_printed(view),
             Event::Listed(orders) => self.doubt_setbacks(view, &orders),

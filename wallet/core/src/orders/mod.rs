@@ -17,10 +17,12 @@
 //! | `doubt.rs` | what does the owner know about it? |
 //! | `commands.rs` | which order does a `send` or `retry` mean, and what does that order need? |
 //! | `machine.rs` | how does an order change? |
+//! | `batch.rs` | how do many orders begin at once? |
 //! | `receipts.rs` | what remains of a finished order? |
 //!
 //! `tests/checker.rs` explores every state of small worlds with these functions.
 
+mod batch;
 mod commands;
 mod doubt;
 mod graph;
@@ -39,6 +41,7 @@ use tally_primitives::units::{Amount, Height};
 use crate::label::Label;
 use crate::policies::UnixTime;
 
+pub use batch::Transfers;
 pub use commands::{Balances, Caller, Intent, Options, OrderError, Step, Wish};
 pub use doubt::{Doubt, News};
 pub use graph::{Graph, Stored, in_hex};

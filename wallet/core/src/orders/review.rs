@@ -262,11 +262,12 @@ impl<'a> Review<'a> {
     pub(super) fn order_paid_by(&self, transaction: &Transaction) -> Option<OrderId> {
         let graph = &self.book.graph;
         let coins = inputs(transaction);
+        let spent = BTreeSet::from_iter(&coins);
         let txid = transaction.txid();
 
         let descends = |attempt: &Attempt| graph.lineage(&[attempt.txid], &|_| false).contains(&txid);
         let shares_coin = |attempt: &Attempt| {
-            attempt.stage != Stage::Dead && graph.inputs(&attempt.txid).any(|coin| coins.contains(&coin))
+            attempt.stage != Stage::Dead && graph.inputs(&attempt.txid).any(|coin| spent.contains(&coin))
         };
         let fits = |order: &&Order| {
             order.attempts.iter().any(shares_coin)

@@ -8,15 +8,15 @@ use serde::Serialize;
 use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::{OutPoint, Transaction};
+use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 
 use super::policy::{ListedPolicy, holdings};
-use super::sweep::{Batch, SweepError};
+use super::sweep::{Batch, SweepError, sign_what_fits};
 use super::{Printed, look};
 use crate::files::notice;
 use crate::ledger::{Balance, ChangeSet, CoinStatus, GAP_LIMIT, Label, OwnedCoin, Snapshot, confirmations, sum};
-use crate::payments::plan::{self, FeeLimit, Payment, Request, key_input};
+use crate::payments::plan::{self, FeeLimit, Payment, Request, Signer, key_input};
 use crate::payments::{OnlineWallet, Wallet, WalletError, fees};
 use crate::program::args::{Paying, pasted};
 use crate::program::formats::{render, text_or};
@@ -222,20 +222,21 @@ fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
     coins.sort_by_key(|coin| Reverse(coin.value));
     let to = online.wallet.change_lock()?;
     let request = Request::all_to(to, rate.rate, FeeLimit::NONE);
-    let genesis = online.wallet.params.genesis_hash();
-    let mut payments: Vec<(Payment, Transaction)> = Vec::new();
+
+    let mut planned: Vec<(&dyn Signer, Payment)> = Vec::new();
     // Merging a single coin would only cost a fee.
     for batch in coins.chunks(plan::most_inputs(key_input())).filter(|batch| batch.len() > 1) {
-        let payment = plan::plan(&request, batch)?;
-        let transaction = payment.sign(&online.wallet.account, &genesis)?;
-        payments.push((payment, transaction));
+        planned.push((&online.wallet.account, plan::plan(&request, batch)?));
     }
-    if payments.is_empty() {
+    if planned.is_empty() {
         return Err(SweepError::NothingToMerge.into());
     }
-    let there = sum(payments.iter().flat_map(|(payment, _)| &payment.spent));
+
+    let there = sum(planned.iter().flat_map(|(_, payment)| &payment.spent));
+    let mut reasons = Vec::new();
+    let payments = sign_what_fits(&online.wallet, planned, &mut reasons)?;
     let (limit, wording) = (options.fee.limit(), ("Merge", "Merge them?"));
-    let batch = Batch { payments, there, reasons: Vec::new(), policies: Vec::new(), rate, limit, wording };
+    let batch = Batch { payments, there, reasons, policies: Vec::new(), rate, limit, wording };
     // Nodes also limit the size of unconfirmed transactions that depend on each other, to little more than that of a single one.
     let advice = (batch.payments.len() > 1 && !options.consent.dry_run).then_some(WAIT);
     batch.carry_out(context, (&mut online, &lock, &snapshot), options.consent, advice)

@@ -17,20 +17,20 @@ use tally_process::tally::examples_in;
 use zeroize::Zeroizing;
 
 use super::create::{self, ExtensionArgs};
-use super::paying::{agree, fee_line, send};
+use super::paying::{agree, fee_line};
 use super::{Printed, sent_in};
+use crate::files::notice::Progress;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::Closed;
 use crate::files::{network, notice};
 use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError, Words};
 use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
-use crate::orders::{Command, Signed, Terms};
+use crate::orders::FINAL_DEPTH;
 use crate::payments::fees::{self, ChosenRate};
 use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, PaymentError, Request, Signer, key_input};
 use crate::payments::selection::SelectionError;
 use crate::payments::{OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, Wallet, WalletError, change_policy};
-use crate::policies::UnixTime;
 use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::args::{Consent, Paying, gap_parser};
 use crate::program::prompt::PassphraseSource;
@@ -85,19 +85,13 @@ fn describe_rest(there: Amount, reasons: &[String]) -> String {
 
 pub(super) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     let mut online = context.paying(options.paying.consent)?;
-    let Source { piles, there, reasons, holdings, lock: _other } =
+    let Source { piles, there, mut reasons, holdings, lock: _other } =
         Source::open(options, &mut online.wallet, &mut online.nodes)?;
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
     let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?;
     // Not a change address, whose coins count before they are confirmed: somebody else may know the other keys, and spend the coins first.
     let to = online.wallet.own_lock()?;
-    let genesis = online.wallet.params.genesis_hash();
-    let sign = |(signer, payment): (&dyn Signer, Payment)| -> Result<(Payment, Transaction), PaymentError> {
-        let transaction = payment.sign(signer, &genesis)?;
-        Ok((payment, transaction))
-    };
-    let planned = plan(&rate, to, &piles)?;
-    let payments: Vec<(Payment, Transaction)> = planned.into_iter().map(sign).collect::<Result<_, _>>()?;
+    let payments = sign_what_fits(&online.wallet, plan(&rate, to, &piles)?, &mut reasons)?;
     let remaining = |holding: Holding| holding.without(payments.iter().map(|(payment, _)| payment));
     let policies: Vec<Holding> = holdings.into_iter().filter_map(remaining).collect();
     if payments.is_empty() {
@@ -134,6 +128,45 @@ fn plan<'a>(
         payments.retain(is_worth_it);
     }
     Ok(payments)
+}
+
+/// The wallet file keeps each transaction until it is final. It needs four bytes for each byte, and may have 64 MiB.
+const MAX_STORED_BYTES: usize = 10_000_000;
+
+/// Signs as many payments as the wallet file has room for, but at least one. Adds to the `reasons` if coins are left over.
+pub(super) fn sign_what_fits(
+    wallet: &Wallet,
+    planned: Vec<(&dyn Signer, Payment)>,
+    reasons: &mut Vec<String>,
+) -> Result<Vec<(Payment, Transaction)>> {
+    let mut bytes: usize = wallet.book.graph().0.values().map(|stored| stored.transaction.encoded_size()).sum();
+    let fitting = planned.iter().take_while(|(_, payment)| {
+        bytes += payment.size;
+        bytes <= MAX_STORED_BYTES
+    });
+    let count = fitting.count().max(1);
+    if count < planned.len() {
+        reasons.push(format!("too many coins for one run: repeat it after {FINAL_DEPTH} confirmations"));
+    }
+
+    let genesis = wallet.params.genesis_hash();
+    let mut progress = Progress::start();
+    let mut payments = Vec::new();
+    for (signer, payment) in planned.into_iter().take(count) {
+        show_progress(&mut progress, "signing", payments.len() + 1, count);
+        let transaction = payment.sign(signer, &genesis)?;
+        payments.push((payment, transaction));
+    }
+    Ok(payments)
+}
+
+/// So few transactions take only a moment.
+const FEW_TRANSACTIONS: usize = 3;
+
+fn show_progress(progress: &mut Progress, verb: &str, number: usize, count: usize) {
+    if count > FEW_TRANSACTIONS {
+        progress.show(format_args!("{verb} transaction {number} of {count}"));
+    }
 }
 
 const MAX_KEYS_BYTES: u64 = 1 << 20;
@@ -456,33 +489,54 @@ impl Batch {
         let mut summary = self.summary(amount, fee, left);
         summary.extend(self.policies.iter().map(|holding| format!("\n{}", holding.text())));
         agree(&mut summary, self.wording.1, consent)?;
-        let (mut transactions, mut doubt) = (Vec::new(), None);
+
+        let (accepted, doubt) =
+            if consent.dry_run { (self.payments.len(), None) } else { self.send(online, lock, snapshot)? };
+        let attempted = accepted + usize::from(doubt.is_some());
+
+        let mut transactions = Vec::new();
         let mut lines = Vec::from_iter(Some(summary).filter(|summary| !summary.is_empty()));
-        for (payment, transaction) in &self.payments {
-            let (txid, fee, size) = (transaction.txid(), payment.fee, payment.size);
+        for (index, (payment, transaction)) in self.payments.iter().take(attempted).enumerate() {
+            let txid = transaction.txid();
             let hex = consent.dry_run.then(|| hex::encode(encode::encode(transaction)));
-            if hex.is_none() {
-                let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
-                let signed = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
-                let outgoing = online.prepare(snapshot, &payment.spent, signed);
-                let sent = outgoing.map_err(Into::into).and_then(|outgoing| send(online, lock, outgoing));
-                doubt = sent.inspect_err(|_| warn_of_sent(&transactions))?;
-            }
-            lines.push(match (&hex, &doubt) {
+            let answer = (index == accepted).then_some("unknown");
+            lines.push(match (&hex, answer) {
                 (Some(hex), _) => format!("Nothing was sent. The transaction {txid}:\n{hex}"),
                 (None, None) => format!("Sent in transaction {txid}"),
                 (None, Some(_)) => format!("Perhaps sent in transaction {txid}"),
             });
-            transactions.push(SweptTransaction { txid, fee, size, answer: doubt.is_some().then_some("unknown"), hex });
-            if doubt.is_some() {
-                break;
-            }
+            transactions.push(SweptTransaction { txid, fee: payment.fee, size: payment.size, answer, hex });
         }
+
         lines.extend(advice.filter(|_| doubt.is_none()).map(str::to_owned));
         let sent = transactions.iter().filter(|sent| sent.hex.is_none() && sent.answer.is_none());
         let done = sent_in(sent.map(|sent| sent.txid));
         let swept = Swept { amount, fee, left, policies: self.policies, transactions };
         Ok(Printed { done, ..Printed::new(context, &swept, lines.join("\n")) }.but(doubt.map(Into::into)))
+    }
+
+    /// Returns how many payments a node has accepted, and the error if the next one got no answer.
+    fn send(
+        &self,
+        online: &mut OnlineWallet,
+        lock: &FileLock,
+        snapshot: &Snapshot,
+    ) -> Result<(usize, Option<WalletError>)> {
+        let mut progress = Progress::start();
+        let mut accepted = 0;
+        let sent = online.send_transfers(lock, snapshot, &self.payments, &mut || {
+            accepted += 1;
+            show_progress(&mut progress, "sent", accepted, self.payments.len());
+        });
+        drop(progress);
+
+        match sent {
+            Ok(()) | Err(WalletError::Unanswered { .. }) => Ok((accepted, sent.err())),
+            Err(error) => {
+                warn_of_sent(&self.payments[..accepted]);
+                Err(error.into())
+            }
+        }
     }
 
     fn summary(&self, amount: Amount, fee: Amount, left: Amount) -> String {
@@ -503,8 +557,8 @@ impl Batch {
 }
 
 /// The error of a later payment would look as if none had been made.
-fn warn_of_sent(transactions: &[SweptTransaction]) {
-    for transaction in transactions {
-        notice::warning(format_args!("transaction {} was sent before the error", transaction.txid));
+fn warn_of_sent(payments: &[(Payment, Transaction)]) {
+    for (_, transaction) in payments {
+        notice::warning(format_args!("transaction {} was sent before the error", transaction.txid()));
     }
 }
