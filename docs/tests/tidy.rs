@@ -79,6 +79,7 @@ const EDGES: [(&str, &[&str], &[&str]); 36] = [
             "tally-stage",
             "tally-class",
             "tally-class-core",
+            "tally-wallet-core",
         ],
         &[],
     ),

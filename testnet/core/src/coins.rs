@@ -1,8 +1,13 @@
 //! A coin of a person, as a real wallet or a simulated one reports it.
 
+use std::collections::BTreeMap;
+
 use tally_primitives::units::Amount;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// How many equal coins a person has of each kind.
+pub type CoinCounts = BTreeMap<Coin, usize>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Coin {
     pub value: Amount,
     pub maturity: Maturity,
@@ -10,7 +15,7 @@ pub struct Coin {
     pub is_reward: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Maturity {
     /// In a block.
     Spendable,

@@ -52,6 +52,7 @@ pub struct MinerSpeed {
 impl Controls {
     /// Carries out a control. Those for nodes work on the phones of a class too, by their nicknames.
     pub fn run(&self, action: &Action) -> Result<Answer, Error> {
+        self.hub.note_use();
         let answer = self.dispatch(action);
         self.show_network();
         answer

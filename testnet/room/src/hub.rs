@@ -1,20 +1,32 @@
 //! The state of the page, shared between the threads that feed it and the pages that show it.
+//!
+//! A network may run for weeks while nobody looks. The room is *in use* while a page is open, and for a while after a
+//! request. At other times it follows the nodes' events, and hardly polls.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Condvar, Mutex};
+use std::time::{Duration, Instant};
 
 use tally_net::network::{Clock, NodeState};
-use tally_net::nodes::client_with;
+use tally_net::nodes::{Health, client_with};
 use tally_primitives::sync::lock;
 use tally_rpc::client::{Auth, Client};
 use tally_stage::model::Event;
 use tally_stage::room::{Room, Setup};
-use tokio::sync::broadcast;
+use tokio::sync::{Notify, broadcast};
+use tokio::time::{sleep, timeout};
 
 use crate::journal::Journal;
 
 /// Batches that are kept for slow pages.
 const BATCHES_KEPT: usize = 64;
+
+/// How long the room stays in use after a request, or after its last page has closed.
+const IN_USE_FOR: Duration = Duration::from_secs(10);
+
+/// Between two rounds of regular work while the room is not in use.
+pub(crate) const IDLE_PAUSE: Duration = Duration::from_secs(10);
 
 /// Events are sent in batches. A page that is too slow loses batches and gets
 /// the whole state instead, so nothing piles up.
@@ -25,6 +37,13 @@ pub(crate) struct Hub {
     /// Opens the RPC server of a node, by its name.
     pub auth: Box<dyn Fn(&str) -> Auth + Send + Sync>,
     batches: broadcast::Sender<Arc<str>>,
+    /// By node, as of its last report.
+    warnings: Mutex<BTreeMap<usize, Vec<String>>>,
+    last_use: Mutex<Option<Instant>>,
+    /// Wakes the tasks in [`Hub::pause`].
+    use_began: Notify,
+    /// Wakes the thread in [`Hub::wait_for_page`]. It belongs to the lock of `room`.
+    page_opened: Condvar,
     is_closing: AtomicBool,
     pub clock: Clock,
 }
@@ -37,6 +56,10 @@ impl Hub {
             nodes: Mutex::default(),
             auth: Box::new(auth),
             batches: broadcast::channel(BATCHES_KEPT).0,
+            warnings: Mutex::default(),
+            last_use: Mutex::default(),
+            use_began: Notify::new(),
+            page_opened: Condvar::new(),
             is_closing: AtomicBool::new(false),
             clock: Clock::default(),
         })
@@ -73,9 +96,26 @@ impl Hub {
         self.nodes().into_iter().filter_map(client).collect()
     }
 
+    pub fn set_warnings(&self, node: usize, warnings: Vec<String>) {
+        lock(&self.warnings).insert(node, warnings);
+    }
+
+    /// What a node would answer, according to its events. `None` if the room does not know.
+    pub fn health(&self, node: usize) -> Option<Health> {
+        let warnings = lock(&self.warnings).get(&node)?.clone();
+        self.with(|room, _| {
+            let view = room.node(node).filter(|view| view.answers)?;
+            let tip = view.tip?;
+            let work = room.work_at(&tip)?;
+            let height = view.height?;
+            Some(Health { height, headers: height, tip, work, peers: view.peers, waiting: view.mempool, warnings })
+        })
+    }
+
     /// Ends the threads that feed the room, soon.
     pub fn close(&self) {
-        self.is_closing.store(true, Ordering::Relaxed);
+        self.with(|_, _| self.is_closing.store(true, Ordering::Relaxed));
+        self.page_opened.notify_all();
     }
 
     pub fn is_closing(&self) -> bool {
@@ -86,11 +126,42 @@ impl Hub {
         self.batches.receiver_count() > 0
     }
 
+    /// Blocks until a page is open. False if the room closes.
+    pub fn wait_for_page(&self) -> bool {
+        drop(self.page_opened.wait_while(lock(&self.room), |_| !self.is_watched() && !self.is_closing()));
+        !self.is_closing()
+    }
+
+    pub fn note_use(&self) {
+        *lock(&self.last_use) = Some(Instant::now());
+        self.use_began.notify_waiters();
+    }
+
+    pub fn is_in_use(&self) -> bool {
+        lock(&self.last_use).is_some_and(|last| last.elapsed() < IN_USE_FOR)
+    }
+
+    /// Waits for this time while the room is in use. Otherwise waits until it is, but at most for [`IDLE_PAUSE`].
+    pub async fn pause(&self, time: Duration) {
+        let use_began = self.use_began.notified();
+        if self.is_in_use() {
+            sleep(time).await;
+        } else {
+            let _ = timeout(IDLE_PAUSE, use_began).await;
+        }
+    }
+
     pub fn journal(&self) -> Vec<String> {
+        if !self.is_in_use() {
+            self.flush();
+        }
         lock(&self.journal).take_lines(self.clock.now_ms())
     }
 
     pub fn flush(&self) {
+        if self.is_watched() {
+            self.note_use();
+        }
         // Sent under the lock, so that a new page gets each event either as part of the state or after it.
         self.with(|room, now_ms| self.send(room, now_ms));
     }
@@ -106,7 +177,9 @@ impl Hub {
 
     /// For a new page, or one that was too slow: a first batch with the whole state, and the batches after it.
     pub fn join(&self) -> (Arc<str>, broadcast::Receiver<Arc<str>>) {
+        self.note_use();
         self.with(|room, now_ms| {
+            self.page_opened.notify_all();
             self.send(room, now_ms);
             let state = Event::State(Box::new(room.snapshot(now_ms)));
             (json(&[state]), self.batches.subscribe())

@@ -12,6 +12,7 @@
 //! | [`journal`] | payments and reorgs as lines for the terminal |
 //! | [`hub`] | the state of the page, shared between threads |
 //! | [`observe`] | feeds that state from the nodes |
+//! | [`money`] | feeds it with the people's coins |
 //! | [`attack`] | the attack that the room starts, and what an attack reports |
 //! | [`controls`] | carries out each control |
 //! | [`scene`] | undoes what a scene of the page has changed |
@@ -26,6 +27,7 @@ mod controls;
 mod explorers;
 mod hub;
 mod journal;
+mod money;
 mod observe;
 pub mod remote;
 mod room;

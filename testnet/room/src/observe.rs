@@ -1,6 +1,5 @@
 //! Feeds the room. A thread for each node listens to the node's events, and asks by RPC for what they leave out. When
-//! the node ends, the thread waits until the supervisor has started it again. Another thread asks the wallets for their
-//! coins.
+//! the node ends, the thread waits until the supervisor has started it again.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -10,8 +9,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use tally_net::files::{self, Layout};
-use tally_net::network::{Addresses, Program, Wallet};
+use tally_net::files;
+use tally_net::network::Addresses;
 use tally_net::nodes::client_with;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::printable;
@@ -24,18 +23,18 @@ use tally_rpc::events::{EVENT_METHOD, Event, Topic};
 use tally_rpc::mempool::MempoolEntry;
 use tally_rpc::network::PeerInfo;
 use tally_rpc::transaction::{InputInfo, TransactionInfo};
-use tally_stage::model::WalletView;
-use tally_stage::room::{Ask, Decoded, Described, Report, Room};
+use tally_stage::room::{Ask, Decoded, Described, Report};
 use tungstenite::client::IntoClientRequest;
 use tungstenite::{Message, WebSocket};
 
-use crate::hub::Hub;
+use crate::hub::{Hub, IDLE_PAUSE};
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(2);
 
-/// How long to wait for an event before looking after other things.
-const IDLE: Duration = Duration::from_millis(250);
+/// How long to wait for an event before looking after other things, while the room is in use or has a question.
+const SHORT_WAIT: Duration = Duration::from_millis(250);
 
+/// How often a node is asked for its state, while the room is in use or transactions come and go.
 const ASK_EVERY: Duration = Duration::from_secs(1);
 
 /// How soon it is asked again after its peers changed.
@@ -124,6 +123,8 @@ struct Session<'a> {
     branches: Instant,
     /// Whether the node's peers changed since it was asked last.
     ask_soon: bool,
+    /// Whether its mempool changed since it was asked last.
+    has_traffic: bool,
     lost: bool,
 }
 
@@ -135,12 +136,23 @@ impl<'a> Session<'a> {
             lock(&observer.identities).insert(identity, addresses.listen);
         }
         let now = Instant::now();
-        Ok(Session { observer, client, socket, asked: now, branches: now, ask_soon: false, lost: true })
+        Ok(Session {
+            observer,
+            client,
+            socket,
+            asked: now,
+            branches: now,
+            ask_soon: false,
+            has_traffic: false,
+            lost: true,
+        })
     }
 
     /// Returns when the room closes, and fails when the node ends.
     fn watch(&mut self) -> Result<(), Over> {
         while !self.observer.hub.is_closing() {
+            let wait = if self.ask_interval() < IDLE_PAUSE { SHORT_WAIT } else { ASK_EVERY };
+            self.socket.get_ref().set_read_timeout(Some(wait))?;
             match self.socket.read() {
                 Ok(Message::Text(text)) => {
                     if let Some(event) = event(&text) {
@@ -159,6 +171,7 @@ impl<'a> Session<'a> {
     }
 
     fn handle(&mut self, event: Event) -> Result<(), Over> {
+        self.has_traffic |= event.topic() == Some(Topic::Transactions);
         let ask = self.observer.hub.with(|room, now_ms| room.hear(self.observer.index, &event, now_ms));
         match ask {
             Some(Ask::Block(hash, height)) if self.wants(&hash, height) => self.describe(hash)?,
@@ -169,13 +182,24 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
+    fn ask_interval(&self) -> Duration {
+        if self.ask_soon {
+            ASK_SOON
+        } else if self.has_traffic || self.observer.hub.is_in_use() {
+            ASK_EVERY
+        } else {
+            IDLE_PAUSE
+        }
+    }
+
     fn ask_what_is_due(&mut self) -> Result<(), Over> {
-        let due = if self.ask_soon { ASK_SOON } else { ASK_EVERY };
-        if self.lost || self.asked.elapsed() >= due {
-            (self.asked, self.ask_soon) = (Instant::now(), false);
+        if self.lost || self.asked.elapsed() >= self.ask_interval() {
+            self.asked = Instant::now();
+            self.ask_soon = false;
+            self.has_traffic = false;
             self.ask()?;
         }
-        if self.lost || self.branches.elapsed() >= BRANCHES_EVERY {
+        if self.lost || self.branches.elapsed() >= BRANCHES_EVERY.max(self.ask_interval()) {
             self.branches = Instant::now();
             self.ask_for_branches()?;
         }
@@ -219,6 +243,7 @@ impl<'a> Session<'a> {
             guests: guests(&peers),
             deployments: self.deployments()?,
         };
+        self.observer.hub.set_warnings(self.observer.index, chain.warnings);
         self.observer.hub.with(|room, _| room.report(self.observer.index, &report));
         Ok(())
     }
@@ -374,7 +399,6 @@ fn subscribe(addresses: &Addresses, user_password: &str) -> Result<WebSocket<Tcp
     let (mut socket, _) = tungstenite::client(request, stream)?;
     let subscribe = json!({ "jsonrpc": "2.0", "id": 1, "method": "subscribe", "params": [Topic::ALL] });
     socket.send(Message::text(subscribe.to_string()))?;
-    socket.get_ref().set_read_timeout(Some(IDLE))?;
     Ok(socket)
 }
 
@@ -385,24 +409,4 @@ fn event(text: &str) -> Option<Event> {
         return None;
     }
     serde_json::from_value(message["params"].take()).ok()
-}
-
-/// Asks the wallets for their coins until the room closes. Each asks its owner's own node, as it does for the owner,
-/// but only after money moved and while a page is open.
-pub fn ask_wallets(hub: &Hub, layout: &Layout, program: &Program) {
-    const LOOK: Duration = Duration::from_millis(100);
-    while !hub.is_closing() {
-        let due = if hub.is_watched() { hub.with(Room::wallets_to_ask) } else { Vec::new() };
-        for WalletView { name, node, .. } in due {
-            let wallet = Wallet::of(program, layout, &name).by_way_of(&hub.nodes(), node);
-            // If the wallet is in use or the node is down, the next movement of money makes us ask again.
-            let Ok(coins) = wallet.coins() else { continue };
-            let (coins, addresses): (Vec<_>, Vec<_>) = coins.into_iter().unzip();
-            hub.with(|room, _| {
-                room.set_coins(&name, &coins);
-                room.learn_addresses(&name, &addresses);
-            });
-        }
-        thread::sleep(LOOK);
-    }
 }

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use tally_class::{ClassBridge, ClassPlan};
 use tally_net::files::{self, Error, Layout};
 use tally_net::network::{Person, Settings, State, people, rules};
-use tally_net::testnet::Testnet;
+use tally_net::testnet::{Survey, Testnet};
 use tally_process::threads;
 use tally_rpc::client::Auth;
 use tally_stage::model::{NetworkView, WalletView};
@@ -22,7 +22,8 @@ use crate::access::{self, ControlFile};
 use crate::attack::AttackProcess;
 use crate::controls::Controls;
 use crate::hub::Hub;
-use crate::observe::{ask_wallets, observe};
+use crate::money::Money;
+use crate::observe::observe;
 use crate::server::Server;
 
 /// An open control room. Dropping it closes it.
@@ -80,9 +81,8 @@ impl ControlRoom {
         let room = ControlRoom { controls, file, server: Some(server) };
         hub.set_nodes(&state.nodes);
         observe(&hub, state.nodes.len());
-        let (layout, wallet) = (layout.clone(), programs.wallet.clone());
-        threads::spawn("balances", move || ask_wallets(&hub, &layout, &wallet))
-            .map_err(Error::system("start a thread"))?;
+        let money = Money::new(hub, layout.clone(), programs.wallet.clone(), rules::load(layout)?);
+        threads::spawn("balances", move || money.follow()).map_err(Error::system("start a thread"))?;
         Ok(room)
     }
 
@@ -111,6 +111,20 @@ impl ControlRoom {
         if let Some(bridge) = &self.controls.bridge {
             bridge.set_network(&state.nodes, people);
         }
+    }
+
+    /// Whether a page, a program or a class uses the room.
+    pub fn is_in_use(&self) -> bool {
+        self.controls.hub.is_in_use() || self.controls.bridge.is_some()
+    }
+
+    /// A survey from the nodes' events, which costs the nodes nothing. `None` if a running node must be asked.
+    pub fn survey(&self, processes: &State) -> Option<Survey> {
+        let mut health = Vec::new();
+        for (index, node) in processes.nodes.iter().enumerate() {
+            health.push(if node.pid.is_some() { Some(self.controls.hub.health(index)?) } else { None });
+        }
+        Some(Survey::new(processes.clone(), health))
     }
 
     pub fn show_state(&self, state: &NetworkState) {

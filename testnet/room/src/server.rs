@@ -38,7 +38,7 @@ use tally_web::server::{Encryption, Server as WebServer};
 use tally_web::site::SiteUrl;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast, oneshot};
-use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
+use tokio::time::timeout;
 
 use super::access::has_token;
 use super::controls::{self, Controls};
@@ -240,10 +240,8 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
     // Never resolves: the server ends when this function is dropped.
     let serving = server.serve(routes, pending());
     let flushing = async {
-        let mut ticks = interval(BATCH);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            ticks.tick().await;
+            hub.pause(BATCH).await;
             hub.flush();
         }
     };
@@ -274,7 +272,7 @@ async fn notice_loading(State(app): State<App>, request: Request) -> Request {
 
 async fn watch_scene(app: App) {
     while let Some(controls) = app.controls.clone() {
-        sleep(SCENE_TICK).await;
+        app.hub.pause(SCENE_TICK).await;
 
         let scene = Arc::clone(&app.scene);
         // If this fails, the next tick tries again.
@@ -302,6 +300,7 @@ async fn scene(State(app): State<App>, Path(page): Path<PageId>, request: Reques
 }
 
 async fn state(State(app): State<App>, request: Parts) -> Response {
+    app.hub.note_use();
     let mut state = app.hub.with(|room, now_ms| room.snapshot(now_ms));
 
     if let Some(links) = ForwardedLinks::for_request(&request, app.address) {

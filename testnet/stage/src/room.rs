@@ -13,6 +13,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use tally_primitives::hash::BlockHash;
+use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::Event as NodeEvent;
@@ -283,6 +284,11 @@ impl Room {
     /// started. Call it before [`Room::block`] and [`Room::accepted`], which otherwise guess the sender.
     pub fn relayed(&mut self, kind: PulseKind, id: &str, from: Option<usize>, to: usize, now_ms: u64) {
         self.gossip.relayed(kind, id, from, to, now_ms);
+    }
+
+    /// The chain work up to a block, if the room has that block.
+    pub fn work_at(&self, hash: &BlockHash) -> Option<Work> {
+        self.tree.get(hash)?.view.work
     }
 
     /// Whether blocks of this height are kept.

@@ -1,7 +1,6 @@
 //! The wallets of the network's people. The wallet program makes them like any other wallet. A configuration beside
 //! each names all nodes of the network.
 
-use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -11,12 +10,11 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tally_primitives::address::Address;
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::units::Amount;
 use tally_process::files::{beside, sync_name};
 use tally_process::system::replace_file;
 use tally_process::threads;
 use tally_testnet_core::answer::Payment;
-use tally_testnet_core::coins::{Coin, Maturity};
 use tally_testnet_core::topology::home;
 
 use super::people::Added;
@@ -53,15 +51,16 @@ pub fn balances(wallet: &Program, layout: &Layout, names: &[String]) -> Vec<Opti
     })
 }
 
-/// The part that we need of each coin of `coins --json`.
-#[derive(Deserialize)]
-struct ListedCoin {
-    value: Amount,
-    address: Address,
-    height: Option<Height>,
-    status: String,
-    coinbase: bool,
-    spendable: bool,
+/// What a wallet says about its keys without asking a node.
+#[derive(Clone, Debug, Deserialize)]
+pub struct Outline {
+    pub xpub: String,
+    /// How many addresses were paid or given out, up to the last one.
+    pub receive_addresses: u32,
+    pub change_addresses: u32,
+    policy_keys: u32,
+    /// Their names.
+    policies: Vec<String>,
 }
 
 /// The part that we need of `create --json` and `address --json`.
@@ -114,26 +113,20 @@ impl<'a> Wallet<'a> {
         self.ask(&["balance", "--json"])
     }
 
-    /// Its unspent coins, each with its address.
-    pub fn coins(&self) -> Result<Vec<(Coin, Address)>, Error> {
-        let coin = |listed: ListedCoin| {
-            let maturity = match listed.status.as_str() {
-                "spent" => return None,
-                "immature" => Maturity::Immature,
-                "pending" if !listed.spendable => Maturity::Incoming,
-                "pending" => Maturity::Change,
-                _ => Maturity::Spendable,
-            };
-            let is_reward = listed.coinbase && listed.height > Some(Height::GENESIS);
-            Some((Coin { value: listed.value, maturity, is_reward }, listed.address))
-        };
-        Ok(self.ask::<Vec<ListedCoin>>(&["coins", "--json"])?.into_iter().filter_map(coin).collect())
+    pub fn outline(&self) -> Result<Outline, Error> {
+        self.ask(&["outline"])
+    }
+
+    /// The miners get a coin with every block. A command that reads all of them gets slower every day.
+    fn is_large(&self) -> bool {
+        self.person == MINER
     }
 
     /// What the wallet has to tell its owner: warnings and notes, some of which it gives only once. So call this only
     /// where somebody reads them.
     pub fn notices(&self) -> Vec<String> {
-        let output = self.command().arg("balance").stdin(Stdio::null()).output();
+        let command = if self.is_large() { "outline" } else { "balance" };
+        let output = self.command().arg(command).stdin(Stdio::null()).output();
         let said = output.map(|output| output.stderr).unwrap_or_default();
         let is_notice = |line: &&str| line.starts_with("warning: ") || line.starts_with("note: ");
         String::from_utf8_lossy(&said).lines().filter(is_notice).map(str::to_owned).collect()
@@ -141,7 +134,10 @@ impl<'a> Wallet<'a> {
 
     /// Pays, also if an equal payment is in doubt: each click is a payment of its own.
     pub fn send(&self, to: &str, amount: &str) -> Result<Payment, Error> {
-        self.ask(&["send", "--new-order", "--yes", "--json", "--", to, amount])
+        let mut arguments = vec!["send", "--new-order", "--yes", "--json"];
+        arguments.extend(self.is_large().then_some("--few-coins"));
+        arguments.extend(["--", to, amount]);
+        self.ask(&arguments)
     }
 
     /// Prepares a payment that somebody has still to sign.
@@ -227,15 +223,15 @@ impl<'a> Wallet<'a> {
 
     /// Tells a new wallet what the old one knows and the words do not say. Nothing of this depends on the chain.
     fn learn_from(&self, old: &Wallet<'_>) -> Result<(), Error> {
-        let state = WalletState::load(self.layout, old.person)?;
+        let outline = old.outline()?;
         // A wallet looks for payments to the addresses that it has given out, and to a few more.
-        for _ in 0..state.receive.used.max(state.receive.revealed) {
+        for _ in 0..outline.receive_addresses {
             self.ask::<Value>(&["address", "--new", "--json"])?;
         }
-        for _ in 0..state.policy_keys {
+        for _ in 0..outline.policy_keys {
             self.ask::<Value>(&["policy", "key", "--json"])?;
         }
-        for Policy { name } in state.policies.values() {
+        for name in &outline.policies {
             let policy: Value = old.ask(&["policy", "show", "--json", "--", name])?;
             let text = policy["text"].as_str().unwrap_or_default();
             self.ask::<Value>(&["policy", "add", "--yes", "--json", "--", name, text])?;
@@ -249,48 +245,6 @@ impl<'a> Wallet<'a> {
             self.run(&["labels", "import", "-"], &labels)?;
         }
         Ok(())
-    }
-}
-
-/// The part that we need of a wallet file without a passphrase. The wallet program lists these things only while a node
-/// answers.
-#[derive(Deserialize)]
-struct WalletState {
-    receive: Row,
-    #[serde(default)]
-    policies: BTreeMap<String, Policy>,
-    #[serde(default)]
-    policy_keys: u32,
-}
-
-/// How many addresses were paid or given out, up to the last one.
-#[derive(Deserialize)]
-struct Row {
-    used: u32,
-    revealed: u32,
-}
-
-#[derive(Deserialize)]
-struct Policy {
-    name: String,
-}
-
-impl WalletState {
-    fn load(layout: &Layout, person: &str) -> Result<WalletState, Error> {
-        #[derive(Deserialize)]
-        struct File {
-            payload: String,
-        }
-        #[derive(Deserialize)]
-        struct Payload {
-            state: WalletState,
-        }
-        let path = layout.wallet(person);
-        let file: Option<File> = files::load_json(layout, &path)?;
-        let payload = hex::decode(file.map(|file| file.payload).unwrap_or_default());
-        let payload = payload.map_err(|error| layout.damaged(&path, error))?;
-        let payload: Payload = serde_json::from_slice(&payload).map_err(|error| layout.damaged(&path, error))?;
-        Ok(payload.state)
     }
 }
 

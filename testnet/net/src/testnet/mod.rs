@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tally_primitives::sync::lock;
 use tally_process::files::FileLock;
 use tally_process::tally::typed;
@@ -51,7 +51,7 @@ pub struct Testnet {
     watch: Mutex<Watch>,
     /// What `state.json` and `condition.json` hold.
     saved_state: Mutex<Option<State>>,
-    saved_condition: Mutex<Option<NetworkState>>,
+    saved_condition: Mutex<Option<Value>>,
     /// Whether an attack has paused the miners.
     is_held: AtomicBool,
     is_stopping: AtomicBool,
@@ -192,17 +192,29 @@ impl Testnet {
         State { mining, ..supervisor.state() }
     }
 
-    /// Asks all nodes, and saves the network's state for programs that do not import this crate.
+    /// Asks all nodes, and saves the network's condition.
     pub fn survey(&self) -> Survey {
         let survey = Survey::take(&self.layout, self.processes(), &mut lock(&self.watch));
-
-        let mut saved = lock(&self.saved_condition);
-        if saved.as_ref() != Some(&survey.state) && !self.is_stopping() {
-            let condition = json!({ "lines": survey.state.lines(), "can_mine": survey.state.can_mine() });
-            // The file only explains a wait, so a full disk must not end the network.
-            *saved = save_json(&self.layout.condition(), &condition).ok().map(|()| survey.state.clone());
-        }
+        self.save_condition(&survey.state);
         survey
+    }
+
+    /// Saves the network's state for programs that do not import this crate, unless the file says the same already.
+    pub fn save_condition(&self, state: &NetworkState) {
+        // The lines explain why no block comes. While blocks do come, their height would change the file with each.
+        let lines = if state.can_mine() { Vec::new() } else { state.lines() };
+        let condition = json!({ "lines": lines, "can_mine": state.can_mine() });
+        let mut saved = lock(&self.saved_condition);
+        if saved.as_ref() != Some(&condition) && !self.is_stopping() {
+            // The file only explains a wait, so a full disk must not end the network.
+            *saved = save_json(&self.layout.condition(), &condition).ok().map(|()| condition);
+        }
+    }
+
+    /// Whether each node is ready, or down until somebody starts it.
+    pub fn is_settled(&self) -> bool {
+        let supervisor = self.supervisor();
+        (0..usize::from(self.settings.nodes)).all(|node| supervisor.is_ready(node) || supervisor.is_down(node))
     }
 
     /// Restarts nodes that have crashed. Returns what happened since the last call. Call it often.

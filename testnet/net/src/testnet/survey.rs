@@ -8,7 +8,7 @@ use crate::network::{NodeState, State};
 use crate::nodes::homes::{self, Traversal};
 use crate::nodes::{Health, Watch};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Survey {
     pub processes: State,
     /// By node; `None` if it does not answer.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tally_primitives::flow::{self, CoinState};
 use tally_primitives::units::Amount;
-use tally_testnet_core::coins::{Coin, Maturity};
+use tally_testnet_core::coins::{Coin, CoinCounts, Maturity};
 
 use super::Room;
 use crate::model::{Event, PileView, WalletView};
@@ -27,11 +27,21 @@ impl Room {
 
     /// Takes over all unspent coins of a wallet.
     pub fn set_coins(&mut self, name: &str, coins: &[Coin]) {
+        let mut counts = CoinCounts::new();
+        for coin in coins {
+            *counts.entry(*coin).or_default() += 1;
+        }
+        self.set_coin_counts(name, &counts);
+    }
+
+    /// The same for coins that are counted already.
+    pub fn set_coin_counts(&mut self, name: &str, coins: &CoinCounts) {
         let Some(wallet) = self.setup.wallets.iter_mut().find(|wallet| wallet.name == name) else {
             return;
         };
         let sum = |wanted: &[Maturity]| {
-            Amount::checked_sum(coins.iter().filter(|coin| wanted.contains(&coin.maturity)).map(|coin| coin.value))
+            let mut kinds = coins.iter().filter(|(coin, _)| wanted.contains(&coin.maturity));
+            kinds.try_fold(Amount::ZERO, |sum, (coin, count)| sum.checked_add(coin.value.checked_mul(*count as u64)?))
         };
         let immature = sum(&[Maturity::Immature]).unwrap_or_default();
         let fresh = WalletView {
@@ -49,14 +59,14 @@ impl Room {
 }
 
 /// Equal coins are one pile. The largest piles come first, and the coins that wait for a block last.
-fn piles(coins: &[Coin]) -> Vec<PileView> {
+fn piles(coins: &CoinCounts) -> Vec<PileView> {
     let mut equal: BTreeMap<(CoinState, bool, Amount), usize> = BTreeMap::new();
-    for coin in coins {
+    for (coin, count) in coins {
         let state = match coin.maturity {
             Maturity::Incoming | Maturity::Change => CoinState::Waiting,
             Maturity::Spendable | Maturity::Immature => CoinState::Unspent,
         };
-        *equal.entry((state, coin.is_reward, flow::rounded(coin.value))).or_default() += 1;
+        *equal.entry((state, coin.is_reward, flow::rounded(coin.value))).or_default() += count;
     }
     let pile = |((state, is_reward, value), count)| PileView { value: Some(value), count, state, is_reward };
     let (mut piles, waiting): (Vec<_>, Vec<_>) =

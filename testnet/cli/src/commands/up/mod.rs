@@ -177,10 +177,14 @@ impl UpArgs {
     }
 }
 
-/// Between two looks at nodes that run.
-const RUN_PAUSE: Duration = Duration::from_millis(100);
+/// Between two rounds of supervision while a node starts, or somebody uses the control room.
+const BUSY_PAUSE: Duration = Duration::from_millis(100);
 
-const ASK_EVERY: Duration = Duration::from_millis(500);
+/// The same at other times. The terminal is drawn this often.
+const IDLE_PAUSE: Duration = Duration::from_millis(500);
+
+/// How often the nodes are asked if no control room follows their events.
+const ASK_EVERY: Duration = Duration::from_secs(2);
 
 /// A later `up` may let others look, and the certificate should name the addresses that they use then.
 const EVERYWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
@@ -306,31 +310,49 @@ impl Run {
     /// Looks after the network until Ctrl-C, or until the time is over.
     fn keep_running(&mut self, seconds: Option<u64>) -> Result<(), Error> {
         let end = seconds.and_then(|seconds| Instant::now().checked_add(Duration::from_secs(seconds)));
+        let mut survey = self.net.survey();
+        let mut report = self.report(&survey);
         let mut asked = Instant::now();
-        let mut shown = None;
-        loop {
-            let pause = end.map_or(RUN_PAUSE, |end| end.saturating_duration_since(Instant::now()).min(RUN_PAUSE));
-            if self.interrupts.wait(pause) || end.is_some_and(|end| Instant::now() >= end) {
-                return Ok(());
-            }
+        let mut drawn = Instant::now();
+        let mut known_people = Vec::new();
+
+        while self.wait_for_round(end) {
             self.show_news()?;
 
-            let current = Some((self.net.processes(), self.net.people()));
-            let has_changed = current != shown;
-            shown = current;
-            if has_changed
-                && let Some(room) = &self.room
-                && let Some((processes, people)) = &shown
-            {
-                room.network_changed(processes, people);
+            let processes = self.net.processes();
+            let people = self.net.people();
+            let has_changed = processes != survey.processes || people != known_people;
+            if has_changed && let Some(room) = &self.room {
+                room.network_changed(&processes, &people);
+            }
+            known_people = people;
+            if !has_changed && drawn.elapsed() < IDLE_PAUSE {
+                continue;
             }
 
-            if has_changed || asked.elapsed() >= ASK_EVERY {
+            let mut fresh = self.room.as_ref().and_then(|room| room.survey(&processes));
+            if fresh.is_none() && (has_changed || asked.elapsed() >= ASK_EVERY) {
+                fresh = Some(self.net.survey());
                 asked = Instant::now();
-                let report = self.report(&self.net.survey());
-                self.output.refresh(&report);
             }
+            if let Some(fresh) = fresh.filter(|fresh| has_changed || *fresh != survey) {
+                self.net.save_condition(&fresh.state);
+                report = self.report(&fresh);
+                survey = Survey { processes, ..fresh };
+            }
+
+            self.output.refresh(&report);
+            drawn = Instant::now();
         }
+        Ok(())
+    }
+
+    /// Waits for the next round of supervision. False after Ctrl-C, or if the time is over.
+    fn wait_for_round(&self, end: Option<Instant>) -> bool {
+        let is_busy = !self.net.is_settled() || self.room.as_ref().is_some_and(ControlRoom::is_in_use);
+        let pause = if is_busy { BUSY_PAUSE } else { IDLE_PAUSE };
+        let pause = end.map_or(pause, |end| end.saturating_duration_since(Instant::now()).min(pause));
+        !self.interrupts.wait(pause) && end.is_none_or(|end| Instant::now() < end)
     }
 
     fn show_news(&mut self) -> Result<(), Error> {
