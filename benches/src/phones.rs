@@ -8,13 +8,17 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use serde_json::{Value, json};
 use tally_class_core::words::{self, Question, ToPhone, VERSION};
+use tally_launch::until;
 use tally_phone::view::View;
 use tally_phone::{Out, Phone, Start};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::sync::lock;
 use tally_primitives::units::Amount;
 use tungstenite::{Message, WebSocket};
+
+use crate::tools::{Failure, Usage};
 
 /// How long a phone waits for news before it looks after its miner.
 const TICK: Duration = Duration::from_millis(100);
@@ -35,6 +39,9 @@ struct State {
     tips: Vec<(BlockHash, Instant)>,
     /// How many times this phone has joined the class.
     welcomes: u32,
+    start: Option<Start>,
+    /// The blocks that a browser would have stored.
+    kept: Vec<(BlockHash, Vec<u8>)>,
 }
 
 /// A page that is open on a phone. Dropping it closes it.
@@ -109,6 +116,24 @@ impl Tab {
         lock(&self.state).tips.iter().find(|(tip, _)| tip == hash).map(|(_, at)| *at)
     }
 
+    /// The size of the stored blocks, each with its hash in hex.
+    fn stored_bytes(&self) -> usize {
+        lock(&self.state).kept.iter().map(|(hash, block)| hash.to_string().len() + block.len()).sum()
+    }
+
+    /// Starts a second node from the stored blocks, as a reload of the page does.
+    fn replay(&self) -> Result<Phone, String> {
+        let state = lock(&self.state);
+        let start = state.start.clone().ok_or("its node does not run")?;
+        let trusted = state.kept.last().map(|(hash, _)| *hash);
+
+        let mut phone = Phone::new(&Start { trusted, date_ms: start.date_ms.max(now_ms()), ..start }, now_ms())?;
+        for (_, block) in &state.kept {
+            phone.restore(block, now_ms());
+        }
+        Ok(phone)
+    }
+
     pub fn words(&self) -> String {
         lock(&self.state).phone.as_ref().expect("its node runs").wallet.words()
     }
@@ -123,8 +148,35 @@ impl Drop for Tab {
     }
 }
 
+/// What one phone needs to sync with a running class up to `height`, and for a reload of the page.
+pub fn measure_chain(page: &str, height: u32, patience: Duration) -> Result<Value, Failure> {
+    let before = Usage::own();
+    let tab = Tab::open(page, "benchmark");
+    let is_synced = |view: &View| view.height.get() >= height;
+    until(patience, TICK, || tab.view().filter(is_synced)).ok_or("the phone has not reached that height")?;
+    let synced = Usage::own();
+
+    let phone = tab.replay()?;
+    let replayed = Usage::own();
+
+    Ok(json!({
+        "blocks": phone.view().height,
+        "stored_bytes": tab.stored_bytes(),
+        "memory_mb": synced.peak_mb - before.resident_mb,
+        "reconnects": tab.returns(),
+        "sync_cpu_s": synced.cpu_s - before.cpu_s,
+        "replay_cpu_s": replayed.cpu_s - synced.cpu_s,
+    }))
+}
+
 impl State {
     fn note(&mut self, out: &[Out]) {
+        for one in out {
+            if let Out::Keep(hash, block) = one {
+                self.kept.push((*hash, block.clone()));
+            }
+        }
+
         for state in
             out.iter().filter_map(|one| if let Out::Say(words::Phone::State(state)) = one { Some(state) } else { None })
         {
@@ -240,6 +292,7 @@ fn hear(state: &mut State, said: ToPhone, name: &str) -> Result<(), Failed> {
                 trusted: None,
             };
             state.phone = Some(Phone::new(&start, now_ms())?);
+            state.start = Some(start);
         }
         ToPhone::Question(question) => state.question = question.clone(),
         ToPhone::Refused { reason } => return Err(format!("{reason:?}").into()),

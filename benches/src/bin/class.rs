@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use serde_json::{Value, json};
-use tally_benches::phones::Tab;
+use tally_benches::phones::{Tab, measure_chain};
 use tally_benches::tools::{Failure, Usage, exit_code, median, node_program};
 use tally_launch::relay::RelayProcess;
 use tally_launch::until;
@@ -44,6 +44,12 @@ struct Arguments {
     /// In the end let every phone pay, and fill a block; fails if a phone loses its connection or a payment
     #[arg(long)]
     burst: bool,
+    /// Instead, measure what the chain of a running class costs one phone; URL is where phones join
+    #[arg(long, value_name = "URL", conflicts_with_all = ["phones", "within", "blocks", "relay", "burst"])]
+    join: Option<String>,
+    /// With --join, the height that the phone must reach
+    #[arg(long, value_name = "N", default_value_t = 1_000, requires = "join")]
+    height: u32,
     /// Print the result as JSON
     #[arg(long)]
     json: bool,
@@ -146,7 +152,11 @@ impl Network {
 }
 
 fn main() -> ExitCode {
-    exit_code(run(&Arguments::parse()))
+    let arguments = Arguments::parse();
+    exit_code(match &arguments.join {
+        Some(page) => measure_chain(page, arguments.height, PATIENCE).map(|result| println!("{result}")),
+        None => run(&arguments),
+    })
 }
 
 /// Seconds from opening the page until the phone's node has peers, and follows their chain.

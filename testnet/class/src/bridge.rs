@@ -1,5 +1,6 @@
 //! Connects the phones' cables with the network's nodes, and shows the phones on the stage.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -20,6 +21,7 @@ use tally_primitives::params::Params;
 use tally_primitives::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_primitives::transaction::Transaction;
+use tally_primitives::units::Height;
 use tally_process::system::raise_open_files;
 use tally_stage::model::{ClassView, ClassWarning, PulseKind, Reached};
 use tally_stage::room::Room;
@@ -49,6 +51,10 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(2);
 
 /// How long the lecturer sees a warning after its last cause.
 const WARNING_MS: u64 = 30_000;
+
+/// A phone keeps every block in memory, and replays all of them whenever its page loads. The manual's page on
+/// performance has the cost by length.
+pub const LONG_CHAIN: Height = Height::new(10_000);
 
 /// What the user wants of the class.
 #[derive(Clone, Debug)]
@@ -99,6 +105,7 @@ pub struct ClassBridge {
 struct State {
     /// The relay has accepted the class at least once.
     was_open: bool,
+    is_chain_long: bool,
     class: Class,
     nodes: Vec<NodeState>,
     lines: BTreeMap<ConnectionId, QueueWriter>,
@@ -378,7 +385,10 @@ impl ClassBridge {
                 news.into_iter().filter_map(|one| Some((place(End::Seat(one.seat))?, one.from.and_then(place), one)));
             (news.collect::<Vec<_>>(), report)
         };
+
+        let height = Cell::new(None);
         on_stage(&|room, now_ms| {
+            height.set((0..self.plan.nodes).filter_map(|node| room.node(node)?.height).max());
             if let Some((phones, cables, view)) = &report {
                 room.set_phones(phones, cables);
                 room.set_class(view.clone());
@@ -388,6 +398,10 @@ impl ClassBridge {
                 room.tip(to, one.tip, one.height, 0);
             }
         });
+
+        if let Some(height) = height.get() {
+            lock(&self.state).check_chain_length(height);
+        }
     }
 
     /// Keeps the seats for the next lesson. If this fails, the next change tries again.
@@ -438,6 +452,13 @@ impl State {
         if self.lines.get(&to).is_some_and(|line| !line.send(packet)) {
             self.lines.remove(&to);
             self.class.handle_disconnected(to);
+        }
+    }
+
+    fn check_chain_length(&mut self, height: Height) {
+        if height > LONG_CHAIN && !self.is_chain_long {
+            self.is_chain_long = true;
+            self.shown = None;
         }
     }
 
@@ -508,7 +529,8 @@ impl State {
         view.orange =
             self.class.orange_side().into_iter().flatten().map(|end| self.class.seats().name_of(*end)).collect();
         let full = (awake >= MAX_PHONES).then_some(ClassWarning::Full);
-        view.warnings = full.into_iter().chain(self.warnings.keys().copied()).collect();
+        let long_chain = self.is_chain_long.then_some(ClassWarning::LongChain);
+        view.warnings = full.into_iter().chain(long_chain).chain(self.warnings.keys().copied()).collect();
         view.people = seats.iter().map(|seat| seat.name.clone()).collect();
         view.clone()
     }

@@ -162,6 +162,8 @@ pub enum ClassWarning {
     TooLong,
     /// A cable was removed, because it got more than it could pass on.
     Overload,
+    /// The chain has more blocks than phones should keep and replay.
+    LongChain,
 }
 
 /// How far a phone has come on its way into a class.

@@ -140,7 +140,9 @@ impl Wallet {
 
     /// The chain has a block more.
     pub fn connect(&mut self, block: &Block, height: Height) {
-        self.forget_holdings(true);
+        // Finding the coins again reads the whole UTXO set, and most blocks do not concern this phone.
+        self.forget_holdings(block.transactions.iter().any(|transaction| self.is_touched_by(transaction)));
+
         let paid = block.transactions.iter().flat_map(|one| &one.outputs);
         for path in paid.filter_map(|output| self.addresses.path_of(&output.lock)).collect::<Vec<_>>() {
             let used = &mut self.rows[path.keychain].used;
@@ -160,6 +162,11 @@ impl Wallet {
             self.heights.insert(payment.txid(), height);
             self.handle(View::default(), Event::Fetched(vec![payment.clone().into()]));
         }
+    }
+
+    fn is_touched_by(&self, transaction: &Transaction) -> bool {
+        transaction.outputs.iter().any(|output| self.is_own(&output.lock))
+            || transaction.inputs.iter().any(|input| self.is_own(&input.witness.policy.hash()))
     }
 
     /// The block at this height has left the chain.

@@ -15,6 +15,7 @@ const HALL = { width: 1000, height: 500, largest: 120, named: 40 };
 const WARNINGS = {
     full: "class.full",
     relay_full: "class.relay-full",
+    long_chain: "class.long-chain",
     slow_relay: "class.slow-relay",
     too_long: "class.too-long",
     overload: "class.overload",

@@ -7,11 +7,13 @@ use std::time::Instant;
 
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
+use tally_class::bridge::LONG_CHAIN;
 use tally_net::files::{Error, Layout, PEOPLE, logs};
 use tally_net::network::wallets::balances;
 use tally_net::terminal::{Colours, Screen, Size, clock, print_line, to_json};
 use tally_net::testnet::Testnet;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::units::Height;
 use tally_process::home::usual_testnet;
 use tally_process::lines::{self, is_capable};
 use tally_process::log::{Log, dropped_lines};
@@ -50,6 +52,8 @@ pub(super) struct Output {
     notices: VecDeque<String>,
     report: Option<Report>,
     is_class_shown: bool,
+    /// The height at which the network became ready.
+    first_height: Height,
     last_progress: String,
     last_tip: Option<BlockHash>,
     changes: Changes,
@@ -73,6 +77,7 @@ impl Output {
             notices: VecDeque::new(),
             report: None,
             is_class_shown: false,
+            first_height: Height::GENESIS,
             last_progress: String::new(),
             last_tip: None,
             changes: Changes::default(),
@@ -105,6 +110,7 @@ impl Output {
     /// Says that the network is ready, and what the user can do now.
     pub(super) fn ready(&mut self, net: &Testnet, report: &Report, page: Option<&str>) -> Result<(), Error> {
         self.last_tip = common_tip(report);
+        self.first_height = report.nodes.iter().filter_map(|node| node.height).max().unwrap_or_default();
         self.changes.since_last(&report.state);
 
         match &mut self.mode {
@@ -170,6 +176,13 @@ impl Output {
         self.say(&format!("Computers join with `testnet join {address} --name NAME`"));
         if !has_program {
             self.say("note: phones can only vote, because the program for their nodes is missing; in the source, testnet/phones builds it");
+        }
+        if self.first_height > LONG_CHAIN {
+            self.say(&format!(
+                "note: the chain has {} blocks, which is too long for phones: above {LONG_CHAIN} they join slowly and \
+                 may run out of memory. For a new chain, run `testnet reset` and open the class again",
+                self.first_height
+            ));
         }
         if let Some(note) = lines::slow_build_note("a class of hundreds") {
             self.say(&format!("note: {note}"));
