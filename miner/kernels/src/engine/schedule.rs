@@ -2,7 +2,8 @@
 //!
 //! [`Limiter`] is the rate limit: a schedule of hashes. A thread reserves the next piece of it, and sleeps until that
 //! piece begins. If it wakes late, it hashes at once. So the total is exact over seconds, as long as the processor is
-//! fast enough. If it is not, the engine makes up for at most [`CREDIT_MAX`], and forgets the rest.
+//! fast enough. If it is not, the engine makes up for at most [`CREDIT_MAX`], and forgets the rest. A thread wakes late
+//! on purpose, and then hashes several pieces, because every wake-up costs energy.
 //!
 //! `BatchSize` is how much a thread hashes before it checks for a new job.
 
@@ -16,6 +17,12 @@ pub const SLACK: Duration = Duration::from_millis(2);
 
 /// The time that one reservation covers.
 const PIECE: Duration = Duration::from_millis(10);
+
+/// The longest time that a thread sleeps to save wake-ups.
+const SLEEP_MAX: Duration = Duration::from_millis(100);
+
+/// A job that ends with a hit loses the hashes that are overdue. With this many sleeps for a hit, that is below 1 %.
+const SLEEPS_PER_HIT: f64 = 64.0;
 
 /// A reserved piece of the schedule.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -77,6 +84,16 @@ impl Limiter {
         }
         // A very low rate means a very long wait. The caller asks again after an hour.
         Some(Duration::from_secs_f64(seconds.min(3600.0)))
+    }
+
+    /// The shortest sleep of a thread that is ahead of the schedule, if each hash is a hit with this chance.
+    pub(super) fn min_sleep(&self, chance: f64, now: Duration) -> Duration {
+        let seconds_per_hit = self.rate.map_or(0.0, |rate| 1.0 / (rate * chance));
+        let longest = (seconds_per_hit / SLEEPS_PER_HIT).min(SLEEP_MAX.as_secs_f64());
+
+        // Miners that wake together would find blocks together. The clock's last digits keep them apart.
+        let percent = 100 - now.subsec_micros() % 50;
+        Duration::from_secs_f64(longest) * percent / 100
     }
 
     /// Returns the unused hashes of a slot to the schedule.

@@ -5,7 +5,7 @@ use std::sync::mpsc::{SyncSender, TrySendError};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::schedule::{BatchSize, Limiter, Slot, hashes_until_hit};
+use super::schedule::{BatchSize, Limiter, Slot, chance, hashes_until_hit};
 use super::space::Space;
 use super::{EngineConfig, Found};
 use crate::prepared::Kernel;
@@ -140,6 +140,7 @@ impl Shared {
     pub(super) fn next_batch(&self, size: BatchSize) -> Option<(Arc<Task>, Slot)> {
         let mut orders = self.orders();
         let mut reserved: Option<Slot> = None;
+        let mut wake_at: Option<Duration> = None;
         loop {
             if orders.stopped {
                 return None;
@@ -148,20 +149,28 @@ impl Shared {
                 if let Some(slot) = reserved.take() {
                     orders.limiter.give_back(&slot, slot.hashes);
                 }
+                wake_at = None;
                 orders = self.changed.wait(orders).unwrap_or_else(PoisonError::into_inner);
                 continue;
             };
             let now = self.now();
             let hashes_max = size.hashes().min(task.batch_max);
             let slot = *reserved.get_or_insert_with(|| orders.limiter.reserve(hashes_max, now));
-            match orders.limiter.wait(&slot, now) {
-                None => reserved = None,
-                Some(Duration::ZERO) => return Some((task, slot)),
-                Some(rest) => {
-                    let (guard, _) = self.changed.wait_timeout(orders, rest).unwrap_or_else(PoisonError::into_inner);
-                    orders = guard;
-                }
+            let Some(wait) = orders.limiter.wait(&slot, now) else {
+                reserved = None;
+                wake_at = None;
+                continue;
+            };
+
+            // A new job does not end the sleep. Otherwise all miners would hash at the moment when a block arrives.
+            if wake_at.is_none() && !wait.is_zero() {
+                wake_at = Some(now + orders.limiter.min_sleep(chance(&task.target), now));
             }
+            let sleep = wait.max(wake_at.unwrap_or(now).saturating_sub(now));
+            if sleep.is_zero() {
+                return Some((task, slot));
+            }
+            orders = self.changed.wait_timeout(orders, sleep).unwrap_or_else(PoisonError::into_inner).0;
         }
     }
 

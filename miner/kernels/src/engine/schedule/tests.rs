@@ -227,3 +227,14 @@ fn easier_targets_have_higher_chances() {
     assert!((1.0 / chance(&target) / 2.0_f64.powi(32) - 65536.0 / 65535.0).abs() < 1e-9);
     assert!((chance(&[0; 32]) * 2.0_f64.powi(256) - 1.0).abs() < 1e-12);
 }
+
+#[test]
+fn threads_sleep_long_only_if_hits_are_rare() {
+    let limiter = Limiter::new(Some(1e5), Duration::ZERO);
+    let sleep = |chance, micros| limiter.min_sleep(chance, Duration::from_micros(micros));
+
+    assert_eq!(sleep(1e-6, 0), Duration::from_millis(100));
+    assert_eq!(sleep(1e-6, 49), Duration::from_millis(51));
+    assert_eq!(sleep(chance(&[0; 32]), 0), Duration::from_millis(100));
+    assert_eq!(sleep(1.0 / 6400.0, 0), Duration::from_millis(1));
+}
