@@ -29,6 +29,8 @@ pub struct BlockIndex {
     by_hash: BTreeSet<(u64, EntryId)>,
     best_header: EntryId,
     unlinked: usize,
+    /// The entries without children, sorted.
+    leaves: Vec<EntryId>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -110,6 +112,7 @@ impl BlockIndex {
             by_hash: BTreeSet::from([(beginning(&hash), EntryId::GENESIS)]),
             best_header: EntryId::GENESIS,
             unlinked: 0,
+            leaves: vec![EntryId::GENESIS],
         }
     }
 
@@ -166,6 +169,11 @@ impl BlockIndex {
         (0..self.entries.len()).filter_map(EntryId::at)
     }
 
+    /// The last block of every branch, in the order in which they came.
+    pub fn leaves(&self) -> &[EntryId] {
+        &self.leaves
+    }
+
     /// Adds a header whose parent is known; `None` when it is not, or when the header is known already.
     pub fn insert(&mut self, header: Header) -> Option<EntryId> {
         self.insert_hashed(header, header.hash())
@@ -220,6 +228,10 @@ impl BlockIndex {
         self.entries.push(entry);
         self.unlinked += 1;
         self.get_mut(parent_id).first_child = Some(id);
+        if let Ok(index) = self.leaves.binary_search(&parent_id) {
+            self.leaves.remove(index);
+        }
+        self.leaves.push(id);
         self.consider_best_header(id);
         Some(id)
     }

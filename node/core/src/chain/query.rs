@@ -73,8 +73,8 @@ impl Chain {
     /// The last block of every branch, the active one first.
     pub fn tips(&self) -> Vec<ChainTip> {
         let active = self.tip_id();
-        let is_end = |id: &EntryId| *id != active && self.index.children(*id).next().is_none();
-        let tips = std::iter::once(active).chain(self.index.ids().filter(is_end)).map(|id| {
+        let others = self.index.leaves().iter().copied().filter(|id| *id != active);
+        let tips = std::iter::once(active).chain(others).map(|id| {
             let entry = self.index.get(id);
             let fork = self.index.fork(id, active);
             let above_fork = |id: EntryId| self.index.get(id).height.get() - self.index.get(fork).height.get();
