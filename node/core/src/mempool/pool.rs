@@ -1,5 +1,5 @@
-//! The transactions of the mempool: found by id, by coin and by age, and sorted by the fee rates of their chunks. No
-//! rules are checked here.
+//! The transactions of the mempool: found by id, by coin, by lock and by age, and sorted by the fee rates of their
+//! chunks. No rules are checked here.
 //!
 //! No function here goes through all entries. A change touches a few places in each map, and the clusters that it
 //! belongs to.
@@ -8,7 +8,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use tally_primitives::hash::{Txid, Wtxid};
+use tally_primitives::hash::{LockHash, Txid, Wtxid};
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
@@ -61,6 +61,13 @@ impl Entry {
             + block(size_of::<Self>())
             + FIXED_PLACES
             + self.transaction.inputs.len() * in_tree(size_of::<(OutPoint, u64)>())
+            + (self.transaction.inputs.len() + self.transaction.outputs.len()) * in_tree(size_of::<(LockPrefix, u64)>())
+    }
+
+    /// The locks of the coins that it spends and makes. An input shows the spending policy whose hash is the lock.
+    pub fn locks(&self) -> impl Iterator<Item = LockHash> {
+        let spent = self.transaction.inputs.iter().map(|input| input.witness.policy.hash());
+        spent.chain(self.transaction.outputs.iter().map(|output| output.lock))
     }
 
     pub(crate) fn totals(&self) -> Totals {
@@ -72,12 +79,20 @@ impl Entry {
     }
 }
 
+/// The first bytes of a lock. Whole locks would make the index more than twice as large.
+type LockPrefix = u64;
+
+fn prefix_of(lock: &LockHash) -> LockPrefix {
+    lock.as_bytes().first_chunk().copied().map_or(0, u64::from_le_bytes)
+}
+
 #[derive(Debug, Default)]
 pub struct Pool {
     entries: BTreeMap<u64, Box<Entry>>,
     by_txid: BTreeMap<Txid, u64>,
     by_wtxid: BTreeMap<Wtxid, u64>,
     pub(super) spenders: BTreeMap<OutPoint, u64>,
+    by_lock: BTreeSet<(LockPrefix, u64)>,
     by_time: BTreeSet<(Timestamp, u64)>,
     /// Clusters with at least two members, by the lowest number in each.
     pub(crate) clusters: BTreeMap<u64, Cluster>,
@@ -168,6 +183,13 @@ impl Pool {
         self.entries.range(sequence.saturating_add(1)..).map(|(_, entry)| entry.as_ref())
     }
 
+    /// The entries that pay to a lock or spend from it, parents before children. It also returns those of a lock with
+    /// the same first eight bytes, so the caller must compare the locks.
+    pub fn entries_by_lock(&self, lock: &LockHash) -> impl Iterator<Item = &Entry> {
+        let prefix = prefix_of(lock);
+        self.by_lock.range((prefix, 0)..=(prefix, u64::MAX)).filter_map(|(_, number)| self.entry(*number))
+    }
+
     pub fn oldest(&self) -> Option<&Entry> {
         self.by_time.first().and_then(|(_, number)| self.entry(*number))
     }
@@ -251,6 +273,7 @@ impl Pool {
         self.by_txid.insert(entry.txid, number);
         self.by_wtxid.insert(entry.wtxid, number);
         self.spenders.extend(entry.transaction.inputs.iter().map(|input| (input.outpoint, number)));
+        self.by_lock.extend(entry.locks().map(|lock| (prefix_of(&lock), number)));
         self.by_time.insert((entry.time, number));
         self.changes += 1;
         self.memory += entry.memory();
@@ -273,8 +296,12 @@ impl Pool {
         let touched =
             outpoints.flat_map(|outpoint| [self.number(&outpoint.txid), self.spenders.get(&outpoint).copied()]);
         let clusters = self.clusters_of(&touched.flatten().collect::<Vec<_>>());
+        let numbers = self.closure(clusters, |cluster, _| (0..cluster.members.len()).collect());
+
         let mut copy = Pool { sequence: self.sequence, ..Pool::default() };
-        self.entries().filter(|entry| clusters.contains(&entry.cluster)).for_each(|entry| copy.insert(entry.clone()));
+        for entry in numbers.into_iter().filter_map(|number| self.entry(number)) {
+            copy.insert(entry.clone());
+        }
         copy
     }
 
@@ -314,6 +341,9 @@ impl Pool {
         self.by_wtxid.remove(&entry.wtxid);
         for input in &entry.transaction.inputs {
             self.spenders.remove(&input.outpoint);
+        }
+        for lock in entry.locks() {
+            self.by_lock.remove(&(prefix_of(&lock), entry.sequence));
         }
         self.by_time.remove(&(entry.time, entry.sequence));
         self.memory = self.memory.saturating_sub(entry.memory());

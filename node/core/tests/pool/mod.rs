@@ -96,6 +96,10 @@ impl Bench {
         assert_eq!(pool.memory_usage(), pool.entries().map(tally_node_core::mempool::Entry::memory).sum::<usize>());
         let fees = Amount::checked_sum(pool.entries().map(|entry| entry.fee)).unwrap();
         assert_eq!(pool.total_fees(), fees);
+        for lock in pool.entries().flat_map(|entry| entry.locks()).collect::<BTreeSet<_>>() {
+            let expected = pool.entries().filter(|entry| entry.locks().any(|other| other == lock));
+            assert!(pool.entries_by_lock(&lock).map(|entry| entry.txid).eq(expected.map(|entry| entry.txid)));
+        }
         assert!(pool.memory_usage() <= pool.policy().max_bytes);
         self.audit_template();
     }

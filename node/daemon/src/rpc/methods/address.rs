@@ -4,10 +4,11 @@
 //! mempool. Both must belong to the same tip: if a block comes in between, the query is repeated.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde_json::Value;
 use tally_node_core::chain::store::ChainStore;
-use tally_node_core::mempool::Entry;
+use tally_node_core::mempool::{Entry, Mempool};
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, HashParseError, LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
@@ -19,7 +20,6 @@ use tally_rpc::arguments::Arguments;
 use tally_rpc::error::RpcError;
 
 use super::json_of;
-use super::transactions::unconfirmed;
 use crate::rpc::{Context, Result, store_error};
 use crate::store::Store;
 use crate::store::query::{QueryError, View};
@@ -43,7 +43,6 @@ pub(super) fn validateaddress(context: &Context, arguments: &Arguments) -> Resul
     })
 }
 
-#[derive(Clone)]
 struct Query {
     addresses: BTreeMap<LockHash, Address>,
     since: Option<BlockHash>,
@@ -72,6 +71,13 @@ impl Query {
         Ok(Self { addresses, since: query.since, limit, in_parts: query.limit.is_some(), after: query.after })
     }
 
+    /// The mempool's transactions of the addresses, parents before children.
+    fn unconfirmed(&self, mempool: &Mempool) -> Vec<Entry> {
+        let entries = self.addresses.keys().flat_map(|lock| mempool.entries_by_lock(lock));
+        let in_order: BTreeMap<u64, &Entry> = entries.map(|entry| (entry.sequence, entry)).collect();
+        in_order.into_values().cloned().collect()
+    }
+
     /// Where the next part begins, if there is one. An error if the client did not ask for parts.
     fn next(&self, next: Option<String>) -> Result<Option<String>, QueryError> {
         if next.is_some() && !self.in_parts { Err(QueryError::TooMany { max: self.limit }) } else { Ok(next) }
@@ -83,6 +89,7 @@ struct Moment<'a> {
     view: View<'a>,
     height: Height,
     tip: BlockHash,
+    /// Only the transactions of the query's addresses.
     pool: Vec<Entry>,
 }
 
@@ -99,13 +106,20 @@ impl<'a> Moment<'a> {
 
 async fn at_one_moment<R: Send + 'static>(
     context: &Context,
-    question: impl Fn(&Moment<'_>) -> Result<R, QueryError> + Clone + Send + 'static,
+    query: Query,
+    question: impl Fn(&Moment<'_>, &Query) -> Result<R, QueryError> + Copy + Send + 'static,
 ) -> Result<R> {
+    let query = Arc::new(query);
     for _ in 0..MAX_ATTEMPTS {
         let store = context.store.clone();
-        let (pool, tip) = context.node.call(move |core, _| (unconfirmed(core), store.tip())).await?;
-        let (tip, question) = (tip.map_err(store_error)?, question.clone());
-        let answer = context.read(move |store| Moment::new(store, tip, pool)?.map(|at| question(&at)).transpose());
+        let asked = Arc::clone(&query);
+        let (pool, tip) =
+            context.node.call(move |core, _| (asked.unconfirmed(core.node.mempool()), store.tip())).await?;
+        let tip = tip.map_err(store_error)?;
+
+        let asked = Arc::clone(&query);
+        let answer =
+            context.read(move |store| Moment::new(store, tip, pool)?.map(|at| question(&at, &asked)).transpose());
         if let Some(answer) = answer.await?? {
             return Ok(answer);
         }
@@ -119,7 +133,7 @@ type Part<T> = (Vec<T>, bool);
 pub(super) async fn getaddressutxos(context: &Context, arguments: &Arguments) -> Result<AddressUtxos> {
     let query = Query::read(context, arguments)?;
     let after = query.after.as_deref().map(CoinPlace::parse).transpose()?;
-    at_one_moment(context, move |at| answer_coins(at, &query, after)).await
+    at_one_moment(context, query, move |at, query| answer_coins(at, query, after)).await
 }
 
 #[derive(Debug, serde::Serialize)]
@@ -135,7 +149,7 @@ pub struct KnownHistory {
 pub(super) async fn getaddresshistory(context: &Context, arguments: &Arguments) -> Result<KnownHistory> {
     let query = Query::read(context, arguments)?;
     let after = query.after.as_deref().map(HistoryPlace::parse).transpose()?;
-    let history = at_one_moment(context, move |at| answer_history(at, &query, after)).await?;
+    let history = at_one_moment(context, query, move |at, query| answer_history(at, query, after)).await?;
     Ok(KnownHistory { history, history_from: context.store.history_from() })
 }
 
@@ -206,6 +220,9 @@ fn rows(view: &View<'_>, query: &Query, from: Height, tip: Height) -> Result<(Ro
     let (mut rows, mut end) = (Rows::new(), tip);
     for (lock, address) in &query.addresses {
         let (found, more) = view.history(lock, from..=end, query.limit)?;
+        if found.is_empty() {
+            continue;
+        }
         if let Some((last, _)) = found.last().filter(|_| more) {
             end = last.height;
         }
@@ -217,7 +234,10 @@ fn rows(view: &View<'_>, query: &Query, from: Height, tip: Height) -> Result<(Ro
             sum.spent = add(sum.spent, row.spent);
             addresses.push(address.clone());
         }
-        let last = rows.keys().nth(query.limit - 1).map(|place| place.height);
+
+        // From the end, so that each address costs only the rows that it adds.
+        let excess = rows.len().checked_sub(query.limit);
+        let last = excess.and_then(|excess| rows.keys().nth_back(excess)).map(|place| place.height);
         if let Some(last) = last.filter(|last| rows.last_key_value().is_some_and(|(place, _)| place.height > *last)) {
             end = end.min(last);
         }

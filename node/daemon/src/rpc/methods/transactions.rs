@@ -374,11 +374,6 @@ fn verdict(transaction: &Transaction, outcome: Result<Accepted, MempoolError>, m
     }
 }
 
-/// All transactions of the mempool, parents before children, for methods about addresses and for the explorer.
-pub(crate) fn unconfirmed(core: &Core) -> Vec<Entry> {
-    core.node.mempool().entries().cloned().collect()
-}
-
 pub(crate) const SEND_METHOD: &str = "sendrawtransaction";
 
 /// Maximum number of transactions in one turn of the node's thread. They take some milliseconds, in which peers have to

@@ -15,7 +15,6 @@ use tokio::sync::Mutex;
 use super::App;
 use crate::driver::{Core, NodeHandle, Stopped, WorkStamp};
 use crate::machine::task::blocking;
-use crate::rpc::methods::transactions::unconfirmed;
 use crate::web::parts::{self, MAX_TILES, Page, Piece, Pieces, Result, drawing, sum};
 
 /// The lowest fee rates of the histogram's bars, in notches per byte.
@@ -266,7 +265,7 @@ fn take(core: &Core, now: Timestamp, stamp: WorkStamp) -> Picture {
     Picture {
         tip: chain.tip().hash,
         height: chain.tip().height,
-        waiting: unconfirmed(core),
+        waiting: mempool.entries().cloned().collect(),
         memory: mempool.memory_usage(),
         min_fee_rate: mempool.min_fee_rate(now),
         stamp,
