@@ -12,6 +12,7 @@ pub mod damage;
 pub mod directory;
 pub mod filters;
 pub mod flat;
+pub mod holdings;
 pub mod index;
 pub mod open;
 pub mod prune;
@@ -79,6 +80,7 @@ struct Inner {
     cache_bytes: usize,
     /// The size of the index on disk after the last flush.
     index_bytes: AtomicUsize,
+    subtotals: Mutex<holdings::Subtotals>,
     /// Maximum size of the flat files in bytes. Above it, the oldest are deleted.
     prune_target: Option<u64>,
     file_heights: Mutex<prune::FileHeights>,
@@ -125,6 +127,12 @@ impl Store {
 
     pub fn note_snapshot_verified(&self) {
         self.inner.snapshot_verified.store(true, Ordering::Relaxed);
+    }
+
+    /// The figures of the UTXO set, with the changes that are not in the index yet.
+    pub fn stats(&self) -> CoinStats {
+        let buffered = lock(&self.inner.buffers).stats();
+        buffered.map_or_else(|| self.inner.read_meta().stats, |stats| stats.get())
     }
 
     pub fn bytes_on_disk(&self) -> u64 {
@@ -341,8 +349,7 @@ impl ChainStore for Store {
     }
 
     fn coin_stats(&self) -> Result<CoinStats> {
-        let buffered = lock(&self.inner.buffers).stats();
-        Ok(buffered.map_or_else(|| self.inner.read_meta().stats, |stats| stats.get()))
+        Ok(self.stats())
     }
 
     fn filter_records(&self, from: Height, max: usize) -> Result<Vec<FilterRecord>> {

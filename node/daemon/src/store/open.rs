@@ -394,6 +394,7 @@ impl Store {
             buffers: Default::default(),
             cache_bytes: usize::try_from(config.cache_bytes).unwrap_or(usize::MAX),
             index_bytes: Default::default(),
+            subtotals: Default::default(),
             prune_target: config.prune_target,
             file_heights: Default::default(),
             filters: Default::default(),

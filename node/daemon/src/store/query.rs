@@ -110,11 +110,39 @@ impl View<'_> {
         after: Option<&OutPoint>,
         max: usize,
     ) -> Result<(Vec<(OutPoint, Coin)>, bool)> {
-        let mut outpoints = Vec::new();
         let from = after.map(|outpoint| records::unspent_key(lock, outpoint));
         let from = from.as_ref().map_or(lock.as_bytes().as_slice(), |key| key);
         let end = end_of(lock.as_bytes());
         let range = Range { from, to: end.as_deref(), backwards: false };
+        self.unspent_in(range, after, max)
+    }
+
+    /// Whether a lock has more than `max` unspent coins. This is much faster than reading them.
+    pub(super) fn has_more_unspent(&self, lock: &LockHash, max: usize) -> Result<bool> {
+        let end = end_of(lock.as_bytes());
+        let mut count = 0;
+        self.inner.walk(Table::Unspent, Range::of_prefix(lock.as_bytes(), &end), |_, (): ()| {
+            count += 1;
+            Ok(count <= max)
+        })?;
+        Ok(count > max)
+    }
+
+    /// At most `max` unspent coins that one transaction paid to a lock.
+    pub(super) fn unspent_of(&self, lock: &LockHash, txid: Txid, max: usize) -> Result<Vec<(OutPoint, Coin)>> {
+        let from = records::unspent_key(lock, &OutPoint { txid, index: 0 });
+        let to = records::unspent_key(lock, &OutPoint { txid, index: u32::MAX });
+        let (coins, _) = self.unspent_in(Range { from: &from, to: Some(&to), backwards: false }, None, max)?;
+        Ok(coins)
+    }
+
+    fn unspent_in(
+        &self,
+        range: Range<'_>,
+        after: Option<&OutPoint>,
+        max: usize,
+    ) -> Result<(Vec<(OutPoint, Coin)>, bool)> {
+        let mut outpoints = Vec::new();
         self.inner.walk(Table::Unspent, range, |key, (): ()| {
             let outpoint = key.get(32..).and_then(records::outpoint_of);
             let outpoint = outpoint.ok_or_else(|| odd_key(Table::Unspent, key))?;
@@ -161,6 +189,11 @@ impl View<'_> {
             !more
         })?;
         Ok((rows, more))
+    }
+
+    /// What the coinbase of a block paid to a lock.
+    pub(super) fn coinbase_row(&self, lock: &LockHash, height: Height) -> Result<Option<HistoryRow>> {
+        self.inner.read(Table::History, &records::history_key(lock, TransactionPlace { height, position: 0 }))
     }
 
     /// The history of a lock, newest first: at most `max` rows before a place, or before the end.

@@ -1,7 +1,6 @@
 //! `/address/{address}`: the balance, the history and the coins of an address.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use maud::{Markup, html};
 use serde::Serialize;
@@ -10,17 +9,17 @@ use tally_node_core::mempool::Entry;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::names::Name;
-use tally_primitives::params::Params;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height};
 
-use super::mempool::Picture;
 use super::{App, Asked};
+use crate::store::holdings::Holdings;
 use crate::store::query::View;
 use crate::store::records::TransactionPlace;
 use crate::web::parts::{self, Failure, Page, Paging, Result, sum};
 
-const MAX_COINS: usize = 5000;
+/// The node's thread copies at most this many unconfirmed transactions for one page.
+const MAX_COPIED: usize = 1000;
 
 const COINS: usize = 20;
 
@@ -36,13 +35,15 @@ pub(super) struct AddressPage {
     lock: LockHash,
     height: Height,
     balance: Amount,
+    /// Whether `balance` includes all coins.
+    whole_balance: bool,
     /// The part of the balance that is in immature coinbases, which the next block cannot spend yet.
     immature: Amount,
     /// What unconfirmed transactions add and spend.
     pending_received: Amount,
     pending_spent: Amount,
     coin_count: usize,
-    /// Whether `coin_count` and `balance` include all coins, because only [`MAX_COINS`] are read.
+    /// Whether `coin_count` includes all coins.
     all_coins: bool,
     #[serde(flatten)]
     paging: Paging,
@@ -81,13 +82,28 @@ pub(super) async fn read(app: &App, text: &str, asked: &Asked) -> Result<Address
     let address = Address::parse_for(text, &context.params)
         .map_err(|error| Failure::bad(format!("This is not an address of this network: {error}")))?;
     let before = asked.before.as_deref().map(place_of).transpose()?;
-    let picture = app.pool.picture().await?;
-    let (params, page) = (Arc::clone(&context.params), asked.page);
+    let lock = address.lock;
+    let page = asked.page;
+    let maturity = context.params.coinbase_maturity;
+
+    let own = context
+        .node
+        .call(move |core, _| core.node.mempool().entries_by_lock(&lock).take(MAX_COPIED).cloned().collect::<Vec<_>>());
+    let own = own.await?;
+    let picture = if own.len() == MAX_COPIED { Some(app.pool.picture().await?) } else { None };
+
     let read = context.read(move |store| {
-        Reading { view: &store.view(), picture: &picture, params: &params }.page(address, before, page)
+        let holdings = store.holdings(&lock, coins_needed(page), maturity)?;
+        let unconfirmed = picture.as_ref().map_or(&own, |picture| &picture.waiting);
+        Reading { view: &store.view(), unconfirmed, holdings }.page(address, before, page)
     });
     let page = read.await??;
     Ok(AddressPage { name: app.names().await?.of(&page.lock).cloned(), ..page })
+}
+
+/// The coins up to the end of a page, and one that shows whether the list goes on.
+fn coins_needed(page: Option<usize>) -> usize {
+    page.unwrap_or(1).saturating_mul(COINS).saturating_add(1)
 }
 
 /// Parses a place in the links between pages.
@@ -101,22 +117,17 @@ pub(super) fn place_of(text: &str) -> Result<TransactionPlace> {
 
 struct Reading<'a> {
     view: &'a View<'a>,
-    picture: &'a Picture,
-    params: &'a Params,
+    /// At least the mempool's transactions of the address.
+    unconfirmed: &'a [Entry],
+    holdings: Holdings,
 }
 
 impl Reading<'_> {
     fn page(&self, address: Address, before: Option<TransactionPlace>, page: Option<usize>) -> Result<AddressPage> {
         let lock = address.lock;
-        let (mut coins, more) = self.view.unspent(&lock, None, MAX_COINS)?;
-        coins.sort_unstable_by_key(|(outpoint, coin)| (std::cmp::Reverse(coin.height), *outpoint));
-        let height = self.view.height()?;
-        let next_block = u64::from(height.get()) + 1;
-        let is_immature = |coin: &Coin| {
-            coin.coinbase && u64::from(coin.height.get()) + u64::from(self.params.coinbase_maturity) > next_block
-        };
-        let immature = coins.iter().filter(|(_, coin)| is_immature(coin)).map(|(_, coin)| coin.output.value);
-        let pending = self.pending(&lock, &coins)?;
+        let holdings = &self.holdings;
+        let pending = self.pending(&lock)?;
+
         let mut rows = self.view.history_before(&lock, before, HISTORY + 1)?;
         let next = (rows.len() > HISTORY).then(|| rows.get(HISTORY - 1)).flatten();
         let next = next.map(|(place, _)| format!("{}-{}", place.height, place.position));
@@ -131,7 +142,10 @@ impl Reading<'_> {
                 spent: row.spent,
             })
         });
-        let paging = Paging::of(page, coins.len(), COINS)?;
+
+        let found = holdings.newest.len();
+        let listed = if found < coins_needed(page) { found } else { holdings.coin_count };
+        let paging = Paging::of(page, listed, COINS)?;
         let coin_row = |(_, (outpoint, coin)): (usize, &(OutPoint, Coin))| CoinRow {
             outpoint: *outpoint,
             value: coin.output.value,
@@ -142,15 +156,16 @@ impl Reading<'_> {
         Ok(AddressPage {
             name: None,
             lock,
-            height,
-            balance: sum(coins.iter().map(|(_, coin)| coin.output.value)),
-            immature: sum(immature),
+            height: holdings.height,
+            balance: holdings.balance,
+            whole_balance: holdings.is_whole_balance,
+            immature: holdings.immature,
             pending_received: pending.received,
             pending_spent: pending.spent,
-            coin_count: coins.len(),
-            all_coins: !more,
+            coin_count: holdings.coin_count,
+            all_coins: holdings.is_whole_count,
             paging,
-            coins: paging.rows(&coins).map(coin_row).collect(),
+            coins: paging.rows(&holdings.newest).map(coin_row).collect(),
             waiting: pending.rows,
             history: history.collect::<Result<_, StoreError>>()?,
             newest: before.is_none(),
@@ -165,18 +180,26 @@ impl Reading<'_> {
         Ok(record.map_or(0, |record| record.header.time))
     }
 
-    fn pending(&self, lock: &LockHash, coins: &[(OutPoint, Coin)]) -> Result<Pending, StoreError> {
-        let mut own: BTreeMap<OutPoint, Amount> =
-            coins.iter().map(|(outpoint, coin)| (*outpoint, coin.output.value)).collect();
-        for entry in &self.picture.waiting {
+    /// The values of the lock's coins that unconfirmed transactions make or spend.
+    fn pending_coins(&self, lock: &LockHash) -> Result<BTreeMap<OutPoint, Amount>, StoreError> {
+        let mut own = BTreeMap::new();
+        for entry in self.unconfirmed {
+            for input in entry.transaction.inputs.iter().filter(|input| input.witness.policy.hash() == *lock) {
+                own.extend(self.view.coin(&input.outpoint)?.map(|coin| (input.outpoint, coin.output.value)));
+            }
             for (index, output) in (0u32..).zip(&entry.transaction.outputs).filter(|(_, output)| output.lock == *lock) {
                 own.insert(OutPoint { txid: entry.txid, index }, output.value);
             }
         }
+        Ok(own)
+    }
+
+    fn pending(&self, lock: &LockHash) -> Result<Pending, StoreError> {
+        let own = self.pending_coins(lock)?;
         let mut pending = Pending::default();
-        for entry in &self.picture.waiting {
+        for entry in self.unconfirmed {
             let (received, spent) = effect(entry, lock, &own);
-            // The picture of the mempool may be older than the chain, so a transaction in it may already be confirmed.
+            // The copy of the mempool may be older than the chain, so a transaction in it may already be confirmed.
             let touches = received > Amount::ZERO || spent > Amount::ZERO;
             if !touches || self.view.transaction(&entry.txid)?.is_some() {
                 continue;
@@ -227,9 +250,10 @@ impl Page for AddressPage {
                     dt { "Address" } dd.hash { (self.address) }
                     dt { "Lock" } dd.hash { (self.lock) }
                     dt { "Balance" } dd {
+                        @if !self.whole_balance { span.warn { "at least " } }
+                        strong { (parts::amount(self.balance)) } " in "
                         @if !self.all_coins { "more than " }
-                        strong { (parts::amount(self.balance)) } " in " (parts::count(self.coin_count, "coin"))
-                        @if !self.all_coins { span.warn { ", and there are more coins than this page counts" } }
+                        (parts::count(self.coin_count, "coin"))
                     }
                     @if self.immature > Amount::ZERO { dt { "Immature" } dd { (parts::amount(self.immature)) " of the balance is from new coinbases and cannot be spent yet" } }
                     @if !self.waiting.is_empty() { dt { "Unconfirmed" } dd { "+" (parts::amount(self.pending_received)) ", −" (parts::amount(self.pending_spent)) } }
@@ -266,7 +290,8 @@ impl AddressPage {
         };
         html! {
             h2 { "Coins" }
-            @if self.coins.is_empty() { p { "None." } }
+            @if !self.all_coins { p { "This list has only the coins of the newest transactions." } }
+            @if self.coin_count == 0 { p { "None." } }
             @else { (parts::table(&headings, &rows)) (self.paging.links(&format!("/address/{}?", self.address))) }
         }
     }
@@ -279,7 +304,7 @@ fn table(rows: &[HistoryRow]) -> Markup {
             tr {
                 td { (parts::transaction(&row.txid, None)) }
                 td.number { @match &row.height { Some(height) => { (parts::block_at(*height)) } None => { span.warn { "unconfirmed" } } } }
-                (parts::time_cell(row.time))
+                @if row.height.is_some() { (parts::block_time_cell(row.time)) } @else { (parts::time_cell(row.time)) }
                 td.number { @if row.received > Amount::ZERO { span.good { "+" (row.received) } } }
                 td.number { @if row.spent > Amount::ZERO { span.bad { "−" (row.spent) } } }
             }
