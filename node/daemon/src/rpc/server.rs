@@ -316,7 +316,7 @@ impl Session {
                 Some(answer) = answers.recv() => self.send_answer(&answer).await,
                 event = events.recv() => self.send_event(event).await,
                 _ = pings.tick() => self.send(Message::Ping(Default::default())).await,
-                _ = token_checks.tick() => self.check_token(),
+                _ = token_checks.tick(), if self.caller.has_token() => self.check_token(),
                 () = &mut stopping => Err(Over::Stopping),
             };
             if let Err(over) = step {

@@ -3,7 +3,7 @@
 //! 1. The node hands over a change set ([`StoreWriter::put`]). Its blocks and undo data are appended to the flat files,
 //!    and its coins are merged into the buffer. This takes about a millisecond. From now on readers see them, and a kill
 //!    of the process does not lose them: the next start finds the blocks, and connects them again.
-//! 2. One thread syncs the files at once. Until then, a power cut may take the last blocks, which peers still have.
+//! 2. One thread syncs the files. Until then, a power cut may take the last blocks, which peers still have.
 //! 3. Another thread writes the whole buffer into the index, in one transaction. In the meantime the next changes go into
 //!    a new buffer.
 //!
@@ -11,6 +11,9 @@
 //! it. While blocks keep coming, it waits longer, so that one flush writes many blocks: until the buffer is full, or for
 //! [`FLUSH_INTERVAL`]. A caller that needs the index up to date ([`Store::settle`], [`StoreWriter::then_stored`]) triggers
 //! a flush at once.
+//!
+//! Each sync writes a whole page of 4 kB, and an empty block has 200 bytes. So while the buffer is small, steps 2 and 3
+//! wait for up to a minute, unless a caller needs them: a block that this node mined or was given by RPC is synced at once.
 //!
 //! So a coin is in the buffer, in that of the last flush, or in the index. One that is made and spent between two
 //! flushes never reaches the index. The rows by address and by transaction are made only during the flush, from the flat
@@ -371,11 +374,18 @@ fn put_coin(batch: &mut IndexBatch, outpoint: &OutPoint, change: &Change) {
     }
 }
 
-/// The longest time between a change and its flush. After a crash, this much work is done again.
+/// The longest time between a change and its flush, unless the buffer is small. After a crash, this much work is done
+/// again.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How long the index waits after the last change set.
 pub const DELAY: Duration = Duration::from_millis(250);
+
+/// A buffer below this size is small: about 70 empty blocks, which a start after a crash connects in a moment.
+const SMALL_BUFFER_BYTES: usize = 128 << 10;
+
+/// A small buffer waits for this many times [`DELAY`], which is a minute.
+const SMALL_BUFFER_DELAYS: u32 = 240;
 
 /// The flush computes the figures of the UTXO set, because hashing a new block's coins at once would delay its relay. But
 /// until then the change sets stay in memory. So this many changes, or 16 change sets, are hashed without a flush.
@@ -430,7 +440,7 @@ type Next = fn(&mut Progress, &Inner) -> Result<Step, Option<Duration>>;
 impl Progress {
     /// Syncing the files has a thread of its own, so that `submitblock` does not wait for the index, which may be busy
     /// for a second.
-    fn next_sync(&mut self, _: &Inner) -> Result<Step, Option<Duration>> {
+    fn next_sync(&mut self, store: &Inner) -> Result<Step, Option<Duration>> {
         if let Some(answer) = ready(&mut self.when_synced, self.synced) {
             return Ok(Step::Answer(answer));
         }
@@ -439,7 +449,8 @@ impl Progress {
             self.uncounted = 0;
             return Ok(Step::Count);
         }
-        if self.synced < self.handed_over {
+        let can_wait = self.when_synced.is_empty() && !self.closed && store.small_buffer_age().is_some();
+        if self.synced < self.handed_over && !can_wait {
             return Ok(Step::Sync(self.handed_over));
         }
         if self.closed || self.failed { Ok(Step::End) } else { Err(None) }
@@ -456,13 +467,24 @@ impl Progress {
         if self.stored == self.handed_over {
             return if self.closed { Ok(Step::End) } else { Err(None) };
         }
-        let wait = self.delay.max(self.gap.saturating_mul(2).min(FLUSH_INTERVAL));
-        let rest = self.came.map_or(Duration::ZERO, |came| wait.saturating_sub(came.elapsed()));
+
+        let rest = self.time_until_flush(store);
         if store.is_due() || self.closed || self.stored < self.wanted || rest.is_zero() {
             self.uncounted = 0;
             return Ok(Step::Flush(self.handed_over));
         }
-        Err(Some(rest.min(FLUSH_INTERVAL / 4)))
+        Err(Some(rest))
+    }
+
+    fn time_until_flush(&self, store: &Inner) -> Duration {
+        if let Some(age) = store.small_buffer_age() {
+            return self.delay.saturating_mul(SMALL_BUFFER_DELAYS).saturating_sub(age);
+        }
+
+        let wait = self.delay.max(self.gap.saturating_mul(2).min(FLUSH_INTERVAL));
+        let rest = self.came.map_or(Duration::ZERO, |came| wait.saturating_sub(came.elapsed()));
+        let age = lock(&store.buffers).current.since.map_or(Duration::ZERO, |since| since.elapsed());
+        rest.min(FLUSH_INTERVAL.saturating_sub(age))
     }
 }
 
@@ -659,14 +681,20 @@ impl Inner {
         stats.map(|stats| stats.get());
     }
 
-    /// Whether the buffer must be flushed, because of its size or its age.
+    /// The age of the buffer's first change, if the buffer is small. Pruning follows a flush, and must not wait.
+    fn small_buffer_age(&self) -> Option<Duration> {
+        let buffer = &lock(&self.buffers).current;
+        let is_small = buffer.bytes() < SMALL_BUFFER_BYTES && self.prune_target.is_none();
+        buffer.since.filter(|_| is_small).map(|since| since.elapsed())
+    }
+
+    /// Whether the buffer must be flushed without delay.
     fn is_due(&self) -> bool {
         // The very first change set is flushed at once: a directory with blocks and an empty index looks as if the
         // index was lost.
         let is_first = self.read_meta().tip.is_none();
         let buffers = lock(&self.buffers);
-        let since = buffers.current.since;
-        since.is_some_and(|since| is_first || since.elapsed() >= FLUSH_INTERVAL) || self.is_full(&buffers.current)
+        (is_first && buffers.current.since.is_some()) || self.is_full(&buffers.current)
     }
 
     fn is_full(&self, buffer: &Buffer) -> bool {

@@ -91,7 +91,7 @@ pub async fn serve(
 
 async fn metrics(State(context): State<Arc<Context>>, headers: HeaderMap) -> Response {
     let unavailable = || (StatusCode::SERVICE_UNAVAILABLE, "the node stops\n").into_response();
-    let Ok((bytes, coins)) = context.read(|store| (store.bytes_on_disk(), store.meta().stats)).await else {
+    let Ok((bytes, coins)) = context.read(|store| (store.bytes_on_disk(), store.stats())).await else {
         return unavailable();
     };
     let mut text = Exposition::new(TextFormat::wanted(&headers));

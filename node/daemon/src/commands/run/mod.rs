@@ -25,7 +25,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{interval, timeout};
+use tokio::time::{sleep, timeout};
 
 use super::config::Config;
 use super::config::settings::RunArgs;
@@ -432,10 +432,13 @@ async fn log_failure(server: &str, serving: impl Future<Output = std::io::Result
 }
 
 async fn show_progress(node: NodeHandle, bar: Bar) {
-    let mut ticks = interval(PROGRESS_INTERVAL);
+    let mut glances = node.glances();
     let mut is_shown = false;
     loop {
-        ticks.tick().await;
+        if !is_shown && glances.wait_for(|glance| glance.initial_sync).await.is_err() {
+            return;
+        }
+
         let looked = node.call(|core, _| (core.node.sync_progress(), core.node.chain().has_given_up())).await;
         let Ok((progress, has_given_up)) = looked else {
             bar.clear();
@@ -452,5 +455,6 @@ async fn show_progress(node: NodeHandle, bar: Bar) {
                 tracing::info!(height = progress.blocks.get(), "synchronised");
             }
         }
+        sleep(PROGRESS_INTERVAL).await;
     }
 }

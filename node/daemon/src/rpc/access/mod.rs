@@ -43,6 +43,10 @@ pub struct Caller {
 }
 
 impl Caller {
+    pub fn has_token(&self) -> bool {
+        self.token.is_some()
+    }
+
     /// The request, if the caller may make it. Otherwise the answer, unless the caller wants none.
     #[allow(clippy::result_large_err)] // The error is the answer.
     pub fn check(&self, request: Request) -> Result<Request, Option<jsonrpc::Response>> {

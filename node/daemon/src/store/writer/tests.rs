@@ -12,7 +12,7 @@ use tally_primitives::sync::lock;
 use tally_primitives::transaction::OutPoint;
 use tempfile::TempDir;
 
-use super::{Buffer, Log, Progress, StoreWriter, TRANSACTION_BYTES};
+use super::{Buffer, FLUSH_INTERVAL, Log, Progress, Step, StoreWriter, TRANSACTION_BYTES};
 use crate::store::Store;
 use crate::store::open::StoreConfig;
 
@@ -94,6 +94,26 @@ fn blocks_are_synced_before_the_index() {
     assert!(written.store.block(&block).unwrap().is_some(), "readers see it at once");
     written.stored().recv().unwrap();
     assert_eq!(written.indexed_tip(), Some(block));
+}
+
+#[test]
+fn only_a_small_buffer_waits_for_more_blocks() {
+    let directory = TempDir::new().unwrap();
+    let Written { store, chain, writer } = Written::open(directory.path(), NEVER);
+    drop(writer);
+    let writer = StoreWriter { store: store.clone(), threads: Vec::new() };
+    let mut written = Written { store: store.clone(), chain, writer };
+    let mut progress = Progress { delay: NEVER, handed_over: 1, ..Progress::default() };
+
+    written.mine();
+    assert!(matches!(progress.next_sync(&store.inner), Err(None)));
+    assert!(progress.time_until_flush(&store.inner) > NEVER);
+
+    for _ in 0..100 {
+        written.mine();
+    }
+    assert!(matches!(progress.next_sync(&store.inner), Ok(Step::Sync(1))));
+    assert!(progress.time_until_flush(&store.inner) <= FLUSH_INTERVAL);
 }
 
 #[test]

@@ -104,7 +104,7 @@ pub(super) async fn read_tip(app: &App, asked: &Asked) -> Result<TipPage> {
             blocks.push(BlockRow::of(&block, height, hash, &context.params));
         }
     }
-    let coins = context.read(move |store| store.meta().stats).await?;
+    let coins = context.read(|store| store.stats()).await?;
     Ok(TipPage {
         network: context.params.name.clone(),
         state,
