@@ -58,7 +58,8 @@ impl Chain {
             (known.map(|(number, address)| (address, number)).collect(), query.since)
         };
         Ok(match method {
-            "getblockhash" => json!(Params::devnet().genesis_hash()),
+            "getblockhash" if params[0] == 0 => json!(Params::devnet().genesis_hash()),
+            "getblockhash" => json!(block(serde_json::from_value(params[0].clone()).unwrap())),
             "getaddresshistory" => {
                 let (addresses, since) = asked();
                 let transactions = match since {

@@ -18,8 +18,8 @@ const MAX_BYTES: usize = 100_000;
 impl Wallet {
     /// Adds the ancestors that are not final to the book: first the wallet's own, then the nearest of the others. Light mode knows only its own.
     pub fn learn_ancestors(&mut self, nodes: &mut Nodes, snapshot: &Snapshot, coins: &[OwnedCoin]) -> Result<()> {
-        let records = snapshot.waiting.iter().chain(self.ledger.records()).map(|record| (record.txid, record.height));
-        let own: BTreeMap<Txid, Option<Height>> =
+        let records = snapshot.waiting.iter().map(|record| (record.txid, record.height));
+        let mut own: BTreeMap<Txid, Option<Height>> =
             records.chain(coins.iter().map(|coin| (coin.outpoint.txid, coin.height))).collect();
 
         let mut open: VecDeque<Txid> =
@@ -46,6 +46,8 @@ impl Wallet {
                 rewards.extend(nodes.block_hash(height)?.map(|block| (txid, (height, block))));
                 continue;
             }
+            let parents = transaction.inputs.iter().map(|input| input.outpoint.txid).collect();
+            own.extend(self.ledger.find(&parents).iter().map(|record| (record.txid, record.height)));
             for parent in transaction.inputs.iter().map(|input| input.outpoint.txid) {
                 if own.contains_key(&parent) { open.push_front(parent) } else { open.push_back(parent) }
             }

@@ -13,7 +13,7 @@ use crate::keys::Keychain;
 use crate::ledger::{Record, Snapshot, spends_any};
 use crate::orders::{Book, Effect, Event, FINAL_DEPTH, Facts, Order, OwnPayment, Place, Status, Stored, View};
 use crate::policies::UnixTime;
-use crate::sources::{MAX_ADDRESSES, Nodes, NodesError, Result, coins_at};
+use crate::sources::{MAX_ADDRESSES, Nodes, NodesError, Result, read_coins, read_history};
 
 /// A search reads at most this many transactions. Most addresses are used only once.
 pub(super) const MAX_READ: usize = 200;
@@ -35,13 +35,17 @@ impl Wallet {
         let mut facts = Facts { now: UnixTime::now(), contracts: self.contracts(), ..Facts::default() };
 
         if !book.orders().is_empty() {
-            let own = snapshot.waiting.iter().chain(self.ledger.records());
+            let stored = book.graph().0.keys();
+            let parents = stored.clone().flat_map(|txid| book.graph().inputs(txid)).map(|coin| coin.txid);
+            let own = snapshot.waiting.iter().chain(self.ledger.find(&stored.copied().chain(parents).collect()));
             let mut records: BTreeMap<Txid, &Record> = own.map(|record| (record.txid, record)).collect();
             let foreign = self.ask_about_foreign(nodes, &book, &records, snapshot.height)?;
             records.extend(foreign.records.iter().map(|(txid, record)| (*txid, record)));
             view = locate(&book, |txid| records.get(txid).copied(), snapshot.height);
 
             let mut rivals = self.find_missing(nodes, snapshot, (&book, &mut view), (&records, &foreign))?;
+            let own_rivals = self.ledger.find(&rivals.iter().map(Transaction::txid).collect());
+            records.extend(own_rivals.into_iter().map(|record| (record.txid, record)));
             for record in rivals.iter().filter_map(|rival| records.get(&rival.txid())) {
                 view.places.insert(record.txid, Place::at(record.height, snapshot.height));
             }
@@ -180,7 +184,7 @@ impl Wallet {
     fn ask_about_locks(&self, nodes: &mut Nodes, locks: BTreeSet<LockHash>, foreign: &mut Foreign) -> Result<()> {
         foreign.spenders.extend(locks.iter().map(|lock| (*lock, Vec::new())));
         for part in self.addresses_of(&locks).chunks(MAX_ADDRESSES) {
-            for entry in nodes.ask(|node| node.address_history(part, None))?.transactions {
+            for entry in read_history(nodes, part)? {
                 for address in entry.addresses.iter().filter(|_| entry.spent > Amount::ZERO) {
                     foreign.spenders.entry(address.lock).or_default().push(entry.txid);
                 }
@@ -204,7 +208,7 @@ impl Wallet {
         let asked = open.iter().map(|(_, input)| lock_of(input)).filter(|lock| foreign.spenders.contains_key(lock));
         let asked = self.addresses_of(&asked.collect());
         if !asked.is_empty() {
-            let found = coins_at(nodes, &asked)?.utxos.into_iter();
+            let found = read_coins(nodes, &asked)?.into_iter();
             coins.extend(found.map(|coin| (OutPoint { txid: coin.txid, index: coin.index }, coin.spent_by)));
         }
         let mut rivals: Vec<Transaction> = Vec::new();

@@ -102,7 +102,7 @@ pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
                 None => format!("start it again with `{}`", testnet::start_command(dir)),
             })
         }
-        ProgramError::Wallet(WalletError::Nodes(NodesError::Unreachable { .. })) => {
+        ProgramError::Wallet(WalletError::Nodes(NodesError::Unreachable { is_running: false, .. })) => {
             let testnet = testnet::find(None).ok().filter(LocalTestnet::is_running)?;
             Some(format!("{}. {}: `wallet -w {STAND_IN} balance`", error.hint()?, describe("The", &testnet)))
         }

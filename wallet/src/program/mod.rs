@@ -445,6 +445,9 @@ fn for_nodes(error: &NodesError) -> Option<&'static str> {
         NodesError::Unanswered { .. } => {
             "repeat this command now: the wallet does not send this transaction again automatically, and a time lock does not wait"
         }
+        NodesError::Unreachable { is_running: true, .. } => {
+            "the node runs, but may be busy: try again, or look at its log"
+        }
         NodesError::Unreachable { .. } => "start a node, or name one with --rpc URL --cookie FILE",
         NodesError::Unauthorized { .. } => {
             "name the node's cookie with --cookie FILE (it is in the node's data directory), a token with --token-file FILE, or a certificate of `node user`"

@@ -26,7 +26,7 @@ use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo};
 use crate::files::notice;
 use crate::keys::KeysError;
 
-pub use scan::{MAX_ADDRESSES, Scope, coins_at, look_at_chain};
+pub use scan::{MAX_ADDRESSES, Scope, coins_at, look_at_chain, read_coins, read_history};
 pub use tally_wallet_core::plan::Parents;
 
 /// A node says this if too many unconfirmed transactions would depend on each other, or if they would be too large. Its error code does not.
@@ -36,12 +36,14 @@ pub type Result<T, E = NodesError> = core::result::Result<T, E>;
 
 #[derive(Debug, thiserror::Error)]
 pub enum NodesError {
-    #[error("no node can be reached: {}", reasons.join("; "))]
+    #[error("{}: {}", if *is_running { "no node gives a usable answer" } else { "no node can be reached" }, reasons.join("; "))]
     Unreachable {
         /// One line for each node.
         reasons: Vec<String>,
         /// The directory of their local testnet, if that is stopped.
         testnet: Option<PathBuf>,
+        /// Whether a node runs all the same: it is starting or slow, or its answer makes no sense.
+        is_running: bool,
     },
     /// Nodes answer, but none accepts our cookie or password.
     #[error("{}", reasons.join("; "))]
@@ -155,19 +157,11 @@ impl Nodes {
 
     /// A transaction of the chain or the mempool. A node that sends another one than asked for counts as unreachable.
     pub fn raw_transaction(&mut self, txid: &Txid) -> Result<Transaction, NodesError> {
-        let nodes = match self {
-            Nodes::Rpc(nodes) => nodes,
+        match self {
+            Nodes::Rpc(nodes) => nodes.raw_transaction(txid),
             Nodes::Light(client) => {
                 let known = client.transactions().and_then(|known| known.transaction(txid));
-                return known.cloned().ok_or_else(|| LightError::NeedsNode.into());
-            }
-        };
-        let hex: String = nodes.ask(&|node| node.call("getrawtransaction", vec![json!(txid), json!(0)]))?;
-        match encode::decode_hex::<Transaction>(&hex, MAX_ENCODED_SIZE) {
-            Ok(transaction) if transaction.txid() == *txid => Ok(transaction),
-            _ => {
-                let reasons = vec![format!("the node's answer is not transaction {txid}")];
-                Err(NodesError::Unreachable { reasons, testnet: None })
+                known.cloned().ok_or_else(|| LightError::NeedsNode.into())
             }
         }
     }
@@ -175,10 +169,7 @@ impl Nodes {
     /// `None` if the chain is shorter.
     pub fn block_hash(&mut self, height: Height) -> Result<Option<BlockHash>> {
         match self {
-            Nodes::Rpc(nodes) => match nodes.ask(&|node| node.block_hash(height)) {
-                Err(NodesError::Refused { .. }) => Ok(None),
-                answer => answer.map(Some),
-            },
+            Nodes::Rpc(nodes) => nodes.block_hash(height),
             Nodes::Light(client) => Ok(client.block_hash(height)),
         }
     }
@@ -248,6 +239,13 @@ pub fn known<T>(answer: Result<T, NodesError>) -> Result<Option<T>, NodesError> 
     }
 }
 
+fn unless_refused<T>(answer: Result<T>) -> Result<Option<T>> {
+    match answer {
+        Err(NodesError::Refused { .. }) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
 /// How long other nodes may take to name their best block. One that is down must not delay the command.
 const PATIENCE: Timeouts = Timeouts { connect: Duration::from_millis(500), call: Duration::from_secs(3) };
 /// What `testnet up` keeps beside its nodes, whether they run or not.
@@ -279,6 +277,19 @@ struct Node {
     endpoint: Endpoint,
     client: Client,
     is_checked: bool,
+    /// Whether its last failure was that of a running node.
+    is_running: bool,
+}
+
+impl Node {
+    fn note_failure(&mut self, error: &ClientError) {
+        self.is_running = match error {
+            ClientError::Rpc(_) => true,
+            ClientError::BadAnswer { .. } => self.is_checked,
+            ClientError::Unreachable { reason, .. } => self.is_checked && reason.starts_with("timeout"),
+            ClientError::Unauthorized { .. } | ClientError::Untrusted { .. } => false,
+        };
+    }
 }
 
 impl RpcNodes {
@@ -286,7 +297,7 @@ impl RpcNodes {
     pub fn new(endpoints: Vec<Endpoint>, params: &Params) -> RpcNodes {
         let node = |endpoint: Endpoint| {
             let client = Client::new(endpoint.url.clone(), endpoint.auth.clone()).telling(|text| notice::note(text));
-            Node { endpoint, client, is_checked: false }
+            Node { endpoint, client, is_checked: false, is_running: false }
         };
         RpcNodes {
             nodes: endpoints.into_iter().map(node).collect(),
@@ -310,7 +321,8 @@ impl RpcNodes {
             let result = work(self);
             self.is_bound = false;
             match result {
-                Err(NodesError::Unreachable { reasons: more, .. }) => {
+                Err(NodesError::Unreachable { reasons: more, is_running, .. }) => {
+                    self.nodes[self.current].is_running = is_running;
                     is_any_unreachable = true;
                     reasons.extend(more);
                 }
@@ -320,6 +332,21 @@ impl RpcNodes {
             self.current = (self.current + 1) % self.nodes.len();
         }
         Err(self.failure(reasons, is_any_unreachable))
+    }
+
+    fn raw_transaction(&mut self, txid: &Txid) -> Result<Transaction> {
+        let hex: String = self.ask(&|node| node.call("getrawtransaction", vec![json!(txid), json!(0)]))?;
+        match encode::decode_hex::<Transaction>(&hex, MAX_ENCODED_SIZE) {
+            Ok(transaction) if transaction.txid() == *txid => Ok(transaction),
+            _ => {
+                let reasons = vec![format!("the node's answer is not transaction {txid}")];
+                Err(NodesError::Unreachable { reasons, testnet: None, is_running: true })
+            }
+        }
+    }
+
+    fn block_hash(&mut self, height: Height) -> Result<Option<BlockHash>> {
+        unless_refused(self.ask(&|node| node.block_hash(height)))
     }
 
     /// Submits a transaction. A node that breaks off may have it all the same: then a refusal by the next one proves nothing.
@@ -364,6 +391,7 @@ impl RpcNodes {
                     return Err(NodesError::Refused { url: self.nodes[index].client.url().to_owned(), source });
                 }
                 Err(error) => {
+                    self.nodes[index].note_failure(&error);
                     is_any_unreachable |= !matches!(error, ClientError::Unauthorized { .. });
                     reasons.push(error.to_string());
                 }
@@ -379,10 +407,12 @@ impl RpcNodes {
     fn failure(&self, reasons: Vec<String>, is_any_unreachable: bool) -> NodesError {
         if let Some(directory) = self.stopped_testnet() {
             let reasons = vec![format!("the local testnet in {} is stopped", directory.display())];
-            return NodesError::Unreachable { reasons, testnet: Some(directory.to_owned()) };
+            return NodesError::Unreachable { reasons, testnet: Some(directory.to_owned()), is_running: false };
         }
+
+        let is_running = self.nodes.iter().any(|node| node.is_running);
         match is_any_unreachable {
-            true => NodesError::Unreachable { reasons, testnet: None },
+            true => NodesError::Unreachable { reasons, testnet: None, is_running },
             false => NodesError::Unauthorized { reasons },
         }
     }

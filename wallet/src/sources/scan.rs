@@ -3,34 +3,38 @@
 //!
 //! 1. For addresses that are known: which transactions came after the last known block, or are in the mempool?
 //! 2. For new addresses, up to a gap after the last used one: all transactions. A used address moves the gap on.
-//! 3. For addresses in any of these transactions: the coins.
+//! 3. For addresses in any of these transactions: the coins. Those of an address with many coins follow from the new transactions' inputs and
+//!    outputs. The node lists those of the others.
 //!
-//! If the last known block is no longer in the chain (a reorganisation), older ones are tried, and the coins of addresses in later transactions are
-//! requested too. If the chain moves in between, everything starts again, so that a result always describes one tip.
+//! This is one *round*. If blocks arrive during a round, the ledger keeps the findings, and the next round adds only those blocks. If the last known
+//! block is no longer in the chain (a reorg), older ones are tried, and the ledger undoes what came later.
 //!
 //! A node that began with a snapshot has all coins, but no earlier transactions. The wallet asks it for the coins of every address, and keeps nothing.
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
+mod index;
+mod round;
+
+use std::collections::BTreeSet;
 use std::path::Path;
 
-use serde::Deserialize;
-use serde_json::Value;
 use tally_primitives::address::Address;
-use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Height;
-use tally_rpc::address::{AddressHistory, AddressUtxos};
-use tally_rpc::error::INVALID_ADDRESS_OR_KEY;
+use tally_rpc::address::{AddressTransaction, AddressUtxo, AddressUtxos};
 
+use self::index::{AddressIndex, turn_page};
+use self::round::{Break, Round};
 use super::light::LightError;
 use super::{Nodes, NodesError, RpcNodes};
-use crate::keys::{Addresses, Both, KeyPath, Keychain};
-use crate::ledger::{ChangeSet, Covered, KnownBlock, Ledger, OwnedCoin, Record, Rows, Snapshot, Update};
+use crate::files::notice::Progress;
+use crate::keys::{Addresses, KeyPath};
+use crate::ledger::{ChangeSet, Covered, KnownBlock, Ledger, Rows, Snapshot};
 
 /// The limit of a node.
 pub const MAX_ADDRESSES: usize = 1000;
 /// Blocks may come faster than answers. Then the command fails after this many attempts.
 const MAX_RESTARTS: u32 = 20;
+/// If blocks arrive during this many rounds, a scan settles for the tip at which its last round began.
+const ROUNDS_TO_CATCH_UP: u32 = 3;
 
 /// How much to find out. Each scope includes the one before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,42 +43,6 @@ pub enum Scope {
     Addresses,
     Coins,
     History,
-}
-
-trait AddressIndex {
-    /// The transactions after the block `since`. `None` if that is not in the active chain.
-    fn history(&mut self, of: &[Address], since: Option<BlockHash>) -> Result<Option<AddressHistory>, NodesError>;
-
-    fn coins(&mut self, of: &[Address]) -> Result<AddressUtxos, NodesError>;
-
-    /// The height of the snapshot that the node began with.
-    fn snapshot_height(&mut self) -> Result<Option<Height>, NodesError> {
-        Ok(None)
-    }
-}
-
-impl AddressIndex for RpcNodes {
-    fn history(&mut self, of: &[Address], since: Option<BlockHash>) -> Result<Option<AddressHistory>, NodesError> {
-        match self.ask(&|node| node.address_history(of, since)) {
-            Err(NodesError::Refused { source, .. }) if since.is_some() && source.code == INVALID_ADDRESS_OR_KEY => {
-                Ok(None)
-            }
-            result => result.map(Some),
-        }
-    }
-
-    fn coins(&mut self, of: &[Address]) -> Result<AddressUtxos, NodesError> {
-        self.ask(&|node| node.address_utxos(of))
-    }
-
-    fn snapshot_height(&mut self) -> Result<Option<Height>, NodesError> {
-        // Older nodes say it only here.
-        let info: Value = match self.ask(&|node| node.call("getblockchaininfo", Vec::new())) {
-            Err(NodesError::Refused { .. }) => return Ok(None),
-            answer => answer?,
-        };
-        Ok(Height::deserialize(&info["snapshot"]["height"]).ok())
-    }
 }
 
 /// `wallet` is the file with these addresses; `None` if its keys are only looked at.
@@ -95,24 +63,10 @@ pub fn look_at_chain(
     }
 }
 
-enum Break {
-    /// The chain moved between two answers, so they may contradict each other.
-    Moved,
-    /// A reorganisation has removed the block after which news was requested.
-    Reorganised,
-    Error(NodesError),
-}
-
-impl<E: Into<NodesError>> From<E> for Break {
-    fn from(error: E) -> Break {
-        Break::Error(error.into())
-    }
-}
-
 fn scan(
     addresses: &mut Addresses,
     ledger: &mut Ledger,
-    mut rows: Rows,
+    rows: Rows,
     scope: Scope,
     node: &mut dyn AddressIndex,
 ) -> Result<Snapshot, NodesError> {
@@ -121,157 +75,133 @@ fn scan(
         *ledger = Ledger::default();
     }
 
-    // Light mode has left other things out than a node.
-    let mut kept_blocks = if ledger.covered == Covered::default() { 0 } else { ledger.blocks.len() };
-    let mut restarts = 0;
-    loop {
-        let mut attempt = Attempt {
-            addresses: &mut *addresses,
-            node: &mut *node,
-            rows: &mut rows,
-            tip: None,
-            has_gap: gap_until.is_some(),
-            covered: if kept_blocks == 0 { Covered::default() } else { ledger.covered },
-            touched: ledger.touched_after(kept_blocks),
-            transactions: BTreeMap::new(),
-            coins: Vec::new(),
-        };
-        match attempt.run(ledger, kept_blocks, scope) {
-            Ok(()) => {}
-            Err(Break::Reorganised) => {
-                kept_blocks = kept_blocks.saturating_sub(1);
-                continue;
+    let mut scan = Scan {
+        addresses,
+        ledger,
+        node,
+        rows,
+        gap_until,
+        finished_rounds: 0,
+        has_missed_transfer: false,
+        unverified: Unverified::default(),
+        incomplete: BTreeSet::new(),
+        progress: Progress::start(),
+    };
+    let found = scan.run(scope);
+
+    // The next scan must not build on a ledger that may lack something.
+    if gap_until.is_some() || !scan.unverified.addresses.is_empty() || !scan.incomplete.is_empty() {
+        scan.ledger.covered = Covered::default();
+    }
+    Ok(Snapshot { changes: ChangeSet::used_rows(&scan.rows), gap_until, ..found? })
+}
+
+struct Scan<'a> {
+    addresses: &'a mut Addresses,
+    ledger: &'a mut Ledger,
+    node: &'a mut dyn AddressIndex,
+    rows: Rows,
+    gap_until: Option<Height>,
+    finished_rounds: u32,
+    /// Whether the node has lacked a transaction that it had just named.
+    has_missed_transfer: bool,
+    unverified: Unverified,
+    /// Addresses whose coins the next round must list again.
+    incomplete: BTreeSet<KeyPath>,
+    progress: Progress,
+}
+
+/// Addresses whose coins were listed while the chain moved. The lists lack the coins that were spent up to these tips.
+#[derive(Default)]
+struct Unverified {
+    addresses: BTreeSet<KeyPath>,
+    tips: Vec<KnownBlock>,
+}
+
+impl Scan<'_> {
+    fn run(&mut self, scope: Scope) -> Result<Snapshot, NodesError> {
+        for _ in 0..=MAX_RESTARTS {
+            // Light mode has left other things out than a node.
+            let known_blocks = if self.ledger.covered == Covered::default() { 0 } else { self.ledger.blocks.len() };
+            for kept_blocks in (0..=known_blocks).rev() {
+                match self.run_round(kept_blocks, scope) {
+                    Ok(Some(snapshot)) => return Ok(snapshot),
+                    Ok(None) | Err(Break::Outdated) => break,
+                    Err(Break::Reorganised) => {}
+                    Err(Break::Error(error)) => return Err(error),
+                }
             }
-            Err(Break::Moved) if restarts == MAX_RESTARTS => {
-                return Err(NodesError::Restless { restarts: restarts + 1 });
-            }
-            Err(Break::Moved) => {
-                restarts += 1;
-                continue;
-            }
-            Err(Break::Error(error)) => return Err(error),
         }
-        let Attempt { tip, covered, touched, transactions, coins, .. } = attempt;
-        let (tip, changes) = (tip.unwrap_or_default(), ChangeSet::used_rows(&rows));
-        // Without a question about coins the result is complete only if there are none.
-        if scope == Scope::Addresses && !touched.is_empty() {
-            return Ok(Snapshot { changes, gap_until, height: tip.height, tip: tip.hash, ..Snapshot::default() });
+        Err(NodesError::Restless { restarts: MAX_RESTARTS + 1 })
+    }
+
+    /// `None` if another round is needed.
+    fn run_round(&mut self, kept_blocks: usize, scope: Scope) -> Result<Option<Snapshot>, Break> {
+        let may_lag = self.finished_rounds + 1 >= ROUNDS_TO_CATCH_UP;
+        let mut round = Round::new(self, kept_blocks);
+        round.find_transactions()?;
+        // The ledger cannot accept transactions without their coins.
+        if scope == Scope::Addresses && round.has_news() {
+            let tip = round.update.tip;
+            return Ok(Some(Snapshot { height: tip.height, tip: tip.hash, ..Snapshot::default() }));
         }
-        let transactions = transactions.into_values().collect();
-        let covered = if gap_until.is_some() { Covered::default() } else { covered };
-        let update = Update { tip, kept_blocks, covered, touched, transactions, coins };
-        return Ok(Snapshot { changes, gap_until, ..ledger.apply(update).ok_or(NodesError::Overflow)? });
+        round.find_coins()?;
+
+        let is_last = round.is_exact() && (may_lag || !round.has_moved());
+        let update = round.update;
+        let snapshot = self.ledger.apply(update).ok_or(NodesError::Overflow)?;
+        self.finished_rounds += 1;
+        self.incomplete.clear();
+
+        Ok((is_last && self.verify_lists(snapshot.height)?).then_some(snapshot))
+    }
+
+    /// Whether the coins are complete. They may not be if a reorg has undone a block at which some were listed.
+    fn verify_lists(&mut self, height: Height) -> Result<bool, NodesError> {
+        let mut is_undone = false;
+        for tip in &self.unverified.tips {
+            is_undone = is_undone || tip.height > height || !self.node.is_active(*tip)?;
+        }
+
+        let unverified = std::mem::take(&mut self.unverified);
+        if is_undone && (self.gap_until.is_some() || !self.ledger.is_balanced()) {
+            self.incomplete = unverified.addresses;
+        }
+        Ok(self.incomplete.is_empty())
     }
 }
 
-/// One attempt to find out everything as of one tip.
-struct Attempt<'a> {
-    addresses: &'a mut Addresses,
-    node: &'a mut dyn AddressIndex,
-    rows: &'a mut Rows,
-    tip: Option<KnownBlock>,
-    has_gap: bool,
-    /// The addresses that were asked about, now or before.
-    covered: Covered,
-    /// Addresses whose coins may have changed: those in transactions that were found, or that a reorganisation removed.
-    touched: BTreeSet<KeyPath>,
-    transactions: BTreeMap<Txid, Record>,
-    coins: Vec<OwnedCoin>,
-}
-
-impl Attempt<'_> {
-    /// Begins when only the first `kept_blocks` blocks of the ledger are still in the chain.
-    fn run(&mut self, ledger: &Ledger, kept_blocks: usize, scope: Scope) -> Result<(), Break> {
-        if let Some(last) = kept_blocks.checked_sub(1).and_then(|last| ledger.blocks.get(last)) {
-            for paths in all_paths(Covered::default(), ledger.covered).chunks(MAX_ADDRESSES) {
-                self.take_history(paths, Some(last))?;
+/// All transactions of up to [`MAX_ADDRESSES`] addresses, the oldest first. Blocks may arrive in the meantime.
+pub fn read_history(nodes: &mut Nodes, addresses: &[Address]) -> Result<Vec<AddressTransaction>, NodesError> {
+    let Nodes::Rpc(nodes) = nodes else { return Err(LightError::NeedsNode.into()) };
+    for _ in 0..=MAX_RESTARTS {
+        let mut transactions = Vec::new();
+        let mut after = None;
+        while let Some(page) = nodes.history(addresses, None, after.clone())? {
+            transactions.extend(page.transactions);
+            if !turn_page(&mut after, page.next)? {
+                return Ok(transactions);
             }
         }
+    }
+    Err(NodesError::Restless { restarts: MAX_RESTARTS + 1 })
+}
+
+/// The coins of addresses, for looking up single ones. Blocks may arrive in the meantime, so a sum needs [`coins_at`].
+pub fn read_coins(nodes: &mut Nodes, addresses: &[Address]) -> Result<Vec<AddressUtxo>, NodesError> {
+    let Nodes::Rpc(nodes) = nodes else { return Err(LightError::NeedsNode.into()) };
+    let mut coins = Vec::new();
+    for part in addresses.chunks(MAX_ADDRESSES) {
+        let mut after = None;
         loop {
-            let horizons = Both { receive: self.rows.receive.horizon(), change: self.rows.change.horizon() };
-            let mut paths = all_paths(self.covered, horizons);
-            paths.truncate(MAX_ADDRESSES);
-            if paths.is_empty() {
+            let page = nodes.coins(part, after.clone())?;
+            coins.extend(page.utxos);
+            if !turn_page(&mut after, page.next)? {
                 break;
             }
-            self.take_history(&paths, None)?;
-            if self.has_gap {
-                self.find_by_coins(&paths)?;
-            }
-            for KeyPath { keychain, index } in paths {
-                self.covered[keychain] = index.saturating_add(1);
-            }
         }
-        if scope != Scope::Addresses && !self.touched.is_empty() {
-            let addresses = self.addresses_at(&Vec::from_iter(self.touched.iter().copied()))?;
-            let found = ask_in_parts(self.node, &addresses)?.ok_or(Break::Moved)?;
-            self.check_tip(found.height, found.tip)?;
-            for utxo in found.utxos {
-                let path = path_of(&utxo.address, self.addresses)?;
-                self.coins.push(OwnedCoin::from_utxo(utxo, path));
-            }
-        }
-        Ok(())
     }
-
-    fn find_by_coins(&mut self, paths: &[KeyPath]) -> Result<(), Break> {
-        let addresses = self.addresses_at(paths)?;
-        let found = self.node.coins(&addresses)?;
-        self.check_tip(found.height, found.tip)?;
-
-        for utxo in found.utxos {
-            self.note_used(path_of(&utxo.address, self.addresses)?);
-        }
-        Ok(())
-    }
-
-    fn note_used(&mut self, path: KeyPath) {
-        let used = &mut self.rows[path.keychain].used;
-        *used = path.index.saturating_add(1).max(*used);
-        self.touched.insert(path);
-    }
-
-    fn addresses_at(&mut self, paths: &[KeyPath]) -> Result<Vec<Address>, NodesError> {
-        Ok(paths.iter().map(|path| self.addresses.address(*path)).collect::<Result<_, _>>()?)
-    }
-
-    fn check_tip(&mut self, height: Height, hash: BlockHash) -> Result<(), Break> {
-        let tip = KnownBlock { height, hash };
-        if *self.tip.get_or_insert(tip) == tip { Ok(()) } else { Err(Break::Moved) }
-    }
-
-    /// Asks about blocks above `after`, or about all blocks. If several answers contain the same transaction, its sums add up.
-    fn take_history(&mut self, paths: &[KeyPath], after: Option<&KnownBlock>) -> Result<(), Break> {
-        let addresses = self.addresses_at(paths)?;
-        let found = self.node.history(&addresses, after.map(|block| block.hash))?.ok_or(Break::Reorganised)?;
-        self.check_tip(found.height, found.tip)?;
-        for transaction in found.transactions {
-            if after.is_some_and(|after| transaction.height.is_some_and(|height| height <= after.height)) {
-                return Err(NodesError::UnexpectedAnswer.into());
-            }
-            let paths = transaction.addresses.iter().map(|address| path_of(address, self.addresses));
-            let paths = paths.collect::<Result<_, _>>()?;
-            let record = Record::of(transaction, paths);
-            for path in &record.paths {
-                self.note_used(*path);
-            }
-            match self.transactions.entry(record.txid) {
-                Entry::Vacant(place) => drop(place.insert(record)),
-                Entry::Occupied(mut known) => known.get_mut().add(record).ok_or(NodesError::Overflow)?,
-            }
-        }
-        Ok(())
-    }
-}
-
-/// The addresses of both rows in these ranges.
-fn all_paths(from: Covered, to: Covered) -> Vec<KeyPath> {
-    let row = |keychain| (from[keychain]..to[keychain]).map(move |index| KeyPath { keychain, index });
-    Keychain::ALL.into_iter().flat_map(row).collect()
-}
-
-fn path_of(address: &Address, addresses: &Addresses) -> Result<KeyPath, NodesError> {
-    addresses.path_of(&address.lock).ok_or(NodesError::Foreign { address: address.clone() })
+    Ok(coins)
 }
 
 /// The coins of any number of addresses, as of one tip. A node accepts only some in one question.
@@ -288,11 +218,11 @@ pub fn coins_at(nodes: &mut Nodes, addresses: &[Address]) -> Result<AddressUtxos
 }
 
 /// `None` if the chain moved between two answers: then they may contradict each other.
-fn ask_in_parts(node: &mut dyn AddressIndex, addresses: &[Address]) -> Result<Option<AddressUtxos>, NodesError> {
+fn ask_in_parts(node: &mut RpcNodes, addresses: &[Address]) -> Result<Option<AddressUtxos>, NodesError> {
     let (first, rest) = addresses.split_at(addresses.len().min(MAX_ADDRESSES));
-    let mut all = node.coins(first)?;
+    let mut all = node.ask(&|node| node.address_utxos(first))?;
     for part in rest.chunks(MAX_ADDRESSES) {
-        let mut found = node.coins(part)?;
+        let mut found = node.ask(&|node| node.address_utxos(part))?;
         if found.tip != all.tip {
             return Ok(None);
         }

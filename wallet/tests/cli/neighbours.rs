@@ -42,7 +42,7 @@ fn a_cache_without_a_mark_is_replaced() {
     node.pay(&address, 10 * TALLY, Some(40), false);
     let balance = || home.run(&["--wallet", "w", "balance"]);
     assert_eq!(balance().stdout, balance().stdout);
-    // Version 0.1.0 wrote the same without the first line.
+    // Version 0.1.0 wrote no first line.
     let cache = fs::read(home.path("w.cache")).unwrap();
     let mark = b"tallystick wallet cache\n";
     let old = cache.strip_prefix(mark).unwrap();

@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 
+use tally_rpc::error::{IN_WARMUP, RpcError};
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
 
@@ -27,6 +28,19 @@ fn the_next_node_answers_if_one_fails() {
     assert_eq!(home.run(&["--wallet", "w", "balance", "--json"]).json()["confirmed"], 70_000);
     let sent = home.run(&["--wallet", "w", "send", &address, "0.0005", "--yes", "--json"]).json();
     assert_eq!(sent["size"], 260);
+}
+
+#[test]
+fn a_node_that_answers_is_not_called_absent() {
+    let home = Home::new();
+    let node = MockNode::start("busy");
+    let address = home.create("w", &node);
+    node.pay(&address, 70_000, Some(40), false);
+
+    node.ledger().refuses = Some(RpcError::new(IN_WARMUP, "warming up"));
+    let outcome = home.run(&["--wallet", "w", "send", &address, "0.0005", "--yes"]);
+    assert!(outcome.stderr.contains("the node runs") && !outcome.stderr.contains("start a node"), "{outcome:?}");
+    outcome.fails_with(5, "no node gives a usable answer");
 }
 
 #[test]

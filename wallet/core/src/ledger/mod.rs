@@ -3,15 +3,17 @@
 
 mod coins;
 mod state;
+mod tracked;
 mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::transaction::OutPoint;
+use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::Height;
 
+use self::tracked::{Patch, Tracked};
 use crate::keys::{Both, KeyPath, Keychain};
 
 pub use coins::{
@@ -26,8 +28,10 @@ pub use upgrade::OldPayments;
 
 pub use crate::label::{Label, LabelError};
 
-/// After a reorganisation the wallet continues from the last of these blocks that is still in the chain.
-const MAX_BLOCKS: usize = 16;
+/// The ledger keeps this many of its latest blocks, and ever fewer of the older ones.
+const DENSE_BLOCKS: usize = 16;
+/// The ledger keeps a spent coin for this many blocks, to restore it after a reorg.
+const UNDO_DEPTH: u32 = 100;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownBlock {
@@ -39,55 +43,166 @@ pub struct KnownBlock {
 pub type Covered = Both<u32>;
 
 /// Findings about the wallet's addresses as of one tip, with the mempool.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Update {
     pub tip: KnownBlock,
+    /// Some blocks between the ledger's last one and the tip, the oldest first.
+    pub checkpoints: Vec<KnownBlock>,
     /// How many blocks of the ledger are still in the chain. Everything from later ones is forgotten.
     pub kept_blocks: usize,
     pub covered: Covered,
-    /// Addresses whose coins are all in `coins`.
-    pub touched: BTreeSet<KeyPath>,
+    /// Addresses whose coins are all in `coins`. For other addresses, `coins` has only the new ones.
+    pub listed: BTreeSet<KeyPath>,
     /// New transactions, and known ones with addresses that are new.
     pub transactions: Vec<Record>,
     /// Includes coins that an unconfirmed transaction spends.
     pub coins: Vec<OwnedCoin>,
+    /// The inputs of the new transactions, at least for the addresses that are not listed.
+    pub spends: BTreeMap<OutPoint, Spender>,
 }
 
 impl Update {
     /// Replaces everything.
     pub fn whole(tip: KnownBlock, transactions: Vec<Record>, coins: Vec<OwnedCoin>) -> Update {
-        Update { tip, kept_blocks: 0, covered: Covered::default(), touched: BTreeSet::new(), transactions, coins }
+        Update { tip, transactions, coins, ..Update::default() }
     }
 }
 
-/// The mempool is left out: its transactions can disappear.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Spender {
+    pub txid: Txid,
+    /// `None` in the mempool.
+    pub height: Option<Height>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct SpentCoin {
+    coin: OwnedCoin,
+    by: Spender,
+}
+
+/// The coins that a transaction spends and creates.
+#[derive(Clone, Debug)]
+pub struct Transfer {
+    pub inputs: Vec<OutPoint>,
+    pub outputs: Vec<Output>,
+    pub is_coinbase: bool,
+}
+
+impl From<Transaction> for Transfer {
+    fn from(transaction: Transaction) -> Transfer {
+        let inputs = transaction.inputs.iter().map(|input| input.outpoint).collect();
+        Transfer { inputs, is_coinbase: transaction.is_coinbase(), outputs: transaction.outputs }
+    }
+}
+
+/// How a ledger differs from its stored copy.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LedgerPatch<'a> {
+    blocks: Vec<KnownBlock>,
+    covered: Covered,
+    coins: Patch<'a, OwnedCoin>,
+    undo: Patch<'a, SpentCoin>,
+    transactions: Patch<'a, Record>,
+    reorganised: BTreeMap<Txid, Record>,
+}
+
+/// Its coins and transactions leave the mempool out, whose transactions can disappear.
+#[derive(Clone, Debug, Default)]
 pub struct Ledger {
-    /// Everything is as of the last block. The others were the last one before.
+    /// Everything is as of the last block. After a reorg the wallet continues from the latest one that is still in the chain.
     pub blocks: Vec<KnownBlock>,
     /// None in the findings of light mode, so that a node is asked about everything.
     pub covered: Covered,
-    coins: Vec<OwnedCoin>,
+    coins: Tracked<OwnedCoin>,
+    /// Coins that the latest blocks have spent, as far as updates have named their spenders.
+    undo: Tracked<SpentCoin>,
     /// Sorted by height, then by id.
-    transactions: Vec<Record>,
+    transactions: Tracked<Record>,
     /// Whether more than the last block has changed since this was written.
-    #[serde(skip)]
-    pub is_changed: bool,
+    is_changed: bool,
     /// Payments that a reorganisation took out of the chain, and that are in no other block.
-    #[serde(skip)]
     pub reorganised: BTreeMap<Txid, Record>,
+    /// Unconfirmed transactions that the next scan need not fetch again. They are not stored.
+    pub transfers: BTreeMap<Txid, Transfer>,
 }
 
 impl Ledger {
-    /// Addresses in transactions after the first `kept_blocks` blocks.
-    pub fn touched_after(&self, kept_blocks: usize) -> BTreeSet<KeyPath> {
-        if kept_blocks == self.blocks.len() {
-            return BTreeSet::new();
-        }
+    /// A ledger that is not stored yet. The transactions are sorted by height, then by id.
+    pub fn new(blocks: Vec<KnownBlock>, covered: Covered, coins: Vec<OwnedCoin>, transactions: Vec<Record>) -> Ledger {
+        let transactions = transactions.into();
+        Ledger { blocks, covered, coins: coins.into(), transactions, is_changed: true, ..Ledger::default() }
+    }
 
-        let end = kept_blocks.checked_sub(1).map(|last| self.blocks[last].height);
-        let is_later = |transaction: &&Record| end.is_some_and(|end| transaction.height > Some(end));
-        self.transactions.iter().filter(is_later).flat_map(|transaction| &transaction.paths).copied().collect()
+    /// The changes since [`Ledger::set_stored`]. Store all of the patches, or none.
+    pub fn patches(&self) -> impl Iterator<Item = LedgerPatch<'_>> {
+        let count = self.coins.patch_count().max(self.undo.patch_count()).max(self.transactions.patch_count());
+        (0..count).map(|number| LedgerPatch {
+            blocks: self.blocks.clone(),
+            covered: self.covered,
+            coins: self.coins.patch(number),
+            undo: self.undo.patch(number),
+            transactions: self.transactions.patch(number),
+            reorganised: self.reorganised.clone(),
+        })
+    }
+
+    /// Applies the next stored patch. `None` if it belongs to another ledger.
+    pub fn replay(&mut self, patch: LedgerPatch<'_>) -> Option<()> {
+        self.blocks = patch.blocks;
+        self.covered = patch.covered;
+        self.reorganised = patch.reorganised;
+        self.coins.replay(patch.coins)?;
+        self.undo.replay(patch.undo)?;
+        self.transactions.replay(patch.transactions)?;
+
+        self.set_stored(true);
+        Some(())
+    }
+
+    /// Records that the stored copy has everything, or nothing.
+    pub fn set_stored(&mut self, is_stored: bool) {
+        self.coins.set_stored(is_stored);
+        self.undo.set_stored(is_stored);
+        self.transactions.set_stored(is_stored);
+        self.is_changed = !is_stored;
+    }
+
+    /// The addresses whose spent coins the ledger cannot restore if only its first `kept_blocks` blocks stay in the chain.
+    pub fn lacking_undo(&self, kept_blocks: usize) -> BTreeSet<KeyPath> {
+        let Some(last) = self.blocks[..kept_blocks].last() else { return BTreeSet::new() };
+        let is_lacking = |record: &&Record| {
+            let known = self.undo.iter().filter(|spent| spent.by.txid == record.txid);
+            record.is_ours() && sum(known.map(|spent| &spent.coin)) != record.spent
+        };
+        self.since(last.height.next()).filter(is_lacking).flat_map(|record| &record.paths).copied().collect()
+    }
+
+    /// The number of coins of each address that has any.
+    pub fn coin_counts(&self) -> BTreeMap<KeyPath, usize> {
+        let mut counts = BTreeMap::new();
+        for run in self.coins.chunk_by(|one, next| one.path == next.path) {
+            *counts.entry(run[0].path).or_default() += run.len();
+        }
+        counts
+    }
+
+    /// Whether the coins are worth what the transactions have left.
+    pub fn is_balanced(&self) -> bool {
+        let left: i128 = self.records().map(|record| Net::new(record.received, record.spent).to_notches()).sum();
+        left == i128::from(sum(self.coins.iter()).to_notches())
+    }
+
+    /// The confirmed transactions with these ids.
+    pub fn find(&self, txids: &BTreeSet<Txid>) -> Vec<&Record> {
+        if txids.is_empty() {
+            return Vec::new();
+        }
+        let filter = TxidFilter::new(txids);
+        self.transactions
+            .iter()
+            .filter(|record| filter.may_have(&record.txid) && txids.contains(&record.txid))
+            .collect()
     }
 
     /// Addresses in confirmed transactions. An address appears once for each.
@@ -140,37 +255,62 @@ impl Ledger {
 
     /// Adds findings. Returns everything as it is with the mempool; `None` if amounts overflow, which cannot happen with honest sources.
     pub fn apply(&mut self, update: Update) -> Option<Snapshot> {
-        let Update { tip, kept_blocks, covered, touched, transactions, coins } = update;
+        let Update { tip, checkpoints, kept_blocks, covered, listed, transactions, coins, spends } = update;
         self.is_changed |= kept_blocks != self.blocks.len() || covered != self.covered;
         self.covered = covered;
         self.forget_after(kept_blocks);
 
-        let coins = self.replace_coins(&touched, coins);
+        let coins = self.update_coins(&listed, coins, &spends);
+        self.undo.extract(|spent| confirmations(spent.by.height, tip.height) > UNDO_DEPTH);
+
         let (confirmed, waiting) = transactions.into_iter().partition(|record| record.height.is_some());
         self.add_transactions(confirmed)?;
-        self.add_block(tip);
+        self.add_blocks(checkpoints, tip);
 
         Some(Snapshot { height: tip.height, tip: tip.hash, coins, waiting, ..Snapshot::default() })
     }
 
-    /// Replaces the coins of these addresses. The ledger keeps what the blocks say, and returns all coins as they are with the mempool.
-    fn replace_coins(&mut self, addresses: &BTreeSet<KeyPath>, found: Vec<OwnedCoin>) -> Vec<OwnedCoin> {
-        self.coins.retain(|coin| !addresses.contains(&coin.path));
-        let mut with_mempool = self.coins.clone();
+    /// The ledger keeps what the blocks say, and returns all coins as they are with the mempool.
+    fn update_coins(
+        &mut self,
+        listed: &BTreeSet<KeyPath>,
+        mut found: Vec<OwnedCoin>,
+        spends: &BTreeMap<OutPoint, Spender>,
+    ) -> Vec<OwnedCoin> {
+        let filter = TxidFilter::new(spends.keys().map(|outpoint| &outpoint.txid));
+        let spender = |coin: &OwnedCoin| filter.may_have(&coin.outpoint.txid).then(|| spends.get(&coin.outpoint))?;
+        let is_spent = |coin: &OwnedCoin| spender(coin).is_some_and(|by| by.height.is_some());
 
-        let confirmed = found.iter().filter(|coin| coin.height.is_some());
-        self.coins.extend(confirmed.map(|coin| OwnedCoin { spent_by: None, ..coin.clone() }));
+        if spends.values().any(|by| by.height.is_some()) {
+            let spent = self.coins.extract(is_spent).into_iter().chain(found.extract_if(.., |coin| is_spent(coin)));
+            self.undo.extend(spent.filter_map(|coin| Some(SpentCoin { by: *spender(&coin)?, coin })));
+        }
+        if !listed.is_empty() {
+            self.coins.extract(|coin| listed.contains(&coin.path));
+        }
 
-        with_mempool.extend(found);
+        let mut with_mempool = [&*self.coins, &found].concat();
+        if spends.values().any(|by| by.height.is_none()) {
+            for coin in &mut with_mempool {
+                coin.spent_by = coin.spent_by.or(spender(coin).map(|by| by.txid));
+            }
+        }
+
+        let confirmed = found.into_iter().filter(|coin| coin.height.is_some());
+        self.coins.extend(confirmed.map(|coin| OwnedCoin { spent_by: None, ..coin }));
         with_mempool
     }
 
-    fn add_block(&mut self, tip: KnownBlock) {
+    /// Thins the older blocks out like a block locator: one stays for each doubling of the depth.
+    fn add_blocks(&mut self, checkpoints: Vec<KnownBlock>, tip: KnownBlock) {
+        self.blocks.extend(checkpoints);
         if self.blocks.last() != Some(&tip) {
             self.blocks.push(tip);
         }
-        let surplus = self.blocks.len().saturating_sub(MAX_BLOCKS);
-        self.blocks.drain(..surplus);
+
+        let latest = self.blocks.split_off(self.blocks.len().saturating_sub(DENSE_BLOCKS));
+        self.blocks.dedup_by_key(|block| confirmations(Some(block.height), tip.height).checked_ilog2());
+        self.blocks.extend(latest);
     }
 
     /// Follows a reorg: only the first `kept_blocks` are still in the chain.
@@ -180,20 +320,16 @@ impl Ledger {
         }
 
         self.blocks.truncate(kept_blocks);
-        let end = match self.blocks.last() {
-            Some(block) => self.transactions.partition_point(|record| record.height <= Some(block.height)),
-            None => 0,
-        };
+        let fork = self.blocks.last().map(|block| block.height);
+        let restored = self.undo.extract(|spent| spent.by.height > fork);
+        self.coins.extend(restored.into_iter().map(|spent| spent.coin));
+        let lost = self.coins.extract(|coin| coin.height > fork);
 
         // A miner loses rewards every day: do not report them.
-        let rewards: BTreeSet<Txid> =
-            self.coins.iter().filter(|coin| coin.coinbase).map(|coin| coin.outpoint.txid).collect();
-        let gone = self.transactions.drain(end..).filter(|record| !rewards.contains(&record.txid));
+        let rewards: BTreeSet<Txid> = lost.iter().filter(|coin| coin.coinbase).map(|coin| coin.outpoint.txid).collect();
+        let end = self.transactions.partition_point(|record| record.height <= fork);
+        let gone = self.transactions.split_off(end).into_iter().filter(|record| !rewards.contains(&record.txid));
         self.reorganised.extend(gone.map(|record| (record.txid, record)));
-
-        if self.blocks.is_empty() {
-            self.coins.clear();
-        }
     }
 
     /// Payments that a reorganisation took out of the chain, and that have left the mempool too. Each is returned once.
@@ -208,18 +344,22 @@ impl Ledger {
     /// If a transaction is known already, the new record is about other addresses of it: the sums add up.
     fn add_transactions(&mut self, records: Vec<Record>) -> Option<()> {
         let key = |record: &Record| (record.height, record.txid);
-        let old = self.transactions.len();
+        let Some(first) = records.iter().map(key).min() else { return Some(()) };
+        self.is_changed = true;
 
+        let unchanged = self.transactions.partition_point(|record| key(record) < first);
+        let mut latest = self.transactions.split_off(unchanged);
+        let old = latest.len();
         for record in records {
-            self.is_changed = true;
             self.reorganised.remove(&record.txid);
-            match self.transactions[..old].binary_search_by_key(&key(&record), key) {
-                Ok(index) => self.transactions[index].add(record)?,
-                Err(_) => self.transactions.push(record),
+            match latest[..old].binary_search_by_key(&key(&record), key) {
+                Ok(index) => latest[index].add(record)?,
+                Err(_) => latest.push(record),
             }
         }
 
-        self.transactions.sort_by_key(key);
+        latest.sort_by_key(key);
+        self.transactions.extend(latest);
         Some(())
     }
 
@@ -229,6 +369,28 @@ impl Ledger {
             waiting.iter().chain(self.transactions.iter().rev()).map(|record| record.entry(tip)).collect();
         entries.sort_by(Entry::newest_first);
         entries
+    }
+}
+
+/// Rules out most ids by their first two bytes. In a pass over all coins of a miner, that is much faster than a lookup for each.
+struct TxidFilter(Vec<bool>);
+
+impl TxidFilter {
+    fn new<'a>(txids: impl IntoIterator<Item = &'a Txid>) -> TxidFilter {
+        let mut slots = vec![false; 1 << 16];
+        for txid in txids {
+            slots[TxidFilter::slot(txid)] = true;
+        }
+        TxidFilter(slots)
+    }
+
+    fn may_have(&self, txid: &Txid) -> bool {
+        self.0[TxidFilter::slot(txid)]
+    }
+
+    fn slot(txid: &Txid) -> usize {
+        let [low, high, ..] = *txid.as_bytes();
+        usize::from(u16::from_le_bytes([low, high]))
     }
 }
 

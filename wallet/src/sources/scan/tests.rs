@@ -1,14 +1,17 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
+use proptest::collection::vec;
+use proptest::prelude::*;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::params::Params;
+use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::address::{AddressHistory, AddressTransaction, AddressUtxo, AddressUtxos};
 
 use super::{AddressIndex, MAX_ADDRESSES, Scope, scan};
 use crate::keys::{Account, Addresses, CoinType, KeyPath, Keychain, Words};
-use crate::ledger::{GAP_LIMIT, Ledger, Row, Rows, Snapshot};
+use crate::ledger::{GAP_LIMIT, Ledger, Row, Rows, Snapshot, Transfer};
 use crate::sources::NodesError;
 
 fn account() -> Account {
@@ -29,25 +32,56 @@ struct Event {
 enum Request {
     History { addresses: Vec<Address>, since: Option<BlockHash> },
     Coins(Vec<Address>),
+    Transfer(Txid),
+}
+
+/// Something that happens to a node. Numbers choose among its `wallet` addresses, and among their coins.
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    Nothing,
+    Pay {
+        to: usize,
+    },
+    Spend {
+        coin: usize,
+        change_to: usize,
+    },
+    /// A block with the mempool, and with a payment to the first address.
+    Mine,
+    /// The blocks' transactions return to the mempool, or are lost with it.
+    Reorg {
+        depth: u32,
+        is_lost: bool,
+    },
+    EmptyMempool,
 }
 
 /// A small imitation of a node: blocks have no contents, and their hash is their height and branch.
 #[derive(Default)]
 struct FakeNode {
     height: u32,
-    /// Blocks above this height belong to the branch of this number.
-    fork: (u32, u8),
+    /// Each reorg has replaced the blocks above this height.
+    forks: Vec<u32>,
     events: Vec<Event>,
     requests: Vec<Request>,
-    /// A new block appears before the answers to these requests.
-    moves_at: BTreeSet<usize>,
+    /// One of these happens before each answer.
+    script: VecDeque<Step>,
+    wallet: Vec<Address>,
+    last_number: u32,
+    page_size: Option<usize>,
+    /// The number of transactions and coins in its answers.
+    sent: usize,
+    is_pruned: bool,
+    ignores_since: bool,
+    /// Answers as if this address had been asked about.
+    answers_about: Option<Address>,
 }
 
 impl FakeNode {
     fn hash(&self, height: u32) -> BlockHash {
         let mut hash = [0; 32];
         hash[..4].copy_from_slice(&height.to_le_bytes());
-        hash[4] = if height > self.fork.0 { self.fork.1 } else { 0 };
+        hash[4] = u8::try_from(self.forks.iter().filter(|fork| height > **fork).count()).unwrap();
         BlockHash::from_bytes(hash)
     }
 
@@ -63,15 +97,63 @@ impl FakeNode {
         self.events.push(Event { txid: Txid::from_bytes([number; 32]), height, pays: Vec::new(), takes });
     }
 
+    /// A node whose blocks have all paid the wallet's first address.
+    fn of_miner(wallet: &TestWallet, blocks: u32) -> FakeNode {
+        let wallet = [0, 1, 7].map(|index| wallet.address(Keychain::Receive, index)).to_vec();
+        let mut node = FakeNode { wallet, page_size: Some(25), ..FakeNode::default() };
+        (0..blocks).for_each(|_| node.play(Step::Mine));
+        node
+    }
+
+    fn play(&mut self, step: Step) {
+        match step {
+            Step::Nothing => {}
+            Step::Pay { to } => self.accept(to, Vec::new()),
+            Step::Spend { coin, change_to } => {
+                let coins = self.coins_of(&self.wallet);
+                if let Some(coin) = coins.iter().filter(|coin| coin.spent_by.is_none()).rev().cycle().nth(coin) {
+                    self.accept(change_to, vec![(coin.txid, coin.address.clone())]);
+                }
+            }
+            Step::Mine => {
+                self.accept(0, Vec::new());
+                self.height += 1;
+                for event in &mut self.events {
+                    event.height.get_or_insert(self.height);
+                }
+            }
+            Step::Reorg { depth, is_lost } => {
+                let fork = self.height.saturating_sub(depth);
+                self.forks.push(fork);
+                for event in &mut self.events {
+                    event.height.take_if(|height| *height > fork);
+                }
+                self.events.retain(|event| event.height.is_some() || !is_lost);
+            }
+            Step::EmptyMempool => self.events.retain(|event| event.height.is_some()),
+        }
+    }
+
+    fn accept(&mut self, to: usize, takes: Vec<(Txid, Address)>) {
+        self.last_number += 1;
+        let mut txid = [0; 32];
+        txid[..4].copy_from_slice(&self.last_number.to_le_bytes());
+        let pays = self.wallet.get(to).into_iter().cloned().collect();
+        self.events.push(Event { txid: Txid::from_bytes(txid), height: None, pays, takes });
+    }
+
     fn hear(&mut self, request: Request) -> (Height, BlockHash) {
         self.requests.push(request);
-        self.height += u32::from(self.moves_at.contains(&self.requests.len()));
+        if let Some(step) = self.script.pop_front() {
+            self.play(step);
+        }
         (Height::new(self.height), self.hash(self.height))
     }
 
     fn coins_of(&self, addresses: &[Address]) -> Vec<AddressUtxo> {
+        let spenders: Vec<&Event> = self.events.iter().filter(|event| !event.takes.is_empty()).collect();
         let spender = |coin: (Txid, &Address)| {
-            self.events.iter().find(|event| event.takes.iter().any(|(txid, address)| (*txid, address) == coin))
+            spenders.iter().find(|event| event.takes.iter().any(|(txid, address)| (*txid, address) == coin))
         };
         let mut coins = Vec::new();
         for event in &self.events {
@@ -114,20 +196,62 @@ impl FakeNode {
 }
 
 impl AddressIndex for FakeNode {
-    fn history(&mut self, of: &[Address], since: Option<BlockHash>) -> Result<Option<AddressHistory>, NodesError> {
+    fn history(
+        &mut self,
+        of: &[Address],
+        since: Option<BlockHash>,
+        after: Option<String>,
+    ) -> Result<Option<AddressHistory>, NodesError> {
         let (height, tip) = self.hear(Request::History { addresses: of.to_vec(), since });
+        let of = self.answers_about.as_ref().map_or(of, std::slice::from_ref);
+        let since = after.map(|hash| hash.parse().unwrap()).or(since).filter(|_| !self.ignores_since);
         let known = since.map(|hash| (0..=self.height).find(|height| self.hash(*height) == hash));
         if known == Some(None) {
             return Ok(None);
         }
+
         let is_news = |event: &&Event| event.height.is_none_or(|height| Some(height) > known.flatten());
-        let transactions = self.events.iter().filter(is_news).filter_map(|event| self.transaction(event, of)).collect();
-        Ok(Some(AddressHistory { height, tip, transactions, next: None }))
+        let mut transactions: Vec<_> =
+            self.events.iter().filter(is_news).filter_map(|event| self.transaction(event, of)).collect();
+        let end = self.page_size.and_then(|size| transactions.get(size)?.height);
+        if let Some(end) = end {
+            transactions.retain(|transaction| transaction.height.is_some_and(|height| height <= end));
+        }
+
+        self.sent += transactions.len();
+        Ok(Some(AddressHistory { height, tip, transactions, next: end.map(|end| self.hash(end.get()).to_string()) }))
     }
 
-    fn coins(&mut self, of: &[Address]) -> Result<AddressUtxos, NodesError> {
+    fn coins(&mut self, of: &[Address], after: Option<String>) -> Result<AddressUtxos, NodesError> {
         let (height, tip) = self.hear(Request::Coins(of.to_vec()));
-        Ok(AddressUtxos { height, tip, utxos: self.coins_of(of), next: None })
+        let after: Option<Txid> = after.map(|txid| txid.parse().unwrap());
+        let mut utxos = self.coins_of(of);
+        utxos.retain(|coin| Some(coin.txid) > after);
+        utxos.sort_by_key(|coin| coin.txid);
+
+        let end = self.page_size.and_then(|size| Some(utxos.get(size)?.txid));
+        utxos.retain(|coin| end.is_none_or(|end| coin.txid <= end));
+        self.sent += utxos.len();
+        Ok(AddressUtxos { height, tip, utxos, next: end.map(|txid| txid.to_string()) })
+    }
+
+    fn transfer(&mut self, txid: &Txid) -> Result<Option<Transfer>, NodesError> {
+        self.hear(Request::Transfer(*txid));
+        self.sent += 1;
+        let output = |address: &Address| Output { value: Amount::from_notches(100), lock: address.lock };
+        Ok(self.events.iter().find(|event| event.txid == *txid && !self.is_pruned).map(|event| Transfer {
+            inputs: event.takes.iter().map(|(txid, _)| OutPoint { txid: *txid, index: 0 }).collect(),
+            outputs: event.pays.iter().map(output).collect(),
+            is_coinbase: false,
+        }))
+    }
+
+    fn hash_at(&mut self, height: Height) -> Result<Option<BlockHash>, NodesError> {
+        Ok((height.get() <= self.height).then(|| self.hash(height.get())))
+    }
+
+    fn snapshot_height(&mut self) -> Result<Option<Height>, NodesError> {
+        Ok(None)
     }
 }
 
@@ -153,6 +277,7 @@ impl TestWallet {
 
     fn run(&mut self, node: &mut FakeNode, scope: Scope) -> Result<Snapshot, NodesError> {
         node.requests.clear();
+        node.sent = 0;
         let mut snapshot = scan(&mut self.addresses, &mut self.ledger, self.rows, scope, node)?;
         snapshot.history = self.ledger.history(&snapshot.waiting);
         let mut state = crate::ledger::State { rows: self.rows, ..Default::default() };
@@ -165,7 +290,13 @@ impl TestWallet {
     #[track_caller]
     fn agrees_with_a_fresh_one(&mut self, node: &mut FakeNode) -> Snapshot {
         let mut known = self.run(node, Scope::History).unwrap();
-        let mut fresh = TestWallet::new().run(node, Scope::History).unwrap();
+        // Deriving the addresses again would take most of the time.
+        let ledger = std::mem::take(&mut self.ledger);
+        let rows = std::mem::take(&mut self.rows);
+        let mut fresh = self.run(node, Scope::History).unwrap();
+        self.ledger = ledger;
+        self.rows = rows;
+
         known.coins.sort_by_key(|coin| coin.outpoint);
         fresh.coins.sort_by_key(|coin| coin.outpoint);
         assert_eq!(known.coins, fresh.coins);
@@ -231,6 +362,7 @@ fn many_addresses_go_in_batches() {
     }
     let is_small = |request: &Request| match request {
         Request::Coins(addresses) | Request::History { addresses, .. } => addresses.len() <= MAX_ADDRESSES,
+        Request::Transfer(_) => true,
     };
     assert!(node.requests.iter().all(is_small));
 }
@@ -268,14 +400,16 @@ const SCENARIOS: [Scenario; 12] = [
     (
         "a reorganisation that changes nothing",
         |node, _, _| {
-            (node.fork, node.height) = ((98, 1), 101);
+            node.forks.push(98);
+            node.height = 101;
         },
         (1, 0, 100),
     ),
     (
         "a reorganisation takes the payment away",
         |node, _, _| {
-            (node.fork, node.height) = ((90, 1), 101);
+            node.forks.push(90);
+            node.height = 101;
             node.events.clear();
         },
         (0, 0, 0),
@@ -283,7 +417,8 @@ const SCENARIOS: [Scenario; 12] = [
     (
         "a reorganisation sends it back to the mempool",
         |node, _, _| {
-            (node.fork, node.height) = ((90, 1), 101);
+            node.forks.push(90);
+            node.height = 101;
             node.events[0].height = None;
         },
         (1, 1, 100),
@@ -291,7 +426,8 @@ const SCENARIOS: [Scenario; 12] = [
     (
         "a reorganisation confirms it elsewhere",
         |node, _, _| {
-            (node.fork, node.height) = ((90, 1), 101);
+            node.forks.push(90);
+            node.height = 101;
             node.events[0].height = Some(101);
         },
         (1, 0, 100),
@@ -299,7 +435,8 @@ const SCENARIOS: [Scenario; 12] = [
     (
         "a reorganisation to a shorter chain with more work",
         |node, _, _| {
-            (node.fork, node.height) = ((90, 1), 92);
+            node.forks.push(90);
+            node.height = 92;
             node.events.clear();
         },
         (0, 0, 0),
@@ -307,7 +444,8 @@ const SCENARIOS: [Scenario; 12] = [
     (
         "another chain altogether",
         |node, [_, other], _| {
-            (node.fork, node.height) = ((0, 1), 50);
+            node.forks.push(0);
+            node.height = 50;
             node.events.clear();
             node.pay(4, Some(9), &[other, other]);
         },
@@ -360,46 +498,127 @@ fn a_replaced_payment_leaves_the_balance() {
 }
 
 #[test]
-fn a_new_block_restarts_the_synchronisation() {
+fn news_costs_only_what_it_changes() {
     let mut wallet = TestWallet::new();
-    let mut node = FakeNode { height: 100, ..FakeNode::default() };
-    node.pay(1, Some(5), &[&wallet.address(Keychain::Receive, 0)]);
-    // The requests: the history, the addresses after it, and then the coins under another tip.
-    node.moves_at = BTreeSet::from([3]);
-    let snapshot = wallet.run(&mut node, Scope::History).unwrap();
-    assert_eq!((snapshot.height, snapshot.tip), (Height::new(101), node.hash(101)));
-    assert_eq!((snapshot.coins.len(), snapshot.history.len(), net(&snapshot)), (1, 1, 100));
-    node.moves_at = (1..200).collect();
-    node.pay(2, None, &[&wallet.address(Keychain::Receive, 0)]);
-    assert!(matches!(wallet.run(&mut node, Scope::History).unwrap_err(), NodesError::Restless { .. }));
+    let mut node = FakeNode::of_miner(&wallet, 200);
+    wallet.run(&mut node, Scope::Coins).unwrap();
+
+    // Each with the entries that the node sends, and the coins afterwards.
+    let reorg = Step::Reorg { depth: 1, is_lost: true };
+    let spend = Step::Spend { coin: 150, change_to: 3 };
+    for (step, expected) in
+        [(reorg, (0, 199)), (Step::Mine, (2, 200)), (spend, (2, 200)), (Step::Mine, (3, 200)), (reorg, (0, 200))]
+    {
+        node.play(step);
+        let snapshot = wallet.run(&mut node, Scope::Coins).unwrap();
+        assert_eq!((node.sent, snapshot.coins.len()), expected, "{step:?}");
+        wallet.agrees_with_a_fresh_one(&mut node);
+    }
+}
+
+#[test]
+fn a_deep_reorg_finds_an_older_block() {
+    let mut wallet = TestWallet::new();
+    let mut node = FakeNode::of_miner(&wallet, 0);
+    for _ in 0..200 {
+        node.play(Step::Mine);
+        wallet.run(&mut node, Scope::Coins).unwrap();
+    }
+    assert!(wallet.ledger.blocks.len() <= 20);
+
+    node.play(Step::Reorg { depth: 20, is_lost: true });
+    assert_eq!(wallet.run(&mut node, Scope::Coins).unwrap().coins.len(), 180);
+    assert!(!node.requests.iter().any(|request| matches!(request, Request::History { since: None, .. })));
+}
+
+#[test]
+fn a_scan_keeps_its_progress_across_blocks_and_reorgs() {
+    let mut wallet = TestWallet::new();
+    let mut node = FakeNode::of_miner(&wallet, 200);
+    node.script = vec![Step::Mine; 1000].into();
+    node.script[4] = Step::Reorg { depth: 6, is_lost: true };
+
+    let snapshot = wallet.run(&mut node, Scope::Coins).unwrap();
+    assert_eq!(snapshot.coins.len(), usize::try_from(snapshot.height.get()).unwrap() - 6);
+    assert!(node.sent < 500, "{}", node.sent);
+}
+
+#[test]
+fn a_spend_undone_during_the_scan_loses_no_coin() {
+    let mut wallet = TestWallet::new();
+    let mut node = FakeNode::of_miner(&wallet, 3);
+    // Two requests for the history, one for the coins, and the next round.
+    node.script =
+        [Step::Nothing, Step::Spend { coin: 0, change_to: 3 }, Step::Mine, Step::Reorg { depth: 1, is_lost: true }]
+            .into();
+    assert_eq!(wallet.run(&mut node, Scope::Coins).unwrap().coins.len(), 3);
+}
+
+#[test]
+fn endless_reorgs_end_the_scan() {
+    let mut wallet = TestWallet::new();
+    let mut node = FakeNode::of_miner(&wallet, 3);
+    node.script = vec![Step::Reorg { depth: 1, is_lost: true }; 200].into();
+    assert!(matches!(wallet.run(&mut node, Scope::Coins).unwrap_err(), NodesError::Restless { .. }));
+}
+
+fn steps() -> impl Strategy<Value = Vec<Step>> {
+    let step = prop_oneof![
+        2 => Just(Step::Nothing),
+        1 => (0..3usize).prop_map(|to| Step::Pay { to }),
+        4 => (prop_oneof![0..3usize, 0..80usize], 0..4usize).prop_map(|(coin, change_to)| Step::Spend { coin, change_to }),
+        4 => Just(Step::Mine),
+        2 => (1..5u32, any::<bool>()).prop_map(|(depth, is_lost)| Step::Reorg { depth, is_lost }),
+        1 => Just(Step::EmptyMempool),
+    ];
+    vec(step, 0..9)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 48, failure_persistence: None, ..ProptestConfig::default() })]
+
+    /// Things happen before and during each scan, and each scan begins with the stored patches.
+    #[test]
+    fn incremental_scans_equal_a_fresh_one(
+        blocks in 1..80u32,
+        is_pruned in prop::bool::weighted(0.1),
+        looks in vec((steps(), steps()), 1..7),
+    ) {
+        let mut wallet = TestWallet::new();
+        let mut node = FakeNode { is_pruned, ..FakeNode::of_miner(&wallet, blocks) };
+        let mut stored = Ledger::default();
+
+        for (before, during) in looks {
+            for step in before {
+                node.play(step);
+            }
+            node.script = during.into();
+            wallet.run(&mut node, Scope::Coins).unwrap();
+            prop_assert!(wallet.ledger.is_balanced());
+            node.script.clear();
+
+            for patch in wallet.ledger.patches() {
+                stored.replay(patch).unwrap();
+            }
+            wallet.ledger = stored.clone();
+            wallet.agrees_with_a_fresh_one(&mut node);
+        }
+    }
 }
 
 #[test]
 fn nonsense_is_refused() {
-    /// Answers as if other addresses, or all blocks, had been asked about.
-    struct Confused(FakeNode, Option<Address>);
-
-    impl AddressIndex for Confused {
-        fn history(&mut self, of: &[Address], _: Option<BlockHash>) -> Result<Option<AddressHistory>, NodesError> {
-            self.0.history(self.1.as_ref().map_or(of, std::slice::from_ref), None)
-        }
-
-        fn coins(&mut self, of: &[Address]) -> Result<AddressUtxos, NodesError> {
-            self.0.coins(of)
-        }
-    }
-
     let stranger = Address::new(Params::devnet().address_prefix, LockHash::from_bytes([1; 32]));
     let mut wallet = TestWallet::new();
     let mut node = FakeNode { height: 100, ..FakeNode::default() };
     node.pay(1, Some(5), &[&stranger, &wallet.address(Keychain::Receive, 0)]);
     wallet.run(&mut node, Scope::Coins).unwrap();
-    let mut node = Confused(node, None);
-    let mut ask = |node: &mut Confused| {
+    node.ignores_since = true;
+    let mut ask = |node: &mut FakeNode| {
         scan(&mut wallet.addresses, &mut wallet.ledger, wallet.rows, Scope::Coins, node).unwrap_err()
     };
     assert!(matches!(ask(&mut node), NodesError::UnexpectedAnswer));
-    node.1 = Some(stranger.clone());
-    node.0.events[0].height = None;
+    node.answers_about = Some(stranger.clone());
+    node.events[0].height = None;
     assert!(matches!(ask(&mut node), NodesError::Foreign { address } if address == stranger));
 }
