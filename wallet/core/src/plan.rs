@@ -386,9 +386,19 @@ impl Payment {
         let mut transaction = self.unsigned(signer)?;
         let spent: Vec<Output> = self.spent.iter().map(|coin| coin.output()).collect();
         let sighash = transaction.sighash(genesis, &spent);
+
+        // All inputs sign the same hash, so the coins of one key need only one signature.
+        let mut by_key: BTreeMap<LockHash, Witness> = BTreeMap::new();
         for (input, coin) in transaction.inputs.iter_mut().zip(&self.spent) {
-            input.witness = signer.witness_for(coin, &sighash)?;
+            input.witness = match by_key.get(&coin.lock) {
+                Some(witness) => witness.clone(),
+                None => signer.witness_for(coin, &sighash)?,
+            };
+            if matches!(input.witness.policy, SpendingPolicy::Key(_)) {
+                by_key.entry(coin.lock).or_insert_with(|| input.witness.clone());
+            }
         }
+
         self.check(&transaction, genesis, &spent)?;
         Ok(transaction)
     }
