@@ -136,6 +136,7 @@ def test_answers_have_their_types(net: Network) -> None:
         ("setmininglimit", (0,)),
         ("submitblock", (node.rpc.getblock(tip, 0),)),
         ("getaddresshistory", (query,)),
+        ("getaddresssummary", (query,)),
         ("getaddressutxos", (query,)),
         ("validateaddress", (address,)),
         ("help", ("stop",)),

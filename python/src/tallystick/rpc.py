@@ -618,6 +618,20 @@ class AddressQuery(TypedDict):
     after: NotRequired[str]
 
 
+class AddressSummary(TypedDict):
+    """The answer to `getaddresssummary`."""
+
+    height: int
+    balance: int
+    is_whole_balance: bool
+    unconfirmed: int
+    immature: int
+    coin_count: int
+    is_whole_count: bool
+    newest: list[AddressCoin]
+    used: list[str]
+
+
 class AddressCoins(TypedDict):
     """The answer to `getaddressutxos`."""
 
@@ -905,6 +919,10 @@ class Rpc:
     def getaddresshistory(self, query: AddressQuery) -> AddressHistory:
         """Transactions of addresses: `{"addresses": […]}`, with `"since": BLOCKHASH` only later ones."""
         return self("getaddresshistory", query)
+
+    def getaddresssummary(self, query: AddressQuery) -> AddressSummary:
+        """The balance and the newest coins of addresses: `{"addresses": […]}`."""
+        return self("getaddresssummary", query)
 
     def getaddressutxos(self, query: AddressQuery) -> AddressCoins:
         """Coins of addresses: `{"addresses": […]}`, with `"limit": N` in parts, the next one with `"after": NEXT`."""

@@ -51,6 +51,29 @@ pub struct AddressUtxos {
     pub next: Option<String>,
 }
 
+/// `getaddresssummary`: what addresses own together, as if the mempool were confirmed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AddressSummary {
+    /// The tip's height for which this holds.
+    pub height: Height,
+    /// The sum of all unspent coins.
+    pub balance: Amount,
+    /// Otherwise `balance` is a lower bound: the history is too long for one call, or begins with a snapshot.
+    pub is_whole_balance: bool,
+    /// The part of the balance that is in outputs of the mempool.
+    pub unconfirmed: Amount,
+    /// The part of the balance that is in coinbases which the next block cannot spend.
+    pub immature: Amount,
+    /// The number of unspent coins.
+    pub coin_count: usize,
+    /// Otherwise `coin_count` is a lower bound.
+    pub is_whole_count: bool,
+    /// Up to 20 unspent coins, the newest first.
+    pub newest: Vec<AddressUtxo>,
+    /// The addresses that have ever been paid, for a wallet's gap limit.
+    pub used: Vec<Address>,
+}
+
 /// One coin of an address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddressUtxo {

@@ -189,6 +189,7 @@ methods! {
     }
     Address {
         Read "getaddresshistory" [required("query")] "Transactions of addresses, each with the addresses that it touches. `query` is as for `getaddressutxos`. With `\"since\": BLOCKHASH` only those after that block, or error -5 if the active chain no longer has it."
+        Read "getaddresssummary" [required("query")] "Balance, number of UTXOs and the 20 newest UTXOs of `{\"addresses\": […]}`, including the mempool. It stays quick for any number of UTXOs, but counts only 5,000 for each address."
         Read "getaddressutxos" [required("query")] "UTXOs of addresses, including unconfirmed ones. `query` is `{\"addresses\": […]}`. With `\"limit\": N` the answer has about that many; if there are more, put its `next` into the next query as `\"after\"`."
         Read "validateaddress" [required("address")] "Whether a text is an address of this network, and if not, why."
     }

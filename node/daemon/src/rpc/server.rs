@@ -524,7 +524,7 @@ const MAX_UNREAD_BYTES: usize = 512 << 20;
 
 static ROOM: LazyLock<Arc<Semaphore>> = LazyLock::new(|| Arc::new(Semaphore::new(MAX_UNREAD_BYTES / PIECE_BYTES)));
 
-const LONG: [&str; 4] = ["getaddresshistory", "getaddressutxos", "getblock", "getrawmempool"];
+const LONG: [&str; 5] = ["getaddresshistory", "getaddresssummary", "getaddressutxos", "getblock", "getrawmempool"];
 
 /// Long answers that are made at a time. What they are made of needs several times the memory of their text.
 static TURNS: Semaphore = Semaphore::const_new(2);

@@ -288,6 +288,29 @@ fn parts_about_addresses_count_what_waits() {
 }
 
 #[test]
+fn a_summary_agrees_with_the_coins() {
+    let params = params();
+    let place = Place::new(&params);
+    let node = place.start("node", &[]);
+    let rich =
+        tally_primitives::address::Address::new(params.address_prefix.clone(), testing::lock_of(&testing::rich_key()));
+    let query = [json!({ "addresses": [rich, somebody()] })];
+    node.call("sendrawtransaction", &[hex_of(&split(&params, &allocations(&params)[0], 25, 10_000))]);
+
+    let summary = node.call("getaddresssummary", &query);
+    let all = node.call("getaddressutxos", &query);
+    let unspent = all["utxos"].as_array().unwrap().iter().filter(|coin| coin["spent_by"].is_null());
+    let value = |coin: &Value| coin["value"].as_u64().unwrap();
+    assert_eq!(summary["coin_count"], unspent.clone().count());
+    assert_eq!(summary["balance"], unspent.clone().map(value).sum::<u64>());
+    assert_eq!(summary["used"], json!([rich]));
+
+    let unconfirmed = unspent.filter(|coin| coin["height"].is_null());
+    assert_eq!(summary["unconfirmed"], unconfirmed.clone().map(value).sum::<u64>());
+    assert_eq!(summary["newest"], json!(Vec::from_iter(unconfirmed.take(20))));
+}
+
+#[test]
 fn addresses_are_judged() {
     let place = Place::new(&params());
     let node = place.start("node", &[]);

@@ -20,7 +20,7 @@ use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR};
 use tally_rpc::mempool::MempoolEntry;
 
 use super::source::Source;
-use super::{MAX_ROWS, Result, ShowError, Shown, left_out, short};
+use super::{MAX_ROWS, Result, ShowError, Shown, findable, left_out, short};
 use crate::program::flow::counted;
 use crate::program::{table, wait};
 
@@ -95,12 +95,13 @@ pub fn block(source: &Source, hash: &BlockHash) -> Result<Shown> {
     }
     lines.push(String::new());
 
+    let tip = header.height.saturating_add(u32::try_from(header.confirmations - 1).unwrap_or(0));
     for transaction in transactions.iter().take(MAX_ROWS) {
         let text = match header.height {
             Height::GENESIS => format!("{}, the first coins", flow::paid(transaction).short()),
             _ => summary(transaction, &source.names),
         };
-        lines.push(format!("  {}  {text}", short(&transaction.txid())));
+        lines.push(format!("  {}  {text}", findable(&transaction.txid(), tip)));
     }
     lines.extend(left_out(transactions.len()));
     if transactions.is_empty() {

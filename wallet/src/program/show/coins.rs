@@ -1,4 +1,6 @@
 //! The balance and the coins of an address, or of a person of the local testnet.
+//!
+//! A miner may have a million coins, so the text comes from the node's summary. Only `--json` and older nodes need all coins.
 
 use std::cmp::Reverse;
 
@@ -7,29 +9,36 @@ use tally_primitives::address::Address;
 use tally_primitives::flow::CoinState;
 use tally_primitives::units::{Amount, Height};
 use tally_process::signs;
-use tally_rpc::address::AddressUtxo;
+use tally_rpc::address::{AddressSummary, AddressUtxo};
 
 use super::source::Source;
-use super::{MAX_ROWS, Result, Shown, left_out, short};
+use super::{MAX_ROWS, Result, Shown, findable, left_out};
 use crate::files::notice;
+use crate::keys::{KeyPath, Keychain};
 use crate::ledger::{OwnedCoin, saturating_sum};
 use crate::payments::OnlineWallet;
 use crate::program::args::Global;
 use crate::program::flow::counted;
 use crate::program::{self, Context, table};
-use crate::sources::Scope;
+use crate::sources::{MAX_ADDRESSES, Scope};
 
-pub fn of_address(source: &Source, address: &Address) -> Result<Shown> {
-    let coins = source.node.address_utxos(std::slice::from_ref(address))?.utxos;
+pub fn of_address(source: &Source, address: &Address, lists_all: bool) -> Result<Shown> {
+    let addresses = std::slice::from_ref(address);
+    let summary = if lists_all { None } else { ask_for_summary(source, addresses) };
+    let coins = match summary {
+        Some(summary) => summary,
+        None => source.node.address_utxos(addresses).map(|all| summarize(all.utxos, all.height))?,
+    };
+
     let name = source.names.of(&address.lock).map(|name| format!(" of {name}")).unwrap_or_default();
-    Ok(list(source, &format!("This address{name}"), address, coins))
+    Ok(list(source, &format!("This address{name}"), address, &coins))
 }
 
 /// A person's change goes to new addresses, and only that person's wallet knows them.
-pub fn of_person(source: &Source, address: &Address) -> Result<Shown> {
+pub fn of_person(source: &Source, address: &Address, lists_all: bool) -> Result<Shown> {
     let (Some(testnet), Some(node), Some(name)) = (&source.testnet, &source.local, source.names.of(&address.lock))
     else {
-        return of_address(source, address);
+        return of_address(source, address, lists_all);
     };
     let options = Global {
         wallet: Some(testnet.dir().join(format!("{name}.wallet"))),
@@ -39,18 +48,56 @@ pub fn of_person(source: &Source, address: &Address) -> Result<Shown> {
         ..Global::default()
     };
 
-    match coins_of_wallet(options) {
-        Ok(coins) => Ok(list(source, &name.to_string(), address, coins)),
+    match coins_of_wallet(source, options, lists_all) {
+        Ok(coins) => Ok(list(source, &name.to_string(), address, &coins)),
         Err(error) => {
             notice::note(format_args!("this is only the first address of {name}: {error}"));
-            of_address(source, address)
+            of_address(source, address, lists_all)
         }
     }
 }
 
-fn coins_of_wallet(options: Global) -> program::Result<Vec<AddressUtxo>> {
+/// `None` if the node has no exact summary. If it does not answer at all, the query for all coins reports that.
+fn ask_for_summary(source: &Source, addresses: &[Address]) -> Option<AddressSummary> {
+    let summary: AddressSummary =
+        source.node.call("getaddresssummary", vec![json!({ "addresses": addresses })]).ok()?;
+    summary.is_whole_balance.then_some(summary)
+}
+
+/// Asks about more and more addresses, until a whole gap of them is unused.
+fn summary_of_wallet(source: &Source, context: &Context) -> program::Result<Option<AddressSummary>> {
+    let mut wallet = context.open_without_cache()?;
+    let mut rows = wallet.file.state().rows;
+    loop {
+        let row = |keychain| (0..rows[keychain].horizon()).map(move |index| KeyPath { keychain, index });
+        let paths: Vec<KeyPath> = Keychain::ALL.into_iter().flat_map(row).collect();
+        if paths.len() > MAX_ADDRESSES {
+            return Ok(None);
+        }
+        let mut addresses = Vec::new();
+        for path in &paths {
+            addresses.push(wallet.address_at(*path)?);
+        }
+        let Some(summary) = ask_for_summary(source, &addresses) else { return Ok(None) };
+
+        let asked = rows;
+        for (path, _) in paths.iter().zip(&addresses).filter(|(_, address)| summary.used.contains(address)) {
+            let row = &mut rows[path.keychain];
+            row.used = row.used.max(path.index + 1);
+        }
+        if Keychain::ALL.into_iter().all(|keychain| rows[keychain].horizon() == asked[keychain].horizon()) {
+            return Ok(Some(summary));
+        }
+    }
+}
+
+fn coins_of_wallet(source: &Source, options: Global, lists_all: bool) -> program::Result<AddressSummary> {
     tally_process::system::forbid_core_dumps();
-    let OnlineWallet { mut wallet, mut nodes } = Context::resolve(options)?.online()?;
+    let context = Context::resolve(options)?;
+    if !lists_all && let Some(summary) = summary_of_wallet(source, &context)? {
+        return Ok(summary);
+    }
+    let OnlineWallet { mut wallet, mut nodes } = context.online()?;
 
     // Looking must not carry a payment to the other side of a split.
     wallet.may_resend = false;
@@ -66,24 +113,48 @@ fn coins_of_wallet(options: Global) -> program::Result<Vec<AddressUtxo>> {
         coinbase: coin.coinbase,
         spent_by: coin.spent_by,
     };
-    Ok(snapshot.coins.iter().map(describe).collect())
+    Ok(summarize(snapshot.coins.iter().map(describe).collect(), snapshot.height))
 }
 
-fn list(source: &Source, owner: &str, address: &Address, mut coins: Vec<AddressUtxo>) -> Shown {
+/// The parts of a summary that [`list`] shows, with every coin.
+fn summarize(mut coins: Vec<AddressUtxo>, height: Height) -> AddressSummary {
     coins.retain(|coin| coin.spent_by.is_none());
     coins.sort_by_key(|coin| (coin.height.map(Reverse), coin.txid, coin.index));
     let balance = saturating_sum(coins.iter().map(|coin| coin.value));
     let unconfirmed = saturating_sum(coins.iter().filter(|coin| coin.height.is_none()).map(|coin| coin.value));
 
+    AddressSummary {
+        height,
+        balance,
+        is_whole_balance: true,
+        unconfirmed,
+        coin_count: coins.len(),
+        is_whole_count: true,
+        newest: coins,
+        ..AddressSummary::default()
+    }
+}
+
+fn list(source: &Source, owner: &str, address: &Address, summary: &AddressSummary) -> Shown {
+    let AddressSummary { balance, unconfirmed, coin_count, .. } = *summary;
+    let coins = &summary.newest;
+    let at_least = if summary.is_whole_count { "" } else { "at least " };
     let remark =
         if unconfirmed > Amount::ZERO { format!(", {} of it unconfirmed", unconfirmed.short()) } else { String::new() };
-    let headline = format!("{owner} has {} TALLY in {}{remark}", balance.short(), counted(coins.len(), "coin"));
+    let headline =
+        format!("{owner} has {} TALLY in {at_least}{}{remark}", balance.short(), counted(coin_count, "coin"));
+
     let mut lines = vec![headline, address.to_string()];
     if !coins.is_empty() {
         lines.push(String::new());
-        lines.push(table::render(["", ">TALLY", "id", "made in"], coins.iter().take(MAX_ROWS).map(row)));
+        let rows = coins.iter().take(MAX_ROWS).map(|coin| row(coin, summary.height));
+        lines.push(table::render(["", ">TALLY", "id", "made in"], rows));
     }
-    lines.extend(left_out(coins.len()));
+    if summary.is_whole_count {
+        lines.extend(left_out(coin_count));
+    } else {
+        lines.push("  --json lists all of them".to_owned());
+    }
 
     let name = source.names.of(&address.lock);
     let json =
@@ -91,9 +162,14 @@ fn list(source: &Source, owner: &str, address: &Address, mut coins: Vec<AddressU
     Shown { lines, json }
 }
 
-fn row(coin: &AddressUtxo) -> [String; 4] {
+fn row(coin: &AddressUtxo, tip: Height) -> [String; 4] {
     let state = if coin.height.is_some() { CoinState::Unspent } else { CoinState::Waiting };
     let sign = signs::coin(state, coin.coinbase && coin.height > Some(Height::GENESIS)).to_string();
     let origin = coin.height.map_or_else(|| "the mempool".to_owned(), |height| format!("block {height}"));
-    [signs::shown(&sign).into_owned(), coin.value.to_string(), format!("{}:{}", short(&coin.txid), coin.index), origin]
+    [
+        signs::shown(&sign).into_owned(),
+        coin.value.to_string(),
+        format!("{}:{}", findable(&coin.txid, tip), coin.index),
+        origin,
+    ]
 }

@@ -12,6 +12,7 @@ use clap::Parser;
 use serde_json::Value;
 use tally_primitives::hash::Txid;
 use tally_primitives::printable;
+use tally_primitives::units::Height;
 use tally_process::lines;
 use tally_process::tally::commands_in;
 use tally_process::testnet::FindError;
@@ -101,7 +102,7 @@ fn run(args: &ShowArgs) -> Result<Shown> {
 
     let Some(what) = what else { return blocks::overview(&source) };
     if let Some(address) = source.testnet.as_ref().and_then(|testnet| testnet.address_of(what)) {
-        return coins::of_person(&source, &address);
+        return coins::of_person(&source, &address, args.json);
     }
 
     match what {
@@ -112,7 +113,7 @@ fn run(args: &ShowArgs) -> Result<Shown> {
             Found::Block(hash) => blocks::block(&source, &hash),
             Found::Transaction(txid) => transaction::whole(&source, &txid),
             Found::Coin(coin) => transaction::coin(&source, coin),
-            Found::Address(address) => coins::of_address(&source, &address),
+            Found::Address(address) => coins::of_address(&source, &address, args.json),
         },
     }
 }
@@ -145,6 +146,15 @@ fn search(source: &Source, text: &str) -> Result<Found> {
 /// The search accepts an id in this form.
 fn short(txid: &Txid) -> String {
     format!("{:.8}", txid.to_string())
+}
+
+/// In a longer chain, the node may find an old transaction only by the end of its id.
+const LONG_CHAIN: Height = Height::new(5_000);
+
+/// A short id that the search also finds in a chain of this length.
+fn findable(txid: &Txid, tip: Height) -> String {
+    let id = txid.to_string();
+    if tip > LONG_CHAIN { format!("{id:.8}..{}", &id[id.len() - 4..]) } else { short(txid) }
 }
 
 fn left_out(rows: usize) -> Option<String> {

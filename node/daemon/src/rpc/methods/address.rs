@@ -3,7 +3,8 @@
 //! Confirmed coins and transactions come from the store, without the node's thread. Unconfirmed ones come from the
 //! mempool. Both must belong to the same tip: if a block comes in between, the query is repeated.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -11,10 +12,10 @@ use tally_node_core::chain::store::ChainStore;
 use tally_node_core::mempool::{Entry, Mempool};
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, HashParseError, LockHash, Txid};
-use tally_primitives::transaction::OutPoint;
+use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::address::{
-    AddressHistory, AddressQuery, AddressTransaction, AddressUtxo, AddressUtxos, AddressValidity,
+    AddressHistory, AddressQuery, AddressSummary, AddressTransaction, AddressUtxo, AddressUtxos, AddressValidity,
 };
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::RpcError;
@@ -43,6 +44,7 @@ pub(super) fn validateaddress(context: &Context, arguments: &Arguments) -> Resul
     })
 }
 
+#[derive(Clone)]
 struct Query {
     addresses: BTreeMap<LockHash, Address>,
     since: Option<BlockHash>,
@@ -124,7 +126,11 @@ async fn at_one_moment<R: Send + 'static>(
             return Ok(answer);
         }
     }
-    Err(RpcError::internal("new blocks come too fast to answer this; try again"))
+    Err(blocks_come_too_fast())
+}
+
+fn blocks_come_too_fast() -> RpcError {
+    RpcError::internal("new blocks come too fast to answer this; try again")
 }
 
 /// At most as many entries as were asked for, and whether there are more.
@@ -385,16 +391,20 @@ fn confirmed_coins(
     for (lock, address) in query.addresses.range(first..) {
         let after = after.filter(|(last, _)| last == lock).map(|(_, outpoint)| outpoint);
         let (coins, has_more) = view.unspent(lock, after.as_ref(), limit - utxos.len())?;
-        utxos.extend(coins.into_iter().map(|(outpoint, coin)| AddressUtxo {
-            height: Some(coin.height),
-            coinbase: coin.coinbase,
-            ..waiting_utxo(outpoint, address, coin.output.value)
-        }));
+        utxos.extend(coins.into_iter().map(|(outpoint, coin)| confirmed_utxo(outpoint, address, &coin)));
         if has_more {
             return Ok((utxos, true));
         }
     }
     Ok((utxos, false))
+}
+
+fn confirmed_utxo(outpoint: OutPoint, address: &Address, coin: &Coin) -> AddressUtxo {
+    AddressUtxo {
+        height: Some(coin.height),
+        coinbase: coin.coinbase,
+        ..waiting_utxo(outpoint, address, coin.output.value)
+    }
 }
 
 fn waiting_utxo(OutPoint { txid, index }: OutPoint, address: &Address, value: Amount) -> AddressUtxo {
@@ -432,5 +442,94 @@ fn mark_spent(utxos: &mut [AddressUtxo], pool: &[Entry]) {
                 utxos[*place].spent_by = Some(entry.txid);
             }
         }
+    }
+}
+
+/// The number of coins that a summary lists.
+const NEWEST_COINS: usize = 20;
+
+pub(super) async fn getaddresssummary(context: &Context, arguments: &Arguments) -> Result<Value> {
+    let query = Query { limit: usize::MAX, ..Query::read(context, arguments)? };
+    let maturity = context.params.coinbase_maturity;
+
+    // The store may need several views for a long history, so the confirmed coins cannot be read within one moment.
+    for _ in 0..MAX_ATTEMPTS {
+        let draft = at_one_moment(context, query.clone(), SummaryDraft::of_mempool).await?;
+        if let Some(summary) = context.read(move |store| draft.add_confirmed(store, maturity)).await?? {
+            return json_of(&summary);
+        }
+    }
+    Err(blocks_come_too_fast())
+}
+
+/// A summary without the confirmed coins.
+struct SummaryDraft {
+    summary: AddressSummary,
+    tip: BlockHash,
+    /// The confirmed coins that the mempool spends.
+    spent: BTreeMap<LockHash, BTreeMap<OutPoint, Amount>>,
+}
+
+impl SummaryDraft {
+    fn of_mempool(at: &Moment<'_>, query: &Query) -> Result<Self, QueryError> {
+        let (mut newest, _) = made_in(&at.pool, query, None);
+        let paid: BTreeSet<LockHash> = newest.iter().map(|coin| coin.address.lock).collect();
+        mark_spent(&mut newest, &at.pool);
+        newest.retain(|coin| coin.spent_by.is_none());
+
+        let mut used = Vec::new();
+        for (lock, address) in &query.addresses {
+            // The coins of a snapshot have no history.
+            if paid.contains(lock)
+                || !at.view.unspent(lock, None, 1)?.0.is_empty()
+                || !at.view.history_before(lock, None, 1)?.is_empty()
+            {
+                used.push(address.clone());
+            }
+        }
+
+        let mut spent: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+        for input in at.pool.iter().flat_map(|entry| &entry.transaction.inputs) {
+            if let Some(coin) = at.view.coin(&input.outpoint)? {
+                spent.entry(coin.output.lock).or_default().insert(input.outpoint, coin.output.value);
+            }
+        }
+
+        let unconfirmed = newest.iter().map(|coin| coin.value).fold(Amount::ZERO, add);
+        let summary = AddressSummary {
+            height: at.height,
+            balance: unconfirmed,
+            is_whole_balance: true,
+            unconfirmed,
+            immature: Amount::ZERO,
+            coin_count: newest.len(),
+            is_whole_count: true,
+            newest,
+            used,
+        };
+        Ok(Self { summary, tip: at.tip, spent })
+    }
+
+    /// `None` if the store has another tip by now.
+    fn add_confirmed(mut self, store: &Store, maturity: u32) -> Result<Option<AddressSummary>, QueryError> {
+        let mut summary = self.summary;
+        for address in &summary.used {
+            let spent = self.spent.remove(&address.lock).unwrap_or_default();
+            let spent_value = spent.values().copied().fold(Amount::ZERO, add);
+            let holdings = store.holdings(&address.lock, NEWEST_COINS + spent.len(), maturity)?;
+
+            summary.balance = add(summary.balance, holdings.balance.checked_sub(spent_value).unwrap_or_default());
+            summary.is_whole_balance &= holdings.is_whole_balance;
+            summary.immature = add(summary.immature, holdings.immature);
+            summary.coin_count += holdings.coin_count.saturating_sub(spent.len());
+            summary.is_whole_count &= holdings.is_whole_count;
+
+            let unspent = holdings.newest.into_iter().filter(|(outpoint, _)| !spent.contains_key(outpoint));
+            summary.newest.extend(unspent.map(|(outpoint, coin)| confirmed_utxo(outpoint, address, &coin)));
+        }
+
+        summary.newest.sort_by_key(|coin| (coin.height.map(Reverse), outpoint(coin)));
+        summary.newest.truncate(NEWEST_COINS);
+        Ok((store.view().tip() == Some(self.tip)).then_some(summary))
     }
 }

@@ -75,6 +75,7 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "setmininglimit" => mining::setmininglimit(c, a),
         "submitblock" => mining::submitblock(c, a).await,
         "getaddresshistory" => return address::getaddresshistory(c, a).await.map(Answer::History),
+        "getaddresssummary" => address::getaddresssummary(c, a).await,
         "getaddressutxos" => return address::getaddressutxos(c, a).await.map(Answer::Utxos),
         "validateaddress" => address::validateaddress(c, a),
         "help" => network::help(a),

@@ -144,22 +144,29 @@ async fn find_shortened(context: &Context, short: ShortId) -> Result<Vec<Found>>
         let heights = (tip.saturating_sub(LAST_BLOCKS)..=tip).rev().map(Height::new);
         heights.filter_map(|height| chain.block_at(height)).collect::<Vec<_>>()
     });
-    let mut hashes = recent.await?;
+    let hashes = recent.await?;
 
     let removed = removed(context).await?;
     let mut bodies = read_some(context, hashes.iter().copied().take(LAST_BODIES).collect()).await?;
     bodies.extend(read_some(context, context.ask(stale_blocks).await?).await?);
 
+    let is_index_long = context.node.glance()?.tip.height.get() > LAST_BLOCKS;
     let found = context.read(move |store| {
-        let indexed = store.view().ids_ending(&short.last_bytes(), ROWS_READ, MAX_FOUND, |id| short.fits(id));
-        let (blocks, confirmed) = indexed.map_err(store_error)?;
-        hashes.extend(blocks);
-        txids.extend(confirmed);
         txids.extend(removed.iter().map(|transaction| transaction.txid()));
         txids.extend(bodies.iter().flat_map(|block| &block.transactions).map(Transaction::txid));
+        let mut txids: BTreeSet<_> = txids.into_iter().filter(|txid| short.fits(&txid.to_string())).collect();
+        let mut hashes: BTreeSet<_> = hashes.into_iter().filter(|hash| short.fits(&hash.to_string())).collect();
 
-        let txids: BTreeSet<_> = txids.into_iter().filter(|txid| short.fits(&txid.to_string())).collect();
-        let hashes: BTreeSet<_> = hashes.into_iter().filter(|hash| short.fits(&hash.to_string())).collect();
+        // Without the end of the id, a long index is slow to search, so a recent match is enough.
+        let ending = short.last_bytes();
+        let has_recent_match = !txids.is_empty() || !hashes.is_empty();
+        if !(has_recent_match && is_index_long && ending.is_empty()) {
+            let indexed = store.view().ids_ending(&ending, ROWS_READ, MAX_FOUND, |id| short.fits(id));
+            let (blocks, confirmed) = indexed.map_err(store_error)?;
+            hashes.extend(blocks);
+            txids.extend(confirmed);
+        }
+
         let found = txids.into_iter().map(Found::Transaction).chain(hashes.into_iter().map(Found::Block));
         Ok(found.take(MAX_FOUND).collect())
     });
