@@ -124,3 +124,29 @@ fn every_spender_is_found_by_clicks() {
     assert_eq!(get(&node, &format!("/spender/{parent}/1999")).status, 404);
     assert_eq!(get(&node, &format!("{link}?after=x")).status, 400);
 }
+
+#[test]
+fn an_address_with_many_coins_is_summed_whole() {
+    let place = Place::new(&params());
+    let node = start(&place);
+    let mut last = Vec::new();
+    for coin in &allocations(&params())[..3] {
+        let mut outputs = vec![output("0.0001", 5); 2_000];
+        let change = coin.1.value.checked_sub("0.202".parse().unwrap()).unwrap();
+        outputs.push(Output { value: change, ..coin.1 });
+        let payment = testing::spend(&params(), &rich_key(), &[*coin], outputs);
+        send(&node, &payment);
+        node.generate(1);
+        last = outputs_of(&payment);
+    }
+    let spender = send(&node, &testing::spend(&params(), &key(5), &last[..30], vec![output("0.002", 6)]));
+
+    let path = format!("/address/{}", address(lock_of(&key(5))));
+    let page = data(&node, &path);
+    assert_eq!(page["balance"], 60_000_000);
+    assert_eq!(page["pending_spent"], 300_000);
+    assert_eq!(page["coins"][0]["spent_by"], json!(spender));
+    assert_eq!(data(&node, &format!("{path}?page=100"))["coins"][19]["height"], 3);
+    assert_eq!(data(&node, &format!("{path}?page=101"))["coins"][0]["height"], 2);
+    assert!(html(&node, &path).contains("in more than 5"));
+}
