@@ -7,6 +7,15 @@ use tally_primitives::units::Amount;
 /// How many equal coins a person has of each kind.
 pub type CoinCounts = BTreeMap<Coin, usize>;
 
+/// Coins that are too many to list, such as the rewards of a day.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct UnlistedCoins {
+    pub spendable: Amount,
+    pub immature: Amount,
+    /// There are more coins than this.
+    pub more_than: usize,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Coin {
     pub value: Amount,

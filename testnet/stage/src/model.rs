@@ -303,6 +303,9 @@ pub struct PileView {
     /// Of each coin, rounded; null if they differ.
     pub value: Option<Amount>,
     pub count: usize,
+    /// Whether the pile has more coins than were counted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_more: bool,
     pub state: CoinState,
     pub is_reward: bool,
 }

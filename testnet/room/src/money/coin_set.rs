@@ -71,10 +71,6 @@ impl CoinSet {
         self.tip
     }
 
-    pub fn len(&self) -> usize {
-        self.coins.len()
-    }
-
     /// Adds a coin that is unspent at the tip, unless it is known.
     pub fn insert(&mut self, outpoint: OutPoint, coin: Confirmed) {
         if self.coins.insert(outpoint, coin).is_some() {

@@ -1,5 +1,7 @@
 //! Follows one wallet's addresses on a node. It reads their coins once, in parts, and from then on only the
 //! transactions since the last block that it knows. Blocks may arrive between two parts.
+//!
+//! An address with thousands of coins, such as that of the miners, is *large*. The node sums up its coins instead.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -10,13 +12,13 @@ use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
-use tally_rpc::address::AddressHistory;
+use tally_rpc::address::{AddressHistory, AddressSummary};
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::error::INVALID_ADDRESS_OR_KEY;
 use tally_rpc::transaction::{InputInfo, TransactionInfo};
-use tally_testnet_core::coins::{Coin, CoinCounts, Maturity};
+use tally_testnet_core::coins::{Coin, CoinCounts, Maturity, UnlistedCoins};
 use tally_wallet_core::keys::{Account, Addresses, Both, KeyPath, Keychain};
-use tally_wallet_core::ledger::{GAP_LIMIT, KnownBlock};
+use tally_wallet_core::ledger::{GAP_LIMIT, KnownBlock, saturating_sum};
 
 use super::coin_set::{Changes, CoinSet, Confirmed};
 
@@ -28,11 +30,17 @@ const COINS_AT_ONCE: usize = 2_000;
 /// The follower starts this far below the tip, so that it can undo a short reorg.
 const START_DEPTH: u32 = 10;
 
-/// Following a block costs about as much as reading this many coins. After a long pause it is cheaper to start again.
-const COINS_PER_BLOCK: usize = 20;
+/// If it is further behind the node than this, it is cheaper to start again.
+const MAX_BLOCKS_BEHIND: u32 = 200;
 
-/// It always follows this many blocks.
-const MIN_BLOCKS_FOLLOWED: usize = 100;
+/// An address with more coins is large. A node counts as many, and beyond that its summary is cheap.
+const MAX_COINS_LISTED: usize = 5_000;
+
+pub struct Holdings {
+    pub listed: CoinCounts,
+    /// One entry for each large address.
+    pub unlisted: Vec<UnlistedCoins>,
+}
 
 pub struct Follower {
     keys: Addresses,
@@ -42,7 +50,10 @@ pub struct Follower {
     horizons: Both<u32>,
     /// Addresses with coins that [`Follower::take_used`] has not returned yet.
     used: BTreeSet<KeyPath>,
-    /// `None` if it must start again.
+    /// How many coins it has read of each address since it started.
+    coins_read: BTreeMap<KeyPath, usize>,
+    large: BTreeSet<KeyPath>,
+    /// The coins of all other addresses. `None` if it must start again.
     coins: Option<CoinSet>,
     unread: VecDeque<Unread>,
     /// The transactions of the last answer. Those in the mempool are needed again.
@@ -87,6 +98,8 @@ impl Follower {
             watched: BTreeMap::new(),
             horizons: Both::default(),
             used: BTreeSet::new(),
+            coins_read: BTreeMap::new(),
+            large: BTreeSet::new(),
             coins: None,
             unread: VecDeque::new(),
             transactions: BTreeMap::new(),
@@ -123,14 +136,16 @@ impl Follower {
     }
 
     /// Does a part of the work. Returns the coins when they are up to date, and `None` if it needs another call.
-    pub fn advance(&mut self, node: &Client) -> Result<Option<CoinCounts>, ClientError> {
+    pub fn advance(&mut self, node: &Client) -> Result<Option<Holdings>, ClientError> {
         let height = node.block_count()?;
-        let mut coins = match self.coins.take().filter(|coins| is_worth_following(coins, height)) {
+        let is_near = |coins: &CoinSet| height <= coins.tip().height.saturating_add(MAX_BLOCKS_BEHIND);
+        let mut coins = match self.coins.take().filter(is_near) {
             Some(coins) => coins,
             None => self.start(node, height)?,
         };
 
-        let counts = match self.fetch_news(node, coins.tip().hash) {
+        let large_before = self.large.len();
+        let holdings = match self.fetch_news(node, coins.tip().hash) {
             // The known block has left the chain.
             Err(ClientError::Rpc(error)) if error.code == INVALID_ADDRESS_OR_KEY => {
                 if !coins.disconnect() {
@@ -141,13 +156,16 @@ impl Follower {
             Ok(Some(news)) => self.update(node, &mut coins, &news),
             other => other.map(|_| None),
         };
-        self.coins = Some(coins);
-        counts
+        self.coins = (self.large.len() == large_before).then_some(coins);
+        holdings
     }
 
     fn start(&mut self, node: &Client, tip: Height) -> Result<CoinSet, ClientError> {
+        let small = self.watched.iter().filter(|(_, path)| !self.large.contains(path));
+        let small: Vec<String> = small.map(|(address, _)| address.clone()).collect();
+        self.coins_read.clear();
         self.unread.clear();
-        self.queue_unread(&Vec::from_iter(self.watched.keys().cloned()));
+        self.queue_unread(&small);
 
         let height = tip.checked_sub_blocks(START_DEPTH).unwrap_or_default();
         Ok(CoinSet::new(KnownBlock { height, hash: node.block_hash(height)? }, self.coinbase_maturity))
@@ -170,7 +188,7 @@ impl Follower {
         Ok(news)
     }
 
-    fn update(&mut self, node: &Client, coins: &mut CoinSet, news: &News) -> Result<Option<CoinCounts>, ClientError> {
+    fn update(&mut self, node: &Client, coins: &mut CoinSet, news: &News) -> Result<Option<Holdings>, ClientError> {
         self.transactions.retain(|txid, _| news.heights.contains_key(txid));
         for txid in news.heights.keys() {
             if !self.transactions.contains_key(txid) {
@@ -179,11 +197,34 @@ impl Follower {
         }
 
         let mempool = self.connect(coins, news);
-        if self.unread.is_empty() {
-            return Ok(Some(coins.count_with(&mempool)));
+        if !self.unread.is_empty() {
+            self.read_part(node, coins)?;
+            return Ok(None);
         }
-        self.read_part(node, coins)?;
-        Ok(None)
+
+        let unlisted = self.sum_up_large(node, news)?;
+        Ok(unlisted.map(|unlisted| Holdings { listed: coins.count_with(&mempool), unlisted }))
+    }
+
+    /// `None` if the tip has changed, or an address is no longer large.
+    fn sum_up_large(&mut self, node: &Client, news: &News) -> Result<Option<Vec<UnlistedCoins>>, ClientError> {
+        let mut sums = Vec::new();
+        for path in self.large.clone() {
+            let Ok(address) = self.keys.address(path) else { continue };
+            let summary: AddressSummary = node.call("getaddresssummary", vec![json!({ "addresses": [address] })])?;
+            if summary.height != news.tip.height {
+                return Ok(None);
+            }
+            if summary.is_whole_count {
+                self.large.remove(&path);
+                return Ok(None);
+            }
+
+            let withheld = saturating_sum([summary.immature, summary.unconfirmed]);
+            let spendable = summary.balance.checked_sub(withheld).unwrap_or_default();
+            sums.push(UnlistedCoins { spendable, immature: summary.immature, more_than: MAX_COINS_LISTED });
+        }
+        Ok(Some(sums))
     }
 
     /// Applies the confirmed transactions, and returns what the others change.
@@ -194,11 +235,20 @@ impl Follower {
 
         for (txid, transaction) in &self.transactions {
             let height = news.heights[txid];
-            let spent: Vec<OutPoint> = transaction.vin.iter().filter_map(|input| self.own_coin(input)).collect();
+            // The node's summary has the confirmed coins of large addresses.
+            let listed_path =
+                |lock| self.keys.path_of(&lock).filter(|path| height.is_none() || !self.large.contains(path));
+            let own_coin = |input: &InputInfo| match input {
+                InputInfo::Spend(spend) if listed_path(spend.witness.policy.hash()).is_some() => {
+                    Some(OutPoint { txid: spend.txid, index: spend.vout })
+                }
+                _ => None,
+            };
+            let spent: Vec<OutPoint> = transaction.vin.iter().filter_map(own_coin).collect();
             let is_coinbase = matches!(transaction.vin.first(), Some(InputInfo::Coinbase { .. }));
 
             for output in &transaction.vout {
-                let Some(path) = self.keys.path_of(&output.lock) else { continue };
+                let Some(path) = listed_path(output.lock) else { continue };
                 paid.push(path);
 
                 let outpoint = OutPoint { txid: *txid, index: output.n };
@@ -220,11 +270,6 @@ impl Follower {
         mempool
     }
 
-    fn own_coin(&self, input: &InputInfo) -> Option<OutPoint> {
-        let InputInfo::Spend(spend) = input else { return None };
-        self.keys.contains(&spend.witness.policy.hash()).then_some(OutPoint { txid: spend.txid, index: spend.vout })
-    }
-
     /// Reads the next part of the coins. A part that belongs to another tip is read again with the next call.
     fn read_part(&mut self, node: &Client, coins: &mut CoinSet) -> Result<(), ClientError> {
         let Some(unread) = self.unread.front_mut() else { return Ok(()) };
@@ -241,17 +286,18 @@ impl Follower {
 
         for ListedCoin { txid, index, address, value, height, coinbase } in part.utxos {
             if let Some(height) = height
-                && let Some(path) = self.watched.get(&address)
+                && let Some(&path) = self.watched.get(&address)
             {
                 coins.insert(OutPoint { txid, index }, Confirmed { value, height, is_coinbase: coinbase });
-                self.note_used(*path);
+                self.note_used(path);
+
+                let read = self.coins_read.entry(path).or_default();
+                *read += 1;
+                if *read > MAX_COINS_LISTED {
+                    self.large.insert(path);
+                }
             }
         }
         Ok(())
     }
-}
-
-fn is_worth_following(coins: &CoinSet, tip: Height) -> bool {
-    let blocks = tip.get().saturating_sub(coins.tip().height.get());
-    usize::try_from(blocks).is_ok_and(|blocks| blocks <= MIN_BLOCKS_FOLLOWED.max(coins.len() / COINS_PER_BLOCK))
 }

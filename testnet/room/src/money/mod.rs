@@ -24,7 +24,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-const TIMEOUTS: Timeouts = Timeouts { connect: Duration::from_secs(1), call: Duration::from_secs(5) };
+/// A node takes seconds for its first sum of a very long history.
+const TIMEOUTS: Timeouts = Timeouts { connect: Duration::from_secs(1), call: Duration::from_secs(30) };
 
 pub struct Money {
     hub: Arc<Hub>,
@@ -107,6 +108,9 @@ impl Money {
 
         for (index, node) in nodes.iter().enumerate().cycle().skip(person.home_node).take(nodes.len()) {
             let Some(url) = node.reachable().map(|addresses| addresses.rpc_url()) else { continue };
+            if self.hub.with(|room, _| room.node(index).is_none_or(|view| !view.answers)) {
+                continue;
+            }
             if self.clients.get(&index).is_none_or(|client| client.url() != url) {
                 self.clients.insert(index, Client::with_timeouts(url, (self.hub.auth)(&node.name), TIMEOUTS));
             }
@@ -115,7 +119,7 @@ impl Money {
                 Ok(Some(coins)) => {
                     let addresses = follower.take_used();
                     self.hub.with(|room, _| {
-                        room.set_coin_counts(name, &coins);
+                        room.set_coin_counts(name, &coins.listed, &coins.unlisted);
                         room.learn_addresses(name, &addresses);
                     });
                     return None;

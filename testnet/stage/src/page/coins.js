@@ -15,6 +15,7 @@ const CORNERS = 24;
  * @property {number | null} value Of each coin, in notches; null if they differ.
  * @property {CoinState} state
  * @property {number} [count]
+ * @property {boolean} [has_more] Whether there are more coins than were counted.
  * @property {boolean} [is_reward]
  */
 
@@ -58,8 +59,10 @@ export function coinAt(x, y, radius, { value, state, count = 1, is_reward: isRew
 export function pileInLine(pile) {
     const { count = 1, value, state, is_reward: isReward } = pile;
     const kind = isReward ? say("coins.reward") : state === "waiting" ? say("coins.waiting") : "";
-    const label = `${say("coins.pile", { n: count, value: value === null ? "…" : valueOf(value) })} ${kind}`.trim();
+    const coins = say("coins.pile", { n: count, value: value === null ? "…" : valueOf(value) });
+    const label = `${pile.has_more ? ">" : ""} ${coins} ${kind}`.trim();
+    const times = count > 1 ? `×${count}${pile.has_more ? "+" : ""}` : "";
     const attributes = { viewBox: `-44 -44 ${count > 1 && !isReward ? 100 : 88} 88`, role: "img", "aria-label": label };
     const drawing = svg("svg", attributes, coinAt(0, 0, RADIUS, pile));
-    return html("span", { title: label, "data-reward": isReward ? "" : null }, drawing, count > 1 ? `×${count}` : "");
+    return html("span", { title: label, "data-reward": isReward ? "" : null }, drawing, times);
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tally_primitives::flow::{self, CoinState};
 use tally_primitives::units::Amount;
-use tally_testnet_core::coins::{Coin, CoinCounts, Maturity};
+use tally_testnet_core::coins::{Coin, CoinCounts, Maturity, UnlistedCoins};
 
 use super::Room;
 use crate::model::{Event, PileView, WalletView};
@@ -31,11 +31,11 @@ impl Room {
         for coin in coins {
             *counts.entry(*coin).or_default() += 1;
         }
-        self.set_coin_counts(name, &counts);
+        self.set_coin_counts(name, &counts, &[]);
     }
 
     /// The same for coins that are counted already.
-    pub fn set_coin_counts(&mut self, name: &str, coins: &CoinCounts) {
+    pub fn set_coin_counts(&mut self, name: &str, coins: &CoinCounts, unlisted: &[UnlistedCoins]) {
         let Some(wallet) = self.setup.wallets.iter_mut().find(|wallet| wallet.name == name) else {
             return;
         };
@@ -43,11 +43,13 @@ impl Room {
             let mut kinds = coins.iter().filter(|(coin, _)| wanted.contains(&coin.maturity));
             kinds.try_fold(Amount::ZERO, |sum, (coin, count)| sum.checked_add(coin.value.checked_mul(*count as u64)?))
         };
-        let immature = sum(&[Maturity::Immature]).unwrap_or_default();
+        let total = |listed: Option<Amount>, part: fn(&UnlistedCoins) -> Amount| {
+            Amount::checked_sum(unlisted.iter().map(part).chain([listed?]))
+        };
         let fresh = WalletView {
-            balance: sum(&[Maturity::Spendable, Maturity::Change]),
-            immature,
-            coins: piles(coins),
+            balance: total(sum(&[Maturity::Spendable, Maturity::Change]), |coins| coins.spendable),
+            immature: total(sum(&[Maturity::Immature]), |coins| coins.immature).unwrap_or_default(),
+            coins: unlisted.iter().map(unlisted_pile).chain(piles(coins)).collect(),
             ..wallet.clone()
         };
         if *wallet != fresh {
@@ -56,6 +58,11 @@ impl Room {
             self.tell(Event::Wallets { wallets });
         }
     }
+}
+
+fn unlisted_pile(coins: &UnlistedCoins) -> PileView {
+    let is_reward = coins.immature > Amount::ZERO;
+    PileView { value: None, count: coins.more_than, has_more: true, state: CoinState::Unspent, is_reward }
 }
 
 /// Equal coins are one pile. The largest piles come first, and the coins that wait for a block last.
@@ -68,7 +75,8 @@ fn piles(coins: &CoinCounts) -> Vec<PileView> {
         };
         *equal.entry((state, coin.is_reward, flow::rounded(coin.value))).or_default() += count;
     }
-    let pile = |((state, is_reward, value), count)| PileView { value: Some(value), count, state, is_reward };
+    let pile =
+        |((state, is_reward, value), count)| PileView { value: Some(value), count, has_more: false, state, is_reward };
     let (mut piles, waiting): (Vec<_>, Vec<_>) =
         equal.into_iter().map(pile).partition(|pile| pile.state == CoinState::Unspent);
     piles.sort_by_key(|pile| (pile.is_reward, std::cmp::Reverse(pile.value)));

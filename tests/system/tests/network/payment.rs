@@ -1,9 +1,11 @@
 //! Payments, balances, and the status of a network.
 
 use serde_json::{Value, json};
+use tally_benches::aged;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
 use tally_system::network::{Net, nodes, outcome, testnet, until};
+use tally_testing::programs::path_of;
 
 const TALLY: u64 = 100_000_000;
 
@@ -99,7 +101,7 @@ fn a_watched_room_leaves_warnings_to_a_person() {
     let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0"]);
     let room: Value = serde_json::from_slice(&std::fs::read(net.layout.control()).expect("a file")).expect("JSON");
     let web = room["web"].as_str().expect("an address");
-    // An open page, for which the room asks the wallets.
+    // An open page, for which the room follows the coins.
     let _page = ureq::get(format!("{web}/api/events")).call().expect("a stream");
     let balance = || {
         let state: Value = ureq::get(format!("{web}/api/state")).call().ok()?.body_mut().read_json().ok()?;
@@ -115,11 +117,88 @@ fn a_watched_room_leaves_warnings_to_a_person() {
     net.wallet("laptop", &["cancel", sent["txid"].as_str().expect("a txid"), "--yes"]);
     let mine = || outcome(testnet(["mine", "node-1", "--dir"]).arg(dir.path()));
     assert_eq!(mine().0, 0);
-    until("the room has asked Alice's wallet", || (balance()? > 999 * TALLY).then_some(()));
+    until("the room sees the cancellation", || (balance()? > 999 * TALLY).then_some(()));
     let pay = || outcome(testnet(["pay", "1", "--dir"]).arg(dir.path()));
     let (code, stdout, stderr) = pay();
     assert_eq!(code, 0, "{stderr}");
     assert!(stdout.starts_with("alice paid 1 TALLY to bob"), "{stdout}");
     assert!(stderr.contains("950") && stderr.contains("have not arrived"), "{stderr}");
     assert!(!pay().2.contains("have not arrived"), "it was read");
+}
+
+/// Runs a subcommand of `testnet`, which must succeed.
+fn control(net: &Net, words: &str) -> String {
+    let (code, stdout, stderr) = outcome(testnet(words.split(' ')).arg("--dir").arg(net.layout.dir()));
+    assert_eq!(code, 0, "{words}: {stderr}");
+    stdout
+}
+
+#[test]
+fn the_room_agrees_with_wallets_across_reorgs() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "2", "--hashrate", "0", "--made-for", "4"]);
+    control(&net, "mine 1 30");
+    compare_room_with_wallets(&net, 30);
+}
+
+#[test]
+fn the_room_sums_up_thousands_of_rewards() {
+    let dir = tempfile::tempdir().expect("a directory");
+    aged::make(&path_of("tally"), dir.path(), 5_100).expect("an old network");
+    compare_room_with_wallets(&Net::up(dir.path(), &["--nodes", "2", "--hashrate", "0"]), 5_100);
+}
+
+/// The miners pay, and a reorg takes the payment out of the chain again.
+fn compare_room_with_wallets(net: &Net, height: u32) {
+    let room: Value = serde_json::from_slice(&std::fs::read(net.layout.control()).expect("a file")).expect("JSON");
+    let web = room["web"].as_str().expect("an address");
+    let _page = ureq::get(format!("{web}/api/events")).call().expect("a stream");
+    let agree = |when: &str| {
+        until(when, || {
+            let state: Value = ureq::get(format!("{web}/api/state")).call().ok()?.body_mut().read_json().ok()?;
+            let is_right = |shown: &Value| {
+                let balance = net.wallet(shown["name"].as_str().expect("a name"), &["balance"]);
+                let immature = shown["immature"].as_u64().unwrap_or(0);
+                shown["balance"] == balance["spendable"] && immature == number(&balance["immature"])
+            };
+            state["wallets"].as_array()?.iter().all(is_right).then_some(())
+        });
+    };
+    let wait_for_height = |node, height| {
+        until("the blocks arrive", || (net.client(node).block_count().ok()?.get() == height).then_some(()));
+    };
+    wait_for_height(1, height);
+    agree("the room has read all coins");
+
+    control(net, "cut 1 2");
+    control(net, "pay 120 --from miner --to alice");
+    agree("the room shows the change");
+    control(net, "mine 1 2");
+    agree("the room shows the payment");
+
+    control(net, "mine 2 5");
+    control(net, "heal");
+    wait_for_height(0, height + 5);
+    agree("the room has followed the reorg");
+    assert_eq!(net.wallet("alice", &["balance"])["pending"], 120 * TALLY);
+}
+
+#[test]
+fn the_miners_pay_without_reading_all_coins() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0", "--made-for", "4"]);
+    control(&net, "mine 1 230");
+
+    // The earlier orders are unconfirmed, confirmed and final in turn.
+    for blocks in [1, 101, 1] {
+        assert!(control(&net, "person carol --with 120").contains("from miner"));
+        control(&net, "pay 5 --from miner --to carol");
+        control(&net, &format!("mine 1 {blocks}"));
+    }
+    assert_eq!(net.wallet("carol", &["balance"])["confirmed"], 375 * TALLY);
+    assert!(!dir.path().join("miner.wallet.cache").exists(), "the wallet has scanned the chain");
+
+    // This needs nearly all coins, and so a scan.
+    control(&net, "pay 12000 --from miner --to carol");
+    assert_eq!(net.wallet("carol", &["balance"])["pending"], 12_000 * TALLY);
 }
