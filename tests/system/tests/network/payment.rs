@@ -137,7 +137,7 @@ fn control(net: &Net, words: &str) -> String {
 fn the_room_agrees_with_wallets_across_reorgs() {
     let dir = tempfile::tempdir().expect("a directory");
     let net = Net::up(dir.path(), &["--nodes", "2", "--hashrate", "0", "--made-for", "4"]);
-    control(&net, "mine 1 30");
+    control(&net, "mine node-1 30");
     compare_room_with_wallets(&net, 30);
 }
 
@@ -170,13 +170,13 @@ fn compare_room_with_wallets(net: &Net, height: u32) {
     wait_for_height(1, height);
     agree("the room has read all coins");
 
-    control(net, "cut 1 2");
+    control(net, "cut node-1 node-2");
     control(net, "pay 120 --from miner --to alice");
     agree("the room shows the change");
-    control(net, "mine 1 2");
+    control(net, "mine node-1 2");
     agree("the room shows the payment");
 
-    control(net, "mine 2 5");
+    control(net, "mine node-2 5");
     control(net, "heal");
     wait_for_height(0, height + 5);
     agree("the room has followed the reorg");
@@ -187,13 +187,13 @@ fn compare_room_with_wallets(net: &Net, height: u32) {
 fn the_miners_pay_without_reading_all_coins() {
     let dir = tempfile::tempdir().expect("a directory");
     let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0", "--made-for", "4"]);
-    control(&net, "mine 1 230");
+    control(&net, "mine node-1 230");
 
     // The earlier orders are unconfirmed, confirmed and final in turn.
     for blocks in [1, 101, 1] {
         assert!(control(&net, "person carol --with 120").contains("from miner"));
         control(&net, "pay 5 --from miner --to carol");
-        control(&net, &format!("mine 1 {blocks}"));
+        control(&net, &format!("mine node-1 {blocks}"));
     }
     assert_eq!(net.wallet("carol", &["balance"])["confirmed"], 375 * TALLY);
     assert!(!dir.path().join("miner.wallet.cache").exists(), "the wallet has scanned the chain");
