@@ -8,6 +8,7 @@
 //! - [`chance`]: numbers that are the same in every run, and the coins that they choose
 //! - [`tools`]: medians, the resources of a process, files, and how a benchmark starts and ends
 //! - [`payments`]: who pays whom in the chains that real nodes are measured on
+//! - [`aged`]: a testnet that has run for days
 //! - [`phones`]: the phones of a class, without a browser
 //! - `benches/hashing.rs`: kernels, header hashes, Merkle roots
 //! - `benches/checking.rs`: signatures, policies, encoding, ids
@@ -20,6 +21,7 @@ use tally_primitives::spending::{Preimage, SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
+pub mod aged;
 pub mod chance;
 pub mod payments;
 pub mod phones;

@@ -13,6 +13,8 @@ const TICKS_PER_SECOND: f64 = 100.0;
 /// The positions of user and system time in /proc/PID/stat, counted after the program's name.
 const USER_TIME: usize = 11;
 const SYSTEM_TIME: usize = 12;
+const CHILDREN_USER_TIME: usize = 13;
+const CHILDREN_SYSTEM_TIME: usize = 14;
 
 /// The exit code of a benchmark. Prints the error if there is one.
 pub fn exit_code(outcome: Result<(), Failure>) -> ExitCode {
@@ -49,6 +51,8 @@ pub fn median(values: impl IntoIterator<Item = f64>) -> Option<f64> {
 pub struct Usage {
     /// CPU seconds of all threads.
     pub cpu_s: f64,
+    /// The same of its children that have ended.
+    pub children_cpu_s: f64,
     /// Memory that is resident now, in megabytes.
     pub resident_mb: f64,
     /// The most memory that was ever resident, in megabytes.
@@ -69,6 +73,7 @@ impl Usage {
         let ticks = |place: usize| fields.get(place)?.parse::<f64>().ok();
         Some(Usage {
             cpu_s: (ticks(USER_TIME)? + ticks(SYSTEM_TIME)?) / TICKS_PER_SECOND,
+            children_cpu_s: (ticks(CHILDREN_USER_TIME)? + ticks(CHILDREN_SYSTEM_TIME)?) / TICKS_PER_SECOND,
             resident_mb: megabytes("VmRSS:")?,
             peak_mb: megabytes("VmHWM:")?,
         })

@@ -175,6 +175,8 @@ const EDGES: [(&str, &[&str], &[&str]); 36] = [
             "tally-sim",
             "tally-class-core",
             "tally-phone",
+            "tally-net",
+            "tally-node",
         ],
         &["tally-wallet-core"],
     ),

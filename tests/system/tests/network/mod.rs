@@ -1,5 +1,6 @@
 //! `testnet` with real nodes, miners and wallets.
 
+mod age;
 mod attack;
 mod bitflip;
 mod changes;

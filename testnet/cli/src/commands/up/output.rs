@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
@@ -28,6 +28,9 @@ use crate::commands::status::{self, Report, common_tip};
 
 /// Lines of notices that stay on the screen: the latest ones.
 const NOTICES_SHOWN: usize = 6;
+
+/// Between two lines about a long start, without a terminal.
+const PROGRESS_EVERY: Duration = Duration::from_secs(10);
 
 enum Mode {
     Live(Box<Screen<Log>>),
@@ -55,6 +58,7 @@ pub(super) struct Output {
     /// The height at which the network became ready.
     first_height: Height,
     last_progress: String,
+    progress_said_at: Instant,
     last_tip: Option<BlockHash>,
     changes: Changes,
 }
@@ -79,18 +83,24 @@ impl Output {
             is_class_shown: false,
             first_height: Height::GENESIS,
             last_progress: String::new(),
+            progress_said_at: Instant::now(),
             last_tip: None,
             changes: Changes::default(),
         }
     }
 
-    /// Shows on a terminal what `up` waits for.
+    /// Shows what `up` waits for: on a terminal at once, elsewhere only during a long wait.
     pub(super) fn progress(&mut self, text: &str) {
-        if text == self.last_progress || is_background_job() {
+        let Mode::Live(screen) = &mut self.mode else {
+            if self.progress_said_at.elapsed() >= PROGRESS_EVERY {
+                self.progress_said_at = Instant::now();
+                self.say(&format!("{text} …"));
+            }
             return;
-        }
-        text.clone_into(&mut self.last_progress);
-        if let Mode::Live(screen) = &mut self.mode {
+        };
+
+        if text != self.last_progress && !is_background_job() {
+            text.clone_into(&mut self.last_progress);
             let _ = screen.draw(&[format!("{text} …")], Size::of_stdout());
         }
     }
