@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use tally_docs::console;
+use tally_docs::edits::{self, Edit};
 use tally_docs::markdown;
 use tally_docs::programs;
 use tally_docs::workspace::{self, SourceFile};
@@ -207,6 +208,17 @@ fn commands_start_with_tally() {
         }
     }
     assert_none("commands that do not start with `tally`", &complaints);
+}
+
+/// `.ci/run edits` builds and runs them.
+#[test]
+fn the_edits_of_the_course_apply() {
+    let (fences, _) = markdown::split(&workspace::read(edits::PAGE));
+    let edits: Vec<Edit> = fences.iter().filter_map(Edit::of).collect();
+    assert_eq!(edits.len(), 5);
+
+    let complaints: Vec<_> = edits.iter().filter_map(|edit| edit.apply(&workspace::read(&edit.path)).err()).collect();
+    assert_none("edits that do not apply", &complaints);
 }
 
 #[test]
