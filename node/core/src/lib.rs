@@ -12,6 +12,7 @@
 //!
 //! | room | what |
 //! |---|---|
+//! | [`validator`] | all of validation on one page: the reference for `chain` |
 //! | [`input`] | what every room needs: time, random numbers, limits, records of an earlier run |
 //! | [`chain`] | headers and blocks in, the active chain and its coins out |
 //! | [`mempool`] | transactions that wait for a block |
@@ -28,6 +29,7 @@ pub mod node;
 pub mod stratum;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
+pub mod validator;
 
 /// Chain, mempool and peer events, as subscribers of the RPC receive them.
 pub use tally_rpc::events as event;

@@ -29,8 +29,8 @@ pub fn check_block(block: &Block, height: Height) -> Result<(), RuleError> {
 /// The first rule that is broken.
 pub fn check_block_with(block: &Block, wtxids: &[Wtxid], height: Height) -> Result<(), RuleError> {
     let (root, mutated) = merkle::root_and_mutation(wtxids);
-    compare_merkle_root(block, root)?;
-    refuse_mutation(root, mutated)?;
+    check_merkle_root_matches(block, root)?;
+    check_tree_not_mutated(root, mutated)?;
     check_block_size(block)?;
     check_coinbase_position(block)?;
     for (position, transaction) in block.transactions.iter().enumerate() {
@@ -58,30 +58,22 @@ pub fn check_coinbase_position(block: &Block) -> Result<(), RuleError> {
 }
 
 /// BLK-02: the Merkle root matches. If it does not, the header may still be valid: this is only the wrong body for it.
+/// `computed` is the root of the block's transactions.
 ///
 /// # Errors
 /// [`RuleError::MerkleRootMismatch`].
-pub fn check_merkle_root(block: &Block) -> Result<(), RuleError> {
-    compare_merkle_root(block, block.merkle_root())
-}
-
-fn compare_merkle_root(block: &Block, computed: MerkleRoot) -> Result<(), RuleError> {
+pub fn check_merkle_root_matches(block: &Block, computed: MerkleRoot) -> Result<(), RuleError> {
     let header = block.header.merkle_root;
     if computed == header { Ok(()) } else { Err(RuleError::MerkleRootMismatch { header, computed }) }
 }
 
 /// BLK-03: the Merkle tree is not a mutated one. A list of transactions that repeats its own tail has the same root as
 /// the honest, shorter list (CVE-2012-2459). Such a block is refused, but its hash is not marked invalid, because the
-/// honest block has the same hash.
+/// honest block has the same hash. [`merkle::root_and_mutation`] computes both arguments.
 ///
 /// # Errors
 /// [`RuleError::MutatedMerkleTree`].
-pub fn check_merkle_not_mutated(block: &Block) -> Result<(), RuleError> {
-    let (root, mutated) = merkle::root_and_mutation(&block.wtxids());
-    refuse_mutation(root, mutated)
-}
-
-fn refuse_mutation(root: MerkleRoot, mutated: bool) -> Result<(), RuleError> {
+pub fn check_tree_not_mutated(root: MerkleRoot, mutated: bool) -> Result<(), RuleError> {
     if mutated { Err(RuleError::MutatedMerkleTree { root }) } else { Ok(()) }
 }
 
@@ -129,3 +121,6 @@ pub fn check_filter_commitments(coinbase: &Transaction, expected: FilterCommitme
         None => Ok(()),
     }
 }
+
+#[expect(deprecated, reason = "released paths keep working")]
+pub use crate::deprecated::{check_merkle_not_mutated, check_merkle_root};

@@ -10,12 +10,12 @@ use tally_primitives::spending::{PolicyLimitError, SpendError};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 
-/// The catalogue: one line for each rule.
+/// The catalogue: the ID, the error, the function and the wording of each rule.
 ///
 /// To add a consensus rule:
-/// 1. Add a line here, a variant to [`RuleError`], a `check_*` function, tests, and an entry in the book.
+/// 1. Add an entry here, a variant to [`RuleError`], a `check_*` function, tests, and an entry in the book.
 ///    `tests/catalogue.rs` says what is still missing.
-/// 2. Call the function, which `tests/catalogue.rs` does not check. The callers are `check_header`, `check_block_with`,
+/// 2. Call the function in `node/core/src/validator.rs`, and for the node in one of `check_header`, `check_block_with`,
 ///    `check_transaction_at`, `check_amounts` and `check_witness`. Two functions of the node call single rules too:
 ///    `Chain::check_proposal` those about headers, and `Chain::connect_block` IN-01 and BLK-06.
 /// 3. If a block that breaks the rule now may be valid later, add the error to [`RuleError::is_permanent`]. For a
@@ -30,7 +30,7 @@ use tally_primitives::units::{Amount, Height};
 ///
 /// [`Deployment`]: tally_primitives::deployment::Deployment
 macro_rules! rules {
-    ($($rule:ident $code:literal $error:ident $text:literal;)*) => {
+    ($($rule:ident $code:literal $error:ident $module:ident::$function:ident $text:literal;)*) => {
         /// The ID of a consensus rule, as code, tests and book write it.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum RuleId {
@@ -50,6 +50,21 @@ macro_rules! rules {
             pub const fn text(self) -> &'static str {
                 match self { $(RuleId::$rule => $text,)* }
             }
+
+            /// The name of the function that checks the rule: `check_memo_size`.
+            pub const fn function(self) -> &'static str {
+                match self { $(RuleId::$rule => stringify!($function),)* }
+            }
+
+            /// The file of that function in the repository: `shared/consensus/src/transaction.rs`.
+            pub const fn file(self) -> &'static str {
+                match self { $(RuleId::$rule => concat!("shared/consensus/src/", stringify!($module), ".rs"),)* }
+            }
+
+            /// The rule with this [`code`](RuleId::code).
+            pub fn from_code(code: &str) -> Option<RuleId> {
+                RuleId::ALL.iter().copied().find(|rule| rule.code() == code)
+            }
         }
 
         impl RuleError {
@@ -62,31 +77,56 @@ macro_rules! rules {
 }
 
 rules! {
-    Hdr01 "HDR-01" HashAboveTarget "the header's hash is at most its target";
-    Hdr02 "HDR-02" UnacceptableBits "bits is canonical, positive and no easier than the network's limit";
-    Hdr03 "HDR-03" WrongBits "bits is what the difficulty rule asks for at this height";
-    Hdr04 "HDR-04" BadParent "the parent is known and not invalid";
-    Hdr05 "HDR-05" TimeTooOld "time is greater than the median of the last 11 headers'";
-    Hdr06 "HDR-06" TimeTooFarAhead "time is at most 2 hours ahead of now";
-    Hdr07 "HDR-07" BadVersion "version's top three bits are 001";
-    Blk01 "BLK-01" BadCoinbasePosition "there is a first transaction, and it alone is a coinbase";
-    Blk02 "BLK-02" MerkleRootMismatch "the Merkle root matches";
-    Blk03 "BLK-03" MutatedMerkleTree "the Merkle tree is not a mutated one";
-    Blk04 "BLK-04" BlockTooLarge "the encoded size is at most 1,000,000 bytes";
-    Blk05 "BLK-05" WrongCoinbaseHeight "the coinbase memo starts with the height";
-    Blk06 "BLK-06" CoinbaseClaimsTooMuch "the coinbase claims at most subsidy plus fees";
-    Blk07 "BLK-07" WrongFilterCommitment "a commitment to filters in the coinbase is right";
-    Tx01 "TX-01" NoInputsOrOutputs "at least one input (unless coinbase) and one output";
-    Tx02 "TX-02" BadOutputValue "every output's value is positive (zero is allowed in a coinbase) and at most the maximum supply; so is their sum";
-    Tx03 "TX-03" DuplicateInput "no outpoint twice in one transaction";
-    Tx04 "TX-04" BadMemoSize "the memo is at most 80 bytes; in a coinbase 8 to 100";
-    In01 "IN-01" MissingCoin "every spent coin exists and is unspent, also within the block";
-    In02 "IN-02" ImmatureCoinbase "a coinbase coin is mature";
-    In03 "IN-03" InputsBelowOutputs "the inputs' sum covers the outputs' sum, without overflow";
-    In04 "IN-04" WrongPolicy "the revealed policy hashes to the coin's lock";
-    In05 "IN-05" PolicyOutsideLimits "the policy is within its limits";
-    In06 "IN-06" PolicyNotSatisfied "the policy is satisfied: signatures, preimages, heights";
-    In07 "IN-07" WitnessLeftOver "nothing in the witness is left over";
+    Hdr01 "HDR-01" HashAboveTarget header::check_work
+        "the header's hash is at most its target";
+    Hdr02 "HDR-02" UnacceptableBits header::check_bits
+        "bits is canonical, positive and no easier than the network's limit";
+    Hdr03 "HDR-03" WrongBits header::check_expected_bits
+        "bits is what the difficulty rule asks for at this height";
+    Hdr04 "HDR-04" BadParent header::check_parent
+        "the parent is known and not invalid";
+    Hdr05 "HDR-05" TimeTooOld header::check_time_after_median
+        "time is greater than the median of the last 11 headers'";
+    Hdr06 "HDR-06" TimeTooFarAhead header::check_time_not_ahead
+        "time is at most 2 hours ahead of now";
+    Hdr07 "HDR-07" BadVersion header::check_version
+        "version's top three bits are 001";
+    Blk01 "BLK-01" BadCoinbasePosition block::check_coinbase_position
+        "there is a first transaction, and it alone is a coinbase";
+    Blk02 "BLK-02" MerkleRootMismatch block::check_merkle_root_matches
+        "the Merkle root matches";
+    Blk03 "BLK-03" MutatedMerkleTree block::check_tree_not_mutated
+        "the Merkle tree is not a mutated one";
+    Blk04 "BLK-04" BlockTooLarge block::check_block_size
+        "the encoded size is at most 1,000,000 bytes";
+    Blk05 "BLK-05" WrongCoinbaseHeight block::check_coinbase_height
+        "the coinbase memo starts with the height";
+    Blk06 "BLK-06" CoinbaseClaimsTooMuch block::check_coinbase_value
+        "the coinbase claims at most subsidy plus fees";
+    Blk07 "BLK-07" WrongFilterCommitment block::check_filter_commitments
+        "a commitment to filters in the coinbase is right";
+    Tx01 "TX-01" NoInputsOrOutputs transaction::check_inputs_and_outputs_present
+        "at least one input (unless coinbase) and one output";
+    Tx02 "TX-02" BadOutputValue transaction::check_output_values
+        "every output's value is positive (zero is allowed in a coinbase) and at most the maximum supply; so is their sum";
+    Tx03 "TX-03" DuplicateInput transaction::check_inputs_distinct
+        "no outpoint twice in one transaction";
+    Tx04 "TX-04" BadMemoSize transaction::check_memo_size
+        "the memo is at most 80 bytes; in a coinbase 8 to 100";
+    In01 "IN-01" MissingCoin inputs::check_coin_exists
+        "every spent coin exists and is unspent, also within the block";
+    In02 "IN-02" ImmatureCoinbase inputs::check_coinbase_mature
+        "a coinbase coin is mature";
+    In03 "IN-03" InputsBelowOutputs inputs::check_inputs_cover_outputs
+        "the inputs' sum covers the outputs' sum, without overflow";
+    In04 "IN-04" WrongPolicy inputs::check_policy_matches_lock
+        "the revealed policy hashes to the coin's lock";
+    In05 "IN-05" PolicyOutsideLimits inputs::check_policy_within_limits
+        "the policy is within its limits";
+    In06 "IN-06" PolicyNotSatisfied inputs::check_witness_satisfies_policy
+        "the policy is satisfied: signatures, preimages, heights";
+    In07 "IN-07" WitnessLeftOver inputs::check_nothing_left_over
+        "nothing in the witness is left over";
 }
 
 impl RuleId {

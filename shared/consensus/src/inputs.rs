@@ -108,7 +108,7 @@ fn check_witness_with(
 ) -> Result<(), RuleError> {
     check_policy_within_limits(input, witness)?;
     check_policy_matches_lock(input, witness, coin)?;
-    check_satisfied_with(input, witness, context, verify)?;
+    check_witness_satisfies_policy(input, witness, context, verify)?;
     check_nothing_left_over(input, witness)
 }
 
@@ -173,22 +173,11 @@ pub fn check_policy_within_limits(input: usize, witness: &Witness) -> Result<(),
 }
 
 /// IN-06: the policy is satisfied: signatures, preimages, heights. [`check_nothing_left_over`] finds what the policy
-/// did not ask for.
+/// did not ask for. With [`Verify::Later`], `Ok` means nothing until the batch is valid.
 ///
 /// # Errors
 /// [`RuleError::PolicyNotSatisfied`].
-pub fn check_policy_satisfied(
-    input: usize,
-    witness: &Witness,
-    coin: &Coin,
-    sighash: &SigHash,
-    height: Height,
-) -> Result<(), RuleError> {
-    let context = SpendContext { height, coin_height: coin.height, sighash };
-    check_satisfied_with(input, witness, &context, &mut Verify::Now)
-}
-
-fn check_satisfied_with(
+pub fn check_witness_satisfies_policy(
     input: usize,
     witness: &Witness,
     context: &SpendContext<'_>,
@@ -240,3 +229,6 @@ fn coins_of<'a>(transaction: &Transaction, spent: &'a [Coin]) -> Result<&'a [Coi
     let inputs = &transaction.inputs;
     spent.get(..inputs.len()).ok_or_else(|| RuleError::MissingCoin { outpoint: inputs[spent.len()].outpoint })
 }
+
+#[expect(deprecated, reason = "released paths keep working")]
+pub use crate::deprecated::check_policy_satisfied;

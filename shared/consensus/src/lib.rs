@@ -24,6 +24,7 @@
 
 pub mod block;
 pub mod deployment;
+mod deprecated;
 pub mod difficulty;
 pub mod error;
 pub mod header;

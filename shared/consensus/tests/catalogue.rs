@@ -121,6 +121,46 @@ fn every_rule_has_one_function() {
 }
 
 #[test]
+fn every_rule_knows_its_function_and_file() {
+    let functions = functions();
+    for rule in RuleId::ALL {
+        assert_eq!(rule.function(), functions[rule.code()]);
+        assert_eq!(RuleId::from_code(rule.code()), Some(*rule));
+
+        let source = read(&crate_folder().join("../..").join(rule.file()));
+        assert!(source.contains(&format!("pub fn {}", rule.function())), "{rule} is not in {}", rule.file());
+    }
+}
+
+/// The lines of a source that call a function.
+fn calls<'a>(source: &'a str, function: &str) -> Vec<&'a str> {
+    let code = source.lines().map(str::trim).filter(|line| !line.starts_with("//") && !line.contains("fn "));
+    code.filter(|line| line.contains(&format!("{function}("))).collect()
+}
+
+/// Otherwise a learner edits the function, and nothing changes.
+#[test]
+fn the_node_calls_the_function_of_every_rule() {
+    let mut files = rust_files("src");
+    files.retain(|path| !path.ends_with("deprecated.rs"));
+    files.push(crate_folder().join("../../node/core/src/chain/connect.rs"));
+    let source: String = files.iter().map(|path| read(path)).collect();
+
+    for rule in RuleId::ALL {
+        assert!(!calls(&source, rule.function()).is_empty(), "the node never calls {}", rule.function());
+    }
+}
+
+#[test]
+fn the_validator_calls_and_names_every_rule() {
+    let source = read(&crate_folder().join("../../node/core/src/validator.rs"));
+    for rule in RuleId::ALL {
+        let calls = calls(&source, rule.function());
+        assert!(matches!(calls[..], [call] if call.ends_with(rule.code())), "{rule} in validator.rs: {calls:?}");
+    }
+}
+
+#[test]
 fn every_rule_has_one_variant_that_names_it() {
     let variants = variants();
     assert_eq!(ids(&variants), all_ids());

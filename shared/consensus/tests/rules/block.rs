@@ -1,5 +1,7 @@
 //! BLK-01 to BLK-07.
 
+#![expect(deprecated, reason = "a test through a released wrapper covers the wrapper and its rule")]
+
 use tally_consensus::block::{
     check_block, check_block_size, check_coinbase_height, check_coinbase_position, check_coinbase_value,
     check_filter_commitments, check_merkle_not_mutated, check_merkle_root,

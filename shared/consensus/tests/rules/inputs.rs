@@ -1,5 +1,7 @@
 //! IN-01 to IN-07.
 
+#![expect(deprecated, reason = "a test through a released wrapper covers the wrapper and its rule")]
+
 use proptest::prelude::{Just, Strategy, any, prop, prop_oneof, proptest};
 use tally_consensus::inputs::{
     InputContext, check_amounts, check_coin_exists, check_coinbase_mature, check_inputs, check_inputs_cover_outputs,

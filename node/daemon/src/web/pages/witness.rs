@@ -6,12 +6,12 @@
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_consensus::inputs::{
-    check_nothing_left_over, check_policy_matches_lock, check_policy_satisfied, check_policy_within_limits,
-    check_witness,
+    check_nothing_left_over, check_policy_matches_lock, check_policy_within_limits, check_witness,
+    check_witness_satisfies_policy,
 };
 use tally_consensus::{RuleError, RuleId};
 use tally_primitives::hash::{LockHash, SigHash};
-use tally_primitives::spending::{SpendContext, SpendingPolicy, Witness};
+use tally_primitives::spending::{SpendContext, SpendingPolicy, Verify, Witness};
 use tally_primitives::transaction::Coin;
 use tally_primitives::units::Height;
 
@@ -113,10 +113,12 @@ fn rules(input: usize, witness: &Witness, facts: Facts<'_>) -> Vec<RuleReport> {
         holds: outcome.is_ok(),
         reason: outcome.err().map(|error| error.to_string()),
     };
+    let context = SpendContext { height, coin_height: coin.height, sighash };
+
     vec![
         report(RuleId::In05, check_policy_within_limits(input, witness)),
         report(RuleId::In04, check_policy_matches_lock(input, witness, coin)),
-        report(RuleId::In06, check_policy_satisfied(input, witness, coin, sighash, height)),
+        report(RuleId::In06, check_witness_satisfies_policy(input, witness, &context, &mut Verify::Now)),
         report(RuleId::In07, check_nothing_left_over(input, witness)),
     ]
 }
