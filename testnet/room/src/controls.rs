@@ -175,7 +175,7 @@ impl Controls {
     }
 
     fn mine(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
-        let answer = self.net.mine(name, blocks)?;
+        let answer = self.net.generate(name, blocks)?;
         if let Answer::Mined { hash, blocks, .. } = answer {
             self.hub.with(|room, _| room.ordered(hash, blocks));
         }
@@ -205,7 +205,7 @@ impl Controls {
 
     fn heal_all(&self) -> Answer {
         let of_phones = self.change_links(Command::HealAll);
-        with_links(self.net.heal(), of_phones)
+        with_links(self.net.heal_links(), of_phones)
     }
 
     /// Splits the class too, even if `side` names no phone: phones would carry blocks from one side to the other.

@@ -1,8 +1,9 @@
 //! The other programs of Tallystick. They are in the same directory, or part of this program: `tally` contains all of
-//! them and starts itself.
+//! them and starts itself. A program that only uses this library looks for `tally`.
 
 use std::env::consts::EXE_SUFFIX;
-use std::path::{Path, PathBuf};
+use std::ffi::OsStr;
+use std::path::{self, Path, PathBuf};
 use std::process::Command;
 use std::{env, io};
 
@@ -73,13 +74,36 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// Finds the programs in this one or beside it.
+    /// Finds the programs in this one, beside it, in the Cargo build that it belongs to, or on the `PATH`.
     pub fn find() -> Result<Programs, Error> {
         let own = own_path()?;
         if tally::is_this_process() {
             return Ok(Programs::within(&own));
         }
-        Programs::find_in(own.parent().unwrap_or(Path::new("")))
+        Programs::find_for(&own, &env::var_os("PATH").unwrap_or_default())
+    }
+
+    fn find_for(own: &Path, search_path: &OsStr) -> Result<Programs, Error> {
+        let dir = own.parent().unwrap_or(Path::new(""));
+        let beside = Programs::find_in(dir);
+        // The separate `testnet` program must not mix its own version with that of another installation.
+        if beside.is_ok() || own.file_stem().is_some_and(|name| name == "testnet") {
+            return beside;
+        }
+
+        let mut dirs = vec![dir.to_owned()];
+        // Cargo puts examples and tests one level below the programs. `./testnet/up` always fills `release`.
+        if let Some(profile) = dir.parent().filter(|_| dir.ends_with("examples") || dir.ends_with("deps")) {
+            dirs.extend([profile.to_owned(), profile.with_file_name("release")]);
+        }
+        dirs.extend(env::split_paths(search_path).filter_map(|dir| path::absolute(dir).ok()));
+
+        let found = dirs.iter().map(|dir| dir.join(format!("{TALLY}{EXE_SUFFIX}"))).find(|path| path.is_file());
+        found.map(|path| Programs::within(&path)).ok_or_else(|| {
+            Error::other(format!("the program `tally` is neither beside {} nor on the PATH", own.display())).with_hint(
+                "install it, or run `cargo build --bin tally` in Tallystick and add target/debug to the PATH",
+            )
+        })
     }
 
     pub fn find_in(dir: &Path) -> Result<Programs, Error> {

@@ -32,7 +32,7 @@ const LOOK: Duration = Duration::from_millis(20);
 impl Testnet {
     /// Mines blocks until there are enough or [`MANY_BLOCKS_LIMIT`] is over. Before each block the nodes' date moves on
     /// by the spacing: blocks that come faster than the rules expect would raise the difficulty.
-    pub fn mine(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
+    pub fn generate(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
         let (_, node) = self.node(name)?;
         let client = self.client(&node)?;
         let failed = |error: ClientError| Error::node(name, error);
@@ -77,6 +77,11 @@ impl Testnet {
     }
 
     pub fn pay(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Answer, Error> {
+        let sent = self.send(from, to, amount, node)?;
+        Ok(Answer::Paid(Payment { obstacles: self.obstacles(), ..sent }))
+    }
+
+    pub(super) fn send(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Payment, Error> {
         let people = people::all(&self.layout, &self.settings)?;
         let no_such_wallet = |name: &str| no_such_wallet(name, &people);
         let payer = people.iter().position(|person| person.name == from).ok_or_else(|| no_such_wallet(from))?;
@@ -96,13 +101,7 @@ impl Testnet {
         }
         let address = receiver.map_or_else(|| to.to_owned(), |person| person.address.to_string());
         let wallet = Wallet::of(&self.programs.wallet, &self.layout, from).by_way_of(&nodes, first);
-        let sent = wallet.send(&address, amount)?;
-        Ok(Answer::Paid(Payment { obstacles: self.obstacles(), ..sent }))
-    }
-
-    pub fn person(&self, name: &str) -> Result<Person, Error> {
-        let people = people::all(&self.layout, &self.settings)?;
-        people.iter().find(|person| person.name == name).cloned().ok_or_else(|| no_such_wallet(name, &people))
+        wallet.send(&address, amount)
     }
 
     /// A person's wallet, which asks the first node that answers.
@@ -173,7 +172,7 @@ impl Testnet {
     }
 
     /// Heals all links that are cut or slow.
-    pub fn heal(&self) -> Answer {
+    pub fn heal_links(&self) -> Answer {
         let Wiring { cut, cables, .. } = self.supervisor().wiring().clone();
         let all: Vec<Link> = cut.into_iter().chain(cables.into_keys()).collect();
         self.set_cut(&all, false)
@@ -330,7 +329,7 @@ impl Testnet {
     }
 }
 
-fn no_such_wallet(name: &str, people: &[Person]) -> Error {
+pub(super) fn no_such_wallet(name: &str, people: &[Person]) -> Error {
     let names: Vec<&str> = people.iter().map(|person| person.name.as_str()).collect();
     let values = json!({ "name": format!("{name:?}"), "known": names.join(", ") });
     Refusal::new("refusal.wallet", values).with_hint("hint.person").into()

@@ -58,7 +58,7 @@ pub struct Options {
 }
 
 impl Testnet {
-    /// The first step of [`Testnet::start`]: starts the processes. `note` receives remarks for the user.
+    /// The first step of [`Testnet::start_with`]: starts the processes. `note` receives remarks for the user.
     pub fn launch(
         programs: Programs,
         mut options: Options,

@@ -1,9 +1,10 @@
 //! A running network as one value. `launch.rs` starts it, this file supervises and stops it, and `controls.rs` has
-//! what one can do to it.
+//! what one can do to it. `steps.rs` has the short forms for tests, which wait for their effect.
 
 mod controls;
 mod launch;
 pub(crate) mod progress;
+mod steps;
 mod survey;
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,7 +22,7 @@ use tally_testnet_core::topology;
 use tally_testnet_core::words::{counted, whole};
 
 use crate::cleanup::delete_all;
-use crate::files::{Error, Layout, remove_if_there, save_json};
+use crate::files::{Error, Layout, TemporaryDir, remove_if_there, save_json};
 use crate::network::{NodeState, Person, Programs, Settings, State, people, wallets};
 use crate::nodes::homes::{Traversal, calls};
 use crate::nodes::{Notice, Supervisor, Watch, client, links, save_date, set_date_of_all};
@@ -30,6 +31,7 @@ use progress::{Starting, Wait, describe_sync, lacking};
 
 pub use controls::MINE_LIMIT;
 pub use launch::Options;
+pub use steps::{Participant, SentPayment};
 pub use survey::Survey;
 
 /// Between two looks while nodes behind routers meet, which may take seconds.
@@ -56,6 +58,8 @@ pub struct Testnet {
     is_held: AtomicBool,
     is_stopping: AtomicBool,
     claim: Mutex<Option<Claim>>,
+    /// Removed after the nodes have stopped.
+    temporary_dir: Option<TemporaryDir>,
 }
 
 /// The right to use the directory, until the network stops.
@@ -74,7 +78,7 @@ struct Upkeep {
 
 impl Testnet {
     /// Starts a network, and returns when it is ready.
-    pub fn start(programs: Programs, options: Options) -> Result<Testnet, Error> {
+    pub fn start_with(programs: Programs, options: Options) -> Result<Testnet, Error> {
         let (_sender, interrupts) = Interrupts::channel();
         let testnet = Testnet::launch(programs, options, &interrupts, &mut |_| {})?;
         testnet.wait_for_nodes(&interrupts, &mut |_| {})?;
@@ -97,10 +101,11 @@ impl Testnet {
             is_held: AtomicBool::new(false),
             is_stopping: AtomicBool::new(false),
             claim: Mutex::default(),
+            temporary_dir: None,
         }
     }
 
-    /// The second step of [`Testnet::start`]: waits until all nodes answer, and points the wallets to them.
+    /// The second step of [`Testnet::start_with`]: waits until all nodes answer, and points the wallets to them.
     pub fn wait_for_nodes(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<(), Error> {
         let mut wait = Wait::start();
         let count = usize::from(self.settings.nodes);
@@ -120,7 +125,7 @@ impl Testnet {
         Ok(())
     }
 
-    /// The last step of [`Testnet::start`]: links the nodes, and waits until they have exchanged their blocks.
+    /// The last step of [`Testnet::start_with`]: links the nodes, and waits until they have exchanged their blocks.
     pub fn connect(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<Survey, Error> {
         let mut wait = Wait::start();
         let (wiring, nodes) = self.wiring_and_nodes();

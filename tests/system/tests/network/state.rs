@@ -18,7 +18,7 @@ fn start(dir: &Path) -> Testnet {
         made_for: Some(100),
         ..Options::default()
     };
-    Testnet::start(Programs::find_in(&programs()).expect("the programs"), options).expect("it starts")
+    Testnet::start_with(Programs::find_in(&programs()).expect("the programs"), options).expect("it starts")
 }
 
 #[test]
@@ -29,15 +29,15 @@ fn a_tied_network_starts_again() {
     let are_apart = || net.survey().health.iter().all(|node| node.as_ref().is_some_and(|node| node.peers == 0));
     net.wait(PATIENCE, || are_apart().then_some(())).expect("the link closes");
 
-    net.mine("node-1", 1).expect("a block");
-    net.mine("node-2", 1).expect("a block");
+    net.mine_on("node-1", 1).expect("a block");
+    net.mine_on("node-2", 1).expect("a block");
     assert_eq!(net.survey().state.lines()[0], "Split: node 1 is at block 1, node 2 at 1. `testnet heal`");
     drop(net);
 
     let net = start(dir.path());
     assert!(matches!(net.survey().state.agreement, Agreement::Tied { .. }));
 
-    net.mine("node-2", 1).expect("a block");
+    net.mine_on("node-2", 1).expect("a block");
     let is_decided = || net.survey().state.lines()[0] == "2 nodes are in sync at block 2.";
     net.wait(PATIENCE, || is_decided().then_some(())).expect("the block decides");
 }

@@ -33,3 +33,22 @@ fn tally_starts_itself_under_any_name() {
         assert_eq!(format!("{} {}", shell::word(command.get_program()), words.join(" ")), node);
     }
 }
+
+#[test]
+fn examples_and_tests_find_the_nearest_tally() {
+    for own in ["target/debug/examples/pay", "target/debug/deps/pay-0123"] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let search_path = std::env::join_paths(["empty", "bin"].map(|name| dir.path().join(name))).expect("a PATH");
+        let find = || Programs::find_for(&dir.path().join(own), &search_path);
+
+        let error = find().expect_err("missing");
+        assert!(error.to_string().ends_with("nor on the PATH"), "{error}");
+
+        for nearer in ["bin", "target/release", "target/debug"] {
+            let tally = dir.path().join(nearer).join("tally");
+            std::fs::create_dir_all(dir.path().join(nearer)).expect("created");
+            std::fs::write(&tally, "").expect("written");
+            assert_eq!(find().expect("found"), Programs::within(&tally));
+        }
+    }
+}
