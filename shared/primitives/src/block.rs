@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::encode::{self, encode};
 use crate::hash::{BlockHash, MerkleRoot, Wtxid, sha256d};
 use crate::merkle;
-use crate::pow::CompactTarget;
+use crate::pow::{CompactTarget, CompactTargetError};
 use crate::transaction::{MAX_ENCODED_SIZE, Transaction};
 
 /// The largest encoded block in bytes (rule BLK-04).
@@ -68,6 +68,32 @@ impl Header {
     pub fn hash(&self) -> BlockHash {
         BlockHash::from_bytes(sha256d(&self.to_bytes()))
     }
+
+    /// Does the proof of work: finds a nonce with which the hash meets the target in `bits`. This is the plain way, on
+    /// one thread. The miner uses `tally_kernels`.
+    pub fn mine(&mut self) -> Result<(), MineError> {
+        let target = self.bits.to_target()?;
+        self.find_nonce(|hash| target.is_met_by(hash))
+    }
+
+    /// Counts the nonce up from its current value until `accept` returns true for the hash.
+    pub fn find_nonce(&mut self, mut accept: impl FnMut(&BlockHash) -> bool) -> Result<(), MineError> {
+        while !accept(&self.hash()) {
+            self.nonce = self.nonce.checked_add(1).ok_or(MineError::NoncesExhausted)?;
+        }
+        Ok(())
+    }
+}
+
+/// Why a header could not be mined.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum MineError {
+    /// The header's `bits` are not a target.
+    #[error(transparent)]
+    Bits(#[from] CompactTargetError),
+    /// A nonce has only 32 bits, which is too few for a hard target.
+    #[error("no nonce is left to try: change the time or the coinbase, and start again from nonce 0")]
+    NoncesExhausted,
 }
 
 /// A header with its transactions.
@@ -94,6 +120,12 @@ impl Block {
     /// The Merkle root of the transactions that are there (the header's may differ: rule BLK-02).
     pub fn merkle_root(&self) -> MerkleRoot {
         merkle::root(&self.wtxids())
+    }
+
+    /// Writes the transactions' Merkle root into the header, then does the proof of work ([`Header::mine`]).
+    pub fn mine(&mut self) -> Result<(), MineError> {
+        self.header.merkle_root = self.merkle_root();
+        self.header.mine()
     }
 
     /// The size of the encoding in bytes.

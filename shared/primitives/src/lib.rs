@@ -4,6 +4,39 @@
 //! **Forbids** I/O, clocks and unseeded randomness (see `clippy.toml`): the result of every function depends on its arguments
 //! alone.
 //!
+//! # Example
+//!
+//! Alice signs a payment to Bob. Her signature does not fit a payment of another amount.
+//!
+//! ```
+//! use tally_primitives::keys::SecretKey;
+//! use tally_primitives::params::Params;
+//! use tally_primitives::spending::SpendingPolicy;
+//! use tally_primitives::transaction::{Input, Output, Transaction};
+//! use tally_primitives::units::Height;
+//!
+//! let alice = SecretKey::from_bytes(&[1; 32])?;
+//! let bob = SecretKey::from_bytes(&[2; 32])?;
+//! let genesis = Params::devnet().genesis_hash();
+//!
+//! let coin = Output { value: "50".parse()?, lock: SpendingPolicy::Key(alice.public_key()).hash() };
+//! let coinbase = Transaction::coinbase(Height::new(1), b"", vec![coin]);
+//!
+//! let input = Input::unsigned(coinbase.outpoint(0), alice.public_key());
+//! let output = Output { value: "49.9".parse()?, lock: SpendingPolicy::Key(bob.public_key()).hash() };
+//! let mut payment = Transaction::new(vec![input], vec![output]);
+//! payment.sign(&alice, &genesis, &[coin]);
+//!
+//! let signature = payment.inputs[0].witness.signatures[0];
+//! assert!(alice.public_key().verify(&payment.sighash(&genesis, &[coin]), &signature));
+//!
+//! payment.outputs[0].value = "50".parse()?;
+//! assert!(!alice.public_key().verify(&payment.sighash(&genesis, &[coin]), &signature));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # Map
+//!
 //! The modules, lowest first. Each imports only from those listed before it.
 //!
 //! | module | what |
@@ -23,8 +56,8 @@
 //! | [`keys`] | BIP 340 keys and signatures |
 //! | [`batch`] | many signatures verified together |
 //! | [`spending`] | spending policies and witnesses |
-//! | [`transaction`] | outpoints, inputs, outputs, transactions, coins; txid, wtxid, signature hash |
-//! | [`block`] | the 80-byte header and the block |
+//! | [`transaction`] | outpoints, inputs, outputs, transactions, coins; txid, wtxid, signing |
+//! | [`block`] | the 80-byte header and the block; mining in a plain loop |
 //! | [`miner_name`] | the name that a miner leaves in its block |
 //! | [`filter`] | compact block filters (BIP 158): which locks a block may concern |
 //! | [`filter_commitment`] | what a coinbase says about the filters below it |

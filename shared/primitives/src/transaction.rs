@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::encode::{self, encode};
 use crate::hash::{BlockHash, HashTag, LockHash, SigHash, Txid, Wtxid, sha256d, sha256d_each};
-use crate::spending::Witness;
+use crate::keys::{PublicKey, SecretKey};
+use crate::spending::{SpendingPolicy, Witness};
 use crate::units::{Amount, Height};
 
 /// The version of the transactions that our programs create.
@@ -72,6 +73,14 @@ pub struct Input {
     pub witness: Witness,
 }
 
+impl Input {
+    /// Spends a coin that is locked to one key. [`Transaction::sign`] adds the signature.
+    pub fn unsigned(outpoint: OutPoint, owner: PublicKey) -> Input {
+        let witness = Witness { policy: SpendingPolicy::Key(owner), signatures: Vec::new(), preimages: Vec::new() };
+        Input { outpoint, witness }
+    }
+}
+
 /// A new coin: its value, and the hash of the policy that says who may spend it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Output {
@@ -119,6 +128,11 @@ struct WithoutWitnesses<'a> {
 }
 
 impl Transaction {
+    /// A transaction without a memo. Its fee is the value of the inputs minus the value of the outputs.
+    pub fn new(inputs: Vec<Input>, outputs: Vec<Output>) -> Transaction {
+        Transaction { version: CURRENT_VERSION, inputs, outputs, memo: Vec::new() }
+    }
+
     /// A coinbase for the block at `height`, which pays `outputs`; `extra` follows the height in the memo.
     pub fn coinbase(height: Height, extra: &[u8], outputs: Vec<Output>) -> Transaction {
         let mut memo = u64::from(height.get()).to_le_bytes().to_vec();
@@ -152,6 +166,11 @@ impl Transaction {
         Txid::from_bytes(sha256d(&self.txid_preimage()))
     }
 
+    /// The reference with which an input spends the output at `index`.
+    pub fn outpoint(&self, index: u32) -> OutPoint {
+        OutPoint { txid: self.txid(), index }
+    }
+
     /// The identifier with witnesses; a coinbase's equals its txid.
     pub fn wtxid(&self) -> Wtxid {
         Wtxid::from_bytes(sha256d(&encode(self)))
@@ -183,5 +202,16 @@ impl Transaction {
         }
         let preimage = self.txid_preimage();
         SigHash::from_bytes(SIGHASH_TAG.hash(&[genesis.as_bytes(), &preimage, &spent_bytes]))
+    }
+
+    /// Signs every input whose policy is this one key, and leaves the other inputs unchanged. `genesis` and `spent` are
+    /// those of [`Transaction::sighash`]. Sign last: a later change outside the witnesses invalidates the signature.
+    pub fn sign(&mut self, key: &SecretKey, genesis: &BlockHash, spent: &[Output]) {
+        let signature = key.sign(&self.sighash(genesis, spent));
+        let policy = SpendingPolicy::Key(key.public_key());
+
+        for input in self.inputs.iter_mut().filter(|input| input.witness.policy == policy) {
+            input.witness.signatures = vec![signature];
+        }
     }
 }

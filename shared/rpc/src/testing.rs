@@ -28,10 +28,7 @@ pub fn mine_above(client: &Client, rate: FeeRate, lock: LockHash) {
     let taken = taken.iter().map(|taken| decode_hex(&taken.data, MAX_ENCODED_SIZE).expect("a transaction"));
     let header = template.header(MerkleRoot::ZERO);
     let mut block = Block { header, transactions: iter::once(coinbase).chain(taken).collect() };
-    block.header.merkle_root = block.merkle_root();
-    while !template.target.is_met_by(&block.hash()) {
-        block.header.nonce += 1;
-    }
+    block.mine().expect("the target is easy");
     let refused = client.submit_block(&hex::encode(block.to_bytes())).expect("the node answers");
     assert_eq!(refused, None);
 }
