@@ -8,8 +8,7 @@ use std::ops::Range;
 
 use tally_node_core::testing;
 use tally_primitives::hash::BlockHash;
-use tally_primitives::spending::{SpendingPolicy, Witness};
-use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Transaction};
+use tally_primitives::transaction::{Input, OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 
 use crate::chance::Numbers;
@@ -131,18 +130,14 @@ impl Signer {
         let keys: Vec<_> = payment.inputs.iter().map(|coin| testing::key(coins[*coin].key)).collect();
         let mut inputs = Vec::new();
         for (coin, key) in payment.inputs.iter().zip(&keys) {
-            let policy = SpendingPolicy::Key(key.public_key());
-            inputs.push(Input {
-                outpoint: self.places.remove(coin).ok_or("the plan spends a coin twice")?,
-                witness: Witness { policy, signatures: Vec::new(), preimages: Vec::new() },
-            });
+            let outpoint = self.places.remove(coin).ok_or("the plan spends a coin twice")?;
+            inputs.push(Input::unsigned(outpoint, key.public_key()));
         }
         let outputs = coins[payment.outputs.clone()].iter().map(Coin::output).collect();
-        let mut transaction = Transaction { version: CURRENT_VERSION, inputs, outputs, memo: Vec::new() };
+        let mut transaction = Transaction::new(inputs, outputs);
         let spent: Vec<Output> = payment.inputs.iter().map(|coin| coins[*coin].output()).collect();
-        let message = transaction.sighash(&self.genesis, &spent);
-        for (input, key) in transaction.inputs.iter_mut().zip(&keys) {
-            input.witness.signatures = vec![key.sign(&message)];
+        for key in &keys {
+            transaction.sign(key, &self.genesis, &spent);
         }
         let txid = transaction.txid();
         self.places.extend(payment.outputs.clone().zip((0..).map(|index| OutPoint { txid, index })));

@@ -12,8 +12,8 @@ use tally_primitives::filter_commitment::FilterCommitment;
 use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot};
 use tally_primitives::keys::SecretKey;
 use tally_primitives::params::{Allocation, Params};
-use tally_primitives::spending::{SpendingPolicy, Witness};
-use tally_primitives::transaction::{CURRENT_VERSION, Coin, Input, OutPoint, Output, Transaction};
+use tally_primitives::spending::SpendingPolicy;
+use tally_primitives::transaction::{Coin, Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height, Timestamp};
 
 use crate::chain::ids::BlockIds;
@@ -73,20 +73,12 @@ pub fn outputs_of(transaction: &Transaction) -> Vec<(OutPoint, Output)> {
 }
 
 pub fn spend(params: &Params, key: &SecretKey, coins: &[(OutPoint, Output)], outputs: Vec<Output>) -> Transaction {
-    let policy = SpendingPolicy::Key(key.public_key());
-    let witness = Witness { policy, signatures: Vec::new(), preimages: Vec::new() };
-    let inputs = coins.iter().map(|(outpoint, _)| Input { outpoint: *outpoint, witness: witness.clone() }).collect();
-    let mut transaction = Transaction { version: CURRENT_VERSION, inputs, outputs, memo: Vec::new() };
-    sign(params, key, coins, &mut transaction);
-    transaction
-}
-
-pub fn sign(params: &Params, key: &SecretKey, coins: &[(OutPoint, Output)], transaction: &mut Transaction) {
+    let inputs = coins.iter().map(|(outpoint, _)| Input::unsigned(*outpoint, key.public_key())).collect();
     let spent: Vec<Output> = coins.iter().map(|(_, output)| *output).collect();
-    let signature = key.sign(&transaction.sighash(&params.genesis_hash(), &spent));
-    for input in &mut transaction.inputs {
-        input.witness.signatures = vec![signature];
-    }
+
+    let mut transaction = Transaction::new(inputs, outputs);
+    transaction.sign(key, &params.genesis_hash(), &spent);
+    transaction
 }
 
 /// A payment of one coin of [`rich_key`] to itself, less a fee in notches.
@@ -102,16 +94,9 @@ pub fn split(params: &Params, coin: &(OutPoint, Output), parts: u64, fee: u64) -
     spend(params, &rich_key(), &[*coin], (0..parts).map(|_| part).collect())
 }
 
-pub fn grind(header: &mut Header) {
-    let target = header.bits.to_target().expect("bits of a test block are a target");
-    while !target.is_met_by(&header.hash()) {
-        header.nonce = header.nonce.wrapping_add(1);
-    }
-}
-
 pub fn mine_template(template: &BlockTemplate, payout: LockHash, extra: &[u8]) -> Block {
     let mut block = template.block(payout, extra);
-    grind(&mut block.header);
+    block.header.mine().expect("the target is easy");
     block
 }
 
@@ -203,8 +188,7 @@ impl BlockBuilder {
 
 /// The block with its Merkle root and proof of work made right, whatever else is wrong with it.
 pub fn sealed(mut block: Block) -> Block {
-    block.header.merkle_root = block.merkle_root();
-    grind(&mut block.header);
+    block.mine().expect("the target is easy");
     block
 }
 

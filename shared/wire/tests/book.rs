@@ -52,9 +52,7 @@ fn block_one(genesis: &Block) -> Block {
     block.header.prev_block = genesis.hash();
     block.header.merkle_root = block.merkle_root();
     block.header.time += 60;
-    while !Params::devnet().target_limit().is_met_by(&block.hash()) {
-        block.header.nonce += 1;
-    }
+    block.header.mine().expect("the target is easy");
     block
 }
 

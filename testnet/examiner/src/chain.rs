@@ -249,9 +249,7 @@ impl Chain {
     pub fn search(&self, header: &mut Header, good: bool) {
         let limit = self.params.target_limit();
         let target = header.bits.to_target().ok().filter(|target| *target <= limit).unwrap_or(limit);
-        while target.is_met_by(&header.hash()) != good {
-            header.nonce += 1;
-        }
+        header.find_nonce(|hash| target.is_met_by(hash) == good).expect("the target is easy");
     }
 
     /// A payment that spends all of the coins, signed by the examiner.

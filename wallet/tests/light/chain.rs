@@ -113,10 +113,7 @@ impl TestChain {
 
     /// Does the work for a block, and adds it.
     pub fn push(&mut self, mut block: Block) {
-        let target = block.header.bits.to_target().unwrap();
-        while !target.is_met_by(&block.header.hash()) {
-            block.header.nonce += 1;
-        }
+        block.header.mine().expect("the target is easy");
         let hash = block.header.hash();
         self.filters.push(BlockFilter::of(&block, &hash));
         self.hashes.push(hash);

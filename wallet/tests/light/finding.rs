@@ -82,8 +82,7 @@ impl TestWallet {
         let (value, change) = (paid.outputs[1].value.to_notches(), self.lock(Keychain::Change, 0));
         let mut payment =
             spend(&[(OutPoint { txid: paid.txid(), index: 1 }, policy)], vec![output(change, value - 10)]);
-        let sighash = payment.sighash(&params().genesis_hash(), &paid.outputs[1..]);
-        payment.inputs[0].witness.signatures.push(self.account.secret_key(path).unwrap().sign(&sighash));
+        payment.sign(&self.account.secret_key(path).unwrap(), &params().genesis_hash(), &paid.outputs[1..]);
         payment
     }
 

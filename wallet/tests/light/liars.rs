@@ -173,9 +173,7 @@ fn headers_with_wrong_work_are_refused() {
     let target = last.header.bits.to_target().unwrap();
     let mut idle = chain.upto(59);
     let mut block = last.clone();
-    while target.is_met_by(&block.header.hash()) {
-        block.header.nonce += 1;
-    }
+    block.header.find_nonce(|hash| !target.is_met_by(hash)).expect("some hash misses the target");
     idle.hashes.push(block.header.hash());
     idle.filters.push(chain.filters[60].clone());
     idle.blocks.push(block);

@@ -236,7 +236,7 @@ impl Ledger for Bitcoin {
             bits: TARGET,
             nonce: 0,
         };
-        testing::grind(&mut header);
+        header.mine().expect("the target is easy");
         self.tip = header.hash();
         let mut bytes = header.to_bytes().to_vec();
         push_count(&mut bytes, all.len());

@@ -8,7 +8,7 @@ use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::chain::{BlockFate, Chain};
 use tally_node_core::mempool::{Mempool, RelayPolicy};
 use tally_node_core::mining::BlockTemplate;
-use tally_node_core::testing::{add_block, grind, params};
+use tally_node_core::testing::{add_block, params};
 use tally_primitives::block::Block;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
@@ -27,7 +27,7 @@ fn mined(chain: &Chain, seconds: u32, bits: Option<CompactTarget>) -> Block {
     let template = BlockTemplate::build(chain, &mempool, now);
     let mut block = template.block(LockHash::ZERO, &seconds.to_le_bytes());
     block.header.bits = bits.unwrap_or(template.bits);
-    grind(&mut block.header);
+    block.header.mine().expect("the target is easy");
     block
 }
 

@@ -10,9 +10,8 @@ use tally_primitives::units::Amount;
 
 /// The block with the wrong nonce: its work is missing.
 fn unworked(mut block: Block) -> Block {
-    while block.header.bits.to_target().is_ok_and(|target| target.is_met_by(&block.header.hash())) {
-        block.header.nonce += 1;
-    }
+    let target = block.header.bits.to_target().expect("a target");
+    block.header.find_nonce(|hash| !target.is_met_by(hash)).expect("some hash misses the target");
     block
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tally_consensus::error::RuleId;
 use tally_node_core::chain::{BlockFate, ChainError};
-use tally_node_core::testing::{TestChain, add_block, allocations, branch_on, grind, now, pay_on, sealed, split};
+use tally_node_core::testing::{TestChain, add_block, allocations, branch_on, now, pay_on, sealed, split};
 use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::CompactTarget;
@@ -72,7 +72,7 @@ pub(crate) fn with_payment(chain: &TestChain, change: impl FnOnce(&mut Transacti
 fn with_header(chain: &TestChain, change: impl FnOnce(&mut Block)) -> Block {
     let mut block = chain.next().build();
     change(&mut block);
-    grind(&mut block.header);
+    block.header.mine().expect("the target is easy");
     block
 }
 
@@ -102,9 +102,7 @@ fn headers() {
         case("work not met", RuleId::Hdr01, |chain| {
             let mut block = chain.next().build();
             let target = block.header.bits.to_target().unwrap();
-            while target.is_met_by(&block.header.hash()) {
-                block.header.nonce += 1;
-            }
+            block.header.find_nonce(|hash| !target.is_met_by(hash)).expect("some hash misses the target");
             block
         }),
         case("wrong bits", RuleId::Hdr03, |chain| {

@@ -364,9 +364,8 @@ fn a_pusher_answers_only_for_the_header() {
     assert_eq!(bench.reason(pusher), None);
 
     let mut without_work = block_of(&[]);
-    while without_work.header.bits.to_target().expect("a target").is_met_by(&without_work.header.hash()) {
-        without_work.header.nonce += 1;
-    }
+    let target = without_work.header.bits.to_target().expect("a target");
+    without_work.header.find_nonce(|hash| !target.is_met_by(hash)).expect("some hash misses the target");
     bench.receive(pusher, compact(&without_work));
     let Some(DisconnectReason::Violation { violation }) = bench.reason(pusher) else {
         panic!("a header without work is an offence");

@@ -183,7 +183,7 @@ fn a_followed_chain_must_be_valid() {
     bench.receive(peer, Message::Headers(headers[..MAX_HEADERS].into()));
     assert!(locator(&mut bench, peer).is_some());
     headers[2_000].time = headers[1_980].time;
-    testing::grind(&mut headers[2_000]);
+    headers[2_000].mine().expect("the target is easy");
     bench.receive(peer, Message::Headers(vec![headers[2_000]].into()));
     assert!(matches!(bench.reason(peer), Some(DisconnectReason::Violation { .. })), "{:?}", bench.reason(peer));
     assert_eq!(kept(&bench), 0);

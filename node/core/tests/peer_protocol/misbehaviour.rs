@@ -35,16 +35,14 @@ fn next_block(bench: &Bench) -> BlockBuilder {
 fn spoilt_header(bench: &Bench, spoil: impl Fn(&mut Header)) -> Block {
     let mut block = next_block(bench).build();
     spoil(&mut block.header);
-    testing::grind(&mut block.header);
+    block.header.mine().expect("the target is easy");
     block
 }
 
 /// The block with a nonce that does not meet its target.
 fn without_work(mut block: Block) -> Block {
     let target = block.header.bits.to_target().expect("a target");
-    while target.is_met_by(&block.header.hash()) {
-        block.header.nonce = block.header.nonce.wrapping_add(1);
-    }
+    block.header.find_nonce(|hash| !target.is_met_by(hash)).expect("some hash misses the target");
     block
 }
 
@@ -94,7 +92,7 @@ fn spoilt_payment(spoil: impl Fn(&mut Transaction)) -> Transaction {
 fn signed_again(spoil: impl Fn(&mut Transaction)) -> Transaction {
     let params = testing::params();
     let mut transaction = spoilt_payment(spoil);
-    testing::sign(&params, &testing::rich_key(), &testing::allocations(&params)[..1], &mut transaction);
+    transaction.sign(&testing::rich_key(), &params.genesis_hash(), &[testing::allocations(&params)[0].1]);
     transaction
 }
 

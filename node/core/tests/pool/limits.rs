@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tally_consensus::error::RuleId;
 use tally_node_core::event::RemovalReason;
 use tally_node_core::mempool::{KeptTransaction, MempoolError, RelayPolicy};
-use tally_node_core::testing::{MATURITY, allocations, lock_of, now, outputs_of, pay_on, rich_key, sign, spend, split};
+use tally_node_core::testing::{MATURITY, allocations, lock_of, now, outputs_of, pay_on, rich_key, spend, split};
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
@@ -60,7 +60,7 @@ fn relay_policy_refuses_without_blame() {
     assert!(matches!(dust, MempoolError::Dust { index: 1, .. }), "{dust}");
     let mut unknown_version = pay_on(&params, &coins[1], 1000);
     unknown_version.version = CURRENT_VERSION + 1;
-    sign(&params, &rich_key(), &coins[1..2], &mut unknown_version);
+    unknown_version.sign(&rich_key(), &params.genesis_hash(), &[coins[1].1]);
     let unknown_version = bench.send(&unknown_version).unwrap_err();
     assert!(matches!(unknown_version, MempoolError::UnknownVersion { .. }), "{unknown_version}");
     // 220 bytes with one output, 40 more with each.

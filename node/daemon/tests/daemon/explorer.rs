@@ -87,7 +87,7 @@ fn pay_with_fee(number: usize, lock: tally_primitives::hash::LockHash, memo: &[u
     let value = coin.1.value.checked_sub(Amount::from_notches(fee)).unwrap();
     let mut payment = testing::spend(&params, &rich_key(), &[coin], vec![Output { value, lock }]);
     payment.memo = memo.to_vec();
-    testing::sign(&params, &rich_key(), &[coin], &mut payment);
+    payment.sign(&rich_key(), &params.genesis_hash(), &[coin.1]);
     payment
 }
 

@@ -349,7 +349,7 @@ fn submitted_blocks_get_a_verdict() {
         |block: &Block| submit(block).as_str().unwrap_or_default().splitn(3, ':').take(2).collect::<Vec<_>>().join(":");
     let mut wrong_root = honest().build();
     wrong_root.header.merkle_root = MerkleRoot::from_bytes([9; 32]);
-    testing::grind(&mut wrong_root.header);
+    wrong_root.header.mine().expect("the target is easy");
     assert_eq!(rule(&wrong_root), "bad-txnmrklroot: BLK-02");
     let mut too_early = honest().build();
     too_early.header.time = genesis.header.time;
@@ -361,9 +361,8 @@ fn submitted_blocks_get_a_verdict() {
     orphan.header.prev_block = BlockHash::from_bytes([7; 32]);
     assert_eq!(rule(&sealed(orphan)), "bad-prevblk: HDR-04");
     let mut no_work = honest().build();
-    while no_work.header.bits.to_target().unwrap().is_met_by(&no_work.header.hash()) {
-        no_work.header.nonce += 1;
-    }
+    let target = no_work.header.bits.to_target().expect("a target");
+    no_work.header.find_nonce(|hash| !target.is_met_by(hash)).expect("some hash misses the target");
     assert_eq!(rule(&no_work), "high-hash: HDR-01");
     assert_eq!(node.refusal("submitblock", &[json!("00")]).0, -22);
 

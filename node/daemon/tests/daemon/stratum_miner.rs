@@ -185,9 +185,7 @@ impl Miner {
             bits: CompactTarget::from_bits(word(6)),
             nonce: 0,
         };
-        while !fits(&header.hash()) {
-            header.nonce += 1;
-        }
+        header.find_nonce(fits).expect("the target is easy");
         Found { job: text(0), time: text(7), nonce: format!("{:08x}", header.nonce), hash: header.hash() }
     }
 

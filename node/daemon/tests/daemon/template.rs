@@ -44,9 +44,7 @@ fn mine(template: &Value) -> (Header, String) {
         bytes.reverse();
         bytes.as_slice() <= target.as_slice()
     };
-    while !meets(header.hash()) {
-        header.nonce += 1;
-    }
+    header.find_nonce(|hash| meets(*hash)).expect("the target is easy");
     let count = u8::try_from(data.len()).unwrap();
     (header, format!("{}{count:02x}{}", hex::encode(header.to_bytes()), data.concat()))
 }

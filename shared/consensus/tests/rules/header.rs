@@ -26,9 +26,7 @@ fn a_header_that_breaks_no_rule_is_accepted() {
 #[test]
 fn hdr_01_refuses_a_hash_above_the_target() {
     let mut lazy = unmined();
-    while params().target_limit().is_met_by(&lazy.hash()) {
-        lazy.nonce += 1;
-    }
+    lazy.find_nonce(|hash| !params().target_limit().is_met_by(hash)).expect("some hash misses the target");
     let expected = RuleError::HashAboveTarget { hash: lazy.hash(), target: params().target_limit() };
     assert_eq!(check_work(&lazy, &params().target_limit()), Err(expected.clone()));
     assert_eq!(check_header(&lazy, &context()), Err(expected));

@@ -46,9 +46,7 @@ fn headers() {
         ("nothing wrong", None, |world| world.honest()),
         ("work not met", Some(RuleId::Hdr01), |world| {
             let mut block = world.honest();
-            while world.context.limit.is_met_by(&block.hash()) {
-                block.header.nonce += 1;
-            }
+            block.header.find_nonce(|hash| !world.context.limit.is_met_by(hash)).expect("some hash misses the target");
             block
         }),
         ("no acceptable bits", Some(RuleId::Hdr02), |world| {
@@ -57,9 +55,7 @@ fn headers() {
         ("wrong bits", Some(RuleId::Hdr03), |world| {
             let mut block = world.honest();
             block.header.bits = CompactTarget::from_bits(0x2060_0000);
-            while block.header.bits.to_target().is_ok_and(|target| !target.is_met_by(&block.hash())) {
-                block.header.nonce += 1;
-            }
+            block.header.mine().expect("the target is easy");
             block
         }),
         ("unknown parent", Some(RuleId::Hdr04), |world| {

@@ -103,9 +103,7 @@ pub fn unmined() -> Header {
 
 /// Counts the nonce up until the hash meets the easiest target, whatever the header's bits say.
 pub fn mined(mut header: Header) -> Header {
-    while !params().target_limit().is_met_by(&header.hash()) {
-        header.nonce += 1;
-    }
+    header.find_nonce(|hash| params().target_limit().is_met_by(hash)).expect("the target is easy");
     header
 }
 

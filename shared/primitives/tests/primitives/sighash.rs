@@ -1,7 +1,7 @@
 //! What a signature commits to: everything but the witnesses.
 
 use tally_primitives::hash::{BlockHash, LockHash, SigHash, Txid};
-use tally_primitives::keys::Signature;
+use tally_primitives::keys::{SecretKey, Signature};
 use tally_primitives::spending::{Preimage, SpendingPolicy, Witness};
 use tally_primitives::transaction::{Input, OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
@@ -99,4 +99,27 @@ fn witnesses_change_only_the_wtxid() {
         assert_eq!(after.transaction.txid(), before.transaction.txid(), "{name}");
         assert_ne!(after.transaction.wtxid(), before.transaction.wtxid(), "{name}");
     }
+}
+
+#[test]
+fn each_key_signs_only_its_own_inputs() {
+    let Signed { genesis, transaction: funding, spent } = signed();
+    let [alice, bob] = [1, 2].map(|byte| SecretKey::from_bytes(&[byte; 32]).unwrap());
+    let inputs = vec![
+        Input::unsigned(funding.outpoint(0), alice.public_key()),
+        Input::unsigned(funding.outpoint(1), bob.public_key()),
+    ];
+    let mut payment = Transaction::new(inputs, vec![output(7)]);
+
+    payment.sign(&alice, &genesis, &spent);
+    assert_eq!(payment.inputs[1].witness.signatures, []);
+
+    // Signing again replaces the outdated signature.
+    payment.memo.push(1);
+    payment.sign(&alice, &genesis, &spent);
+    payment.sign(&bob, &genesis, &spent);
+
+    let message = payment.sighash(&genesis, &spent);
+    assert_eq!(payment.inputs[0].witness.signatures, [alice.sign(&message)]);
+    assert_eq!(payment.inputs[1].witness.signatures, [bob.sign(&message)]);
 }

@@ -1,7 +1,9 @@
-//! Compact targets against Bitcoin's published values, and work.
+//! Compact targets against Bitcoin's published values, work, and mining.
 
 use proptest::prelude::{any, proptest};
+use tally_primitives::block::{Header, MineError};
 use tally_primitives::hash::BlockHash;
+use tally_primitives::params::Params;
 use tally_primitives::pow::{CompactTarget, CompactTargetError, CompactTargetParseError, Target, Work};
 
 fn target(bits: u32) -> Result<Target, CompactTargetError> {
@@ -170,4 +172,27 @@ fn difficulty_is_relative_to_the_easiest_target() {
     // The Bitcoin wiki's example.
     let difficulty = target(0x1b04_04cb).unwrap().difficulty(&easiest);
     assert!((difficulty - 16_307.420_938_523_983).abs() < 1e-9, "{difficulty}");
+}
+
+#[test]
+fn mining_finds_the_nonce_of_bitcoins_genesis() {
+    let mut header = Header {
+        version: 1,
+        prev_block: BlockHash::ZERO,
+        merkle_root: "4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b".parse().unwrap(),
+        time: 1_231_006_505,
+        bits: CompactTarget::from_bits(0x1d00_ffff),
+        nonce: 2_083_236_000,
+    };
+    assert_eq!(header.mine(), Ok(()));
+    assert_eq!(header.nonce, 2_083_236_893);
+}
+
+#[test]
+fn mining_reports_why_it_cannot_succeed() {
+    let genesis = Params::devnet().genesis().header;
+    let mine = |bits| Header { bits: CompactTarget::from_bits(bits), nonce: u32::MAX - 9, ..genesis }.mine();
+
+    assert_eq!(mine(0x1d00_ffff), Err(MineError::NoncesExhausted));
+    assert_eq!(mine(0x0492_3456), Err(MineError::Bits(target(0x0492_3456).unwrap_err())));
 }

@@ -148,12 +148,8 @@ fn search(target: &Target, random: &mut Random) -> (Header, u64) {
         bits: target.to_compact(),
         nonce: 0,
     };
-    let mut hashes = 1;
-    while !target.is_met_by(&header.hash()) {
-        header.nonce = header.nonce.wrapping_add(1);
-        hashes += 1;
-    }
-    (header, hashes)
+    header.find_nonce(|hash| target.is_met_by(hash)).expect("the target is easy");
+    (header, u64::from(header.nonce) + 1)
 }
 
 /// Of the searches that need more than `start` hashes, the share that needs more than x means beyond `start`.

@@ -106,7 +106,7 @@ impl Flaw {
             Flaw::Future => block.header.time += FUTURE_SECONDS,
             Flaw::MerkleRoot => {
                 block.header.merkle_root = MerkleRoot::ZERO;
-                testing::grind(&mut block.header);
+                block.header.mine().expect("the target is easy");
                 return block;
             }
             Flaw::Height => {
@@ -133,9 +133,7 @@ impl Flaw {
 fn without_work(mut block: Block) -> Block {
     block.header.merkle_root = block.merkle_root();
     if let Ok(target) = block.header.bits.to_target() {
-        while target.is_met_by(&block.header.hash()) {
-            block.header.nonce = block.header.nonce.wrapping_add(1);
-        }
+        block.header.find_nonce(|hash| !target.is_met_by(hash)).expect("some hash misses the target");
     }
     block
 }
@@ -240,7 +238,7 @@ impl World {
         header.prev_block = BlockHash::from_bytes(noise(number));
         header.bits = self.params.limit;
         header.version = tally_consensus::header::VERSION_TOP_BITS;
-        testing::grind(&mut header);
+        header.mine().expect("the target is easy");
         header
     }
 

@@ -282,7 +282,7 @@ fn flood_message(attack: Attack, random: &mut Random) -> Message {
 fn orphan_header(random: &mut Random) -> Header {
     let mut header = params().genesis().header;
     header.prev_block = BlockHash::from_bytes(hash(random));
-    testing::grind(&mut header);
+    header.mine().expect("the target is easy");
     header
 }
 

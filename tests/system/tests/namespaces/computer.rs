@@ -13,8 +13,8 @@ use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::keys::SecretKey;
 use tally_primitives::params::{Allocation, Params};
-use tally_primitives::spending::{SpendingPolicy, Witness};
-use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Transaction};
+use tally_primitives::spending::SpendingPolicy;
+use tally_primitives::transaction::{Input, Output, Transaction};
 use tally_primitives::units::Amount;
 use tally_rpc::client::{Client, Timeouts};
 use tally_system::network::{programs, until};
@@ -46,13 +46,10 @@ pub fn owner() -> Address {
 /// Splits a coin of the genesis block, in hex.
 pub fn payment(coin: u32, parts: u16) -> String {
     let (lock, fee) = (owner().lock, 10_000);
-    let outpoint = OutPoint { txid: NETWORK.genesis().transactions[0].txid(), index: coin };
-    let witness = Witness { policy: policy(), signatures: Vec::new(), preimages: Vec::new() };
+    let input = Input::unsigned(NETWORK.genesis().transactions[0].outpoint(coin), key().public_key());
     let value = Amount::from_notches((Amount::ONE_TALLY.to_notches() - fee) / u64::from(parts));
-    let (inputs, outputs) = (vec![Input { outpoint, witness }], vec![Output { value, lock }; parts.into()]);
-    let mut payment = Transaction { version: CURRENT_VERSION, inputs, outputs, memo: Vec::new() };
-    let message = payment.sighash(&NETWORK.genesis_hash(), &[Output { value: Amount::ONE_TALLY, lock }]);
-    payment.inputs[0].witness.signatures.push(key().sign(&message));
+    let mut payment = Transaction::new(vec![input], vec![Output { value, lock }; parts.into()]);
+    payment.sign(&key(), &NETWORK.genesis_hash(), &[Output { value: Amount::ONE_TALLY, lock }]);
     hex::encode(encode::encode(&payment))
 }
 

@@ -25,9 +25,7 @@ fn start(dir: &Path) -> Testnet {
 fn a_tied_network_starts_again() {
     let dir = tempfile::tempdir().expect("a directory");
     let net = start(dir.path());
-    net.set_cut(&net.links_across(|node| node == 0), true);
-    let are_apart = || net.survey().health.iter().all(|node| node.as_ref().is_some_and(|node| node.peers == 0));
-    net.wait(PATIENCE, || are_apart().then_some(())).expect("the link closes");
+    net.split(&["node-1"]).expect("the link closes");
 
     net.mine_on("node-1", 1).expect("a block");
     net.mine_on("node-2", 1).expect("a block");

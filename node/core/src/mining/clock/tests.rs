@@ -38,7 +38,7 @@ impl Miner {
     }
 
     fn submit(&mut self, mut block: Block) {
-        crate::testing::grind(&mut block.header);
+        block.header.mine().expect("the target is easy");
         self.node.submit_block(Timestamp::from_seconds(self.date), Arc::new(block.clone())).unwrap();
         self.blocks.push(block);
     }

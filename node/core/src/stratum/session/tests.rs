@@ -178,9 +178,7 @@ impl Bench {
             within.accepted_target().is_met_by(hash)
                 && !above.is_some_and(|above| above.accepted_target().is_met_by(hash))
         };
-        while !fits(&header.hash()) {
-            header.nonce += 1;
-        }
+        header.find_nonce(fits).expect("the target is easy");
         let (nonce, hash) = (format!("{:08x}", header.nonce), header.hash());
         Found { job: text(0), extranonce2, time: text(7), nonce, hash }
     }
