@@ -9,6 +9,28 @@
 //! below). A rule that needs the time, the parent or the coins gets them as arguments. Its caller (the chain, the
 //! mempool, a test) looks them up.
 //!
+//! **Example.** A miner may claim the subsidy and the fees, but not one notch more:
+//!
+//! ```
+//! use tally_consensus::block::check_coinbase_value;
+//! use tally_consensus::subsidy::subsidy;
+//! use tally_primitives::hash::LockHash;
+//! use tally_primitives::params::Params;
+//! use tally_primitives::transaction::{Output, Transaction};
+//! use tally_primitives::units::Height;
+//!
+//! let height = Height::new(1);
+//! let subsidy = subsidy(&Params::mainnet(), height);
+//! let fees = "0.1".parse()?;
+//! let coinbase = |value| Transaction::coinbase(height, b"", vec![Output { value, lock: LockHash::ZERO }]);
+//!
+//! check_coinbase_value(&coinbase("50.1".parse()?), subsidy, fees)?;
+//!
+//! let error = check_coinbase_value(&coinbase("50.10000001".parse()?), subsidy, fees).unwrap_err();
+//! assert_eq!(error.rule_id().code(), "BLK-06");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! **Map.** A file for each context a rule needs, lowest first:
 //! - [`subsidy`]: how many new notches a block may create
 //! - [`difficulty`]: ASERT, the target of the next block
