@@ -312,3 +312,17 @@ fn is_executable(path: &std::path::Path) -> bool {
 fn is_executable(path: &std::path::Path) -> bool {
     fs::metadata(path).is_ok()
 }
+
+/// The examples run as tests, so code that is quoted from them works.
+#[test]
+fn the_rust_page_quotes_the_examples() {
+    let examples = workspace::files("examples", &["rs"]);
+    let page = workspace::read("docs/src/rust.md");
+    let quotes: Vec<&str> = page.split("```").filter_map(|part| part.strip_prefix("rust\n")).collect();
+    assert!(!quotes.is_empty());
+
+    for quote in quotes {
+        let indented = quote.trim_end().replace('\n', "\n    ");
+        assert!(examples.iter().any(|example| example.text.contains(&indented)), "in no example:\n{quote}");
+    }
+}

@@ -9,7 +9,7 @@ const KNOTS: [(&str, &str, &str, &str); 1] =
     [("shared/consensus", "error", "header", "an error says how far ahead a header may be dated")];
 
 /// Which crates of the workspace a crate may import, and which its tests may besides. A new crate is entered here, with the edges that it needs.
-const EDGES: [(&str, &[&str], &[&str]); 36] = [
+const EDGES: [(&str, &[&str], &[&str]); 37] = [
     ("tally-lanes", &[], &[]),
     ("tally-primitives", &["tally-lanes"], &[]),
     ("tally-process", &["tally-primitives"], &[]),
@@ -180,6 +180,7 @@ const EDGES: [(&str, &[&str], &[&str]); 36] = [
         ],
         &["tally-wallet-core"],
     ),
+    ("tally-examples", &["tally-primitives", "tally-node-core", "tally-net", "tally-sim", "tally-kernels"], &[]),
     ("tally-docs", &["tally-testing"], &["tally-rpc"]),
     ("tally-testing", &["tally-primitives", "tally-process", "tally-wire", "tally-rpc", "tally-launch"], &[]),
     ("tally-system", &["tally-process", "tally-rpc", "tally-launch", "tally-net", "tally-docs", "tally-testing"], &[]),

@@ -28,8 +28,21 @@ fn tests_reuse_the_first_build() {
 #[test]
 fn tests_of_one_crate_reuse_the_build() {
     let built = libraries(&["--workspace"]);
-    // The examiner has only system tests.
-    for manifest in Manifest::all().iter().filter(|manifest| manifest.name != "tally-examiner") {
+    // The examiner has only system tests. The examples are selected by `--example`, and must not wait for test libraries.
+    let exempt = ["tally-examiner", "tally-examples"];
+    for manifest in Manifest::all().iter().filter(|manifest| !exempt.contains(&manifest.name.as_str())) {
         assert_reused(&["--package", &manifest.name], &built);
     }
+}
+
+#[test]
+fn examples_need_only_the_libraries_of_tally() {
+    let without_features = |selection| -> BTreeSet<String> {
+        libraries(selection).iter().filter_map(|line| Some(line.rsplit_once(" [")?.0.to_owned())).collect()
+    };
+    let built = without_features(&["--package", "tallystick", "--edges", "no-dev"]);
+    let needed = without_features(&["--package", "tally-examples"]);
+
+    let more: Vec<_> = needed.difference(&built).filter_map(|line| line.split(' ').next()).collect();
+    assert_eq!(more, ["tally-examples"]);
 }
