@@ -23,6 +23,7 @@
 //! | [`token`] | tokens that expire, and the key for them |
 //! | [`transaction`] | results about transactions |
 //! | [`fate`] | what a search finds, and what has become of a transaction |
+//! | [`rules`] | which rules a transaction or a block obeys, and why it is refused |
 //! | [`chain`] | results about blocks and the coin set |
 //! | [`mempool`] | results about waiting transactions |
 //! | [`mining`] | results about mining, and the block template |
@@ -52,6 +53,7 @@ pub mod mining;
 pub mod network;
 pub mod node_file;
 pub mod rights;
+pub mod rules;
 pub mod stratum;
 #[cfg(feature = "testing")]
 pub mod testing;

@@ -148,3 +148,14 @@ pub struct LocalAddress {
     /// The port for peers.
     pub port: u16,
 }
+
+/// One entry of `getarrivals`: when a node first accepted a transaction or a block, and who sent it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Arrival {
+    /// The node's date, in milliseconds since the Unix epoch.
+    pub time_ms: u64,
+    /// The sender's `id` in `getpeerinfo`; `None` if a wallet or a miner submitted it.
+    pub peer: Option<u64>,
+    /// The sender's node id, if the connection was encrypted.
+    pub node_id: Option<String>,
+}
