@@ -7,10 +7,11 @@ use tally_primitives::flow::CoinState;
 use crate::arguments::variable;
 
 /// Each sign, and the ASCII sign that takes its place. Both are one column wide.
-const ASCII: [(&str, char); 13] = [
+const ASCII: [(&str, char); 14] = [
     ("●", '@'),
     ("○", 'o'),
     ("◌", '?'),
+    ("✓", '+'),
     ("✗", 'X'),
     ("×", 'x'),
     ("┌├└┬", '+'),

@@ -155,7 +155,7 @@ fn fetch<T: DeserializeOwned>(source: &Source, method: &str, id: &Value) -> Resu
 }
 
 /// `alice → bob 12.5`. An address without a name is a question mark.
-fn summary(transaction: &Transaction, names: &Names) -> String {
+pub fn summary(transaction: &Transaction, names: &Names) -> String {
     let Parties { payer, payee, amount } = Parties::of(transaction, names);
     let amount = amount.short();
     if transaction.is_coinbase() {

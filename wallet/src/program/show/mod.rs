@@ -2,8 +2,10 @@
 
 mod blocks;
 mod coins;
+mod raw;
 mod source;
 mod transaction;
+mod way;
 
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -33,6 +35,7 @@ Examples:
   tally show c9a6 --wait   a transaction, as soon as it is confirmed
   tally show c9a6:0        a coin: where it was made, and who spent it
   tally show bob           a person or an address: balance and coins
+  tally show 01000000...   a raw transaction or block, rule by rule; nothing is sent
   tally show --node 3      what another node of the local testnet sees
 
 Exit codes: 0 done, 1 not found, 2 wrong usage, 4 refused by the node, 5 no node reachable, 6 not confirmed.";
@@ -41,7 +44,8 @@ Exit codes: 0 done, 1 not found, 2 wrong usage, 4 refused by the node, 5 no node
 #[derive(Debug, Parser)]
 #[command(name = "show", after_help = EXAMPLES)]
 pub struct ShowArgs {
-    /// A height, an id or its start, TXID:INDEX, a name, an address, `tip` or `mempool` [default: the last blocks]
+    /// A height, an id or its start, TXID:INDEX, a name, an address, `tip`, `mempool`, raw hex, or `-` for hex on
+    /// standard input [default: the last blocks]
     what: Option<String>,
     /// People also type `show block 5`.
     #[arg(hide = true)]
@@ -109,6 +113,7 @@ fn run(args: &ShowArgs) -> Result<Shown> {
         "blocks" => blocks::overview(&source),
         "mempool" => blocks::mempool(&source),
         "tip" | "latest" => blocks::block(&source, &source.node.best_block_hash()?),
+        _ if raw::is_raw(what) => raw::check(&source, what),
         _ => match search(&source, what)? {
             Found::Block(hash) => blocks::block(&source, &hash),
             Found::Transaction(txid) => transaction::whole(&source, &txid),

@@ -13,7 +13,7 @@ use tally_process::signs;
 use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 
 use super::source::Source;
-use super::{Result, ShowError, Shown, short};
+use super::{Result, ShowError, Shown, short, way};
 use crate::ledger::{readable, saturating_sum};
 use crate::program::flow::{Flow, Row, counted};
 
@@ -29,11 +29,18 @@ pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
     lines.extend(memo.map(|memo| format!("Memo: {memo}")));
     lines.push(String::new());
     lines.extend(picture.flow().lines_for(fate.transaction.outputs.len()));
+
+    let hops = source.testnet.as_ref().map(|testnet| way::trace(testnet, &fate)).unwrap_or_default();
+    if !hops.is_empty() {
+        lines.push(String::new());
+        lines.extend(way::lines(&hops, fate.place.height()));
+    }
     lines.push(format!("\nTransaction {txid}"));
 
     let mut json = json!(fate);
     json["headline"] = json!(headline);
     json["fee"] = json!(picture.fee());
+    json["way"] = json!(hops);
     Ok(Shown { lines, json })
 }
 
