@@ -1,4 +1,5 @@
 //! `node.json`: a node writes it into its data directory when it answers RPC, and removes it when it stops.
+//! On a local testnet it also writes `refused.json`.
 
 use std::fs::File;
 use std::io;
@@ -6,7 +7,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use tally_primitives::hash::Fingerprint;
+use tally_primitives::hash::{BlockHash, Fingerprint};
 use tally_primitives::text;
 
 /// The file's name in the data directory.
@@ -54,7 +55,27 @@ impl NodeFile {
     }
 }
 
-/// A file that a node writes for its clients has a few hundred bytes.
+/// The file with the last blocks that a node of a local testnet refused. Its block index only marks them as invalid.
+pub const REFUSED_FILE: &str = "refused.json";
+
+/// An entry of `refused.json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefusedBlock {
+    /// The block that breaks a rule.
+    pub hash: BlockHash,
+    /// The error, which begins with the rule's ID.
+    pub reason: String,
+}
+
+impl RefusedBlock {
+    /// Reads the file in a data directory, oldest entry first. Empty if the file is missing or damaged.
+    pub fn read_all(directory: &Path) -> Vec<RefusedBlock> {
+        let text = read(&directory.join(REFUSED_FILE)).unwrap_or_default();
+        serde_json::from_slice(&text).unwrap_or_default()
+    }
+}
+
+/// A file that a node writes for its clients has a few kilobytes at most.
 const MAX_BYTES: u64 = 64 << 10;
 
 pub(crate) fn read(path: &Path) -> io::Result<Vec<u8>> {

@@ -56,6 +56,13 @@ pub enum Answer {
         b: String,
         seconds: f64,
     },
+    /// A node has restarted with another program, which refused `dropped` blocks of the node's chain.
+    Switched {
+        node: String,
+        pid: u32,
+        own_program: bool,
+        dropped: usize,
+    },
     Started {
         node: String,
         pid: u32,

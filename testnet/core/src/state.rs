@@ -22,6 +22,9 @@ pub struct NetworkState {
     /// Nodes that run, but do not answer.
     pub silent: Vec<usize>,
     pub cut_links: usize,
+    /// Nodes that run a program of the user.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub own_programs: Vec<usize>,
 }
 
 /// How the chains of the nodes that answer relate to each other.
@@ -44,6 +47,24 @@ pub enum Agreement {
         behind: Vec<usize>,
         height: Height,
     },
+    /// Some nodes follow blocks that others refuse. No amount of work changes that verdict.
+    Refused {
+        branches: Vec<RefusedBranch>,
+    },
+}
+
+/// A branch, named by its block that breaks a rule of the `refusers`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefusedBranch {
+    pub hash: BlockHash,
+    pub height: Height,
+    /// Such as `BLK-06`.
+    pub rule: String,
+    pub reason: String,
+    pub refusers: Vec<usize>,
+    pub followers: Vec<usize>,
+    /// Whether it has more work than the chain of every refuser.
+    pub has_more_work: bool,
 }
 
 /// Some nodes, and the height of their best chain.
@@ -101,7 +122,21 @@ impl NetworkState {
         let with = |status| (0..nodes.len()).filter(|index| nodes[*index] == status).collect();
         let agreement = Agreement::of(nodes, open_links);
 
-        NetworkState { agreement, mining, down: with(NodeStatus::Down), silent: with(NodeStatus::Silent), cut_links }
+        NetworkState {
+            agreement,
+            mining,
+            down: with(NodeStatus::Down),
+            silent: with(NodeStatus::Silent),
+            cut_links,
+            own_programs: Vec::new(),
+        }
+    }
+
+    pub fn refused(&self) -> &[RefusedBranch] {
+        match &self.agreement {
+            Agreement::Refused { branches } => branches,
+            _ => &[],
+        }
     }
 
     /// Whether blocks can come without a command of the user.
@@ -112,9 +147,16 @@ impl NetworkState {
 
     /// The headline, and then everything that is unusual.
     pub fn sentences(&self) -> Vec<Sentence> {
-        let mut sentences = vec![self.headline()];
+        let mut sentences = match self.refused() {
+            [] => vec![self.headline()],
+            branches => branches.iter().flat_map(|branch| [branch.verdict(), branch.outlook()]).collect(),
+        };
         sentences.extend(self.about_miners());
 
+        if let Some(first) = self.own_programs.first() {
+            let restart = format!("restart {}", node_name(*first));
+            sentences.push(Sentence::new("condition.own-program", listed(&self.own_programs)).with_command(&restart));
+        }
         if let Some(first) = self.down.first() {
             let start = format!("start {}", node_name(*first));
             sentences.push(Sentence::new("condition.down", listed(&self.down)).with_command(&start));
@@ -135,8 +177,10 @@ impl NetworkState {
     }
 
     pub fn headline(&self) -> Sentence {
+        let no_answer = || Sentence::new("condition.no-answer", Value::Null);
         match &self.agreement {
-            Agreement::NoAnswer => Sentence::new("condition.no-answer", Value::Null),
+            Agreement::NoAnswer => no_answer(),
+            Agreement::Refused { branches } => branches.first().map_or_else(no_answer, RefusedBranch::verdict),
             Agreement::InSync(Group { nodes, height }) => match self.mining {
                 Mining::Running { spacing_seconds } => Sentence::new(
                     "condition.mining",
@@ -174,6 +218,37 @@ impl NetworkState {
             Mining::NoHashRate => plain("condition.no-hash-rate").with_command("mine"),
             Mining::OnlyStratum => plain("condition.only-stratum"),
         })
+    }
+}
+
+impl RefusedBranch {
+    /// Who refuses which block, and why.
+    pub fn verdict(&self) -> Sentence {
+        Sentence::new("condition.refused", self.values())
+    }
+
+    /// The same after a sentence about a follower: "its block".
+    pub fn verdict_on_miner(&self) -> Sentence {
+        Sentence::new("condition.refused-its", self.values())
+    }
+
+    /// What the refusal means for the followers.
+    pub fn outlook(&self) -> Sentence {
+        let key = if self.has_more_work { "condition.alone-ahead" } else { "condition.alone" };
+        Sentence::new(key, json!({ "count": self.followers.len(), "names": self.follower_names() }))
+    }
+
+    /// They include all fields, from which the page draws the branch.
+    fn values(&self) -> Value {
+        let mut values = json!(self);
+        values["count"] = json!(self.refusers.len());
+        values["numbers"] = listed(&self.refusers)["numbers"].take();
+        values["names"] = self.follower_names();
+        values
+    }
+
+    fn follower_names(&self) -> Value {
+        enumerate(&Vec::from_iter(self.followers.iter().copied().map(node_name)))
     }
 }
 
@@ -249,16 +324,27 @@ impl Display for Sentence {
     }
 }
 
-/// The values of a sentence about nodes: their `count`, and their `numbers`, such as "1, 2 and 4".
+/// The values of a sentence about nodes: their `count`, and their `numbers`, such as "1, 2 and 4" or "1 to 3".
 pub fn listed(nodes: &[usize]) -> Value {
     let numbers: Vec<String> = nodes.iter().map(|index| (index + 1).to_string()).collect();
-    let text = match numbers.split_last() {
+    let is_range = nodes.windows(2).all(|pair| pair[0] + 1 == pair[1]);
+    let text = match &numbers[..] {
+        [first, _, .., last] if is_range => {
+            json!(Said::new("condition.range", json!({ "first": first, "last": last })))
+        }
+        _ => enumerate(&numbers),
+    };
+    json!({ "count": nodes.len(), "numbers": text })
+}
+
+/// "a, b and c".
+fn enumerate(words: &[String]) -> Value {
+    match words.split_last() {
         Some((last, first)) if !first.is_empty() => {
             json!(Said::new("condition.and", json!({ "first": first.join(", "), "last": last })))
         }
-        _ => json!(numbers.concat()),
-    };
-    json!({ "count": nodes.len(), "numbers": text })
+        _ => json!(words.concat()),
+    }
 }
 
 fn listed_at(nodes: &[usize], height: Height) -> Value {

@@ -75,6 +75,7 @@ pub fn clean_up(layout: &Layout) -> Result<usize, Error> {
     for path in [layout.state(), layout.condition(), layout.control(), layout.attack(), layout.pace()] {
         files::remove_if_there(&path)?;
     }
+    files::remove_all(&layout.programs())?;
     Ok(ended.len())
 }
 
@@ -117,6 +118,7 @@ pub fn delete(layout: &Layout) -> Result<(), Error> {
         layout.attack_log(),
         layout.room(),
         layout.ports(),
+        layout.build(),
         layout.up_log(),
         files::logs::old_path(&layout.up_log()),
         layout.token_key(),

@@ -118,13 +118,13 @@ impl ControlRoom {
         self.controls.hub.is_in_use() || self.controls.bridge.is_some()
     }
 
-    /// A survey from the nodes' events, which costs the nodes nothing. `None` if a running node must be asked.
+    /// A survey from the nodes' events, which is free while they agree. `None` if a running node must be asked.
     pub fn survey(&self, processes: &State) -> Option<Survey> {
         let mut health = Vec::new();
         for (index, node) in processes.nodes.iter().enumerate() {
             health.push(if node.pid.is_some() { Some(self.controls.hub.health(index)?) } else { None });
         }
-        Some(Survey::new(processes.clone(), health))
+        Some(Survey::new(processes.clone(), health).with_refusals(&self.controls.net.layout))
     }
 
     pub fn show_state(&self, state: &NetworkState) {

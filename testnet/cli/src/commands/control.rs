@@ -2,14 +2,21 @@
 //! `up`, and prints its answer.
 
 use clap::{Args as ClapArgs, value_parser};
+use serde_json::json;
 use tally_net::files::{Error, Layout};
 use tally_net::network::{Programs, State, Wallet};
+use tally_net::nodes::Watch;
 use tally_net::terminal::{self, print_done};
+use tally_net::testnet::Survey;
 use tally_process::lines::say;
 use tally_room::access;
+use tally_rpc::node_file::REFUSED_FILE;
 use tally_testnet_core::answer::{Answer, Pair};
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::refusal::BAD_REQUEST;
+use tally_testnet_core::state::NetworkState;
+use tally_testnet_core::topology::node_name;
+use tally_testnet_core::words::counted;
 
 use super::{CommonArgs, nodes, parse_node};
 
@@ -54,7 +61,7 @@ fn notices_for(layout: &Layout, payer: &str) -> Vec<String> {
 }
 
 /// The control's sentence, and what a terminal has space for.
-fn in_words(action: &Action, answer: &Answer) -> String {
+pub fn in_words(action: &Action, answer: &Answer) -> String {
     match answer {
         Answer::Paid(payment) if payment.obstacles.attack_waits => say(ATTACK_WAITS),
         Answer::Speed { obstacles, .. } if obstacles.attack_waits => say(ATTACK_WAITS),
@@ -147,6 +154,33 @@ fn mine_blocks(layout: &Layout, node: &str, blocks: u32, common: &CommonArgs) ->
             continue;
         }
         bar.finish_and_clear();
-        return print_done(common.json, &action.reply(&answer), || in_words(&action, &answer));
+
+        let state = if has_refusals(layout) { current_state(layout) } else { NetworkState::default() };
+        let mut reply = action.reply(&answer);
+        if state.refused().is_empty() {
+            return print_done(common.json, &reply, || in_words(&action, &answer));
+        }
+        reply["refused"] = json!(state.refused());
+        return print_done(common.json, &reply, || describe_refusals(node, blocks, &state));
     }
+}
+
+fn describe_refusals(miner: &str, blocks: u32, state: &NetworkState) -> String {
+    let mut lines = vec![format!("{miner} mined {}.", counted(blocks as usize, "block"))];
+    for branch in state.refused() {
+        let is_miners = branch.followers.iter().any(|index| node_name(*index) == miner);
+        let verdict = if is_miners { branch.verdict_on_miner() } else { branch.verdict() };
+        lines.extend([verdict.to_string(), branch.outlook().to_string()]);
+    }
+    lines.join("\n")
+}
+
+/// Whether any node has ever refused a block. This asks no node, because one that hangs would delay the command.
+fn has_refusals(layout: &Layout) -> bool {
+    nodes::names(layout).unwrap_or_default().iter().any(|name| layout.node_dir(name).join(REFUSED_FILE).exists())
+}
+
+pub fn current_state(layout: &Layout) -> NetworkState {
+    let processes = State::load(layout).ok().flatten().unwrap_or_default();
+    Survey::take(layout, processes, &mut Watch::default()).state
 }

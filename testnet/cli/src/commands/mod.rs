@@ -12,6 +12,7 @@ mod mission;
 mod nodes;
 mod open;
 mod people;
+mod restart;
 mod rpc;
 mod save;
 mod status;
@@ -48,6 +49,7 @@ use logs::LogsArgs;
 use mission::MissionArgs;
 use open::OpenArgs;
 use people::{PersonArgs, ResetArgs};
+use restart::RestartArgs;
 use rpc::RpcArgs;
 use save::SaveArgs;
 use token::TokenArgs;
@@ -256,8 +258,8 @@ Examples:
     Kill(NodeArgs),
     /// Start a node that is down
     Start(NodeArgs),
-    /// Stop a node and start it again
-    Restart(NodeArgs),
+    /// Stop a node and start it again, also with your own build
+    Restart(RestartArgs),
     /// Replace a node without the newest rules (`up --old-rules`) by one that has them, while the network runs
     Upgrade(NodeArgs),
     /// Show a 51 % attack with real nodes and miners: a double spend of a confirmed payment
@@ -327,7 +329,7 @@ pub fn run(args: Args) -> Result<(), Error> {
         Command::Partition { side, common } => (Action::Partition { side }, common),
         Command::Kill(NodeArgs { node, common }) => (Action::Kill { node }, common),
         Command::Start(NodeArgs { node, common }) => (Action::Start { node }, common),
-        Command::Restart(NodeArgs { node, common }) => (Action::Restart { node }, common),
+        Command::Restart(args) => return restart::run(&args),
         Command::Upgrade(NodeArgs { node, common }) => (Action::Upgrade { node }, common),
         Command::StopAttack { common } => (Action::StopAttack {}, common),
     };
@@ -380,7 +382,7 @@ pub fn parse_hash_rate(text: &str) -> Result<u64, String> {
     Ok(whole(rate) as u64)
 }
 
-/// `testnet kill`, `testnet start` and `testnet restart`.
+/// `testnet kill`, `testnet start` and `testnet upgrade`.
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
 Examples:

@@ -43,3 +43,23 @@ fn missing_nodes_can_split_a_network() {
     assert_eq!(said[0], "Split: node 2 is at block 1, node 4 at 2.");
     assert_eq!(said[2], "Node 3 does not answer. `testnet logs node-3`");
 }
+
+#[test]
+fn a_refusal_names_nodes_block_and_rule() {
+    let branch = RefusedBranch {
+        hash: BlockHash::ZERO,
+        height: Height::new(48),
+        rule: "BLK-06".to_owned(),
+        reason: "too much".to_owned(),
+        refusers: vec![0, 1, 2],
+        followers: vec![3],
+        has_more_work: true,
+    };
+    let state = NetworkState { agreement: Agreement::Refused { branches: vec![branch] }, ..NetworkState::default() };
+
+    let verdict = "Nodes 1 to 3 refuse block 48 of node-4: BLK-06, too much.";
+    assert_eq!(state.lines(), [verdict, "node-4 has more work, and stays alone."]);
+
+    let german = state.headline().said.in_language(Language::find("de").expect("German"));
+    assert_eq!(german, "Knoten 1 bis 3 lehnen Block 48 von node-4 ab: BLK-06, too much.");
+}

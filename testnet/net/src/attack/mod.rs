@@ -5,9 +5,8 @@
 //! miners are limited. The attacker's chain reaches the others over the peer protocol, and an honest node gives the
 //! verdict over RPC.
 //!
-//! A module imports only from those above it: [`copy`] of a chain, [`nodes`] of both sides, [`screen`], [`race`].
+//! A module imports only from those above it: [`nodes`] of both sides, [`screen`], [`race`].
 
-mod copy;
 mod nodes;
 pub mod race;
 mod screen;

@@ -24,7 +24,7 @@ use tally_testnet_core::attack::PrivateBlock;
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::topology;
 
-use super::copy::copy_chain;
+use crate::files::copy::copy_chain;
 use crate::files::{self, ATTACKER, Error, Layout};
 use crate::network::{self, NodeState, Program, Programs, Settings, State};
 use crate::nodes::{Plan, Supervisor, end_attackers, end_child, links, patient_client, raw_block};

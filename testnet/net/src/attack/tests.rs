@@ -215,7 +215,7 @@ fn a_copy_has_the_chain_but_no_secrets() {
         std::fs::write(from.join(name), name).unwrap();
     }
 
-    super::copy::copy_chain(&from, &to).unwrap();
+    crate::files::copy::copy_chain(&from, &to).unwrap();
     assert_eq!(chain.map(|name| std::fs::read_to_string(to.join(name)).unwrap()), chain);
     assert_eq!(others.map(|name| to.join(name).exists()), [false; 3]);
 }

@@ -1,6 +1,7 @@
 //! A network's directory: the paths in it, the lock with which one `testnet up` at a time uses it, and how its files
 //! are read and written. Each is written whole or not at all, so nobody reads half of one.
 
+pub mod copy;
 pub mod error;
 pub mod logs;
 
@@ -179,6 +180,31 @@ impl Layout {
         self.dir.join("ports.json")
     }
 
+    /// The size and the time of the program that last ran the network.
+    pub fn build(&self) -> PathBuf {
+        self.dir.join("node-build.json")
+    }
+
+    /// Programs that the running network needs. Every start removes the directory, so nothing from before is run.
+    pub fn programs(&self) -> PathBuf {
+        self.dir.join("running-programs")
+    }
+
+    /// The directory with the program for a node's next restart.
+    pub fn offered_program(&self, name: &str) -> PathBuf {
+        self.programs().join(format!("{name}.offered"))
+    }
+
+    /// A node's chain from before it ran a program of the user.
+    pub fn checkpoint(&self, name: &str) -> PathBuf {
+        self.node_dir(name).join("checkpoint")
+    }
+
+    /// The blocks since that checkpoint, one on each line.
+    pub fn exported_blocks(&self, name: &str) -> PathBuf {
+        self.node_dir(name).join("exported-blocks.hex")
+    }
+
     /// The output of `up --detach`.
     pub fn up_log(&self) -> PathBuf {
         self.dir.join("up.log")
@@ -355,6 +381,11 @@ pub fn read_if_there(path: &Path) -> Result<Option<String>, Error> {
 
 pub fn remove_if_there(path: &Path) -> Result<(), Error> {
     files::remove_if_there(path).map_err(Error::file("remove", path))
+}
+
+/// Removes a file, or a directory with its content, if it exists.
+pub fn remove_all(path: &Path) -> Result<(), Error> {
+    if path.is_dir() { fs::remove_dir_all(path).map_err(Error::file("remove", path)) } else { remove_if_there(path) }
 }
 
 /// A value as JSON, in one line.

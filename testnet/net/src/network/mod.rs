@@ -7,7 +7,7 @@ pub mod rules;
 pub mod saved;
 pub mod wallets;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::panic::resume_unwind;
 use std::thread;
@@ -25,6 +25,7 @@ use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::state::Mining;
 use tally_testnet_core::topology::Link;
 
+use crate::files::copy::Version;
 use crate::files::{self, Error, FIRST_OWNERS, Layout, load_json, save_json};
 use crate::routers::Router;
 
@@ -205,6 +206,9 @@ pub struct State {
     pub cut: BTreeSet<Link>,
     #[serde(default)]
     pub mining: Mining,
+    /// The nodes that run a program of the user, by index.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub own_programs: BTreeMap<usize, Version>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

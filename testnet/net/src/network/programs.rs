@@ -1,30 +1,44 @@
 //! The other programs of Tallystick. They are in the same directory, or part of this program: `tally` contains all of
 //! them and starts itself. A program that only uses this library looks for `tally`.
 
+mod kept;
+
 use std::env::consts::EXE_SUFFIX;
 use std::ffi::OsStr;
 use std::path::{self, Path, PathBuf};
 use std::process::Command;
-use std::{env, io};
+use std::sync::Arc;
+use std::{env, fs, io};
 
 use tally_process::shell;
 use tally_process::tally::{self, PROGRAMS, TALLY};
 use tally_process::threads;
 
+use crate::files::copy::Version;
 use crate::files::{self, Error};
+use kept::Kept;
 
 pub use tally_launch::without_settings;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct Program {
     path: PathBuf,
     /// The words with which `tally` chooses a program. They come before the program's own arguments.
     words: Vec<&'static str>,
+    kept: Option<Arc<Kept>>,
 }
+
+impl PartialEq for Program {
+    fn eq(&self, other: &Program) -> bool {
+        self.path == other.path && self.words == other.words
+    }
+}
+
+impl Eq for Program {}
 
 impl From<PathBuf> for Program {
     fn from(path: PathBuf) -> Program {
-        Program { path, words: Vec::new() }
+        Program { path, words: Vec::new(), kept: None }
     }
 }
 
@@ -37,9 +51,18 @@ impl Program {
     }
 
     pub fn command_with_settings(&self) -> Command {
-        let mut command = Command::new(&self.path);
+        let mut command = Command::new(self.file());
         command.args(&self.words);
         command
+    }
+
+    /// Tells this build from others.
+    pub fn version(&self) -> Result<Version, Error> {
+        fs::metadata(self.file()).map(Version::from).map_err(self.start_error())
+    }
+
+    fn file(&self) -> PathBuf {
+        self.kept.as_ref().map_or_else(|| self.path.clone(), |kept| kept.locate(&self.path))
     }
 
     /// The start of its command line for a shell, in the shortest form that works in the current directory.
@@ -116,12 +139,22 @@ impl Programs {
         Ok(Programs { node: find("node")?, wallet: find("wallet")?, testnet, miner })
     }
 
-    fn within(path: &Path) -> Programs {
+    /// The same programs, even after a build has replaced their files. They are then copied into `dir`.
+    pub fn keep(mut self, dir: PathBuf) -> Programs {
+        let all = [&mut self.node, &mut self.wallet, &mut self.testnet, &mut self.miner];
+        let kept = Arc::new(Kept::open(&all.each_ref().map(|program| &program.path), dir));
+        for program in all {
+            program.kept = Some(Arc::clone(&kept));
+        }
+        self
+    }
+
+    pub(crate) fn within(path: &Path) -> Programs {
         // With a program's name, `tally` behaves as that program unless the first word is `tally`.
         let is_renamed = path.file_stem().and_then(|name| name.to_str()).is_some_and(|name| PROGRAMS.contains(&name));
         let part = |name| {
             let words = if is_renamed { vec![TALLY, name] } else { vec![name] };
-            Program { path: path.to_owned(), words }
+            Program { path: path.to_owned(), words, kept: None }
         };
         Programs { node: part("node"), wallet: part("wallet"), testnet: part("testnet"), miner: part("miner") }
     }

@@ -167,6 +167,15 @@ pub fn refuse_to_replace(path: &Path) -> Result<(), Error> {
     if may_replace { Ok(()) } else { Err(Error::NotReplaced { path: path.to_owned() }) }
 }
 
+/// Another machine would trust whatever a program of the user has stored.
+fn refuse_unchecked_chains(layout: &Layout, settings: &Settings) -> Result<(), Error> {
+    let mut names = (0..settings.nodes.into()).map(node_name);
+    let Some(name) = names.find(|name| layout.checkpoint(name).exists()) else { return Ok(()) };
+
+    let hint = format!("`testnet restart {name}` or the next `testnet up` returns it to the usual program");
+    Err(Error::other(format!("cannot save the chain of {name}, because your program wrote it")).with_hint(&hint))
+}
+
 /// Saves a network whose nodes do not run. `go_on` is asked before each file. The new file is complete, or there is
 /// none.
 pub fn save(
@@ -176,6 +185,8 @@ pub fn save(
     go_on: &dyn Fn() -> Result<(), Error>,
 ) -> Result<(), Error> {
     let settings = Settings::of_existing(layout)?;
+    refuse_unchecked_chains(layout, &settings)?;
+
     let mut inside = vec![layout.network_file(), layout.settings(), layout.channels(), layout.class()];
     for name in owners(layout)?.0 {
         inside.extend(wallets::SAVED.map(|ending| beside(&layout.wallet(&name), ending)));

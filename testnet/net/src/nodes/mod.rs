@@ -4,6 +4,7 @@
 pub mod cables;
 pub mod homes;
 pub mod links;
+pub mod own_program;
 mod plan;
 pub mod processes;
 
@@ -20,6 +21,7 @@ use tally_testnet_core::topology::Link;
 use crate::files::{self, Error, Layout, logs};
 use crate::network::saved::date;
 use crate::network::{Addresses, Conditions, NodeState, Settings, State};
+use own_program::{OwnProgram, make_checkpoint, restore_checkpoint};
 
 pub use cables::{Cable, Wiring, delay};
 pub use homes::Homes;
@@ -79,6 +81,31 @@ struct Node {
     /// Where the latest process's part of the log begins, in bytes.
     log_start: u64,
     failed_starts: u32,
+    /// Runs in place of the plan's program.
+    own_program: Option<OwnProgram>,
+    /// Whether its next start is the first one with another program.
+    is_switching: bool,
+    /// Why its own program did not start.
+    program_failure: Option<String>,
+}
+
+impl Node {
+    /// Prepares the node's chain for its program, and returns the plan with that program.
+    fn prepare(&mut self, layout: &Layout, speed: f64) -> Result<Plan, Error> {
+        let mut plan = self.plan.at_speed(speed);
+        if self.is_switching {
+            restore_checkpoint(layout, &plan.name)?;
+            if self.own_program.is_some() {
+                make_checkpoint(layout, &plan.name)?;
+            }
+            self.is_switching = false;
+        }
+
+        if let Some(own) = &self.own_program {
+            plan.program = own.program.clone();
+        }
+        Ok(plan)
+    }
 }
 
 impl Supervisor {
@@ -98,6 +125,7 @@ impl Supervisor {
             next_log_check: Instant::now(),
         };
         for plan in plans {
+            restore_checkpoint(layout, &plan.name)?;
             let process = plan.at_speed(speed).start(layout, plan.preferred, &[])?;
             supervisor.nodes.push(Node {
                 plan,
@@ -105,6 +133,9 @@ impl Supervisor {
                 phase: Phase::Starting { process: Process::Started(process) },
                 addresses: None,
                 failed_starts: 0,
+                own_program: None,
+                is_switching: false,
+                program_failure: None,
             });
         }
         Ok(supervisor)
@@ -152,10 +183,22 @@ impl Supervisor {
                         return None;
                     }
                     let pause = self.pause_after_failure(index, now);
-                    return Some(self.crashed(index, &how, pause));
+                    let notice = self.crashed(index, &how, pause);
+                    self.abandon_own_program(index, &notice);
+                    return Some(notice);
                 }
                 let file = NodeFile::read(&self.layout.node_dir(&name))?;
-                (file.pid == process.pid()).then(|| self.became_ready(index, file.into()))
+                if file.pid == process.pid() {
+                    return Some(self.became_ready(index, file.into()));
+                }
+
+                // A script without `exec` has started the node. Our signals would only reach the script.
+                let is_ours =
+                    || our_processes(&self.layout).iter().any(|ours| ours.pid == file.pid && ours.node == name);
+                if self.nodes[index].own_program.is_some() && is_ours() {
+                    signal(file.pid, End::Ask);
+                }
+                None
             }
             Phase::Ready { process, leaving } => {
                 let leaving = *leaving;
@@ -234,7 +277,8 @@ impl Supervisor {
             .filter(|link| !self.wiring.cut.contains(link))
             .filter_map(|link| self.wiring.address(&nodes, link))
             .collect();
-        match node.plan.at_speed(self.speed).start(&self.layout, usual, &peers) {
+        let plan = self.nodes[index].prepare(&self.layout, self.speed);
+        match plan.and_then(|plan| plan.start(&self.layout, usual, &peers)) {
             Ok(process) => {
                 self.nodes[index].log_start = process.log_start();
                 self.nodes[index].phase = Phase::Starting { process: Process::Started(process) };
@@ -242,9 +286,43 @@ impl Supervisor {
             }
             Err(error) => {
                 let pause = self.pause_after_failure(index, now);
-                Some(Notice::NotStarted { reason: error.to_string(), pause })
+                let notice = Notice::NotStarted { reason: error.to_string(), pause };
+                self.abandon_own_program(index, &notice);
+                Some(notice)
             }
         }
+    }
+
+    /// After a failed start, a node returns to the usual program, at its usual addresses.
+    fn abandon_own_program(&mut self, index: usize, notice: &Notice) {
+        let node = &mut self.nodes[index];
+        if node.own_program.take().is_some() {
+            node.is_switching = true;
+            node.failed_starts = 0;
+            node.program_failure = notice.clone().failure("it").map(|error| error.to_string());
+        }
+    }
+
+    /// Restarts a node with a program of the user, or with the usual one. Returns the process that ends.
+    pub fn switch_program(&mut self, index: usize, own: Option<OwnProgram>) -> Option<u32> {
+        // A program that has not finished starting or stopping may hang.
+        if matches!(self.nodes[index].phase, Phase::Starting { .. } | Phase::Ready { leaving: Some(_), .. }) {
+            self.kill(index);
+        }
+
+        let node = &mut self.nodes[index];
+        node.own_program = own;
+        node.is_switching = true;
+        node.program_failure = None;
+        self.restart(index, Instant::now())
+    }
+
+    pub fn own_program(&self, index: usize) -> Option<&OwnProgram> {
+        self.nodes[index].own_program.as_ref()
+    }
+
+    pub fn take_program_failure(&mut self, index: usize) -> Option<String> {
+        self.nodes[index].program_failure.take()
     }
 
     /// The nodes as `state.json` lists them.
@@ -258,7 +336,9 @@ impl Supervisor {
             addresses: node.addresses,
         };
         let routers = self.wiring.homes.as_ref().map(|homes| homes.routers.clone()).unwrap_or_default();
+        let own_program = |index| Some((index, self.own_program(index)?.version));
         State {
+            own_programs: (0..self.nodes.len()).filter_map(own_program).collect(),
             nodes: self.nodes.iter().map(node).collect(),
             routers,
             cut: self.wiring.cut.clone(),

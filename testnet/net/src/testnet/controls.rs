@@ -49,6 +49,10 @@ impl Testnet {
         save_date(&self.layout, ahead)?;
         let hash = last.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
         let height = client.header(&hash).map_err(failed)?.height;
+
+        if !self.processes().own_programs.is_empty() {
+            self.wait_for_verdicts();
+        }
         Ok(Answer::Mined { node: name.to_owned(), hash, height, blocks: mined })
     }
 
@@ -241,12 +245,6 @@ impl Testnet {
         self.wait_until_ready(index, name, None)
     }
 
-    pub fn restart(&self, name: &str) -> Result<Answer, Error> {
-        let (index, _) = self.node(name)?;
-        let ended = self.supervisor().restart(index, Instant::now());
-        self.wait_until_ready(index, name, ended)
-    }
-
     /// Restarts a node with the newest rules. It keeps its chain.
     pub fn upgrade(&self, name: &str) -> Result<Answer, Error> {
         let (index, _) = self.node(name)?;
@@ -299,7 +297,7 @@ impl Testnet {
     }
 
     /// Waits until a node answers, from another process than `before`.
-    fn wait_until_ready(&self, index: usize, name: &str, before: Option<u32>) -> Result<Answer, Error> {
+    pub(super) fn wait_until_ready(&self, index: usize, name: &str, before: Option<u32>) -> Result<Answer, Error> {
         let ready = || {
             let supervisor = self.supervisor();
             let pid = supervisor.state().nodes.get(index)?.pid;

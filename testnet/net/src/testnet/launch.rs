@@ -6,11 +6,12 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use tally_primitives::params::Params;
-use tally_testnet_core::topology::Link;
+use tally_testnet_core::topology::{Link, node_name};
 
 use super::{Claim, Testnet};
 use crate::cleanup::{clean_up, delete, delete_all};
-use crate::files::{Error, Layout, json_in};
+use crate::files::copy::Version;
+use crate::files::{Error, Layout, json_in, save_json};
 use crate::network::{
     self, Addresses, Conditions, MAX_NODES, NetworkSize, Programs, Settings, State, people, rules, saved,
 };
@@ -76,9 +77,11 @@ impl Testnet {
 
         let conditions = options.from.as_ref().map(|file| unpack(file, &layout, &options, interrupts)).transpose()?;
         stop_earlier_nodes(&layout, note)?;
+        let programs = programs.keep(layout.programs());
         let prepared = open_network(&layout, &programs, &options, note).and_then(|settings| {
             rules::save_old(&layout)?;
             let plans = plans(&layout, &settings, &programs, &options)?;
+            note_other_build(&layout, &programs, note)?;
             Ok((settings, plans))
         });
         if prepared.is_err() && options.from.is_some() {
@@ -158,6 +161,24 @@ fn stop_earlier_nodes(layout: &Layout, note: &mut dyn FnMut(&str)) -> Result<(),
         count => note(&format!("stopped {count} nodes that an earlier run left behind")),
     }
     Ok(())
+}
+
+/// Nodes trust their stored blocks. If an edit was built into all of them, undoing it does not undo those blocks.
+fn note_other_build(layout: &Layout, programs: &Programs, note: &mut dyn FnMut(&str)) -> Result<(), Error> {
+    let build = programs.node.version()?;
+    let last: Option<Version> = json_in(&layout.build());
+    if last == Some(build) {
+        return Ok(());
+    }
+
+    let has_chain = layout.node_dir(&node_name(0)).exists();
+    if last.is_some() && has_chain {
+        note(
+            "note: all nodes run another build than last time, and keep their blocks unchecked; if you changed a rule or \
+             undid a change, `testnet reset` starts a new chain",
+        );
+    }
+    save_json(&layout.build(), &build)
 }
 
 /// The network in this directory. Makes one if there is none.

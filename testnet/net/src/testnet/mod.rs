@@ -6,6 +6,7 @@ mod launch;
 pub(crate) mod progress;
 mod steps;
 mod survey;
+mod switch;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
@@ -17,12 +18,12 @@ use tally_process::files::FileLock;
 use tally_process::tally::typed;
 use tally_rpc::chain::ChainTipStatus;
 use tally_testnet_core::languages::Said;
-use tally_testnet_core::state::{Mining, NetworkState};
+use tally_testnet_core::state::{Agreement, Mining, NetworkState};
 use tally_testnet_core::topology;
 use tally_testnet_core::words::{counted, whole};
 
 use crate::cleanup::delete_all;
-use crate::files::{Error, Layout, TemporaryDir, remove_if_there, save_json};
+use crate::files::{Error, Layout, TemporaryDir, remove_all, remove_if_there, save_json};
 use crate::network::{NodeState, Person, Programs, Settings, State, people, wallets};
 use crate::nodes::homes::{Traversal, calls};
 use crate::nodes::{Notice, Supervisor, Watch, client, links, save_date, set_date_of_all};
@@ -39,6 +40,9 @@ const MEETING_PAUSE: Duration = Duration::from_millis(100);
 
 /// How long a start waits for the miners to decide a tie.
 const TIE_LIMIT: Duration = Duration::from_secs(10);
+
+/// How long a stop may export the blocks of nodes that run a program of the user.
+const EXPORT_LIMIT: Duration = Duration::from_secs(5);
 
 /// A network of real processes. Threads can share it. Dropping it stops it.
 pub struct Testnet {
@@ -122,7 +126,7 @@ impl Testnet {
 
         let state = self.publish(&mut lock(&self.upkeep))?;
         set_date_of_all(&self.layout, &state.nodes, self.supervisor().clock_ahead_seconds());
-        Ok(())
+        state.nodes.iter().try_for_each(|node| self.import_blocks(&node.name).map(drop))
     }
 
     /// The last step of [`Testnet::start_with`]: links the nodes, and waits until they have exchanged their blocks.
@@ -147,6 +151,11 @@ impl Testnet {
 
     /// What a start still waits for. It does not wait for the end of a fork that only the user can decide.
     fn missing(&self, survey: &Survey, waited: Duration) -> Option<String> {
+        // Nodes disconnect a peer whose block they refuse.
+        if !survey.state.refused().is_empty() && survey.has_all_verdicts() {
+            return None;
+        }
+
         let mut absent = self.supervisor().wiring().cut.clone();
         let open = survey.calls.iter().find(|call| !call.is_settled() && !absent.contains(&call.link));
         absent.extend(survey.calls.iter().filter(|call| call.reached_by.is_none()).map(|call| call.link));
@@ -206,8 +215,14 @@ impl Testnet {
 
     /// Saves the network's state for programs that do not import this crate, unless the file says the same already.
     pub fn save_condition(&self, state: &NetworkState) {
-        // The lines explain why no block comes. While blocks do come, their height would change the file with each.
-        let lines = if state.can_mine() { Vec::new() } else { state.lines() };
+        let mut lines = state.lines();
+        if let Agreement::InSync(group) = &state.agreement
+            && state.can_mine()
+        {
+            // The reader fills in the height, which would change the file with each block.
+            lines[0] = lines[0].replace(&format!("block {}", group.height), "block {height}");
+        }
+
         let condition = json!({ "lines": lines, "can_mine": state.can_mine() });
         let mut saved = lock(&self.saved_condition);
         if saved.as_ref() != Some(&condition) && !self.is_stopping() {
@@ -301,6 +316,11 @@ impl Testnet {
         let claim = lock(&self.claim).take();
         let is_temporary = claim.as_ref().is_some_and(|claim| claim.is_temporary);
 
+        let end = Instant::now() + EXPORT_LIMIT;
+        for index in self.processes().own_programs.into_keys() {
+            self.export_blocks(&topology::node_name(index), &mut || is_temporary || Instant::now() >= end);
+        }
+
         // Nodes need not save what is deleted next.
         self.supervisor().stop(|| is_temporary || hurry());
         if claim.is_none() {
@@ -311,6 +331,7 @@ impl Testnet {
         for path in [self.layout.state(), self.layout.condition(), self.layout.entrance()] {
             remove_if_there(&path)?;
         }
+        remove_all(&self.layout.programs())?;
         // A control that was interrupted while it mined did not save the date of its blocks.
         let ahead = self.supervisor().clock_ahead_seconds();
         if ahead > self.settings.clock_ahead_seconds {

@@ -1,12 +1,19 @@
 //! One look at all nodes, and the state that follows from it.
 
-use tally_testnet_core::state::{NetworkState, NodeStatus, Tip};
+use std::collections::BTreeMap;
+
+use tally_primitives::hash::BlockHash;
+use tally_primitives::pow::Work;
+use tally_primitives::printable::one_line;
+use tally_rpc::client::Client;
+use tally_rpc::node_file::RefusedBlock;
+use tally_testnet_core::state::{Agreement, NetworkState, NodeStatus, RefusedBranch, Tip};
 use tally_testnet_core::topology;
 
 use crate::files::Layout;
-use crate::network::{NodeState, State};
+use crate::network::{NodeState, Settings, State};
 use crate::nodes::homes::{self, Traversal};
-use crate::nodes::{Health, Watch};
+use crate::nodes::{Health, Watch, client};
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Survey {
@@ -18,10 +25,16 @@ pub struct Survey {
     pub calls: Vec<Traversal>,
 }
 
+/// A refused block, and the nodes that have checked it themselves.
+struct Verdict {
+    block: RefusedBlock,
+    judges: Vec<usize>,
+}
+
 impl Survey {
     pub fn take(layout: &Layout, processes: State, watch: &mut Watch) -> Survey {
         let health = watch.ask(layout, &processes.nodes);
-        Survey::new(processes, health)
+        Survey::new(processes, health).with_refusals(layout)
     }
 
     pub fn new(processes: State, health: Vec<Option<Health>>) -> Survey {
@@ -32,8 +45,105 @@ impl Survey {
             if processes.routers.is_empty() { topology::links(nodes.len()) } else { homes::links(nodes.len()) };
         open.retain(|link| !processes.cut.contains(link));
 
-        let state = NetworkState::new(&nodes, &open, processes.cut.len(), processes.mining);
+        let mut state = NetworkState::new(&nodes, &open, processes.cut.len(), processes.mining);
+        state.own_programs = processes.own_programs.keys().copied().collect();
         Survey { processes, health, state, calls: Vec::new() }
+    }
+
+    /// If the nodes disagree, finds out whether some follow a block that others have refused.
+    pub fn with_refusals(mut self, layout: &Layout) -> Survey {
+        if matches!(self.state.agreement, Agreement::InSync(_) | Agreement::NoAnswer) {
+            return self;
+        }
+
+        let mut verdicts: BTreeMap<BlockHash, Verdict> = BTreeMap::new();
+        // Nodes with the same tip have the same chain, so one answers for all.
+        let mut clients = BTreeMap::new();
+        for (index, health) in self.answering() {
+            let node = &self.processes.nodes[index];
+            clients.extend(client(layout, node).map(|client| (health.tip, client)));
+            for block in RefusedBlock::read_all(&layout.node_dir(&node.name)) {
+                verdicts.entry(block.hash).or_insert(Verdict { block, judges: Vec::new() }).judges.push(index);
+            }
+        }
+
+        let mut branches: Vec<_> =
+            verdicts.values().filter_map(|verdict| self.find_branch(layout, verdict, &clients)).collect();
+        branches.sort_by_key(|branch| branch.height);
+        if !branches.is_empty() {
+            self.state.agreement = Agreement::Refused { branches };
+        }
+        self
+    }
+
+    /// `None` if no node follows the block, or if none refuses it any more.
+    fn find_branch(
+        &self,
+        layout: &Layout,
+        verdict: &Verdict,
+        clients: &BTreeMap<BlockHash, Client>,
+    ) -> Option<RefusedBranch> {
+        let hash = verdict.block.hash;
+        let mut followers = Vec::new();
+        let mut height = None;
+        for (tip, client) in clients {
+            if let Some(header) = client.header(&hash).ok().filter(|header| header.confirmations > 0) {
+                height = Some(header.height);
+                followers.extend(self.answering().filter(|(_, health)| health.tip == *tip).map(|(index, _)| index));
+            }
+        }
+        let height = height?;
+        followers.sort_unstable();
+
+        // Nodes do not relay a refused block. Those that never saw it count if they have the rules of a judge.
+        let old_rules = Settings::load(layout).ok().flatten().map(|settings| settings.old_rules).unwrap_or_default();
+        let rules_of = |index: &usize| (self.processes.own_programs.get(index), old_rules.contains(index));
+        let strict: Vec<_> = verdict.judges.iter().filter(|judge| !followers.contains(judge)).map(rules_of).collect();
+        let mut refusers: Vec<usize> = self.answering().map(|(index, _)| index).collect();
+        refusers.retain(|index| !followers.contains(index) && strict.contains(&rules_of(index)));
+
+        let has_more_work = self.most_work(&followers)? > self.most_work(&refusers)?;
+
+        // Whole amounts read better without their decimals.
+        let text = one_line(&verdict.block.reason).replace(".00000000", "");
+        let (rule, reason) = text.split_once(": ").unwrap_or(("?", &text));
+        Some(RefusedBranch {
+            hash,
+            height,
+            rule: rule.to_owned(),
+            reason: reason.to_owned(),
+            refusers,
+            followers,
+            has_more_work,
+        })
+    }
+
+    /// Whether every node has accepted or refused each better chain that can reach it.
+    pub fn has_all_verdicts(&self) -> bool {
+        match &self.state.agreement {
+            Agreement::NoAnswer | Agreement::Split { .. } => true,
+            Agreement::CatchingUp { .. } => false,
+            Agreement::InSync(_) | Agreement::Tied { .. } => {
+                self.answering().count() == 1 || self.answering().all(|(_, health)| health.peers > 0)
+            }
+            Agreement::Refused { branches } => {
+                let refuses = |node, other| {
+                    branches.iter().any(|branch| branch.refusers.contains(&node) && branch.followers.contains(&other))
+                };
+                let is_behind = |(node, own): (usize, &Health)| {
+                    self.answering().any(|(other, health)| health.work > own.work && !refuses(node, other))
+                };
+                self.state.cut_links > 0 || !self.answering().any(is_behind)
+            }
+        }
+    }
+
+    fn answering(&self) -> impl Iterator<Item = (usize, &Health)> {
+        self.health.iter().enumerate().filter_map(|(index, health)| Some((index, health.as_ref()?)))
+    }
+
+    fn most_work(&self, nodes: &[usize]) -> Option<Work> {
+        self.answering().filter(|(index, _)| nodes.contains(index)).map(|(_, health)| health.work).max()
     }
 }
 

@@ -1,5 +1,5 @@
-// Arranges the whole tree of blocks for the details. The main chain is the history with the most work. Unlike on the
-// stage, every other branch gets a lane. This file only computes; tree.js and nodes.js draw.
+// Arranges the whole tree of blocks for the details. The main chain is the valid history with the most work. Unlike on
+// the stage, every other branch gets a lane. This file only computes; tree.js and nodes.js draw.
 
 import { chainOf, followers, sideBranches } from "./histories.js";
 
@@ -14,7 +14,8 @@ const LETTERS = "ABCDEFGH";
  */
 export function sort(room, main) {
     const followed = room.picture.branches.filter((branch) => branch.nodes.length > 0);
-    const best = choose(room, followed, main);
+    const valid = followed.filter((branch) => !branch.brokenRule);
+    const best = choose(room, valid.length > 0 ? valid : followed, main);
     const trunk = new Set(chainOf(room, best).map((block) => block.hash));
     const alive = new Set(followed.flatMap((branch) => [...branch.blocks]));
     const lanes = new Map();

@@ -206,7 +206,7 @@ export class Chain {
         const branches = picture.branches.length > 1 ? picture.branches.slice(0, this.lanes) : [];
         const key = JSON.stringify([
             this.highest,
-            branches.map((one) => [one.tone, one.work, one.length, one.nodes, one.secret]),
+            branches.map((one) => [one.tone, one.work, one.length, one.nodes, one.secret, one.brokenRule]),
             this.right,
             this.lanes,
             this.waiting,
@@ -231,7 +231,8 @@ export class Chain {
                               ? `${this.followers(branch)} · ${say("chain.hidden", { n: hidden })}`
                               : this.followers(branch);
                       const ahead = !isTie && branch.work === most ? [say("chain.ahead")] : [];
-                      const rows = [say("chain.length", { n: branch.length }), who, ...ahead];
+                      const verdict = branch.brokenRule ? [say("chain.refused", { rule: branch.brokenRule })] : ahead;
+                      const rows = [say("chain.length", { n: branch.length }), who, ...verdict];
                       const top = y + 26 - 15 * rows.length;
                       return svg(
                           "g",

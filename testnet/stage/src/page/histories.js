@@ -15,6 +15,7 @@ const LANES = 3;
  * @property {number} work Work since the fork, in blocks of the difficulty at the fork.
  * @property {number[]} nodes The nodes that follow it.
  * @property {boolean} secret Whether only the attacker has it.
+ * @property {string} [brokenRule] The rule by which other nodes refuse it.
  * @property {Set<string>} blocks Its blocks, as far as they are known.
  */
 
@@ -57,6 +58,16 @@ export function histories(room) {
     return { picture: { branches, height, places, tones, groups: groupsOf(room) }, colours };
 }
 
+/** The blocks that some nodes follow and others refuse, each with its `rule`, `followers` and `refusers`. */
+export function refusalsOf(room) {
+    return room.condition.filter(({ said }) => said.key === "condition.refused").map(({ said }) => said.values);
+}
+
+/** The rule by which others refuse the history of these nodes, if they do. */
+function ruleBrokenBy(room, nodes) {
+    return refusalsOf(room).find(({ followers: all }) => nodes.some((node) => all.includes(node)))?.rule;
+}
+
 /** Gives every history its colour: the one that it had before, or the next free one. */
 function colour(room, leaves, common) {
     const taken = new Set();
@@ -64,8 +75,8 @@ function colour(room, leaves, common) {
         const own = room.colours.find(
             (one) => !taken.has(one) && leaf.chain.includes(one.root) && !common.has(one.root),
         );
-        if (own) taken.add(own);
-        leaf.known = own;
+        leaf.known = leaf.brokenRule && own?.tone !== "red" ? undefined : own;
+        if (leaf.known) taken.add(leaf.known);
     }
     const colours = room.colours.filter((one) => taken.has(one));
     const fresh = leaves
@@ -77,7 +88,7 @@ function colour(room, leaves, common) {
             TONES.at(-1);
         const root = rootOf(room, leaf, common);
         const isHers = leaf.secret || (room.selfish && root.miner === room.selfish.miner);
-        leaf.known = { root: root.hash, tone: isHers ? "red" : free };
+        leaf.known = { root: root.hash, tone: isHers || leaf.brokenRule ? "red" : free };
         colours.push(leaf.known);
     }
     // The attacker's chain stays below the others, also after it is published.
@@ -93,8 +104,11 @@ function toneOfSide(room, leaf) {
 
 /** The competing histories, in the order of their lanes. */
 function compete(room, leaves, common, colours, fork) {
-    const branches = leaves.map((leaf) => ({
+    const place = (leaf) => colours.indexOf(leaf.known);
+    const sorted = [...leaves].sort((a, b) => place(a) - place(b));
+    return sorted.map((leaf) => ({
         tone: leaf.known.tone,
+        brokenRule: leaf.brokenRule,
         tip: leaf.tip,
         height: leaf.height,
         length: leaf.chain.filter((hash) => !common.has(hash)).length,
@@ -103,8 +117,6 @@ function compete(room, leaves, common, colours, fork) {
         secret: leaf.secret,
         blocks: new Set(leaf.chain),
     }));
-    const place = (branch) => colours.findIndex((one) => one.tone === branch.tone && branch.blocks.has(one.root));
-    return branches.sort((a, b) => place(a) - place(b));
 }
 
 function alone(leaf) {
@@ -167,7 +179,9 @@ function leavesOf(room) {
     const leaves = [];
     const late = [];
     for (const [tip, nodes] of sorted) {
-        const on = leaves.filter((leaf) => leaf.chain.includes(tip));
+        const brokenRule = ruleBrokenBy(room, nodes);
+        // Nodes that refuse the blocks above their tip are not late.
+        const on = leaves.filter((leaf) => leaf.chain.includes(tip) && leaf.brokenRule === brokenRule);
         // What others follow is a history of its own, also if an attacker builds on its tip.
         if (on.some((leaf) => !leaf.secret)) {
             late.push({ on, nodes });
@@ -180,6 +194,7 @@ function leavesOf(room) {
             nodes: [...nodes],
             height: room.blocks.get(tip).height,
             secret: tip === secret?.hash,
+            brokenRule,
             known: null,
         });
     }

@@ -1,7 +1,9 @@
 // The sentence at the top of the stage, which tells what happens now in words that a first-year student knows. It is
 // about the most important thing.
 
+import { refusalsOf } from "./histories.js";
 import { nodesInWords, person, whereIs } from "./money.js";
+import { whyRefused } from "./refusals.js";
 import { parts, say } from "./words.js";
 
 /** Of this many heights, more than one block in ten was lost: then histories compete all the time. */
@@ -23,6 +25,8 @@ export function sentence(room, picture) {
         return room.isPublished ? parts("sentence.attack.shows") : duringAttack(attack);
     if (moments.attack) return afterAttack(moments.attack.attack);
     if (room.eclipse) return eclipsed(room);
+    const [refusal] = refusalsOf(room);
+    if (refusal) return refused(refusal);
     if (picture.groups.length > 1) return parted(room, picture);
     // What ends before one has read it is no news.
     if (moments.isFast) return fast(room, picture);
@@ -67,6 +71,10 @@ function eclipsed(room) {
     return victim
         ? parts("sentence.eclipse", { who: person(victim.name) })
         : parts("sentence.eclipse.node", { node: room.eclipse.victim + 1 });
+}
+
+function refused(refusal) {
+    return parts("sentence.refused", { ...refusal, why: whyRefused(`${refusal.rule}, ${refusal.reason}`) });
 }
 
 function selfish({ blocks }) {

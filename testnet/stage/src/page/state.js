@@ -249,6 +249,8 @@ export class Room {
                 return this.touch("wallets");
             case "condition":
                 this.condition = event.condition;
+                // A refusal changes which histories there are.
+                this.touch("blocks");
                 return this.touch("condition");
             case "speed":
                 this.speed = event.speed;

@@ -238,7 +238,8 @@ export function branchesInWords(room, sorted) {
     const list = [...groups].sort(([a], [b]) => (a < b ? -1 : 1));
     if (list.length === 0) return say("tree.down");
     if (list.length === 1) return say("tree.agree");
-    return say("tree.disagree", {
+    const isRefused = room.picture.branches.some((branch) => branch.brokenRule);
+    return say(isRefused ? "tree.refused" : "tree.disagree", {
         groups: list.map(([letter, names]) => `${letter}: ${ranges(names.sort((a, b) => a - b))}`).join("; "),
     });
 }

@@ -13,6 +13,7 @@ mod lifecycle;
 mod light;
 mod miners;
 mod missions;
+mod own_program;
 mod partition;
 mod payment;
 mod people;

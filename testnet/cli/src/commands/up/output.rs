@@ -301,6 +301,7 @@ impl Changes {
     fn since_last(&mut self, state: &NetworkState) -> Vec<Sentence> {
         let sides = match &state.agreement {
             Agreement::Split { sides } => sides.iter().map(|side| side.nodes.clone()).collect(),
+            Agreement::Refused { branches } => branches.iter().map(|branch| branch.followers.clone()).collect(),
             // A split is over when the sides have exchanged their blocks.
             Agreement::CatchingUp { .. } => self.sides.clone(),
             _ => Vec::new(),

@@ -52,3 +52,21 @@ fn examples_and_tests_find_the_nearest_tally() {
         }
     }
 }
+
+#[test]
+fn kept_programs_survive_a_build() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let tally = dir.path().join("tally");
+    let copies = dir.path().join("copies");
+    std::fs::write(&tally, "usual").expect("written");
+
+    let programs = Programs::within(&tally).keep(copies.clone());
+    assert_eq!(programs.node.command().get_program(), tally);
+    assert!(!copies.exists(), "a start copies nothing");
+
+    std::fs::remove_file(&tally).expect("removed");
+    std::fs::write(&tally, "with an edit").expect("written");
+    for program in [programs.node, programs.wallet, programs.testnet, programs.miner] {
+        assert_eq!(std::fs::read_to_string(program.command().get_program()).expect("a copy"), "usual");
+    }
+}

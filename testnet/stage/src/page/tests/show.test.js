@@ -255,3 +255,19 @@ test("the details give every branch a lane, and the most work the first one", as
     assert.deepEqual(places, { g: "0 main", b1: "0 main", a1: "1 fork", a2: "1 fork", p3: "1 private", c1: "2 stale" });
     assert.deepEqual([...letters.values()], ["B", "B", "A", "A"]);
 });
+
+test("a refused branch is a history of its own, and never the main chain", async () => {
+    const { sort } = await import("../branches.js");
+    const { known, apply } = await page();
+    apply({ type: "block", block: block(2, "b", "a") });
+    apply({ type: "tip", node: 3, hash: "b2", height: 2, reorg_depth: 0 });
+    const values = { count: 3, numbers: "1 to 3", height: 2, rule: "BLK-06", followers: [3] };
+    apply({ type: "condition", condition: [{ said: { key: "condition.refused", values } }] });
+
+    const { branches, sentence } = show(known);
+    const text = sentence.map((part) => part.text).join("");
+    assert.equal(text, "Nodes 1 to 3 refuse block 2: its reward is too high (rule BLK-06).");
+    assert.deepEqual(branches[0].nodes, [0, 1, 2]);
+    assert.equal(branches[1].tone, "red");
+    assert.equal(sort(known, "b2").main, "a1");
+});

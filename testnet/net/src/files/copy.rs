@@ -1,4 +1,4 @@
-//! Copies the chain of a node that runs, so that the attacker's node need not verify it from genesis.
+//! Copies the chain of a node, even while it runs. A node that starts from the copy need not verify it from genesis.
 //!
 //! The copy is what a `kill -9` would leave, and a node starts from that: the index as it was at one moment, and block
 //! files that are no older.
@@ -9,20 +9,28 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use serde::{Deserialize, Serialize};
+
 /// A node that changes its index during so many rounds is too busy.
 const MAX_ROUNDS: usize = 20;
 
 /// Changes whenever a file does.
-#[derive(Debug, PartialEq)]
-struct Version {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Version {
     length: u64,
-    modified: SystemTime,
+    modified: Option<SystemTime>,
+}
+
+impl From<fs::Metadata> for Version {
+    fn from(metadata: fs::Metadata) -> Version {
+        Version { length: metadata.len(), modified: metadata.modified().ok() }
+    }
 }
 
 /// Files by their path inside a data directory.
 type Listing = BTreeMap<PathBuf, Version>;
 
-pub(super) fn copy_chain(from: &Path, to: &Path) -> io::Result<()> {
+pub(crate) fn copy_chain(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     copy_at_one_moment(from, to, &["genesis", "rules.json", "filters", "index"])?;
     // These files only grow.
@@ -60,7 +68,7 @@ fn list(from: &Path, to: &Path, names: &[&str]) -> io::Result<Listing> {
             let entries = tally_process::files::list_directory(&from.join(&path))?;
             open.extend(entries.iter().map(|entry| path.join(entry.file_name())));
         } else {
-            listing.insert(path, Version { length: metadata.len(), modified: metadata.modified()? });
+            listing.insert(path, metadata.into());
         }
     }
     Ok(listing)
