@@ -54,7 +54,7 @@ pub(crate) fn first_u64(hash: &[u8; 32]) -> u64 {
 
 /// The last `CAPACITY` different keys, each with a value. The oldest are forgotten first.
 #[derive(Debug)]
-pub(crate) struct Recent<K, const CAPACITY: usize, V = ()> {
+pub struct Recent<K, const CAPACITY: usize, V = ()> {
     items: BTreeMap<K, V>,
     order: VecDeque<K>,
 }

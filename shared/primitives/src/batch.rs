@@ -51,10 +51,15 @@ impl SignatureBatch {
     /// Whether all signatures are right. To learn which one is wrong, use [`PublicKey::verify`].
     pub fn is_valid(&self) -> bool {
         if self.claims.len() < MIN_TOGETHER {
-            return self.claims.iter().all(|claim| claim.key.verify(&claim.message, &claim.signature));
+            return self.is_valid_one_by_one();
         }
         let challenges = challenges(&self.claims);
         is_sum_right(&self.claims, &challenges, &factors(&self.claims, &challenges))
+    }
+
+    /// The same answer from libsecp256k1, without our own arithmetic.
+    pub fn is_valid_one_by_one(&self) -> bool {
+        self.claims.iter().all(|claim| claim.key.verify(&claim.message, &claim.signature))
     }
 }
 

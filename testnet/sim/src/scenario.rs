@@ -124,6 +124,7 @@ impl Scenario {
         violations.extend(checkers::agreement(&world));
         violations.extend(checkers::confirmation(&world));
         violations.extend(checkers::stores(&world));
+        violations.extend(checkers::validity(&world));
         violations.extend(checkers::mempools(&world));
         violations.extend(bounds(&world));
         Report {

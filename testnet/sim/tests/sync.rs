@@ -2,6 +2,8 @@
 
 use tally_node_core::node::limits::DEFAULT_TRICKLE_MEAN_MS;
 use tally_node_core::testing;
+use tally_primitives::params::Params;
+use tally_primitives::units::Amount;
 use tally_sim::network::{Link, Network, Topology};
 use tally_sim::world::host::Death;
 use tally_sim::world::{Event, World, WorldConfig, checkers};
@@ -20,6 +22,7 @@ fn star(hosts: usize) -> Vec<Link> {
 fn assert_sound(world: &World) {
     assert_eq!(checkers::agreement(world), Vec::<String>::new());
     assert_eq!(checkers::stores(world), Vec::<String>::new());
+    assert_eq!(checkers::validity(world), Vec::<String>::new());
     assert_eq!(checkers::mempools(world), Vec::<String>::new());
     assert_eq!(world.violations(), Vec::<String>::new());
 }
@@ -124,4 +127,21 @@ fn the_checkers_see_what_is_wrong() {
     world.schedule(0, Event::Crash { host: 1, death: Death::AfterOutputs(0) });
     world.run(1);
     assert_eq!(checkers::agreement(&world), ["host 1 does not run"]);
+}
+
+#[test]
+fn the_validator_sees_wrong_verdicts() {
+    let params = testing::params();
+    let mut test = testing::TestChain::new();
+    let blocks = test.mine(3, 0);
+    test.offer(&test.next().claim(Amount::MAX_SUPPLY).build()).unwrap_err();
+    assert_eq!(checkers::compare_with_validator(&params, &[&test.chain]), Ok(()));
+
+    let stricter = Params { halving_interval: 2, ..Params::clone(&params) };
+    let found = checkers::compare_with_validator(&stricter, &[&test.chain]).unwrap_err();
+    assert!(found.starts_with("a node accepted block 2, which breaks BLK-06"), "{found}");
+
+    test.chain.invalidate_block(&blocks[2].hash()).unwrap();
+    let found = checkers::compare_with_validator(&params, &[&test.chain]).unwrap_err();
+    assert_eq!(found, "a node refused block 3, which is valid");
 }

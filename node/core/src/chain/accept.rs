@@ -44,17 +44,21 @@ impl Chain {
             // Without a parent little can be judged, but the header must still carry proof of work.
             return Err(check_header_alone(header, &limit).map_err(broken).err().unwrap_or(unknown_parent));
         };
-        let context = HeaderContext {
-            parent: Some(ParentInfo { hash: header.prev_block, invalid: self.index.get(parent).is_invalid() }),
-            median_time_past: self.index.median_time_past(parent),
-            expected_bits: self.index.next_bits(&self.params, parent),
-            now: self.date(now),
-            limit,
-        };
-        check_header(header, &context).map_err(broken)?;
+        check_header(header, &self.header_context(parent, now)).map_err(broken)?;
         let id = self.index.insert_hashed(*header, hash).ok_or(unknown_parent)?;
         self.writes.touch(id);
         Ok(id)
+    }
+
+    pub(super) fn header_context(&self, parent: EntryId, now: Timestamp) -> HeaderContext {
+        let entry = self.index.get(parent);
+        HeaderContext {
+            parent: Some(ParentInfo { hash: entry.hash, invalid: entry.is_invalid() }),
+            median_time_past: self.index.median_time_past(parent),
+            expected_bits: self.index.next_bits(&self.params, parent),
+            now: self.date(now),
+            limit: self.params.target_limit(),
+        }
     }
 
     /// Receives a block: checks everything that can be known without its coins, and stores it. Afterwards call
@@ -140,7 +144,7 @@ impl Chain {
         let undo = self.connect_block(block, &ids, height, below).map_err(broken)?.undo;
         let context = self.input_context(height);
         let unchecked = self.unchecked_places(&ids, &undo, height);
-        check_witnesses_at(&unchecked, block, &undo, &context).map_err(|(_, error)| broken(error))
+        check_witnesses_at(&unchecked, block, &undo, &context, &self.verifier).map_err(|(_, error)| broken(error))
     }
 
     /// Treats a block as invalid (`invalidateblock`), and moves to the best chain without it. If the node has to stop

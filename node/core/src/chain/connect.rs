@@ -13,7 +13,6 @@ use tally_consensus::block::{check_coinbase_value, check_filter_commitments};
 use tally_consensus::error::RuleError;
 use tally_consensus::inputs::{InputContext, check_amounts, check_coin_exists, check_witnesses_with};
 use tally_consensus::subsidy::subsidy;
-use tally_primitives::batch::SignatureBatch;
 use tally_primitives::block::Block;
 use tally_primitives::filter_commitment::FilterCommitment;
 use tally_primitives::hash::Txid;
@@ -23,6 +22,7 @@ use tally_primitives::units::{Amount, Height};
 
 use crate::chain::coins::change_coin;
 use crate::chain::ids::BlockIds;
+use crate::chain::signatures::Verifier;
 use crate::chain::store::{BlockUndo, CoinChanges};
 use crate::chain::{Chain, ChainError};
 
@@ -143,7 +143,7 @@ pub fn disconnect_block(block: &Block, ids: &BlockIds, undo: &BlockUndo, height:
 }
 
 /// Checks the witnesses of the transactions at these places of a connected block, IN-04 to IN-07: the owners of the coins
-/// agree to spend them. All signatures are verified together, and one by one only if something is wrong.
+/// agree to spend them.
 ///
 /// # Errors
 /// The first place with a broken rule, and the rule.
@@ -152,17 +152,13 @@ pub fn check_witnesses_at(
     block: &Block,
     undo: &BlockUndo,
     context: &InputContext,
+    verifier: &Verifier,
 ) -> Result<(), (usize, RuleError)> {
-    let mut signatures = SignatureBatch::default();
     let check = |place: &usize, verify: &mut Verify<'_>| match block.transactions.get(*place) {
         Some(transaction) => check_witnesses_with(transaction, spent_at(undo, *place), context, verify),
         None => Ok(()),
     };
-    let is_good = places.iter().all(|place| check(place, &mut Verify::Later(&mut signatures)).is_ok());
-    if is_good && signatures.is_valid() {
-        return Ok(());
-    }
-    places.iter().try_for_each(|place| check(place, &mut Verify::Now).map_err(|error| (*place, error)))
+    verifier.run(|verify| places.iter().try_for_each(|place| check(place, verify).map_err(|error| (*place, error))))
 }
 
 /// The coins that the transaction at a place spends; none for the coinbase, which is at 0.

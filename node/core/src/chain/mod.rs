@@ -24,6 +24,8 @@ pub mod filters;
 pub mod ids;
 pub mod index;
 pub mod query;
+pub mod review;
+pub mod signatures;
 pub(super) mod speed;
 pub mod store;
 
@@ -48,6 +50,7 @@ use crate::chain::deployments::Known;
 use crate::chain::filters::MAX_FILTERS_REMEMBERED;
 use crate::chain::ids::{BlockIds, REMEMBERED_BLOCKS};
 use crate::chain::index::{BlockIndex, EntryId};
+use crate::chain::signatures::{Verification, Verifier};
 use crate::chain::speed::{Ahead, VerifiedCache};
 use crate::chain::store::{
     BlockStatus, BlockUndo, ChainStore, ChangeSet, CoinChanges, CoinStats, SealedCoins, StoreError, Writes,
@@ -75,6 +78,7 @@ pub struct Chain {
     sequence: u64,
     /// Behind a lock, since the mempool verifies while it shares the chain.
     verified: Mutex<VerifiedCache>,
+    verifier: Arc<Verifier>,
     /// The ids of the last blocks that arrived.
     ids: Recent<BlockHash, REMEMBERED_BLOCKS, Arc<BlockIds>>,
     ahead: Option<Ahead>,
@@ -108,6 +112,15 @@ impl Chain {
     /// After a crash some blocks may be stored and not connected. They are connected here if they are few and need no
     /// signatures checked. Otherwise they wait for [`Chain::activate`].
     pub fn open(params: Arc<Params>, store: Box<dyn ChainStore>) -> Result<Self, ChainError> {
+        Self::open_with(params, store, Verification::default())
+    }
+
+    /// As [`Chain::open`], with a choice of how signatures are verified.
+    pub fn open_with(
+        params: Arc<Params>,
+        store: Box<dyn ChainStore>,
+        verification: Verification,
+    ) -> Result<Self, ChainError> {
         let genesis = params.genesis();
         let index = BlockIndex::new(genesis.header);
         let mut chain = Self {
@@ -122,6 +135,7 @@ impl Chain {
             sequence: 1,
             catching_up: CatchingUp::default(),
             verified: Mutex::new(VerifiedCache::default()),
+            verifier: Arc::new(Verifier::new(verification)),
             ids: Recent::default(),
             ahead: None,
             made_filters: Recent::default(),
@@ -261,6 +275,10 @@ impl Chain {
 
     pub fn index(&self) -> &BlockIndex {
         &self.index
+    }
+
+    pub fn verifier(&self) -> &Arc<Verifier> {
+        &self.verifier
     }
 
     pub fn clock(&self) -> WallClock {

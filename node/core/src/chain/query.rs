@@ -192,13 +192,13 @@ impl Chain {
         let context = self.input_context(height);
         // The coinbase spends nothing.
         let places: Vec<_> = (1..block.transactions.len()).collect();
-        check_witnesses_at(&places, &block, &undo, &context).map_err(|(_, error)| broken(error))?;
+        check_witnesses_at(&places, &block, &undo, &context, &self.verifier).map_err(|(_, error)| broken(error))?;
         rewind.change(&connected.changes);
         rewind.height = height;
         Ok(RewindStep::Good)
     }
 
-    fn connected_at(&self, height: Height) -> Result<(BlockHash, Arc<Block>, Arc<BlockUndo>), ChainError> {
+    pub(super) fn connected_at(&self, height: Height) -> Result<(BlockHash, Arc<Block>, Arc<BlockUndo>), ChainError> {
         let none = || ChainError::Inconsistent { what: format!("there is no block {}", height.get()) };
         let hash = self.block_at(height).ok_or_else(none)?;
         self.body_and_undo(&hash, height).map(|(block, undo)| (hash, block, undo))

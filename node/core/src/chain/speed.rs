@@ -31,6 +31,7 @@ use tally_primitives::units::Height;
 use crate::chain::connect::{Connected, check_witnesses_at, coin_operations, spent_at};
 use crate::chain::ids::{BlockIds, IdMap};
 use crate::chain::index::EntryId;
+use crate::chain::signatures::Verifier;
 use crate::chain::store::{BlockStatus, BlockUndo, CoinChanges, MAX_COIN_OPERATIONS, StoreError};
 use crate::chain::{Chain, ChainError, Rejection};
 
@@ -150,6 +151,7 @@ pub struct Unchecked {
     pub undo: Arc<BlockUndo>,
     pub places: Vec<usize>,
     pub context: InputContext,
+    pub verifier: Arc<Verifier>,
 }
 
 impl Unchecked {
@@ -158,7 +160,7 @@ impl Unchecked {
     }
 
     fn check(&self, places: &[usize]) -> Result<(), (usize, RuleError)> {
-        check_witnesses_at(places, &self.block, &self.undo, &self.context)
+        check_witnesses_at(places, &self.block, &self.undo, &self.context, &self.verifier)
     }
 
     /// Checks some transactions while the caller waits: on all processors, if they are many. `None` if one is bad.
@@ -276,7 +278,13 @@ impl Chain {
         let connected = self.connect_block(&block, &ids, height, self.look_below(&block).ok()?).ok()?;
         let places = self.unchecked_places(&ids, &connected.undo, height);
         let undo = connected.undo.clone();
-        let unchecked = Unchecked { block, undo, places, context: self.input_context(height) };
+        let unchecked = Unchecked {
+            block,
+            undo,
+            places,
+            context: self.input_context(height),
+            verifier: Arc::clone(&self.verifier),
+        };
         let batches = unchecked.batches(inputs);
         Some(Ahead { block: id, tip: self.tip_id(), ids, connected, unchecked, batches })
     }
@@ -413,7 +421,13 @@ impl Chain {
         })?;
         self.coins.apply(&changes);
         let places = if is_checked { Vec::new() } else { self.unchecked_places(&ids, &undo, height) };
-        let unchecked = Unchecked { block, undo: Arc::clone(&undo), places, context: self.input_context(height) };
+        let unchecked = Unchecked {
+            block,
+            undo: Arc::clone(&undo),
+            places,
+            context: self.input_context(height),
+            verifier: Arc::clone(&self.verifier),
+        };
         Ok(Some((Step { id, changes, undo, ids, operations }, unchecked)))
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use tally_consensus::error::RuleError;
+use tally_consensus::error::{RuleError, RuleId};
 use tally_consensus::inputs::check_amounts;
 use tally_consensus::transaction::check_loose_transaction;
 use tally_primitives::hash::Txid;
@@ -347,7 +347,7 @@ pub enum MempoolError {
     #[error("too early: {error}")]
     NotFinal { error: RuleError },
     /// A double spend of confirmed coins, or an orphan: the transaction that makes the coins has not come yet.
-    #[error("{} of its inputs are missing or spent, the first is {}", missing.len(), shown_first(missing))]
+    #[error("IN-01: {} of its inputs are missing or spent, the first is {}", missing.len(), shown_first(missing))]
     MissingInputs { missing: Vec<OutPoint> },
     /// It is here already, perhaps with another witness.
     #[error("transaction {txid} is already in the mempool")]
@@ -381,7 +381,7 @@ pub enum MempoolError {
     ReplacesTooMany { count: usize, max: usize },
     #[error("it spends an output of {conflict}, which it would replace")]
     SpendsReplaced { conflict: Txid },
-    #[error("it is a double spend of {conflict}, which comes before it in the list")]
+    #[error("IN-01: it is a double spend of {conflict}, which comes before it in the list")]
     ConflictInList { conflict: Txid },
     #[error("the mempool is full: the minimum is now {min_fee_rate}")]
     Full { min_fee_rate: FeeRate },
@@ -396,6 +396,31 @@ pub enum MempoolError {
 }
 
 impl MempoolError {
+    /// The consensus rule that the transaction would break in the next block.
+    pub fn rule_id(&self) -> Option<RuleId> {
+        match self {
+            Self::Rule(error) | Self::NotFinal { error } => Some(error.rule_id()),
+            Self::MissingInputs { .. } | Self::ConflictInList { .. } => Some(RuleId::In01),
+            _ => None,
+        }
+    }
+
+    /// The name of the broken rule of the relay policy.
+    pub fn relay_rule(&self) -> Option<&'static str> {
+        Some(match self {
+            Self::UnknownVersion { .. } => "version",
+            Self::TooLarge { .. } => "max-size",
+            Self::Dust { .. } => "dust",
+            Self::FeeTooLow { .. } | Self::Full { .. } => "min-fee",
+            Self::ClusterTooMany { .. } | Self::ClusterTooLarge { .. } => "cluster-limit",
+            Self::ReplacementTooCheap { .. }
+            | Self::ReplacementNotBetter { .. }
+            | Self::ReplacesTooMany { .. }
+            | Self::SpendsReplaced { .. } => "replace-by-fee",
+            _ => return None,
+        })
+    }
+
     /// Whether it may still be valid in a block: only this node's own limits are against it, or it comes too early.
     pub fn is_relay_policy(&self) -> bool {
         !matches!(

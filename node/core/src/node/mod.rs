@@ -42,6 +42,7 @@ use tally_wire::onion::OnionAddress;
 use tally_wire::peer_address::Target;
 use tally_wire::{CompactBlock, Message, Services};
 
+use crate::chain::signatures::Verification;
 use crate::chain::store::{ChainStore, StoreError};
 use crate::chain::{Chain, ChainError};
 use crate::input::{Random, Recent, WallClock};
@@ -57,7 +58,7 @@ use crate::node::limits::{
     DEFAULT_TRICKLE_MEAN_MS, HOUSEKEEPING_MS, MAX_BLOCK_SOURCES, MAX_INBOUND_PEERS, MAX_USER_AGENT_KEPT,
     PING_INTERVAL_MS, REFUSALS_REMEMBERED,
 };
-use crate::node::output::Outbox;
+use crate::node::output::{Delivered, Delivery, Outbox};
 use crate::node::peers::bans::{Ban, BanList};
 use crate::node::peers::operator::Redial;
 use crate::node::peers::peer::PeerId;
@@ -79,6 +80,8 @@ pub struct Node {
     /// The time of this turn, or of the last one.
     pub(crate) now: Timestamp,
     outbox: Outbox,
+    /// `None` unless the driver wants them.
+    deliveries: Option<Vec<Delivery>>,
     housekeeping_at: Timestamp,
     block_wait: Option<BlockWait>,
     /// Only on a local testnet, from block 1 on.
@@ -119,7 +122,7 @@ impl Node {
         now: Timestamp,
     ) -> Result<Node, ChainError> {
         config.user_agent.truncate(MAX_USER_AGENT_KEPT);
-        let mut chain = Chain::open(params, store)?;
+        let mut chain = Chain::open_with(params, store, config.verification)?;
         if let Some(hash) = config.assume_valid {
             chain.assume_valid(hash);
         }
@@ -139,6 +142,7 @@ impl Node {
             net: Net::new(&config, discovery, seed, now),
             now,
             outbox: Outbox::default(),
+            deliveries: None,
             housekeeping_at: now.saturating_add_millis(HOUSEKEEPING_MS),
             block_wait: None,
             network_clock: None,
@@ -201,6 +205,17 @@ impl Node {
 
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outbox.poll()
+    }
+
+    /// Who delivered which transaction or block since the last call. The node collects this only after a first call.
+    pub fn take_deliveries(&mut self) -> Vec<Delivery> {
+        self.deliveries.replace(Vec::new()).unwrap_or_default()
+    }
+
+    pub(crate) fn note_delivery(&mut self, item: Delivered, sender: Option<PeerId>) {
+        if let Some(deliveries) = &mut self.deliveries {
+            deliveries.push(Delivery { item, sender });
+        }
     }
 
     /// When to call [`Node::tick`], at the latest.
@@ -374,6 +389,7 @@ pub struct NodeConfig {
     pub minimum_chain_work: Work,
     /// The witnesses of this block and of all blocks below it are not checked ([`Chain::assume_valid`]).
     pub assume_valid: Option<BlockHash>,
+    pub verification: Verification,
     /// Whether old blocks have been deleted. Peers are told, and do not ask for them.
     pub lacks_history: bool,
     /// Whether compact filters are offered to wallets. That needs all blocks.
@@ -411,6 +427,7 @@ impl Default for NodeConfig {
             max_upload_per_day: None,
             minimum_chain_work: Work::ZERO,
             assume_valid: None,
+            verification: Verification::default(),
             lacks_history: false,
             block_filters: false,
             rechecks_new_rules: true,

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 
-use tally_primitives::hash::BlockHash;
+use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Height;
 use tally_rpc::events::Event;
 use tally_wire::Message;
@@ -58,6 +58,20 @@ pub enum HaltCause {
     Damaged,
     /// The store is sound, but does not keep a block that must be disconnected.
     ReorgTooDeep,
+}
+
+/// A transaction or a block that the node has just accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Delivery {
+    pub item: Delivered,
+    /// `None` if a wallet or a miner submitted it.
+    pub sender: Option<PeerId>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Delivered {
+    Transaction(Txid),
+    Block(BlockHash),
 }
 
 #[derive(Debug, Default)]

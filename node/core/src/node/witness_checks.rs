@@ -8,9 +8,10 @@
 //! meantime, the node checks the witnesses itself.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
+use tally_consensus::RuleError;
 use tally_consensus::inputs::{InputContext, check_witnesses_with};
-use tally_primitives::batch::SignatureBatch;
 use tally_primitives::hash::Txid;
 use tally_primitives::spending::Verify;
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
@@ -18,6 +19,7 @@ use tally_primitives::units::Amount;
 
 use crate::chain::Chain;
 use crate::chain::ids::HashedTransaction;
+use crate::chain::signatures::Verifier;
 use crate::node::Node;
 
 #[derive(Debug, Clone)]
@@ -25,23 +27,24 @@ pub struct WitnessCheck {
     submitted: HashedTransaction,
     spent: Vec<Coin>,
     context: InputContext,
+    verifier: Arc<Verifier>,
 }
 
 impl WitnessCheck {
     /// Checks IN-04 to IN-07 for several transactions, and returns the good ones. [`Node::submit_transaction`] finds out
-    /// which rule the others break. All signatures are verified together, and one by one only if something is wrong.
+    /// which rule the others break. All checks must come from the same node.
     pub fn verify(checks: &[WitnessCheck]) -> Vec<VerifiedWitnesses> {
-        let mut signatures = SignatureBatch::default();
-        let mut good: Vec<_> =
-            checks.iter().filter(|check| check.is_good(&mut Verify::Later(&mut signatures))).collect();
-        if !signatures.is_valid() {
-            good.retain(|check| check.is_good(&mut Verify::Now));
-        }
-        good.into_iter().cloned().map(VerifiedWitnesses).collect()
+        let Some(first) = checks.first() else {
+            return Vec::new();
+        };
+
+        let verdicts: Vec<_> = first.verifier.run(|verify| checks.iter().map(|check| check.run(verify)).collect());
+        let good = checks.iter().zip(verdicts).filter(|(_, verdict)| verdict.is_ok());
+        good.map(|(check, _)| VerifiedWitnesses(check.clone())).collect()
     }
 
-    fn is_good(&self, verify: &mut Verify<'_>) -> bool {
-        check_witnesses_with(&self.submitted.transaction, &self.spent, &self.context, verify).is_ok()
+    fn run(&self, verify: &mut Verify<'_>) -> Result<(), RuleError> {
+        check_witnesses_with(&self.submitted.transaction, &self.spent, &self.context, verify)
     }
 }
 
@@ -66,7 +69,8 @@ impl Node {
             if let Some(spent) = self.coins_spent_by(&submitted.transaction, &earlier)
                 && !self.chain.is_verified(&submitted.wtxid, &spent, context.height)
             {
-                checks.push(WitnessCheck { submitted: submitted.clone(), spent, context });
+                let verifier = Arc::clone(self.chain.verifier());
+                checks.push(WitnessCheck { submitted: submitted.clone(), spent, context, verifier });
             }
             earlier.insert(submitted.txid, submitted.transaction.as_ref());
         }

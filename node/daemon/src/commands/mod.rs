@@ -63,7 +63,7 @@ pub enum Command {
     /// Decode a block, a transaction or an address; prints every field as JSON
     #[command(subcommand)]
     Inspect(InspectCommand),
-    /// Check everything on disk, offline
+    /// Check the data directory for damage, and with --rules for invalid blocks, offline
     Check(CheckArgs),
     /// Rebuild the index from the block files, offline
     Reindex(ReindexArgs),

@@ -27,6 +27,7 @@ use crate::store::flat::FlatError;
 use crate::store::index::IndexError;
 use crate::store::open::{CatchUpError, CaughtUp};
 use crate::store::snapshot::{self, Head, SnapshotError};
+use crate::store::validate::ValidationError;
 use crate::store::{OpenError, Opened, Store, StoreConfig};
 
 /// Opens the store, and connects the blocks that it has not connected: the newest if a node was killed, or all if its
@@ -194,6 +195,10 @@ pub struct CheckArgs {
     /// Rebuild the index if it is damaged, and let the node download damaged blocks again
     #[arg(long)]
     pub repair: bool,
+    /// Also verify every block against the consensus rules, with the reference validator; needs all blocks, and memory
+    /// for the whole UTXO set
+    #[arg(long)]
+    pub rules: bool,
     /// Print the result as JSON
     #[arg(long)]
     pub json: bool,
@@ -211,7 +216,23 @@ struct Checked {
     bodies: u64,
     /// Number of blocks that were damaged and have not come back.
     missing: usize,
+    /// With `--rules`: the height up to which all blocks obey the rules.
+    valid_height: Option<Height>,
+    /// With `--rules`: the first block that breaks a rule.
+    invalid_block: Option<InvalidBlock>,
+    /// What to do about a problem that is not damage.
+    #[serde(skip)]
+    hint: Option<String>,
 }
+
+#[derive(Debug, Serialize)]
+struct InvalidBlock {
+    height: Height,
+    hash: BlockHash,
+    rule: &'static str,
+}
+
+const REPAIR: &str = "`node check --repair` rebuilds a damaged index; the node downloads damaged blocks again";
 
 /// Reads and compares everything on disk, and repairs it with `--repair`. On a read-only disk it checks a copy.
 pub fn check_store(args: &CheckArgs) -> Result<()> {
@@ -224,7 +245,7 @@ pub fn check_store(args: &CheckArgs) -> Result<()> {
     require_chain(&location)?;
     prepare_process();
     let outcome =
-        if args.repair { check(&location.store, &location, true, &bar)? } else { check_only(&location, &bar)? };
+        if args.repair { check(&location.store, &location, args, &bar)? } else { check_only(&location, args, &bar)? };
     bar.clear();
     if args.json {
         print_json(&outcome)?;
@@ -234,8 +255,9 @@ pub fn check_store(args: &CheckArgs) -> Result<()> {
     }
     match (outcome.ok, outcome.problem) {
         (true, _) => Ok(()),
-        (false, problem) => Err(CommandError::failure(problem.unwrap_or_default())
-            .with_hint("`node check --repair` rebuilds a damaged index; the node downloads damaged blocks again")),
+        (false, problem) => {
+            Err(CommandError::failure(problem.unwrap_or_default()).with_hint(outcome.hint.as_deref().unwrap_or(REPAIR)))
+        }
     }
 }
 
@@ -249,7 +271,8 @@ fn describe(outcome: &Checked) -> String {
         text.push_str(&format!("repaired: {problem}\n"));
     }
     match outcome.missing {
-        0 => text.push_str("all good\n"),
+        0 if outcome.valid_height.is_some() => text.push_str("all good: no damage, and every block obeys the rules\n"),
+        0 => text.push_str("no damage; the consensus rules were not checked: add --rules\n"),
         1 => text.push_str("1 block is missing: the node downloads it again from a peer\n"),
         many => text.push_str(&format!("{many} blocks are missing: the node downloads them again from a peer\n")),
     }
@@ -257,20 +280,21 @@ fn describe(outcome: &Checked) -> String {
 }
 
 /// Checks without repairing. This is all that can be done on a read-only disk.
-fn check_only(location: &Location, bar: &Bar) -> Result<Checked> {
+fn check_only(location: &Location, args: &CheckArgs, bar: &Bar) -> Result<Checked> {
     let shadow = Shadow::if_read_only(location.data_dir())?;
     let Some(shadow) = shadow else {
-        return check(&location.store, location, false, bar);
+        return check(&location.store, location, args, bar);
     };
     let config = shadow.config(&location.store);
-    let outcome = check(&config, location, false, bar).map_err(|error| {
+    let outcome = check(&config, location, args, bar).map_err(|error| {
         let message = shadow.translate(&error.message);
         CommandError { message, ..error }
     })?;
     Ok(Checked { problem: outcome.problem.map(|problem| shadow.translate(&problem)), ..outcome })
 }
 
-fn check(config: &StoreConfig, location: &Location, repair: bool, bar: &Bar) -> Result<Checked> {
+fn check(config: &StoreConfig, location: &Location, args: &CheckArgs, bar: &Bar) -> Result<Checked> {
+    let repair = args.repair;
     let genesis = Store::inspect_genesis(config)?;
     if let Some(problem) = genesis.clone().filter(|_| !repair) {
         return Ok(failed(problem));
@@ -292,7 +316,8 @@ fn check(config: &StoreConfig, location: &Location, repair: bool, bar: &Bar) -> 
         store = Store::open_for_reindex(config)?.store;
         checked = check_index(&store, location, bar)?;
     }
-    match checked {
+
+    let outcome = match checked {
         Ok(report) if repair => repair_files(&store, report, problem.or(genesis), bar),
         Ok(report) => match store.check_bodies(|done, total| bar.set("checking", done, total)) {
             Ok(bodies) => succeeded(&store, report, bodies, None),
@@ -300,7 +325,36 @@ fn check(config: &StoreConfig, location: &Location, repair: bool, bar: &Bar) -> 
             Err(error) => Ok(failed(error.to_string())),
         },
         Err(problem) => Ok(failed(problem)),
-    }
+    }?;
+    if args.rules && outcome.ok { check_rules(&store, location, outcome, bar) } else { Ok(outcome) }
+}
+
+/// Adds the verdict of the reference validator to the outcome for a store without damage.
+fn check_rules(store: &Store, location: &Location, mut outcome: Checked, bar: &Bar) -> Result<Checked> {
+    let error = match store.validate(&location.params, |done, total| bar.set("checking the rules", done, total)) {
+        Ok(tip) => return Ok(Checked { valid_height: Some(tip), ..outcome }),
+        Err(error) => error,
+    };
+
+    let problem = error.to_string();
+    let hint = match error {
+        ValidationError::Rule { height, hash, error } => {
+            let rule = error.rule_id();
+            outcome.valid_height = height.checked_sub_blocks(1);
+            outcome.invalid_block = Some(InvalidBlock { height, hash, rule: rule.code() });
+            &format!(
+                "the rule is {} in {}. `node reindex --no-batch-verify` drops this block and those above it",
+                rule.function(),
+                rule.file()
+            )
+        }
+        ValidationError::OtherCoins => "`node reindex` rebuilds the UTXO set from the blocks",
+        ValidationError::Pruned(_) => "the files have no damage. Check the rules on a node that keeps all blocks",
+        ValidationError::Snapshot(_) => "run the node until it has verified the snapshot, restart it, and try again",
+        ValidationError::Missing(_) => "run the node until it has downloaded the block, and try again",
+        ValidationError::Store(error) => return Err(error.into()),
+    };
+    Ok(Checked { ok: false, problem: Some(problem), hint: Some(hint.to_owned()), ..outcome })
 }
 
 /// What is in the index, or what is wrong with it. First connects the blocks that are stored but not connected, as the
@@ -342,6 +396,7 @@ fn succeeded(store: &Store, report: CheckReport, bodies: u64, problem: Option<St
         headers: report.headers,
         bodies,
         missing: store.missing_blocks().map_err(CommandError::failure)?.len(),
+        ..Checked::default()
     })
 }
 

@@ -20,6 +20,7 @@ pub mod query;
 pub mod records;
 mod set_aside;
 pub mod snapshot;
+pub mod validate;
 mod writer;
 
 use std::collections::{BTreeSet, VecDeque};
@@ -30,6 +31,7 @@ use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError, RwLock};
 
 use serde::de::DeserializeOwned;
 use tally_node_core::chain::filters::FilterRecord;
+use tally_node_core::chain::signatures::Verification;
 use tally_node_core::chain::store::{BlockUndo, ChainStore, CoinStats, IndexRecord, StoreError};
 use tally_primitives::block::Block;
 use tally_primitives::encode;
@@ -83,6 +85,7 @@ struct Inner {
     subtotals: Mutex<holdings::Subtotals>,
     /// Maximum size of the flat files in bytes. Above it, the oldest are deleted.
     prune_target: Option<u64>,
+    verification: Verification,
     file_heights: Mutex<prune::FileHeights>,
     filters: OnceLock<Filters>,
     /// Whether the blocks have confirmed the snapshot that the store began with.

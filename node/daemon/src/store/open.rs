@@ -14,6 +14,7 @@ use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::{Arc, RwLock};
 
+use tally_node_core::chain::signatures::Verification;
 use tally_node_core::chain::store::{BlockStatus, IndexRecord, StoreError};
 use tally_node_core::chain::{Chain, ChainError, Tip};
 use tally_primitives::block::Header;
@@ -52,6 +53,8 @@ pub struct StoreConfig {
     pub file_limit: u64,
     /// Maximum size of all blocks and undo data in bytes. Above it, the oldest files are deleted.
     pub prune_target: Option<u64>,
+    /// How [`Store::catch_up`] verifies signatures.
+    pub verification: Verification,
 }
 
 impl StoreConfig {
@@ -64,6 +67,7 @@ impl StoreConfig {
             engine_cache_bytes: ENGINE_CACHE_BYTES,
             file_limit: FILE_SIZE_LIMIT,
             prune_target: None,
+            verification: Verification::default(),
         }
     }
 }
@@ -396,6 +400,7 @@ impl Store {
             index_bytes: Default::default(),
             subtotals: Default::default(),
             prune_target: config.prune_target,
+            verification: config.verification,
             file_heights: Default::default(),
             filters: Default::default(),
             snapshot_verified: Default::default(),
@@ -561,7 +566,7 @@ impl Store {
         params: &Arc<Params>,
         mut progress: impl FnMut(u64, u64) -> ControlFlow<()>,
     ) -> Result<CaughtUp, CatchUpError> {
-        let mut chain = Chain::open(Arc::clone(params), Box::new(self.clone()))?;
+        let mut chain = Chain::open_with(Arc::clone(params), Box::new(self.clone()), self.inner.verification)?;
         // Normal priority: without a running node, no peers have to wait.
         let (writer, mut failure) = StoreWriter::start(self.clone(), DELAY, 0)
             .map_err(|error| StoreError::Io { action: "start a thread".to_owned(), reason: error.to_string() })?;
@@ -577,6 +582,10 @@ impl Store {
             }
             flow = progress(chain.tip().height.get().into(), chain.best_header().height.get().into());
         }
+        if let Some(disagreement) = chain.verifier().take_disagreement() {
+            tracing::error!("{disagreement}");
+        }
+
         chain.flush();
         hand_over(&mut chain, &writer)?;
         if !self.settle() {

@@ -10,6 +10,7 @@ use tally_node_core::testing::params;
 use tally_node_core::testing::{allocations, pay_on};
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::params::Params;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR};
 use tally_testing::node::{Place, TestNode, program, somebody, stderr, wait_for, wait_for_tip};
@@ -373,4 +374,33 @@ fn verifychain_accepts_a_sound_chain() {
     }
     assert_eq!(node.call("verifychain", &[]), json!(true));
     assert_eq!(node.refusal("verifychain", &[json!(5)]).0, -8);
+}
+
+#[test]
+fn check_rules_finds_a_doubled_reward() {
+    let place = Place::new(&params());
+    let node = place.start("node", &[]);
+    let blocks = [(); 4].map(|()| mine(&node).unwrap());
+    node.kill();
+    let verdict = || {
+        let output = place.offline("check", "node", &["--rules", "--json"]);
+        let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert_eq!(verdict["ok"], output.status.success());
+        verdict
+    };
+    assert_eq!(verdict()["valid_height"], 4);
+
+    // By these rules, blocks 3 and 4 claim twice the subsidy.
+    let stricter = Params { halving_interval: 3, ..Params::clone(&params()) };
+    std::fs::write(&place.network, stricter.to_toml()).unwrap();
+    let plain = place.offline("check", "node", &[]);
+    assert!(String::from_utf8_lossy(&plain.stdout).contains("rules were not checked"), "{}", stderr(&plain));
+    let refused = verdict();
+    assert_eq!(refused["ok"], false);
+    assert_eq!(refused["invalid_block"], json!({"height": 3, "hash": blocks[2], "rule": "BLK-06"}));
+
+    assert!(place.offline("reindex", "node", &["--no-batch-verify"]).status.success());
+    let mended = verdict();
+    assert_eq!(mended["ok"], true);
+    assert_eq!(mended["valid_height"], 2);
 }

@@ -3,17 +3,21 @@
 //! cannot repeat its mistakes. Hostile hosts may end in any state.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use tally_consensus::subsidy::subsidy;
+use tally_node_core::chain::Chain;
 use tally_node_core::chain::coins::CoinSetHash;
 use tally_node_core::chain::store::CoinStats;
 use tally_node_core::node::Node;
 use tally_node_core::node::limits::{MAX_ADDRESS_BOOK, MAX_ORPHANS_PER_PEER};
 use tally_node_core::node::peers::connection::DisconnectReason;
 use tally_node_core::node::peers::peer::PeerId;
+use tally_node_core::validator::Validator;
+use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::units::{Amount, Height, Timestamp};
 
 use crate::network::connection::connection_of;
 use crate::world::World;
@@ -120,6 +124,59 @@ pub fn stores(world: &World) -> Vec<String> {
         }
     }
     found
+}
+
+/// The reference validator accepts the chain of every honest node, and ends with the same coins. It also refuses the
+/// stored blocks that these nodes have refused on top of that chain's blocks.
+pub fn validity(world: &World) -> Vec<String> {
+    let nodes = honest(world).filter_map(|(_, machine)| machine.node.as_ref());
+    let chains: Vec<&Chain> = nodes.map(Node::chain).collect();
+
+    // Signatures are expensive, so nodes with the same tip and the same rules share one validator.
+    let groups = chains.chunk_by(|one, other| one.tip() == other.tip() && one.params() == other.params());
+    groups.filter_map(|group| compare_with_validator(group[0].params(), group).err()).collect()
+}
+
+/// Validates chains that have the same tip, and returns the first difference.
+pub fn compare_with_validator(params: &Params, chains: &[&Chain]) -> Result<(), String> {
+    let Some(chain) = chains.first() else {
+        return Ok(());
+    };
+    let refused: Vec<_> = chains.iter().flat_map(|chain| refused_blocks(chain)).collect();
+    let mut validator = Validator::new(params);
+    // HDR-06 depends on each host's clock, so a block is judged at its own time.
+    let time_of = |block: &Block| Timestamp::from_seconds(block.header.time);
+
+    loop {
+        let tip = validator.tip().hash();
+        for block in refused.iter().filter(|block| block.header.prev_block == tip) {
+            if validator.connect_block(block, time_of(block)).is_ok() {
+                return Err(format!("a node refused block {}, which is valid", validator.height()));
+            }
+        }
+
+        let height = validator.height().next();
+        let Some(hash) = chain.block_at(height) else {
+            break;
+        };
+        let block = chain.block(&hash).ok().flatten().ok_or_else(|| format!("a node has lost block {height}"))?;
+        let verdict = validator.connect_block(&block, time_of(&block));
+        verdict.map_err(|error| format!("a node accepted block {height}, which breaks {error}"))?;
+    }
+
+    let mut expected = CoinStats::default();
+    for (outpoint, coin) in validator.coins() {
+        expected.insert(outpoint, coin);
+    }
+    if chains.iter().any(|chain| chain.coin_stats() != expected) {
+        return Err(format!("a node has other coins than the validator at height {}", validator.height()));
+    }
+    Ok(())
+}
+
+fn refused_blocks(chain: &Chain) -> impl Iterator<Item = Arc<Block>> {
+    let entries = chain.index().ids().map(|id| chain.index().get(id));
+    entries.filter(|entry| entry.invalid).filter_map(|entry| chain.block(&entry.hash).ok().flatten())
 }
 
 /// Every mempool fits its node's tip: all inputs exist, no coin is spent twice (a double spend), and nothing is

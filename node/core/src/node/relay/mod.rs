@@ -28,6 +28,7 @@ use crate::input::Recent;
 use crate::mempool::{Accepted, KeptTransaction, MempoolError};
 use crate::node::Node;
 use crate::node::limits::{CONFIRMED_TRANSACTIONS, MAX_EARLY_TRANSACTIONS, ORPHANS_PER_TURN, REJECTED_TRANSACTIONS};
+use crate::node::output::Delivered;
 use crate::node::peers::connection::Violation;
 use crate::node::peers::peer::PeerId;
 use crate::node::relay::orphans::OrphanPool;
@@ -99,6 +100,7 @@ impl Node {
     fn take_transaction(&mut self, senders: &[PeerId], wtxid: Wtxid, transaction: Arc<Transaction>) -> bool {
         match self.mempool.accept(transaction.clone(), &self.chain, self.now) {
             Ok(accepted) => {
+                self.note_delivery(Delivered::Transaction(accepted.txid), senders.first().copied());
                 self.transaction_accepted(&accepted);
                 return true;
             }
@@ -201,6 +203,9 @@ impl Node {
     ) -> Result<Accepted, MempoolError> {
         self.turn(now, |node| {
             let result = node.mempool.accept(transaction, &node.chain, now);
+            if let Ok(accepted) = &result {
+                node.note_delivery(Delivered::Transaction(accepted.txid), None);
+            }
             if let Err(MempoolError::AlreadyInMempool { txid }) = &result
                 && let Some(wtxid) = node.mempool.get(txid).map(|entry| entry.wtxid)
             {

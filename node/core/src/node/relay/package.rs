@@ -14,6 +14,7 @@ use tally_primitives::units::Timestamp;
 use crate::mempool::MempoolError;
 use crate::mempool::package::{AcceptedPackage, Package, PackageError};
 use crate::node::Node;
+use crate::node::output::Delivered;
 use crate::node::peers::peer::PeerId;
 use crate::node::relay::RelayMemory;
 
@@ -27,6 +28,10 @@ impl Node {
     pub fn submit_package(&mut self, now: Timestamp, package: &Package) -> Result<AcceptedPackage, PackageError> {
         self.turn(now, |node| {
             let result = node.accept_package(package);
+            if let Ok(AcceptedPackage { parent, child }) = &result {
+                node.note_delivery(Delivered::Transaction(parent.txid), None);
+                node.note_delivery(Delivered::Transaction(child.txid), None);
+            }
             node.retry_orphans();
             result
         })
@@ -74,7 +79,11 @@ impl Node {
         };
 
         match self.accept_package(&package) {
-            Ok(_) => return true,
+            Ok(accepted) => {
+                self.note_delivery(Delivered::Transaction(parent.txid), parent.senders.first().copied());
+                self.note_delivery(Delivered::Transaction(accepted.child.txid), senders.first().copied());
+                return true;
+            }
             Err(PackageError::Child(error)) => self.reject_transaction(senders, child.wtxid(), &error),
             Err(PackageError::Parent(error)) => {
                 self.net.relay.cheap_parents.remove(&parent.txid);

@@ -33,6 +33,7 @@ use crate::chain::store::BlockStatus;
 use crate::chain::{BlockFate, ChainError, StagedBlock};
 use crate::node::Node;
 use crate::node::limits::{MAX_UNREQUESTED_AHEAD_BLOCKS, RELAY_FIRST_TRANSACTIONS};
+use crate::node::output::Delivered;
 use crate::node::peers::connection::Violation;
 use crate::node::peers::peer::PeerId;
 use crate::node::sync::download::Sender;
@@ -85,6 +86,7 @@ impl Node {
         if let Err(error) = self.receive_block(block, ids) {
             return self.block_refused(sender, &header, error);
         }
+        self.note_delivery(Delivered::Block(hash), Some(sender.peer));
         self.note_has_block(sender.peer, &hash);
         self.block_arrived(sender.peer, &hash);
         self.push_block(&hash);
@@ -132,8 +134,13 @@ impl Node {
     /// Accepts a block from a miner or from the operator. [`Node::fate_of`] says later what became of it.
     pub fn stage_block(&mut self, now: Timestamp, block: Arc<Block>) -> Result<StagedBlock, ChainError> {
         self.turn(now, |node| {
+            node.chain.check_body_if_known(&block)?;
             let ids = Arc::new(BlockIds::of(&block));
             let staged = node.receive_block(block, ids).inspect_err(|error| node.halt_if_fatal(error))?;
+            if staged.is_new {
+                node.note_delivery(Delivered::Block(staged.hash), None);
+            }
+
             node.block_not_wanted(&staged.hash);
             node.push_block(&staged.hash);
             Ok(staged)

@@ -69,11 +69,12 @@ impl ConfigFile {
 }
 
 /// Each key, what it takes, and an example.
-const FORMS: [(&str, &str, &str); 52] = [
+const FORMS: [(&str, &str, &str); 53] = [
     ("network", "the name of a network, or a network file", "'testnet'"),
     ("data-dir", "a directory", "'~/chain'"),
     ("index-engine", "fjall, sled or redb", "'fjall'"),
     ("cache", "a number of MiB", "128"),
+    ("no-batch-verify", "true or false", "true"),
     ("log", "a log level, or levels by module", "'info,tally_node::rpc=debug'"),
     ("log-json", "true or false", "true"),
     ("listen", "an address, a port or both", "'127.0.0.1:9740'"),

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tally_kernels::engine::MAX_THREADS;
+use tally_node_core::chain::signatures::Verification;
 use tally_node_core::mempool::RelayPolicy;
 use tally_node_core::node::NodeConfig;
 use tally_node_core::node::discovery::buckets::is_dialable;
@@ -134,7 +135,7 @@ impl Config {
         Ok(Self {
             notices,
             log: log(&given)?,
-            node: resolve_node(&given, params)?,
+            node: resolve_node(&given, &location)?,
             listen: settings.listen.map_or(peers, |address| address.or(peers)),
             connect: settings.connect.clone(),
             onion: onion(&given)?,
@@ -427,6 +428,11 @@ impl Location {
     pub fn with_store(mut self, args: &StoreArgs) -> Self {
         self.store.engine = args.index_engine.or(self.store.engine);
         self.store.cache_bytes = args.cache.map_or(self.store.cache_bytes, |mebibytes| u64::from(mebibytes) << 20);
+        self.store.verification = match args.no_batch_verify {
+            Some(true) => Verification::OneByOne,
+            Some(false) => Verification::Batches,
+            None => self.store.verification,
+        };
         self
     }
 }
@@ -569,7 +575,8 @@ const PRIVATE_SPACING_SECONDS: u32 = 60;
 
 /// The node's configuration, as far as the settings decide it. The start adds what the last run left in the data
 /// directory.
-fn resolve_node(given: &Given<'_>, params: &Params) -> Result<NodeConfig> {
+fn resolve_node(given: &Given<'_>, location: &Location) -> Result<NodeConfig> {
+    let params = &location.params;
     let settings = &given.settings;
     let peers = &settings.peers;
     let (trickle_mean_ms, trickle_inbound_mean_ms) = trickle(settings.trickle, params);
@@ -581,6 +588,7 @@ fn resolve_node(given: &Given<'_>, params: &Params) -> Result<NodeConfig> {
         max_upload_per_day: peers.max_upload.map(|megabytes| megabytes.saturating_mul(1_000_000)),
         minimum_chain_work: peers.minimum_chain_work.unwrap_or(Work::ZERO),
         assume_valid: peers.assume_valid,
+        verification: location.store.verification,
         signals: !settings.no_signal.unwrap_or(false),
         finding: finding(given, params)?,
         ..NodeConfig::default()

@@ -60,7 +60,16 @@ const HEADINGS: &Groups = &[
     ("Mining", &["mine", "mine-threads", "mine-limit", "mine-name", "stratum-listen", "payout", "no-signal"]),
     (
         "Chain",
-        &["prune", "index-engine", "cache", "mempool", "no-persist-mempool", "assume-valid", "minimum-chain-work"],
+        &[
+            "prune",
+            "index-engine",
+            "cache",
+            "mempool",
+            "no-persist-mempool",
+            "assume-valid",
+            "no-batch-verify",
+            "minimum-chain-work",
+        ],
     ),
     ("Log", &["log", "log-json"]),
 ];
@@ -189,7 +198,7 @@ pub struct LocationArgs {
     pub config: Option<PathBuf>,
 }
 
-/// How the chain is stored.
+/// How the chain is verified and stored.
 #[derive(Clone, Debug, Default, Args, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct StoreArgs {
@@ -201,6 +210,9 @@ pub struct StoreArgs {
     /// container's memory]
     #[arg(long, value_name = "MIB", env = "TALLY_CACHE", value_parser = clap::value_parser!(u32).range(1..))]
     pub cache: Option<u32>,
+    /// Verify every signature with libsecp256k1. This is slower than batches, which use Tallystick's own curve arithmetic
+    #[arg(long, value_name = "BOOL", env = "TALLY_NO_BATCH_VERIFY", num_args = 0..=1, default_missing_value = "true")]
+    pub no_batch_verify: Option<bool>,
 }
 
 /// What is logged, and how.

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use clap::Parser;
+use tally_node_core::chain::signatures::Verification;
 use tally_node_core::node::discovery::buckets::AddressGroups;
 use tally_primitives::params::Params;
 use tally_wire::peer_address::PeerAddress;
@@ -386,4 +387,20 @@ fn a_containers_limit_is_found_by_both_versions() {
     let directory = tempfile::tempdir().unwrap();
     group(directory.path(), "memory", "memory.limit_in_bytes", "67108864\n");
     assert_eq!(limit(directory.path(), "9:cpu,cpuacct:/a\n8:memory:/docker/4f2a\n0::/a\n"), Some(64 << 20));
+}
+
+#[test]
+fn no_batch_verify_reaches_node_and_store() {
+    let directory = TempDir::new().unwrap();
+    let chosen = |arguments: &[&str]| {
+        let config = resolve(directory.path(), arguments).unwrap();
+        assert_eq!(config.node.verification, config.location.store.verification);
+        config.node.verification
+    };
+    assert_eq!(chosen(&[]), Verification::Batches);
+    assert_eq!(chosen(&["--no-batch-verify"]), Verification::OneByOne);
+
+    fs::write(directory.path().join(CONFIG_FILE), "no-batch-verify = true\n").unwrap();
+    assert_eq!(chosen(&[]), Verification::OneByOne);
+    assert_eq!(chosen(&["--no-batch-verify=false"]), Verification::Batches);
 }

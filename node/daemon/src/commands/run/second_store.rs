@@ -119,6 +119,7 @@ async fn verify(
         relay: RelayPolicy { max_bytes: MEMPOOL_BYTES, ..RelayPolicy::default() },
         max_inbound: 0,
         minimum_chain_work: config.node.minimum_chain_work.max(work),
+        verification: config.node.verification,
         finding: FindingConfig { behind_proxy: config.proxy.is_some(), ..FindingConfig::default() },
         ..NodeConfig::default()
     };
