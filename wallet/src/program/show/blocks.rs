@@ -30,6 +30,7 @@ pub fn overview(source: &Source) -> Result<Shown> {
     let chain = source.node.blockchain_info()?;
     let waiting = source.node.mempool_info()?.size;
     let state = source.testnet.as_ref().and_then(wait::condition).map(|condition| condition.lines).unwrap_or_default();
+    let state: Vec<String> = state.iter().map(|line| line.replace("{height}", &chain.blocks.to_string())).collect();
 
     let behind = clock_behind(source);
     let mut rows = Vec::new();
