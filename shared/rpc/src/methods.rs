@@ -161,6 +161,7 @@ methods! {
         Wallet "testmempoolaccept" [required("rawtxs"), optional("maxfeerate")] "Checks whether the mempool would accept these transactions together, without adding them. One may spend outputs of those before it, and is refused if it conflicts with them."
     }
     RawTransactions {
+        Wallet "checktransaction" [required("hexstring")] "Which rules a transaction obeys or breaks. Nothing is sent."
         Read "decoderawtransaction" [required("hexstring")] "The fields of an encoded transaction."
         Read "getlosttransaction" [required("txid")] "A transaction that recently left the chain or was replaced, with `replaced_by`, the winner of the double spend; null if there is none."
         Read "getrawtransaction" [required("txid"), optional("verbosity"), optional("blockhash")] "A transaction: 0 (default) hex, 1 fields, 2 with fee and spent coins."
@@ -171,6 +172,7 @@ methods! {
     Network {
         Operator "addnode" [required("node"), required("command")] "`command` is `add` (stay connected), `remove` or `onetry`; `node` is `host:port` or an identity."
         Operator "disconnectnode" [optional("address"), optional("nodeid")] "Disconnects the peer at `ip:port`, or the one with this id."
+        Operator "getarrivals" [required("ids")] "When each of up to 100 recent transactions or blocks arrived, and from which peer; null if unknown. Public networks record only blocks."
         Read "getconnectioncount" [] "How many peers are connected."
         Read "getnetworkinfo" [] "Version, connections, relay fees."
         Read "getpeerinfo" [] "Every peer: address, version, traffic, what it has, what was negotiated, `carrier` (`tcp`, `quic`), `reached_by` (`address`, `proxy`, `identity`, `meeting`) and `meeting_point` (the rendezvous node)."
@@ -178,6 +180,7 @@ methods! {
         Operator "setban" [required("subnet"), required("command"), optional("bantime"), optional("absolute")] "`command` is `add` or `remove`; `subnet` is `ip` or `ip:port`. An absolute time in the past is refused (-8)."
     }
     Mining {
+        Mining "checkblock" [required("hexdata")] "Which rules a block obeys or breaks. Nothing is stored."
         Mining "generateblock" [required("output"), required("transactions"), optional("submit")] "Mines a block with exactly these transactions, in this order, and pays the address `output`. Each is a txid of the mempool, or hex. As in Bitcoin Core, the miner does not claim their fees. With `submit` false, it returns the block as `hex` and does not add it."
         Mining "generatetoaddress" [required("nblocks"), required("address"), optional("maxtries")] "Mines blocks at once, with real work, and returns their hashes. With `maxtries`, the call ends without an error if that many hashes for a block were not enough: the list is then shorter, or `[]`, as in Bitcoin Core."
         Mining "getblocktemplate" [optional("template_request")] "What to mine (BIP 22, 23). With `longpollid` it waits for something new. With `\"mode\": \"proposal\"` it checks the block in `data`, except its proof of work."

@@ -154,6 +154,8 @@ fn pay_and_look(user: &User) {
     user.sees("show 1", &["Block 1, mined by node-1", "reward"]);
     user.sees(&format!("show {id}:0"), &[&id[..8]]);
     user.sees("show bob", &["1012.5"]);
+    user.sees(&format!("show {id}"), &["Its way   node-1", "0 ms  from a wallet, and mined it in block 1"]);
+    check_raw_bytes(user, &id);
     user.sees(&format!("wallet transaction {id}"), &["bob"]);
 
     let showing = user.start(&format!("show {id} --wait=3"));
@@ -166,6 +168,19 @@ fn pay_and_look(user: &User) {
     user.sees("testnet open", &["/#token="]);
     let explorer = user.json("testnet status")["nodes"][1]["web"].clone();
     assert_eq!(user.json("testnet open 1 --node 2")["url"], format!("{}/search?q=1", explorer.as_str().unwrap()));
+}
+
+fn check_raw_bytes(user: &User, id: &str) {
+    let txid = user.json(&format!("show {id}"))["txid"].clone();
+    let raw = user.json(&format!("testnet rpc getrawtransaction {}", txid.as_str().unwrap()));
+    let raw = raw.as_str().unwrap();
+    user.sees(&format!("show {raw}"), &["alice → bob 12.5, already in block 1", "✓ IN-04 to IN-07"]);
+
+    // With another version, it is another transaction that spends the same coin.
+    let changed = format!("show 02{}", &raw[2..]);
+    user.sees(&changed, &["not sent", &format!("double spend: {id:.8} spent coin"), "check_coin_exists", "✗ IN-06"]);
+    assert_eq!(user.json(&changed)["valid"], false);
+    user.start(&format!("show {raw}00")).ends(2, &["neither a transaction"]);
 }
 
 fn use_a_wallet_and_a_miner(user: &User) {

@@ -25,6 +25,7 @@
 //! simulator drives all its nodes from one thread, and checks only their signatures on others. This does not change a
 //! result: nothing depends on the order in which signatures are checked.
 
+pub mod arrivals;
 pub mod background;
 pub mod onion;
 pub mod pump;
@@ -61,6 +62,7 @@ use crate::network::{INBOX_EVENTS, Link, PeerEvent, Traffic, Transport, Transpor
 use crate::store::flat::Kind;
 use crate::store::index::NICENESS;
 use crate::store::{DELAY, Store, StoreWriter};
+use arrivals::Arrivals;
 use pump::{Refusals, describe_warning};
 
 const CALLS_WAITING: usize = 1024;
@@ -77,12 +79,31 @@ const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// What a call can use: the node and its connections.
 pub struct Core {
     pub node: Node,
+    pub arrivals: Arrivals,
     peers: BTreeMap<PeerId, Link>,
     counts: Counters,
     templates: TemplateCache,
 }
 
 impl Core {
+    fn new(node: Node) -> Self {
+        let arrivals = Arrivals::new(node.chain().params());
+        Self {
+            node,
+            arrivals,
+            peers: BTreeMap::new(),
+            counts: Counters::default(),
+            templates: TemplateCache::default(),
+        }
+    }
+
+    fn record_arrivals(&mut self) {
+        for delivery in self.node.take_deliveries() {
+            let identity = delivery.sender.and_then(|peer| self.traffic(peer)?.identity.get().copied());
+            self.arrivals.record(delivery, identity, clock::date());
+        }
+    }
+
     pub fn shared_template(&mut self, now: Timestamp) -> Arc<BlockTemplate> {
         self.templates.get(self.node.chain(), self.node.mempool(), now, || self.node.template(now))
     }
@@ -203,12 +224,7 @@ impl Driver {
         };
         let (writer, failure) = StoreWriter::start(store.clone(), DELAY, NICENESS)?;
         let driving = Loop {
-            core: Core {
-                node,
-                peers: BTreeMap::new(),
-                counts: Counters::default(),
-                templates: TemplateCache::default(),
-            },
+            core: Core::new(node),
             store,
             writer,
             failure,

@@ -147,9 +147,6 @@ fn mempool_error(error: &MempoolError) -> RpcError {
         // With this code, a wallet tries another node, or the same one later.
         MempoolError::ReorgUnderway => RpcError::new(IN_WARMUP, text),
         MempoolError::Chain(error) => chain_error(error.clone()),
-        MempoolError::Rule(error) | MempoolError::NotFinal { error } => {
-            with_rule(RpcError::new(VERIFY_REJECTED, text), Some(error.rule_id()))
-        }
         _ => RpcError::new(VERIFY_REJECTED, text),
     }
 }

@@ -15,6 +15,7 @@ mod process;
 mod proxy;
 mod prune;
 mod quic;
+mod refusals;
 mod repair;
 mod settings;
 mod signals;

@@ -32,8 +32,8 @@ fn each_word_allows_its_methods() {
 fn only_the_owner_may_change_the_node() {
     let limited = rights("read wallet mining pages");
     let refused: Vec<_> = METHODS.iter().map(|method| method.name).filter(|method| !limited.allow(method)).collect();
-    let changing =
-        "invalidateblock reconsiderblock verifychain savemempool addnode disconnectnode setban setclockahead stop";
+    let changing = "invalidateblock reconsiderblock verifychain savemempool addnode disconnectnode getarrivals \
+        setban setclockahead stop";
     assert_eq!(refused.join(" "), changing);
     assert!(METHODS.iter().all(|method| Rights::all().allow(method.name)));
 }

@@ -29,8 +29,8 @@ use tally_rpc::mining::{
 use tokio::time::Instant;
 
 use super::chain::difficulty;
-use super::json_of;
 use super::transactions::decode_transaction;
+use super::{json_of, refusals};
 use crate::driver::pump::describe_warning;
 use crate::driver::{Stopped, WorkStamp};
 use crate::machine::task::blocking;
@@ -263,23 +263,35 @@ fn transactions(template: &CoreTemplate) -> Vec<FullTemplateTransaction> {
 
 pub(super) async fn submitblock(context: &Context, arguments: &Arguments) -> Result<Value> {
     let text: String = arguments.required("hexdata")?;
-    let block = decode(&text).map_err(|error| undecodable("the block", error))?;
-    let fate = context.node.submit_block(Arc::new(block)).await?;
-    json_of(&verdict(&fate)?)
+    let block = Arc::new(decode(&text).map_err(|error| undecodable("the block", error))?);
+
+    // The verdict of BIP 22: null if the block is connected, else the reason.
+    match context.node.submit_block(Arc::clone(&block)).await? {
+        Ok(BlockFate::Duplicate) => json_of(&"duplicate"),
+        Ok(BlockFate::Stored) => json_of(&"inconclusive"),
+        Ok(_) => Ok(Value::Null),
+        Err(error) => json_of(&refusal(context, &block, &error).await?),
+    }
 }
 
 /// Checks a block that has no proof of work yet. The answer is null if it is valid, else the reason.
 async fn propose(context: &Context, data: Option<&str>) -> Result<Value> {
     let text = data.ok_or_else(|| RpcError::invalid_parameter("a proposal needs the block as \"data\""))?;
-    let block = decode(text).map_err(|error| undecodable("the block", error))?;
+    let block = Arc::new(decode(text).map_err(|error| undecodable("the block", error))?);
+    let proposal = Arc::clone(&block);
     let judged = context.node.call(move |core, now| {
         let chain = core.node.chain();
-        match known(chain, &block) {
-            Some(word) => Ok(Some(word.to_owned())),
-            None => chain.check_proposal(&block, now).err().as_ref().map(refusal).transpose(),
+        chain.check_body_if_known(&proposal)?;
+        match known(chain, &proposal) {
+            Some(word) => Ok(Some(word)),
+            None => chain.check_proposal(&proposal, now).map(|()| None),
         }
     });
-    json_of(&judged.await??)
+
+    match judged.await? {
+        Ok(word) => json_of(&word),
+        Err(error) => json_of(&refusal(context, &block, &error).await?),
+    }
 }
 
 /// The verdict on a block that is already known, or that does not build on the tip.
@@ -297,7 +309,7 @@ fn known(chain: &Chain, block: &Block) -> Option<&'static str> {
 
 /// Decodes a block in our encoding, or as Bitcoin's miners write it. Only the number of transactions differs, which
 /// Bitcoin writes in a compact form.
-fn decode(text: &str) -> Result<Block, DecodeError> {
+pub(super) fn decode(text: &str) -> Result<Block, DecodeError> {
     // Bitcoin's form is up to 7 bytes shorter, so it fits too.
     if text.len() / 2 > MAX_BLOCK_SIZE {
         return Err(DecodeError::TooLong { size: text.len() / 2, max: MAX_BLOCK_SIZE });
@@ -322,22 +334,14 @@ fn with_own_count(bytes: &[u8]) -> Option<Vec<u8>> {
     Some([header, &count.to_le_bytes(), rest.get(size..)?].concat())
 }
 
-/// The verdict of BIP 22: null if the block is connected, else the reason.
-fn verdict(fate: &Result<BlockFate, ChainError>) -> Result<Option<String>> {
-    match fate {
-        Ok(BlockFate::Duplicate) => Ok(Some("duplicate".to_owned())),
-        Ok(BlockFate::Stored) => Ok(Some("inconclusive".to_owned())),
-        Ok(_) => Ok(None),
-        Err(error) => refusal(error).map(Some),
-    }
-}
-
 /// The word of BIP 22, followed by the rule's ID and text.
-fn refusal(error: &ChainError) -> Result<String> {
+async fn refusal(context: &Context, block: &Block, error: &ChainError) -> Result<String> {
     match (error, error.rule_id()) {
         (ChainError::KnownInvalid { .. }, _) => Ok("duplicate-invalid".to_owned()),
         // The text of a rule begins with its ID.
-        (ChainError::Rule { error, .. }, Some(rule)) => Ok(format!("{}: {error}", word(rule))),
+        (ChainError::Rule { error, .. }, Some(rule)) => {
+            Ok(format!("{}: {}", word(rule), refusals::of_block(context, block, error).await.reason))
+        }
         (other, Some(rule)) => Ok(format!("{}: {rule}: {other}", word(rule))),
         (other, None) => Err(chain_error(other.clone())),
     }
@@ -435,9 +439,15 @@ async fn prepare_search(context: &Context, payout: LockHash, chosen: Vec<Transac
         let mut block = template.block(payout, &memo);
         block.transactions.extend(chosen);
         block.header.merkle_root = block.merkle_root();
-        core.node.chain().check_proposal(&block, now).map(|()| (template, block))
+        let checked = core.node.chain().check_proposal(&block, now);
+        (template, block, checked)
     });
-    let (template, block) = prepared.await?.map_err(chain_error)?;
+    let (template, block, checked) = prepared.await?;
+
+    if let Err(ChainError::Rule { error, .. }) = &checked {
+        return Err(refusals::to_error(VERIFY_REJECTED, refusals::of_block(context, &block, error).await));
+    }
+    checked.map_err(chain_error)?;
     check_effort(&template)?;
     Ok(Search::new(block, template.target))
 }

@@ -3,10 +3,12 @@
 
 mod address;
 pub(crate) mod chain;
+mod check;
 pub(crate) mod fate;
 pub(crate) mod mining;
 pub(crate) mod network;
 mod package;
+mod refusals;
 pub(crate) mod search;
 pub(crate) mod spenders;
 pub(crate) mod transactions;
@@ -52,6 +54,7 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "getrawmempool" => return transactions::getrawmempool(c, a).await.map(Answer::Mempool),
         "savemempool" => transactions::savemempool(c).await,
         "testmempoolaccept" => transactions::testmempoolaccept(c, a).await,
+        "checktransaction" => check::checktransaction(c, a).await,
         "decoderawtransaction" => transactions::decoderawtransaction(c, a),
         "getlosttransaction" => spenders::getlosttransaction(c, a).await,
         "getrawtransaction" => transactions::getrawtransaction(c, a).await,
@@ -61,11 +64,13 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "submitpackage" => package::submitpackage(c, a).await,
         "addnode" => network::addnode(c, a).await,
         "disconnectnode" => network::disconnectnode(c, a).await,
+        "getarrivals" => network::getarrivals(c, a).await,
         "getconnectioncount" => network::getconnectioncount(c).await,
         "getnetworkinfo" => network::getnetworkinfo(c).await,
         "getpeerinfo" => network::getpeerinfo(c).await,
         "listbanned" => network::listbanned(c).await,
         "setban" => network::setban(c, a).await,
+        "checkblock" => check::checkblock(c, a).await,
         "generateblock" => mining::generateblock(c, a).await,
         "generatetoaddress" => mining::generatetoaddress(c, a).await,
         "getblocktemplate" => mining::getblocktemplate(c, a).await,

@@ -10,8 +10,7 @@ use tally_node_core::node::limits::PROTOCOL_VERSION;
 use tally_node_core::node::peers::bans::{Ban, BanError, BanTarget};
 use tally_node_core::node::peers::operator::ManualPeerError;
 use tally_node_core::node::peers::peer::{Direction, PeerId, PeerInfo as CorePeer, Role};
-use tally_primitives::hash::BlockHash;
-use tally_primitives::params::Params;
+use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Timestamp;
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{
@@ -24,6 +23,7 @@ use tally_wire::peer_address::{PeerAddress, Target};
 
 use super::json_of;
 use crate::driver::Core;
+use crate::driver::arrivals::is_public;
 use crate::machine::task::blocking;
 use crate::machine::{self, BANS_FILE, clock};
 use crate::network::link::Route;
@@ -42,6 +42,20 @@ pub(super) async fn getpeerinfo(context: &Context) -> Result<Value> {
         peers.map(|peer| describe(core, &peer)).collect::<Vec<_>>()
     });
     json_of(&peers.await?)
+}
+
+const MAX_ARRIVALS: usize = 100;
+
+pub(super) async fn getarrivals(context: &Context, arguments: &Arguments) -> Result<Value> {
+    // A block hash is written like a txid.
+    let ids: Vec<Txid> = arguments.required("ids")?;
+    if ids.len() > MAX_ARRIVALS {
+        return Err(RpcError::invalid_parameter(format!("ids must have at most {MAX_ARRIVALS} entries")));
+    }
+
+    let found =
+        context.node.call(move |core, _| Vec::from_iter(ids.iter().map(|id| core.arrivals.find(*id.as_bytes()))));
+    json_of(&found.await?)
 }
 
 /// One entry of `getpeerinfo`.
@@ -324,8 +338,7 @@ pub(super) async fn setclockahead(context: &Context, arguments: &Arguments) -> R
             "seconds must be at most {MAX_CLOCK_AHEAD_SECONDS} (ten years)"
         )));
     }
-    let genesis = context.params.genesis_hash();
-    if [Params::mainnet(), Params::testnet()].iter().any(|public| public.genesis_hash() == genesis) {
+    if is_public(&context.params) {
         let message = "the date cannot be changed on a public network, only on devnet and on your own networks";
         return Err(RpcError::new(MISC_ERROR, message));
     }

@@ -1,20 +1,22 @@
 //! `submitpackage`: a child with its parents. Each is submitted alone first. If one parent pays too little for that,
 //! the child may pay for it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Value, json};
+use tally_consensus::error::RuleError;
 use tally_node_core::chain::ids::HashedTransaction;
 use tally_node_core::mempool::package::{AcceptedPackage, Package, PackageError};
 use tally_node_core::mempool::{Accepted, Mempool, MempoolError};
-use tally_primitives::hash::Txid;
+use tally_primitives::hash::{Txid, Wtxid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Timestamp};
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{RpcError, VERIFY_ERROR};
-use tally_rpc::transaction::{PackageFees, PackageResult, PackageVerdict};
+use tally_rpc::rules::{Cause, Refusal};
+use tally_rpc::transaction::{PackageFees, PackageVerdict};
 
-use super::json_of;
+use super::refusals::{self, WithCause};
 use super::transactions::{coin, decode_list, excessive_fee, max_fee_rate};
 use crate::driver::Core;
 use crate::rpc::{Context, Result, mempool_error};
@@ -24,8 +26,25 @@ pub(super) async fn submitpackage(context: &Context, arguments: &Arguments) -> R
     let members: Vec<_> = decode_list(arguments, "package")?.into_iter().map(HashedTransaction::new).collect();
     check_topology(&members)?;
 
-    let result = context.node.call(move |core, now| submit(core, now, &members, max));
-    json_of(&result.await??)
+    let mut report = context.node.call(move |core, now| submit(core, now, &members, max)).await??;
+
+    let mut results = BTreeMap::new();
+    for (wtxid, mut verdict) in report.verdicts {
+        let refusal = match report.faults.remove(&verdict.txid) {
+            None => None,
+            Some(Fault::Mempool(error)) => Some(refusals::of_transaction(context, verdict.txid, &error).await),
+            Some(Fault::Other(refusal)) => Some(refusal),
+        };
+        verdict.error = refusal.as_ref().map(|refusal| refusal.reason.clone());
+        results.insert(wtxid, WithCause { verdict, cause: refusal.map(|refusal| refusal.cause).unwrap_or_default() });
+    }
+
+    let is_complete = results.values().all(|result| result.verdict.error.is_none());
+    Ok(json!({
+        "package_msg": if is_complete { "success" } else { "transaction failed" },
+        "tx-results": results,
+        "replaced-transactions": report.replaced,
+    }))
 }
 
 fn check_topology(members: &[HashedTransaction]) -> Result<()> {
@@ -41,31 +60,43 @@ fn check_topology(members: &[HashedTransaction]) -> Result<()> {
         return refuse("the parents must not depend on each other");
     }
 
-    let mut seen = BTreeSet::new();
-    match members.iter().flat_map(outpoints).find(|spent| !seen.insert(*spent)) {
-        Some(outpoint) => refuse(&format!("{outpoint} is spent twice")),
+    match find_double_spend(members) {
+        Some(refusal) => refuse(&refusal.reason).map_err(|error| error.with_data(json!(refusal.cause))),
         None => Ok(()),
     }
+}
+
+fn find_double_spend(members: &[HashedTransaction]) -> Option<Refusal> {
+    let mut spenders = BTreeMap::new();
+    for (index, member) in members.iter().enumerate() {
+        for outpoint in outpoints(member) {
+            match spenders.insert(outpoint, index) {
+                Some(first) if first == index => {
+                    return Some(refusals::of_rule(&RuleError::DuplicateInput { outpoint }));
+                }
+                Some(first) => {
+                    return Some(refusals::of_double_spend(outpoint, members[first].txid, "earlier in the package"));
+                }
+                None => {}
+            }
+        }
+    }
+    None
 }
 
 fn outpoints(member: &HashedTransaction) -> impl Iterator<Item = OutPoint> {
     member.transaction.inputs.iter().map(|input| input.outpoint)
 }
 
-fn submit(
-    core: &mut Core,
-    now: Timestamp,
-    members: &[HashedTransaction],
-    max: Option<FeeRate>,
-) -> Result<PackageResult> {
+fn submit(core: &mut Core, now: Timestamp, members: &[HashedTransaction], max: Option<FeeRate>) -> Result<Report> {
     let mut report = Report::default();
     let mut cheap_parent: Option<&HashedTransaction> = None;
 
     for member in members {
         let HashedTransaction { transaction, txid, .. } = member;
         let fee = fee_of(core, transaction, members);
-        if let Some(reason) = fee.and_then(|fee| excessive_fee(fee, transaction.encoded_size(), max)) {
-            report.errors.insert(*txid, reason);
+        if let Some(refusal) = fee.and_then(|fee| excessive_fee(fee, transaction.encoded_size(), max)) {
+            report.faults.insert(*txid, Fault::Other(refusal));
             continue;
         }
 
@@ -77,7 +108,7 @@ fn submit(
                 Err(PackageError::Child(error)) => report.note_refused(*txid, &error)?,
                 Err(PackageError::Parent(error)) => {
                     report.note_refused(parent.txid, &error)?;
-                    report.errors.insert(*txid, format!("its parent {} is refused", parent.txid));
+                    report.faults.insert(*txid, Fault::without_rule(format!("its parent {} is refused", parent.txid)));
                 }
             }
             continue;
@@ -93,7 +124,10 @@ fn submit(
             }
         }
     }
-    Ok(report.finish(members, core.node.mempool()))
+
+    report.verdicts =
+        members.iter().map(|member| (member.wtxid, report.verdict(member, core.node.mempool()))).collect();
+    Ok(report)
 }
 
 /// `None` if an input is missing, or if the transaction spends more than it has.
@@ -107,10 +141,24 @@ fn fee_of(core: &Core, transaction: &Transaction, members: &[HashedTransaction])
     Amount::checked_sum(spent?)?.checked_sub(paid)
 }
 
+/// Why a member is not in the mempool.
+enum Fault {
+    Mempool(MempoolError),
+    Other(Refusal),
+}
+
+impl Fault {
+    fn without_rule(reason: String) -> Self {
+        Self::Other(Refusal { reason, cause: Cause::default() })
+    }
+}
+
 #[derive(Default)]
 struct Report {
     fees: BTreeMap<Txid, PackageFees>,
-    errors: BTreeMap<Txid, String>,
+    faults: BTreeMap<Txid, Fault>,
+    /// Without their errors: explaining a fault may read the store, which must not hold up the node.
+    verdicts: BTreeMap<Wtxid, PackageVerdict>,
     replaced: Vec<Txid>,
 }
 
@@ -137,24 +185,20 @@ impl Report {
             MempoolError::ReorgUnderway | MempoolError::Chain(_) => return Err(mempool_error(error)),
             MempoolError::AlreadyInMempool { .. } => {}
             _ => {
-                self.errors.insert(txid, error.to_string());
+                self.faults.insert(txid, Fault::Mempool(error.clone()));
             }
         }
         Ok(())
     }
 
-    fn finish(mut self, members: &[HashedTransaction], mempool: &Mempool) -> PackageResult {
-        let is_complete = members.iter().all(|member| mempool.contains(&member.txid));
-        PackageResult {
-            package_msg: if is_complete { "success" } else { "transaction failed" }.to_owned(),
-            tx_results: members.iter().map(|member| (member.wtxid, self.verdict(member, mempool))).collect(),
-            replaced_transactions: self.replaced,
-        }
-    }
-
     fn verdict(&mut self, member: &HashedTransaction, mempool: &Mempool) -> PackageVerdict {
         let txid = member.txid;
         let empty = PackageVerdict { txid, other_wtxid: None, vsize: None, fees: None, error: None };
+
+        // A parent that was refused alone may have been accepted with its child.
+        if mempool.contains(&txid) {
+            self.faults.remove(&txid);
+        }
 
         match mempool.get(&txid) {
             Some(entry) if entry.wtxid != member.wtxid => PackageVerdict { other_wtxid: Some(entry.wtxid), ..empty },
@@ -164,8 +208,9 @@ impl Report {
                 PackageVerdict { vsize: Some(entry.size as u64), fees: Some(fees), ..empty }
             }
             None => {
-                let displaced = || "a later transaction of the package evicted or replaced it".to_owned();
-                PackageVerdict { error: Some(self.errors.remove(&txid).unwrap_or_else(displaced)), ..empty }
+                let displaced = "a later transaction of the package evicted or replaced it";
+                self.faults.entry(txid).or_insert_with(|| Fault::without_rule(displaced.to_owned()));
+                empty
             }
         }
     }

@@ -76,7 +76,8 @@ impl Search<'_> {
                     return Ok(Spender::After(after));
                 }
                 self.left -= 1;
-                let spends = self.inputs_at(place)?;
+                let inputs = self.transaction_at(place)?.map(|found| found.inputs).unwrap_or_default();
+                let spends = inputs.iter().map(|input| input.outpoint).collect();
                 self.seen.insert(place, spends);
             }
             if self.seen.get(&place).is_some_and(|spends| spends.contains(outpoint)) {
@@ -87,12 +88,26 @@ impl Search<'_> {
         Ok(stopped_at.map_or(Spender::Nobody, Spender::After))
     }
 
-    fn inputs_at(&self, place: TransactionPlace) -> Result<Vec<OutPoint>, StoreError> {
+    /// Spends the whole limit on one coin. `None` if no transaction in the store made it.
+    pub(super) fn spender_of_coin(&mut self, coin: &OutPoint) -> Result<Option<Spender>, StoreError> {
+        let Some(made) = self.store.view().transaction(&coin.txid)? else { return Ok(None) };
+        let mut result = Spender::After(made);
+        // A pruned node may lack the block.
+        let Some(maker) = self.transaction_at(made)? else { return Ok(Some(result)) };
+        let Some(output) = maker.outputs.get(coin.index as usize) else { return Ok(None) };
+
+        for _ in 0..ALL_CANDIDATES.div_ceil(CANDIDATES) {
+            let Spender::After(place) = result else { break };
+            result = self.spender(coin, &output.lock, place)?;
+        }
+        Ok(Some(result))
+    }
+
+    fn transaction_at(&self, place: TransactionPlace) -> Result<Option<Transaction>, StoreError> {
         let hash = self.store.view().active(place.height)?;
         let block = hash.map(|hash| self.store.block(&hash)).transpose()?.flatten();
         let position = usize::try_from(place.position).unwrap_or(usize::MAX);
-        let transaction = block.as_ref().and_then(|block| block.transactions.get(position));
-        Ok(transaction.map(|found| found.inputs.iter().map(|input| input.outpoint).collect()).unwrap_or_default())
+        Ok(block.and_then(|block| block.transactions.get(position).cloned()))
     }
 }
 
@@ -201,7 +216,8 @@ pub(crate) async fn coins_of(context: &Context, located: &Located) -> Result<Opt
         };
         let height = context.ask(move |chain| chain.height_of(&hash)).await?;
         let Some((output, height)) = parent.outputs.get(index as usize).copied().zip(height) else { return Ok(None) };
-        coins.push(Coin { output, height, coinbase: parent.is_coinbase() });
+        // The coins of genesis need not mature.
+        coins.push(Coin { output, height, coinbase: parent.is_coinbase() && height > Height::GENESIS });
     }
     Ok(Some(coins))
 }

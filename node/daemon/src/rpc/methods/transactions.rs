@@ -22,15 +22,17 @@ use tally_rpc::jsonrpc;
 use tally_rpc::mempool::{
     EntryFees, FeeEstimate, MempoolChunk, MempoolCluster, MempoolEntry, MempoolInfo, RawMempool, SavedMempool,
 };
+use tally_rpc::rules::Refusal;
 use tally_rpc::transaction::{
     AcceptVerdict, BaseFee, InputInfo, OutputInfo, SpendInfo, TransactionInfo, TransactionPlace,
 };
 
 use super::chain::{body, no_body, undo, verbosity};
+use super::refusals::{self, WithCause};
 use super::{arguments_of, json_of};
 use crate::driver::{Core, NodeHandle, Stopped};
 use crate::machine::task::blocking;
-use crate::rpc::{Context, Result, mempool_error, store_error, undecodable, unknown_block};
+use crate::rpc::{Context, Result, store_error, undecodable, unknown_block};
 use crate::store::records::fee;
 
 pub(super) fn decoderawtransaction(context: &Context, arguments: &Arguments) -> Result<Value> {
@@ -324,14 +326,16 @@ pub(super) fn max_fee_rate(arguments: &Arguments) -> Result<Option<FeeRate>> {
 }
 
 /// Why an otherwise valid transaction is refused, if its fee is far too high.
-fn too_generous(accepted: &Accepted, max: Option<FeeRate>) -> Option<String> {
+fn too_generous(accepted: &Accepted, max: Option<FeeRate>) -> Option<Refusal> {
     excessive_fee(accepted.fee, accepted.size, max)
 }
 
-pub(super) fn excessive_fee(fee: Amount, size: usize, max: Option<FeeRate>) -> Option<String> {
+pub(super) fn excessive_fee(fee: Amount, size: usize, max: Option<FeeRate>) -> Option<Refusal> {
     let allowed = max?.fee_for(size).to_notches();
     let fee = fee.to_notches();
-    (fee > allowed).then(|| format!("the fee of {fee} notches is more than maxfeerate allows ({allowed})"))
+    (fee > allowed)
+        .then(|| format!("the fee of {fee} notches is more than maxfeerate allows ({allowed})"))
+        .map(refusals::of_excessive_fee)
 }
 
 pub(super) fn decode_list(arguments: &Arguments, name: &'static str) -> Result<Vec<Transaction>> {
@@ -344,34 +348,35 @@ pub(super) fn decode_list(arguments: &Arguments, name: &'static str) -> Result<V
 
 pub(super) async fn testmempoolaccept(context: &Context, arguments: &Arguments) -> Result<Value> {
     let max = max_fee_rate(arguments)?;
-    let transactions = decode_list(arguments, "rawtxs")?;
-    let verdicts = context.node.call(move |core, now| {
-        let transactions: Vec<Arc<Transaction>> = transactions.into_iter().map(Arc::new).collect();
+    let transactions: Vec<_> = decode_list(arguments, "rawtxs")?.into_iter().map(Arc::new).collect();
+    let listed = transactions.clone();
+    let outcomes = context.node.call(move |core, now| {
         let counts = |accepted: &Accepted| too_generous(accepted, max).is_none();
-        let outcomes = core.node.mempool().check_list(&transactions, counts, core.node.chain(), now);
-        transactions
-            .iter()
-            .zip(outcomes)
-            .map(|(transaction, outcome)| verdict(transaction, outcome, max))
-            .collect::<Vec<_>>()
+        core.node.mempool().check_list(&listed, counts, core.node.chain(), now)
     });
-    json_of(&verdicts.await?)
+
+    let mut verdicts = Vec::new();
+    for (transaction, outcome) in transactions.iter().zip(outcomes.await?) {
+        let outcome = match outcome {
+            Ok(accepted) => too_generous(&accepted, max).map_or(Ok(accepted), Err),
+            Err(error) => Err(refusals::of_transaction(context, transaction.txid(), &error).await),
+        };
+        verdicts.push(verdict(transaction, outcome));
+    }
+    json_of(&verdicts)
 }
 
-fn verdict(transaction: &Transaction, outcome: Result<Accepted, MempoolError>, max: Option<FeeRate>) -> AcceptVerdict {
-    let reject_reason = match &outcome {
-        Ok(accepted) => too_generous(accepted, max),
-        Err(error) => Some(mempool_error(error).message),
-    };
-    let accepted = outcome.ok().filter(|_| reject_reason.is_none());
-    AcceptVerdict {
+fn verdict(transaction: &Transaction, outcome: Result<Accepted, Refusal>) -> WithCause<AcceptVerdict> {
+    let accepted = outcome.as_ref().ok();
+    let verdict = AcceptVerdict {
         txid: transaction.txid(),
         wtxid: transaction.wtxid(),
         allowed: accepted.is_some(),
-        vsize: accepted.as_ref().map(|accepted| accepted.size as u64),
-        fees: accepted.as_ref().map(|accepted| BaseFee { base: accepted.fee }),
-        reject_reason,
-    }
+        vsize: accepted.map(|accepted| accepted.size as u64),
+        fees: accepted.map(|accepted| BaseFee { base: accepted.fee }),
+        reject_reason: outcome.as_ref().err().map(|refusal| refusal.reason.clone()),
+    };
+    WithCause { verdict, cause: outcome.err().map(|refusal| refusal.cause).unwrap_or_default() }
 }
 
 pub(crate) const SEND_METHOD: &str = "sendrawtransaction";
@@ -394,7 +399,20 @@ fn read(arguments: &Arguments) -> Result<Given> {
 pub(super) async fn sendrawtransaction(context: &Context, arguments: &Arguments) -> Result<Value> {
     let given = read(arguments)?;
     let outcome = context.node.call(move |core, now| submit(core, now, &given));
-    json_of(&outcome.await??)
+    answer(context, outcome.await?).await
+}
+
+struct Submission {
+    txid: Txid,
+    error: Option<MempoolError>,
+}
+
+async fn answer(context: &Context, submission: Result<Submission>) -> Result<Value> {
+    let Submission { txid, error } = submission?;
+    match error {
+        None | Some(MempoolError::AlreadyInMempool { .. }) => json_of(&txid),
+        Some(error) => Err(refusals::transaction_error(context, txid, &error).await),
+    }
 }
 
 /// Submits at most [`MAX_GROUP`] transactions in order. Each may spend outputs of those before it. The answers have the
@@ -421,8 +439,12 @@ async fn send_all(context: &Context, requests: Vec<jsonrpc::Params>) -> Result<V
         }
         given.into_iter().map(|given| submit(core, now, &given?)).collect::<Vec<_>>()
     });
-    let taken = taken.await?;
-    Ok(taken.into_iter().map(|outcome| json_of(&outcome?)).collect())
+
+    let mut answers = Vec::new();
+    for submission in taken.await? {
+        answers.push(answer(context, submission).await);
+    }
+    Ok(answers)
 }
 
 fn parse(params: jsonrpc::Params) -> Result<Given> {
@@ -430,18 +452,15 @@ fn parse(params: jsonrpc::Params) -> Result<Given> {
 }
 
 /// Submits a transaction to the node, unless its fee is far too high.
-fn submit(core: &mut Core, now: Timestamp, given: &Given) -> Result<Txid> {
+fn submit(core: &mut Core, now: Timestamp, given: &Given) -> Result<Submission> {
     let Given { submitted: HashedTransaction { transaction, txid, .. }, max } = given;
     let allowed = max.map(|max| max.fee_for(transaction.encoded_size()));
     if allowed.zip(core.node.fee_of(transaction)).is_some_and(|(allowed, fee)| fee > allowed) {
         let checked = core.node.mempool().check(transaction.clone(), core.node.chain(), now);
         // If anything else is wrong with it, `submit_transaction` below finds that too.
-        if let Some(reason) = checked.ok().and_then(|accepted| too_generous(&accepted, *max)) {
-            return Err(RpcError::new(VERIFY_ERROR, reason));
+        if let Some(refusal) = checked.ok().and_then(|accepted| too_generous(&accepted, *max)) {
+            return Err(refusals::to_error(VERIFY_ERROR, refusal));
         }
     }
-    match core.node.submit_transaction(now, transaction.clone()) {
-        Ok(_) | Err(MempoolError::AlreadyInMempool { .. }) => Ok(*txid),
-        Err(error) => Err(mempool_error(&error)),
-    }
+    Ok(Submission { txid: *txid, error: core.node.submit_transaction(now, transaction.clone()).err() })
 }
