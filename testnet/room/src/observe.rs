@@ -1,7 +1,7 @@
 //! Feeds the room. A thread for each node listens to the node's events, and asks by RPC for what they leave out. When
 //! the node ends, the thread waits until the supervisor has started it again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::{Arc, Mutex};
@@ -21,9 +21,10 @@ use tally_rpc::chain::{BlockTransactions, ChainTip, ChainTipStatus, DeploymentIn
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_rpc::events::{EVENT_METHOD, Event, Topic};
 use tally_rpc::mempool::MempoolEntry;
-use tally_rpc::network::PeerInfo;
+use tally_rpc::network::{Arrival, PeerInfo};
 use tally_rpc::transaction::{InputInfo, TransactionInfo};
-use tally_stage::room::{Ask, Decoded, Described, Report};
+use tally_stage::model::PulseKind;
+use tally_stage::room::{Ask, Decoded, Described, Report, Sender};
 use tungstenite::client::IntoClientRequest;
 use tungstenite::{Message, WebSocket};
 
@@ -42,6 +43,10 @@ const ASK_SOON: Duration = Duration::from_millis(250);
 
 /// How often it is asked for branches that no event told of.
 const BRANCHES_EVERY: Duration = Duration::from_secs(5);
+
+/// How often it is asked who sent it new blocks and transactions, and for how many of the latest.
+const SENDERS_EVERY: Duration = Duration::from_millis(40);
+const SENDERS_AT_ONCE: usize = 64;
 
 /// Before the next attempt to connect.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -73,7 +78,12 @@ struct Observer {
 /// The address at which we reach each node, by the node id that it proves to its peers: those may reach it at another
 /// address, such as that of a cable. Without encrypted connections, nodes have no id, and the page cannot show their
 /// links.
-type Identities = Mutex<BTreeMap<String, SocketAddr>>;
+type Identities = Mutex<BTreeMap<String, KnownNode>>;
+
+struct KnownNode {
+    index: usize,
+    listen: SocketAddr,
+}
 
 /// Observes all nodes until the room closes.
 pub fn observe(hub: &Arc<Hub>, nodes: usize) {
@@ -108,10 +118,16 @@ impl Observer {
         }
     }
 
+    fn sender_of(&self, arrival: Option<&Arrival>) -> Sender {
+        let Some(Arrival { peer: Some(_), node_id, .. }) = arrival else { return Sender::Nobody };
+        let Some(node_id) = node_id else { return Sender::Unknown };
+        lock(&self.identities).get(node_id).map_or(Sender::Stranger, |node| Sender::Node(node.index))
+    }
+
     /// The addresses, as the room knows them, of the nodes to which this node is linked.
     fn linked(&self, peers: &[PeerInfo]) -> Vec<SocketAddr> {
         let known = lock(&self.identities);
-        peers.iter().filter_map(|peer| known.get(peer.node_id.as_ref()?).copied()).collect()
+        peers.iter().filter_map(|peer| known.get(peer.node_id.as_ref()?).map(|node| node.listen)).collect()
     }
 }
 
@@ -126,6 +142,9 @@ struct Session<'a> {
     /// Whether its mempool changed since it was asked last.
     has_traffic: bool,
     lost: bool,
+    /// New blocks and transactions whose senders the node must still be asked for.
+    untraced: VecDeque<(PulseKind, String)>,
+    traced: Instant,
 }
 
 impl<'a> Session<'a> {
@@ -133,7 +152,7 @@ impl<'a> Session<'a> {
         let socket = subscribe(&addresses, &user_password(&auth)?)?;
         let client = client_with(&addresses, auth);
         if let Some(identity) = client.network_info()?.node_id {
-            lock(&observer.identities).insert(identity, addresses.listen);
+            lock(&observer.identities).insert(identity, KnownNode { index: observer.index, listen: addresses.listen });
         }
         let now = Instant::now();
         Ok(Session {
@@ -145,13 +164,21 @@ impl<'a> Session<'a> {
             ask_soon: false,
             has_traffic: false,
             lost: true,
+            untraced: VecDeque::new(),
+            traced: now,
         })
     }
 
     /// Returns when the room closes, and fails when the node ends.
     fn watch(&mut self) -> Result<(), Over> {
         while !self.observer.hub.is_closing() {
-            let wait = if self.ask_interval() < IDLE_PAUSE { SHORT_WAIT } else { ASK_EVERY };
+            let wait = if !self.untraced.is_empty() {
+                SENDERS_EVERY
+            } else if self.ask_interval() < IDLE_PAUSE {
+                SHORT_WAIT
+            } else {
+                ASK_EVERY
+            };
             self.socket.get_ref().set_read_timeout(Some(wait))?;
             match self.socket.read() {
                 Ok(Message::Text(text)) => {
@@ -172,6 +199,15 @@ impl<'a> Session<'a> {
 
     fn handle(&mut self, event: Event) -> Result<(), Over> {
         self.has_traffic |= event.topic() == Some(Topic::Transactions);
+        match &event {
+            Event::BlockConnected { hash, .. } => self.untraced.push_back((PulseKind::Block, hash.to_string())),
+            Event::TransactionAccepted { txid, .. } => self.untraced.push_back((PulseKind::Payment, txid.to_string())),
+            _ => {}
+        }
+        if self.untraced.len() > SENDERS_AT_ONCE {
+            self.untraced.pop_front();
+        }
+
         let ask = self.observer.hub.with(|room, now_ms| room.hear(self.observer.index, &event, now_ms));
         match ask {
             Some(Ask::Block(hash, height)) if self.wants(&hash, height) => self.describe(hash)?,
@@ -193,6 +229,10 @@ impl<'a> Session<'a> {
     }
 
     fn ask_what_is_due(&mut self) -> Result<(), Over> {
+        if !self.untraced.is_empty() && self.traced.elapsed() >= SENDERS_EVERY {
+            self.traced = Instant::now();
+            self.ask_for_senders()?;
+        }
         if self.lost || self.asked.elapsed() >= self.ask_interval() {
             self.asked = Instant::now();
             self.ask_soon = false;
@@ -207,6 +247,23 @@ impl<'a> Session<'a> {
             self.ask_for_payments()?;
         }
         self.ask_who_pays()
+    }
+
+    fn ask_for_senders(&mut self) -> Result<(), Over> {
+        let items = std::mem::take(&mut self.untraced);
+        let ids: Vec<&String> = items.iter().map(|(_, id)| id).collect();
+        let senders = match self.client.call::<Vec<Option<Arrival>>>("getarrivals", vec![json!(ids)]) {
+            Ok(arrivals) => arrivals.iter().map(|arrival| self.observer.sender_of(arrival.as_ref())).collect(),
+            Err(ClientError::Unreachable { .. }) => return Err(Over),
+            Err(_) => vec![Sender::Unknown; items.len()],
+        };
+
+        self.observer.hub.with(|room, now_ms| {
+            for ((kind, id), sender) in items.iter().zip(senders) {
+                room.reported(*kind, id, sender, self.observer.index, now_ms);
+            }
+        });
+        Ok(())
     }
 
     /// Asks for the payer and the receiver of a payment, if the room does not know them yet.

@@ -31,6 +31,7 @@ use missions::Missions;
 use payments::{Owners, Payments};
 use tree::{Private, Tree, TreeBlock};
 
+pub use gossip::Sender;
 pub use payments::{Decoded, Parties};
 pub use tree::Described;
 
@@ -281,9 +282,14 @@ impl Room {
     }
 
     /// Call this when a node gets a block or a payment and its sender is known; `from` is `None` for the node where it
-    /// started. Call it before [`Room::block`] and [`Room::accepted`], which otherwise guess the sender.
+    /// started.
     pub fn relayed(&mut self, kind: PulseKind, id: &str, from: Option<usize>, to: usize, now_ms: u64) {
         self.gossip.relayed(kind, id, from, to, now_ms);
+    }
+
+    /// Call this when a real node has said who sent it a block or a payment.
+    pub fn reported(&mut self, kind: PulseKind, id: &str, sender: Sender, to: usize, now_ms: u64) {
+        self.gossip.reported(kind, id, sender, to, now_ms);
     }
 
     /// The chain work up to a block, if the room has that block.
@@ -327,8 +333,6 @@ impl Room {
         }
         self.asked.remove(&block.hash);
         let id = block.hash.to_string();
-        let origin = block.miner.as_ref().and_then(|miner| self.setup.names.iter().position(|name| name == miner));
-        self.gossip.began_at(PulseKind::Block, &id, origin);
         // For blocks from before this run, the header's time is the best that we know.
         let seen_ms = self.gossip.first_ms(PulseKind::Block, &id);
         let seen_ms = seen_ms.unwrap_or_else(|| (u64::from(block.time) * 1000).min(now_ms));
@@ -405,7 +409,7 @@ impl Room {
         let mut events = std::mem::take(&mut self.changes.events);
         let tips = std::mem::take(&mut self.changes.tips).into_iter();
         events.extend(tips.map(|(node, (hash, height, reorg_depth))| Event::Tip { node, hash, height, reorg_depth }));
-        events.extend(self.gossip.pulses(now_ms, &self.connections));
+        events.extend(self.gossip.pulses(now_ms, &self.connections, &self.tree));
         events.extend(self.gossip.spreads());
         let nodes = std::mem::take(&mut self.changes.nodes);
         events.extend(nodes.into_iter().map(|node| Event::Node { node: self.nodes[node].clone() }));
@@ -596,7 +600,17 @@ impl Connections {
 
     /// The nodes to which a node has an open link.
     fn neighbours(&self, node: usize) -> impl Iterator<Item = usize> {
-        let links = self.of.get(node).into_iter().flatten().map(|place| &self.all[*place]);
+        self.neighbours_from(0, node)
+    }
+
+    /// The phones among them.
+    fn phones(&self, node: usize) -> impl Iterator<Item = usize> {
+        self.neighbours_from(self.own, node)
+    }
+
+    fn neighbours_from(&self, first_link: usize, node: usize) -> impl Iterator<Item = usize> {
+        let indexes = self.of.get(node).into_iter().flatten().filter(move |index| **index >= first_link);
+        let links = indexes.map(|index| &self.all[*index]);
         links.filter(|it| it.is_open()).map(move |it| if it.link.from == node { it.link.to } else { it.link.from })
     }
 }

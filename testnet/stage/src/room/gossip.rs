@@ -1,30 +1,45 @@
 //! How blocks and payments move through the network: which node had them first, and from which neighbour the others got
 //! them.
 //!
-//! The nodes do not report which neighbour a block or a payment came from, and their events reach us on separate
-//! connections, sometimes in the wrong order. So a pulse waits for a moment: until the block's miner is known, and
-//! until a linked neighbour is known to have the block. The neighbour that had it first is taken as the sender. In a
-//! simulated network the sender is known, so nothing has to wait.
+//! Each node reports its sender. The reports of real nodes reach us on separate connections, sometimes in the wrong
+//! order, so a pulse waits for the pulse that reached its sender. A simulated network reports in order.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::Connections;
+use super::tree::Tree;
 use crate::model::{Event, PulseKind};
 
 /// Blocks and payments that are followed. Older ones arrived everywhere long ago.
 const FOLLOWED: usize = 64;
 
-/// How long a block's first pulses wait for the name of its miner.
-const NAME_MS: u64 = 150;
-
-/// How long a pulse waits for an event from a neighbour that can have been the sender.
-const NEIGHBOUR_MS: u64 = 500;
+/// How long a pulse waits for its block, and for the pulse of its sender. A node that hangs never reports.
+const ORDER_MS: u64 = 500;
 
 /// Between two calls, more new blocks than this are too many to follow each.
 const SPREADS_AT_ONCE: usize = 3;
 
 /// More pulses at the same time cannot be seen.
 const PULSES_AT_ONCE: usize = 1_000;
+
+/// Who sent a block or a payment to a real node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sender {
+    /// A wallet or a miner submitted it, or the node keeps no record of it.
+    Nobody,
+    Node(usize),
+    /// A peer that is not a node of the network. If a linked phone has it, the pulse comes from there.
+    Stranger,
+    /// The node does not say: it is a released version, or we may not ask. The first neighbour that had it stands in.
+    Unknown,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Waiting {
+    sender: Sender,
+    to: usize,
+    since_ms: u64,
+}
 
 #[derive(Clone, Debug, Default)]
 struct Item {
@@ -35,11 +50,8 @@ struct Item {
     seen: BTreeSet<usize>,
     /// The nodes whose pulses were sent, with their places in that order.
     told: BTreeMap<usize, usize>,
-    /// The other nodes, and since when they have it.
-    waiting: Vec<(usize, u64)>,
-    /// Whether the first node is known, or will never be.
-    has_origin: bool,
-    /// Whether senders are known, and so the exact times.
+    waiting: Vec<Waiting>,
+    /// Whether the times are exact.
     is_exact: bool,
     /// When it arrived at each node, counted from the first.
     after_ms: Vec<u64>,
@@ -60,7 +72,6 @@ impl Gossip {
         let item = self.item(kind, id, now_ms);
         if item.seen.insert(node) {
             item.after_ms.push(now_ms.saturating_sub(item.first_ms));
-            item.waiting.push((node, now_ms));
         }
         item.first_ms
     }
@@ -69,30 +80,24 @@ impl Gossip {
     /// have told it just before.
     pub(super) fn relayed(&mut self, kind: PulseKind, id: &str, from: Option<usize>, to: usize, now_ms: u64) {
         let item = self.item(kind, id, now_ms);
-        (item.has_origin, item.is_exact) = (true, true);
+        item.is_exact = true;
         if item.seen.insert(to) {
             item.after_ms.push(now_ms.saturating_sub(item.first_ms));
         } else if item.told.contains_key(&to) {
             return;
         }
-        item.waiting.retain(|(node, _)| *node != to);
+        item.waiting.retain(|waiting| waiting.to != to);
         let pulse = item.pulse(from, to, now_ms);
         if self.ready.len() < PULSES_AT_ONCE {
             self.ready.push(pulse);
         }
     }
 
-    /// Call this when the node that mined the block is known, or is known to be none of ours. Events of other nodes
-    /// that came earlier were only faster.
-    pub(super) fn began_at(&mut self, kind: PulseKind, id: &str, origin: Option<usize>) {
-        let Some(item) = self.find(kind, id).map(|place| &mut self.items[place]).filter(|item| !item.has_origin) else {
-            return;
-        };
-        item.has_origin = true;
-        if let Some(origin) = origin {
-            item.waiting.retain(|(node, _)| *node != origin);
-            item.waiting.insert(0, (origin, item.first_ms));
-            item.seen.insert(origin);
+    /// Call this after [`Gossip::arrived`], when a real node has named its sender.
+    pub(super) fn reported(&mut self, kind: PulseKind, id: &str, sender: Sender, to: usize, now_ms: u64) {
+        let Some(item) = self.find(kind, id).map(|index| &mut self.items[index]) else { return };
+        if !item.told.contains_key(&to) && item.waiting.iter().all(|waiting| waiting.to != to) {
+            item.waiting.push(Waiting { sender, to, since_ms: now_ms });
         }
     }
 
@@ -101,11 +106,13 @@ impl Gossip {
         self.find(kind, id).map(|place| self.items[place].first_ms)
     }
 
-    pub(super) fn pulses(&mut self, now_ms: u64, connections: &Connections) -> Vec<Event> {
+    pub(super) fn pulses(&mut self, now_ms: u64, connections: &Connections, tree: &Tree) -> Vec<Event> {
         let mut pulses = std::mem::take(&mut self.ready);
         for item in self.items.iter_mut().filter(|item| !item.waiting.is_empty()) {
-            if item.has_origin || now_ms.saturating_sub(item.first_ms) >= NAME_MS {
-                item.has_origin = true;
+            // The page needs a block to draw its pulses.
+            let lacks_block =
+                item.kind == PulseKind::Block && item.id.parse().is_ok_and(|hash| tree.get(&hash).is_none());
+            if !lacks_block || now_ms.saturating_sub(item.first_ms) >= ORDER_MS {
                 item.pulses(now_ms, connections, &mut pulses);
             }
         }
@@ -144,36 +151,42 @@ impl Gossip {
 
 impl Item {
     fn new(kind: PulseKind, id: &str, now_ms: u64) -> Item {
-        Item {
-            kind,
-            id: id.to_owned(),
-            first_ms: now_ms,
-            // A payment does not name the node where it started. The first that has it is the best guess.
-            has_origin: kind == PulseKind::Payment,
-            ..Item::default()
-        }
+        Item { kind, id: id.to_owned(), first_ms: now_ms, ..Item::default() }
     }
 
-    /// Sends the pulses that are ready: first the node where it started, then nodes with a possible sender, and nodes
-    /// that waited too long for one. Each pulse may give others a sender, so this goes through the waiting nodes until
-    /// nothing changes.
+    /// Sends the pulses that are ready. Each may release others, so this repeats until nothing changes.
     fn pulses(&mut self, now_ms: u64, connections: &Connections, pulses: &mut Vec<Event>) {
         loop {
             let before = pulses.len();
-            for (to, since) in std::mem::take(&mut self.waiting) {
-                let having = connections.neighbours(to).filter_map(|from| Some((*self.told.get(&from)?, from)));
-                let from = having.min().map(|(_, from)| from);
-                let alone = self.told.is_empty() || now_ms.saturating_sub(since) >= NEIGHBOUR_MS;
-                if from.is_some() || alone {
-                    pulses.push(self.pulse(from, to, since));
+            for waiting in std::mem::take(&mut self.waiting) {
+                let Waiting { sender, to, since_ms } = waiting;
+                let from = match sender {
+                    Sender::Nobody => None,
+                    Sender::Node(node) => Some(node),
+                    Sender::Stranger => self.first_among(connections.phones(to)),
+                    Sender::Unknown => self.first_among(connections.neighbours(to)),
+                };
+                let is_ready = match sender {
+                    Sender::Nobody => true,
+                    Sender::Node(node) => self.told.contains_key(&node),
+                    Sender::Stranger => from.is_some() || connections.phones(to).next().is_none(),
+                    Sender::Unknown => from.is_some() || self.told.is_empty(),
+                };
+
+                if is_ready || now_ms.saturating_sub(since_ms) >= ORDER_MS {
+                    pulses.push(self.pulse(from, to, since_ms));
                 } else {
-                    self.waiting.push((to, since));
+                    self.waiting.push(waiting);
                 }
             }
             if pulses.len() == before {
                 return;
             }
         }
+    }
+
+    fn first_among(&self, nodes: impl Iterator<Item = usize>) -> Option<usize> {
+        nodes.filter(|node| self.told.contains_key(node)).min_by_key(|node| self.told[node])
     }
 
     fn pulse(&mut self, from: Option<usize>, to: usize, since_ms: u64) -> Event {

@@ -7,10 +7,10 @@ use tally_rpc::events::RemovalReason;
 use tally_testnet_core::coins::{Coin, Maturity};
 
 use super::{START_MS, address, described, hash, pulses, room, spread, wallet};
-use crate::model::{Event, PileView};
-use crate::room::Room;
+use crate::model::{Event, PileView, PulseKind};
 use crate::room::payments::Decoded;
 use crate::room::tree::Described;
+use crate::room::{Room, Sender};
 
 /// Alice pays Bob from one of her addresses, with change.
 fn payment(number: u8, from: u8, change: u8) -> Decoded {
@@ -156,6 +156,8 @@ fn a_reorganisation_takes_a_payment_out_again() {
     let txid = Txid::from_bytes([9; 32]);
     for node in [2, 0, 3] {
         room.accepted(node, txid, Amount::from_notches(7), 200, START_MS + 10);
+        let sender = if node == 2 { Sender::Nobody } else { Sender::Node(2) };
+        room.reported(PulseKind::Payment, &txid.to_string(), sender, node, START_MS + 10);
     }
     let events = room.drain(START_MS + 11);
     assert_eq!(pulses(&events), [(None, 2), (Some(2), 0), (Some(2), 3)]);
