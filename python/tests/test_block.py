@@ -57,6 +57,7 @@ def test_miner_cannot_pay_itself_too_much(net: Network) -> None:
     reward = int(block.transactions[0].fields[3].value)
     block.transactions[0] = block.transactions[0].change("outputs[0].value", reward + 1)
     assert refusal(net, block) == "BLK-06"
+    assert refusal(net, block) == "BLK-06", "the answer `duplicate-invalid` has no rule in its text"
 
 
 def test_merkle_root_must_be_that_of_the_transactions(net: Network) -> None:

@@ -118,6 +118,8 @@ class TallyWarning(UserWarning):
 
 
 def rule_in(message: str) -> str | None:
-    """Nodes put the rule before the reason: `high-hash: HDR-01: …`."""
+    """For answers that are only text, from a command or a released node: `high-hash: HDR-01: …`."""
+    if "missing or spent" in message:
+        return "IN-01"
     found = re.search(r"\b([A-Z]{2,}-\d+): ", message)
     return found.group(1) if found else None

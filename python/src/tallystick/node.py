@@ -29,6 +29,9 @@ if TYPE_CHECKING:
 # A node's answers for a valid block that it has already, or keeps on another branch.
 NOT_FOLLOWED = ("inconclusive", "duplicate", "duplicate-inconclusive")
 
+# A node's code for a transaction that a block has already.
+ALREADY_IN_CHAIN = -27
+
 # A node's code for a height that its chain does not have.
 OUT_OF_RANGE = -8
 
@@ -176,7 +179,8 @@ class Node:
             txid = self.rpc.sendrawtransaction(hex_of(transaction))
         except Refused as refusal:
             # A node checks no signature if the coin is gone. A student who changes a payment of the chain would learn nothing.
-            if re.search("already confirmed|missing or spent", refusal.message) and self._is_forged(Transaction(hex_of(transaction), program=self._programs)):
+            is_gone = refusal.rule == "IN-01" or refusal.code == ALREADY_IN_CHAIN
+            if is_gone and self._is_forged(Transaction(hex_of(transaction), program=self._programs)):
                 raise Refused(f"{refusal.message}. Its signature is not valid either", refusal.hint, refusal.code, refusal.rule) from None
             raise
         if network := self._network():
@@ -198,9 +202,18 @@ class Node:
         """Sends a block, also as bytes or in hex. Raises `Refused` with the rule that it breaks."""
         reason = self.rpc.submitblock(hex_of(block))
         if reason is not None and reason not in NOT_FOLLOWED:
-            raise Refused(f"{self.name}: {reason}")
+            raise Refused(f"{self.name}: {reason}", rule=self._rule_against(hex_of(block)))
         if network := self._network():
             network.settle()
+
+    def _rule_against(self, block: str) -> str | None:
+        """The first rule that a block breaks. BIP 22 leaves no room for it in the answer of `submitblock`."""
+        try:
+            steps = self.rpc.checkblock(block)["steps"]
+        except Refused:
+            # A released node lacks the method.
+            return None
+        return next((step["rule"] for step in steps if "rule" in step), None)
 
     def connect(self, *, shake_hands: bool = True) -> Peer:
         """Connects to it as a peer does, to send any message. Without the handshake, the node refuses all but `Version`."""

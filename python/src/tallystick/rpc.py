@@ -227,11 +227,45 @@ class TransactionFate(TypedDict):
     address_prefix: str
 
 
+class OutPoint(TypedDict):
+    """The name of a coin."""
+
+    txid: str
+    index: int
+
+
+class Cause(TypedDict, total=False):
+    """The rule behind a refusal. For a double spend, also the coin and the transaction that spent it first."""
+
+    rule: str
+    relay_rule: str
+    coin: OutPoint
+    spent_by: str
+    spent_at: int
+
+
+class RuleStep(Cause):
+    """Some rules that are checked together."""
+
+    subject: str
+    rules: list[str]
+    outcome: Literal["passed", "broken", "unchecked"]
+    reason: NotRequired[str]
+
+
+class RuleReport(TypedDict):
+    """The answer to `checktransaction` and `checkblock`."""
+
+    known: Literal["no", "in_mempool", "in_chain", "off_chain", "invalid"]
+    height: int | None
+    steps: list[RuleStep]
+
+
 # A name with a hyphen does not fit into a class.
 _Reason = TypedDict("_Reason", {"reject-reason": str}, total=False)
 
 
-class Verdict(_Reason):
+class Verdict(_Reason, Cause):
     """Whether a mempool would accept a transaction."""
 
     txid: str
@@ -251,7 +285,7 @@ class PackageFees(_Effective):
     base: int
 
 
-class PackageVerdict(_OtherWtxid):
+class PackageVerdict(_OtherWtxid, Cause):
     """The result for one transaction of a package."""
 
     txid: str
@@ -411,6 +445,14 @@ class PeerInfo(TypedDict):
     carrier: Literal["tcp", "quic"]
     reached_by: Literal["address", "proxy", "identity", "meeting"]
     meeting_point: NotRequired[str]
+
+
+class Arrival(TypedDict):
+    """When a node accepted a transaction or a block. `peer` is None if a wallet or a miner submitted it."""
+
+    time_ms: int
+    peer: int | None
+    node_id: str | None
 
 
 class Ban(TypedDict):
@@ -822,6 +864,10 @@ class Rpc:
         """Checks whether the mempool would accept transactions, without adding them."""
         return self("testmempoolaccept", rawtxs, maxfeerate)
 
+    def checktransaction(self, hexstring: str) -> RuleReport:
+        """Which rules a transaction obeys or breaks. Nothing is sent."""
+        return self("checktransaction", hexstring)
+
     def decoderawtransaction(self, hexstring: str) -> TransactionInfo:
         """The fields of an encoded transaction."""
         return self("decoderawtransaction", hexstring)
@@ -872,6 +918,10 @@ class Rpc:
         """Version, connections, relay fees."""
         return self("getnetworkinfo")
 
+    def getarrivals(self, ids: list[str]) -> list[Arrival | None]:
+        """When recent transactions or blocks arrived, and from which peer."""
+        return self("getarrivals", ids)
+
     def getpeerinfo(self) -> list[PeerInfo]:
         """Every peer: address, versions, traffic, what it has."""
         return self("getpeerinfo")
@@ -911,6 +961,10 @@ class Rpc:
     def setmininglimit(self, hashespersec: float | None = None) -> OwnMiner:
         """Changes the highest hash rate of the node's own miner: 0 pauses it, None removes the limit."""
         return self("setmininglimit", hashespersec)
+
+    def checkblock(self, hexdata: str) -> RuleReport:
+        """Which rules a block obeys or breaks. Nothing is stored."""
+        return self("checkblock", hexdata)
 
     def submitblock(self, hexdata: str, dummy: str | None = None) -> str | None:
         """Adds a block to the chain. Returns None, or why it is refused."""

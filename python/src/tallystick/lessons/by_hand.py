@@ -191,11 +191,11 @@ def witness(answer: object) -> Verdict:
     return verdict
 
 
-# What a student should look at if a node says this.
+# What a student should look at if a node names this rule.
 ADVICE = {
-    "missing or spent": "Is the txid of your coin reversed, and have you not spent it already?",
-    "signature": "Does it belong to exactly these bytes, and did you sign with `secret`?",
-    "policy": "Look at the witness.",
+    "IN-01": "Is the txid of your coin reversed, and have you not spent it already?",
+    "IN-06": "Does it belong to exactly these bytes, and did you sign with `secret`?",
+    **dict.fromkeys(("IN-04", "IN-05", "IN-07"), "Look at the witness."),
 }
 
 
@@ -216,6 +216,6 @@ def send(net: Network, answer: Any) -> Verdict:
     try:
         sent = net.nodes[0].send_transaction(answer)
     except Refused as refusal:
-        advice = next((advice for words, advice in ADVICE.items() if words in refusal.message), "")
+        advice = ADVICE.get(refusal.rule or "", "")
         return Verdict("wrong", f"{refusal.message}. {advice}")
     return Verdict("right", f"All nodes accept it as {short(sent)}. You have made a payment with nothing but Python.")
