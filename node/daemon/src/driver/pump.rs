@@ -11,13 +11,16 @@ use tally_node_core::chain::deployments::UnknownChange;
 use tally_node_core::event::{Event, RemovalReason};
 use tally_node_core::node::Output;
 use tally_node_core::node::output::Warning;
-use tally_node_core::node::peers::connection::DisconnectReason;
+use tally_node_core::node::peers::connection::{DisconnectReason, Violation};
 use tally_node_core::node::peers::peer::{Direction, PeerId, PeerInfo};
 use tally_primitives::deployment::{Deployment, DeploymentState};
+use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::Timestamp;
+use tally_process::files::{self, Readers};
 use tally_process::tally::commands_in;
+use tally_rpc::node_file::{REFUSED_FILE, RefusedBlock};
 use tally_wire::peer_address::Target;
 use tally_wire::{Message, Services};
 use tokio::time::Instant;
@@ -28,9 +31,19 @@ use crate::machine::{clock, save_addresses};
 use crate::network::dial::Hints;
 use crate::network::{Backlog, PeerEvent, Remote, TOTAL_QUEUE_BYTES, dial, resolve_seeds};
 
+/// Entries of `refused.json`. A whole branch needs only one.
+const REFUSED_BLOCKS_KEPT: usize = 16;
+
 impl Loop {
     /// Carries out all outputs of the node, in order. Returns whether a change set was handed to the store.
     pub(super) fn pump(&mut self) -> Result<bool, DriverError> {
+        // Before anything is passed on, so that no peer records an earlier time.
+        self.core.record_arrivals();
+
+        if let Some(disagreement) = self.core.node.chain().verifier().take_disagreement() {
+            tracing::error!("{disagreement}");
+        }
+
         let mut has_stored = false;
         let mut is_collected = false;
         let mut cut_off = Vec::new();
@@ -51,6 +64,11 @@ impl Loop {
                     }
                     Output::Disconnect { peer, address, reason } => {
                         self.refusals.log(peer, address, &reason, self.core.node.chain().params());
+                        if let DisconnectReason::Violation { violation } = &reason
+                            && let Violation::Header { hash, error } | Violation::Block { hash, error } = &**violation
+                        {
+                            self.save_refusal(*hash, error.to_string());
+                        }
                         self.core.remove_peer(peer);
                     }
                     Output::Emit(event) => self.publish(event),
@@ -68,6 +86,24 @@ impl Loop {
             };
             self.core.remove_peer(peer);
             self.core.node.handle_peer_gone(clock::now(), peer, &reason);
+        }
+    }
+
+    /// Lets a local testnet explain why its nodes disagree, also after a restart.
+    fn save_refusal(&self, hash: BlockHash, reason: String) {
+        if !self.core.node.chain().params().is_local_testnet() {
+            return;
+        }
+        let mut refused = RefusedBlock::read_all(self.store.directory());
+        if refused.iter().any(|block| block.hash == hash) {
+            return;
+        }
+
+        refused.push(RefusedBlock { hash, reason });
+        let last = &refused[refused.len().saturating_sub(REFUSED_BLOCKS_KEPT)..];
+        let path = self.store.directory().join(REFUSED_FILE);
+        if let Err(error) = files::replace(&path, &serde_json::to_vec(last).unwrap_or_default(), Readers::Owner) {
+            tracing::warn!("cannot write {}: {error}", path.display());
         }
     }
 
@@ -190,6 +226,7 @@ impl Loop {
         log(&event, self.core.node.chain().is_syncing());
         self.core.counts.count(&event);
         match &event {
+            Event::BlockRejected { hash, reason } => self.save_refusal(*hash, reason.clone()),
             Event::PeerConnected { peer, .. } => self.on_peer_ready(PeerId(*peer)),
             Event::TipChanged { new, .. } => {
                 let tip = *new;
