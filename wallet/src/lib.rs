@@ -1,4 +1,5 @@
-//! The wallet: keys, coins, payments. It trusts a node with what is in the chain, and with nothing else. In light mode it trusts nobody.
+//! The wallet: keys, coins, payments. It trusts a node with what is in the chain, and with nothing else. Light mode checks headers and filters
+//! itself, but needs one honest peer, and trusts the miners that the blocks with the most work are valid.
 //!
 //! **Forbids** any knowledge of the node's inside: it speaks JSON-RPC (`tally-rpc`) or the peer protocol (`tally-wire`), and imports no crate of the
 //! node. The library does not know the program around it: command line, questions, hints and exit codes are in [`program`] alone, and only few
@@ -7,11 +8,11 @@
 //!
 //! # Map
 //!
-//! The first four rooms are in the crate `tally-wallet-core`, which phones run too. The rooms, lowest first. Each imports only from those below it, which stand before it in this table.
+//! The first four modules are in the crate `tally-wallet-core`, which phones run too. Each module imports only from those before it in this table.
 //!
-//! | room | what |
+//! | module | what |
 //! |---|---|
-//! | [`keys`] | from backup words to keys and addresses; signed messages |
+//! | [`keys`] | from the recovery phrase to keys and addresses; signed messages |
 //! | [`policies`] | who may spend coins, in words, and the witness that proves it |
 //! | [`orders`] | what the owner wants to pay, and why it is never paid twice |
 //! | [`ledger`] | what the wallet knows: coins, history, labels, and what its owner decided |

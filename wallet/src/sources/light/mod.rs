@@ -1,4 +1,4 @@
-//! Light mode: the wallet follows the chain itself, over the peer protocol, and trusts nobody.
+//! Light mode: the wallet follows the chain itself, over the peer protocol. It trusts the miners and one honest peer.
 //!
 //! It checks the proof of work and the difficulty of every header, and keeps the chain with the most work. Compact filters show which blocks may
 //! concern the wallet. It downloads these blocks completely, and checks them against their headers. No peer learns which addresses are the wallet's.
