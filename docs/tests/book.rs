@@ -196,8 +196,7 @@ fn commands_start_with_tally() {
     assert!(lacks_tally("A=1 target/release/wallet send", true) && lacks_tally("node", false));
     assert!(!lacks_tally("tally wallet send", false) && !lacks_tally("node", true));
     let mut complaints = Vec::new();
-    // Decision records are not edited later.
-    for page in markdown::all_pages().into_iter().filter(|page| !page.path.starts_with("docs/decisions/")) {
+    for page in markdown::all_pages() {
         let (fences, prose) = markdown::split(&page.text);
         let spans: Vec<String> = prose.iter().flat_map(|(_, line)| markdown::inline_code(line)).collect();
         let in_blocks = console::command_lines(&fences).map(|line| (line, false));
