@@ -2,14 +2,19 @@
 //! schedule words.
 //!
 //! The processor can begin two rounds in every cycle, but the next two of the same hash only after four. So several
-//! hashes are under way: four versions that read the same schedule, or two nonces that make their own, for which the
-//! sixteen registers just suffice.
+//! hashes must be under way, and the sixteen registers limit how many:
+//!
+//! - With one version, two nonces are hashed side by side, each with its own schedule.
+//! - With several versions, pairs of them go through a pipeline of three stages: the header's hash, the schedule of its
+//!   digest, and the digest's hash. All stages work at the same time, on different pairs. So four hashes are under way,
+//!   and none of them waits for its schedule.
 
 use std::arch::asm;
 use std::arch::x86_64::{
     __m128i, _mm_add_epi32, _mm_alignr_epi8, _mm_blend_epi16, _mm_cvtsi128_si32, _mm_set_epi32, _mm_setzero_si128,
     _mm_sha256msg1_epu32, _mm_sha256msg2_epu32, _mm_sha256rnds2_epu32, _mm_shuffle_epi32,
 };
+use std::hint::black_box;
 use std::ops::RangeInclusive;
 
 use crate::bound::{self, Processor};
@@ -43,7 +48,8 @@ impl Kernel for ShaNi {
 
     fn scan(&self, prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {
         assert!(self.is_available(), "this processor lacks the instructions of the kernel sha-ni");
-        // SAFETY: the processor has every feature that `scan` is compiled for, as the line above checks.
+        let scan = if prepared.midstates().len() == 1 { scan_one_version } else { scan_versions };
+        // SAFETY: the processor has every feature that `scan` is compiled for, as the assertion checks.
         unsafe { scan(prepared, nonces, hits) }
     }
 }
@@ -56,6 +62,9 @@ type State = [Quad; 2];
 
 /// The last sixteen schedule words, each in the place of its index modulo sixteen.
 type Ring = [Quad; 4];
+
+/// All schedule words with their constants, in groups of four rounds.
+type Schedule = [Quad; 16];
 
 /// What a header's digest starts from: the midstate, and the state after round 3, which still lacks the nonce in `a` and
 /// `e`.
@@ -163,90 +172,154 @@ fn digests_of_nonces((midstate, start): &Start, tail: Quad, nonces: [Quad; 2]) -
     states
 }
 
-/// The digests of four versions of a header with the same nonce, and so with the same schedule.
+/// The block that the second hash compresses.
 #[inline]
 #[target_feature(enable = "sha,sse4.1,ssse3")]
-fn digests_of_versions(starts: [&Start; 4], nonce: Quad, schedule: &[Quad; 16]) -> [State; 4] {
-    let mut states = starts.map(|start| start.1);
-    for [abef, _] in &mut states {
-        *abef = _mm_add_epi32(*abef, nonce);
-    }
-    for words in &schedule[1..] {
-        // All hashes do two rounds, then all do the next two: these must wait for the first.
-        for [abef, cdgh] in &mut states {
-            *cdgh = _mm_sha256rnds2_epu32(*cdgh, *abef, *words);
-        }
-        for [abef, cdgh] in &mut states {
-            *abef = _mm_sha256rnds2_epu32(*abef, *cdgh, _mm_shuffle_epi32::<0x0e>(*words));
-        }
-    }
-    for (state, start) in states.iter_mut().zip(starts) {
-        *state = sum(*state, start.0);
-    }
-    states
+fn digest_block([abef, cdgh]: State) -> Ring {
+    // (f, e, b, a) and (h, g, d, c) to (a, b, c, d) and (e, f, g, h).
+    let abef = _mm_shuffle_epi32::<0x1b>(abef);
+    let cdgh = _mm_shuffle_epi32::<0xb1>(cdgh);
+    let abcd = _mm_blend_epi16::<0xf0>(abef, cdgh);
+    let efgh = _mm_alignr_epi8::<8>(cdgh, abef);
+    [abcd, efgh, quad([ONE_BIT, 0, 0, 0]), quad([0, 0, 0, DIGEST_BITS])]
 }
 
-/// The most significant word of the digests' hashes, its bytes reversed.
+/// The most significant word of a hash, its bytes reversed, from the state after round 59.
 #[inline]
 #[target_feature(enable = "sha,sse4.1,ssse3")]
-fn top_words(digests: [State; 2]) -> [u32; 2] {
-    let mut rings = [[_mm_setzero_si128(); 4]; 2];
-    for (ring, [abef, cdgh]) in rings.iter_mut().zip(digests) {
-        // (f, e, b, a) and (h, g, d, c) to (a, b, c, d) and (e, f, g, h).
-        let (abef, cdgh) = (_mm_shuffle_epi32::<0x1b>(abef), _mm_shuffle_epi32::<0xb1>(cdgh));
-        let (abcd, efgh) = (_mm_blend_epi16::<0xf0>(abef, cdgh), _mm_alignr_epi8::<8>(cdgh, abef));
-        *ring = [abcd, efgh, quad([ONE_BIT, 0, 0, 0]), quad([0, 0, 0, DIGEST_BITS])];
-    }
-    let mut states = [state(&INITIAL); 2];
-    rounds::<0>(&mut states, &mut rings);
-    let mut tops = [0; 2];
-    for ((top, [abef, cdgh]), ring) in tops.iter_mut().zip(states).zip(&mut rings) {
-        // After round 61 the lowest place has what was `e` after round 60: the hash's last word.
-        let newest = _mm_sha256rnds2_epu32(cdgh, abef, words::<15>(ring));
-        *top = _mm_cvtsi128_si32(newest).cast_unsigned().wrapping_add(INITIAL[7]);
-    }
-    tops
+fn top_word([abef, cdgh]: State, last_words: Quad) -> u32 {
+    // After round 61 the lowest place has what was `e` after round 60: the hash's last word.
+    let newest = _mm_sha256rnds2_epu32(cdgh, abef, last_words);
+    _mm_cvtsi128_si32(newest).cast_unsigned().wrapping_add(INITIAL[7])
 }
 
 #[target_feature(enable = "sha,sse4.1,ssse3")]
-fn schedule(tail: Quad, nonce: Quad) -> [Quad; 16] {
-    let (mut ring, mut schedule) = (block(tail, nonce), [_mm_setzero_si128(); 16]);
-    unroll!(GROUP in [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15] {
-        schedule[GROUP] = words::<GROUP>(&mut ring);
-    });
-    schedule
+fn starts(prepared: &Prepared) -> Vec<Start> {
+    start::Start::all(prepared).iter().map(|start| (state(&start.midstate), state(&start.state))).collect()
 }
 
+#[inline]
 #[target_feature(enable = "sha,sse4.1,ssse3")]
-fn scan(prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {
-    let starts: Vec<Start> =
-        start::Start::all(prepared).iter().map(|start| (state(&start.midstate), state(&start.state))).collect();
-    let Some(last) = starts.last() else { return };
-    let zeros = candidates::zero_bits(prepared.target_top);
+fn tail(prepared: &Prepared) -> Quad {
     let [root, time, bits] = prepared.tail;
-    let tail = quad([root, time, bits, 0]);
-    if let [single] = &*starts {
-        for run in candidates::runs(nonces, 2) {
-            let tops = top_words(digests_of_nonces(single, tail, [word(run.nonce(0)), word(run.nonce(1))]));
-            for (offset, _) in tops.iter().enumerate().filter(|(_, top)| *top & zeros == 0) {
-                run.confirm(prepared, 0, offset, 1, hits);
-            }
+    quad([root, time, bits, 0])
+}
+
+#[target_feature(enable = "sha,sse4.1,ssse3")]
+fn scan_one_version(prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {
+    let Some(start) = starts(prepared).pop() else { return };
+    let zeros = candidates::zero_bits(prepared.target_top);
+    let tail = tail(prepared);
+
+    for run in candidates::runs(nonces, 2) {
+        let digests = digests_of_nonces(&start, tail, [word(run.nonce(0)), word(run.nonce(1))]);
+
+        let mut rings = [digest_block(digests[0]), digest_block(digests[1])];
+        let mut states = [state(&INITIAL); 2];
+        rounds::<0>(&mut states, &mut rings);
+
+        let tops = [top_word(states[0], words::<15>(&mut rings[0])), top_word(states[1], words::<15>(&mut rings[1]))];
+        for (offset, _) in tops.iter().enumerate().filter(|(_, top)| *top & zeros == 0) {
+            run.confirm(prepared, 0, offset, 1, hits);
         }
-        return;
     }
-    for run in candidates::runs(nonces, 1) {
-        let nonce = word(run.nonce(0));
-        let schedule = schedule(tail, nonce);
-        for (group, together) in starts.chunks(4).enumerate() {
-            // The last group may lack versions. Their hashes are ignored.
-            let full = [0, 1, 2, 3].map(|version| together.get(version).unwrap_or(last));
-            let [a, b, c, d] = digests_of_versions(full, nonce, &schedule);
-            let ([a, b], [c, d]) = (top_words([a, b]), top_words([c, d]));
-            for (version, top) in [a, b, c, d].iter().enumerate().take(together.len()) {
-                if top & zeros == 0 {
-                    run.confirm(prepared, group * 4 + version, 0, 1, hits);
+}
+
+/// Four rounds of two hashes with the same schedule.
+#[inline]
+#[target_feature(enable = "sha,sse4.1,ssse3")]
+fn four_shared_rounds(states: &mut [State; 2], words: Quad) {
+    // Both do two rounds, then both do the next two: these must wait for the first.
+    for [abef, cdgh] in &mut *states {
+        *cdgh = _mm_sha256rnds2_epu32(*cdgh, *abef, words);
+    }
+    for [abef, cdgh] in states {
+        *abef = _mm_sha256rnds2_epu32(*abef, *cdgh, _mm_shuffle_epi32::<0x0e>(words));
+    }
+}
+
+/// As [`side_by_side`], for the pipeline. It also keeps the schedules in memory, for which there are no registers.
+#[inline]
+#[target_feature(enable = "sha,sse4.1,ssse3")]
+fn stages_side_by_side(first: &mut [State; 2], second: &mut [State; 2]) {
+    // SAFETY: no instruction at all, as there.
+    unsafe {
+        asm!(
+            "/* {0} {1} {2} {3} */",
+            inout(xmm_reg) first[0][0],
+            inout(xmm_reg) first[1][0],
+            inout(xmm_reg) second[0][0],
+            inout(xmm_reg) second[1][0],
+            options(nostack, preserves_flags),
+        );
+    }
+}
+
+/// Steps from a pair's entry into the pipeline to its result.
+const PIPELINE_DELAY: u8 = 2;
+
+/// Appends the hits of the pair that entered the pipeline in this step of a scan.
+#[cold]
+fn confirm_pair(prepared: &Prepared, nonces: &RangeInclusive<u32>, step: u64, hits: &mut Vec<Hit>) {
+    let pairs = prepared.midstates().len().div_ceil(2) as u64;
+    let Ok(nonce) = u32::try_from(u64::from(*nonces.start()) + step / pairs) else { return };
+    let Ok(first) = usize::try_from(step % pairs * 2) else { return };
+
+    let both = [first, first + 1].map(|version| Hit { nonce, version });
+    hits.extend(both.into_iter().filter(|hit| nonces.contains(&nonce) && prepared.is_hit(*hit)));
+}
+
+#[target_feature(enable = "sha,sse4.1,ssse3")]
+fn scan_versions(prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {
+    let zeros = candidates::zero_bits(prepared.target_top);
+    let tail = tail(prepared);
+    // With an odd number of versions, the last one is hashed twice.
+    let pairs: Vec<[Start; 2]> = starts(prepared).chunks(2).map(|two| [two[0], two[two.len() - 1]]).collect();
+
+    // What each stage leaves for the next one. `black_box` keeps the compiler from copying it.
+    let mut digests = [state(&INITIAL); 2];
+    let mut memory: [[Schedule; 2]; 2] = [[[_mm_setzero_si128(); 16]; 2]; 2];
+    let [mut ready, mut next] = black_box(memory.each_mut());
+    let mut shared: Schedule = [_mm_setzero_si128(); 16];
+    let shared = black_box(&mut shared);
+
+    // Further nonces push the last pairs out of the pipeline.
+    let mut step: u64 = 0;
+    for nonce in nonces.clone().chain([0; PIPELINE_DELAY as usize]) {
+        let nonce = word(nonce);
+        let mut ring = block(tail, nonce);
+        unroll!(GROUP in [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15] {
+            shared[GROUP] = words::<GROUP>(&mut ring);
+        });
+
+        for [(one_midstate, one), (other_midstate, other)] in &pairs {
+            let mut first = [[_mm_add_epi32(one[0], nonce), one[1]], [_mm_add_epi32(other[0], nonce), other[1]]];
+            let mut second = [state(&INITIAL); 2];
+
+            unroll!(GROUP in [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15] {
+                // The registers suffice for one schedule at a time, so each is made at twice the pace.
+                if GROUP % 8 == 0 {
+                    ring = digest_block(digests[GROUP / 8]);
                 }
+                next[GROUP / 8][GROUP % 8 * 2] = words::<{ GROUP % 8 * 2 }>(&mut ring);
+                next[GROUP / 8][GROUP % 8 * 2 + 1] = words::<{ GROUP % 8 * 2 + 1 }>(&mut ring);
+
+                if let Some(words) = shared.get(GROUP + 1) {
+                    four_shared_rounds(&mut first, *words);
+                    second = [four_rounds(second[0], ready[0][GROUP]), four_rounds(second[1], ready[1][GROUP])];
+                    stages_side_by_side(&mut first, &mut second);
+                }
+            });
+
+            let tops = [top_word(second[0], ready[0][15]), top_word(second[1], ready[1][15])];
+            let has_candidate = tops.iter().any(|top| top & zeros == 0);
+            std::mem::swap(&mut ready, &mut next);
+            digests = [sum(first[0], *one_midstate), sum(first[1], *other_midstate)];
+
+            if has_candidate && let Some(entered) = step.checked_sub(PIPELINE_DELAY.into()) {
+                confirm_pair(prepared, &nonces, entered, hits);
             }
+            step += 1;
         }
     }
 }
