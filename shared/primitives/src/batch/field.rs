@@ -87,13 +87,12 @@ impl Field {
 
     #[inline(always)]
     pub fn multiply(&self, other: &Field) -> Field {
-        let mut wide = [0; 8];
+        let mut wide = [0_u64; 8];
         for (i, a) in self.0.iter().enumerate() {
-            let mut carry = 0;
-            for (j, b) in other.0.iter().enumerate() {
-                (wide[i + j], carry) = a.carrying_mul_add(*b, wide[i + j], carry);
+            let mut carry = false;
+            for (j, word) in times_word(&other.0, *a).into_iter().enumerate() {
+                (wide[i + j], carry) = wide[i + j].carrying_add(word, carry);
             }
-            wide[i + 4] = carry;
         }
         Field::fold(&wide)
     }
@@ -124,12 +123,14 @@ impl Field {
     /// 512 bits modulo p: the upper half times `FOLD` is added to the lower half.
     #[inline(always)]
     fn fold(wide: &[u64; 8]) -> Field {
-        let (mut words, mut high) = ([0; 4], 0);
+        let upper = times_word(&[wide[4], wide[5], wide[6], wide[7]], FOLD);
+        let mut words = [0; 4];
+        let mut carry = false;
         for i in 0..4 {
-            (words[i], high) = wide[i + 4].carrying_mul_add(FOLD, wide[i], high);
+            (words[i], carry) = wide[i].carrying_add(upper[i], carry);
         }
-        let more = u128::from(high) * u128::from(FOLD);
-        let mut carry;
+
+        let more = u128::from(upper[4] + u64::from(carry)) * u128::from(FOLD);
         (words[0], carry) = words[0].overflowing_add(more as u64);
         (words[1], carry) = words[1].carrying_add((more >> 64) as u64, carry);
         if !carry {
@@ -152,6 +153,20 @@ impl Field {
         words[0] = words[0].wrapping_add(u64::from(carry) * FOLD);
         Field(words)
     }
+}
+
+/// One row of a long multiplication. It is added as a whole, because the processor has only one carry flag.
+#[inline(always)]
+fn times_word(words: &[u64; 4], factor: u64) -> [u64; 5] {
+    let mut row = [0_u64; 5];
+    let mut carry = false;
+    for i in 0..4 {
+        let (low, high) = factor.carrying_mul(words[i], 0);
+        (row[i], carry) = row[i].carrying_add(low, carry);
+        row[i + 1] = high;
+    }
+    row[4] += u64::from(carry);
+    row
 }
 
 /// Replaces each number by its inverse, with a single division and three multiplications for each (Montgomery 1987). None

@@ -112,10 +112,22 @@ impl Buckets {
         pairs.retain(|(_, a, b)| !(a.x.equals(&b.x) && a.y.equals(&b.y.negate())));
         let (rises, mut runs): (Vec<_>, Vec<_>) = pairs.iter().map(|(_, a, b)| a.slope_to(b)).unzip();
         invert_all(&mut runs);
-        for (((bucket, a, b), rise), inverse_run) in pairs.iter().zip(&rises).zip(&runs) {
-            let slope = rise.multiply(inverse_run);
-            let x = slope.square().subtract(&a.x).subtract(&b.x);
-            self.put(*bucket, Point { x, y: slope.multiply(&a.x.subtract(&x)).subtract(&a.y) });
+
+        // Each step is done for all pairs before the next one, so no product waits for the one before it.
+        let mut slopes = rises;
+        for (slope, inverse_run) in slopes.iter_mut().zip(&runs) {
+            *slope = slope.multiply(inverse_run);
+        }
+        for ((_, a, b), slope) in pairs.iter_mut().zip(&slopes) {
+            // From here on, `b` is the sum.
+            b.x = slope.square().subtract(&a.x).subtract(&b.x);
+        }
+        for ((_, a, sum), slope) in pairs.iter_mut().zip(&slopes) {
+            sum.y = slope.multiply(&a.x.subtract(&sum.x)).subtract(&a.y);
+        }
+
+        for (bucket, _, sum) in pairs {
+            self.put(bucket, sum);
         }
     }
 
