@@ -11,7 +11,7 @@
 //! |---|---|
 //! | [`shell`] | quotes words of commands that people copy |
 //! | [`home`] | `~` in paths, and the usual directory of a local testnet |
-//! | [`system`] | what Unix and Windows do differently: all code for a single system is here |
+//! | [`system`] | what Unix and Windows do differently |
 //! | [`files`] | replaces files in one step, and locks them |
 //! | [`disks`] | remembers which directories are on another disk, and notices when that is missing |
 //! | [`tally`] | the program that contains all others, and how it shows commands |

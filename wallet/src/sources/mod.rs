@@ -1,4 +1,4 @@
-//! Where the wallet learns about the chain and hands over its payments: nodes that its owner trusts, or in light mode peers that nobody trusts.
+//! Where the wallet learns about the chain and hands over its payments: nodes that its owner trusts, or in light mode peers whose answers it checks as far as it can.
 
 pub mod light;
 mod scan;
