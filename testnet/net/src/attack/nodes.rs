@@ -267,7 +267,9 @@ impl Attacker {
         }
 
         fs::copy(net.network_file(), layout.network_file()).map_err(Error::file("copy", net.network_file()))?;
-        let mut supervisor = Supervisor::start(layout, vec![Plan::new(name.clone(), &programs.node)])?;
+        let index_engine = Settings::load(net)?.and_then(|settings| settings.index_engine);
+        let plan = Plan { index_engine, ..Plan::new(name, &programs.node) };
+        let mut supervisor = Supervisor::start(layout, vec![plan])?;
         let node = wait_until_ready(&mut supervisor, interrupts)?;
         let client = patient_client(layout, &node).ok_or_else(|| layout.not_running())?;
         let node = NamedNode { name: ATTACKER.to_owned(), client };

@@ -13,6 +13,7 @@ use std::panic::resume_unwind;
 use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tally_primitives::address::Address;
@@ -88,6 +89,7 @@ pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSi
         made_for_hashrate,
         clock_ahead_seconds: 0,
         old_rules: BTreeSet::new(),
+        index_engine: None,
         alice,
         bob,
         miner,
@@ -149,6 +151,26 @@ fn refuse_other_files(layout: &Layout, is_allowed: fn(&str) -> bool) -> Result<(
     }
 }
 
+/// The storage engine of a node's index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum IndexEngine {
+    Fjall,
+    Sled,
+    Redb,
+}
+
+impl IndexEngine {
+    /// As `node --index-engine` takes it.
+    pub fn name(self) -> &'static str {
+        match self {
+            IndexEngine::Fjall => "fjall",
+            IndexEngine::Sled => "sled",
+            IndexEngine::Redb => "redb",
+        }
+    }
+}
+
 /// `settings.json`: what the network was made with, and the options of the last `up`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
@@ -165,6 +187,9 @@ pub struct Settings {
     /// Nodes without the network's newest rules, counted from 0.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub old_rules: BTreeSet<usize>,
+    /// `None` leaves the choice to each node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub index_engine: Option<IndexEngine>,
     /// Alice's first address. The genesis block pays her coins to it.
     pub alice: Address,
     /// The same for Bob.

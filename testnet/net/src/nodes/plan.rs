@@ -10,7 +10,7 @@ use tally_process::system::CommandExt;
 use tally_testnet_core::topology::{self, links};
 
 use crate::files::{Error, Layout};
-use crate::network::{Addresses, MAX_NODES, Program, Settings};
+use crate::network::{Addresses, IndexEngine, MAX_NODES, Program, Settings};
 use crate::routers::Namespace;
 
 #[derive(Clone, Debug)]
@@ -23,6 +23,7 @@ pub struct Plan {
     pub preferred: Option<Addresses>,
     /// Its log filter.
     pub log: Option<String>,
+    pub index_engine: Option<IndexEngine>,
     pub mining: Option<Mining>,
     /// Receives the rewards of miners that connect by Stratum and name no address.
     pub payout: Option<Address>,
@@ -71,6 +72,7 @@ impl Plan {
             ports: None,
             preferred: None,
             log: None,
+            index_engine: None,
             mining: None,
             payout: None,
             stratum: None,
@@ -90,6 +92,7 @@ impl Plan {
         let plan = |index: usize| Plan {
             mining: Some(Mining { address: settings.miner.clone(), limit }),
             payout: Some(settings.miner.clone()),
+            index_engine: settings.index_engine,
             has_old_rules: settings.old_rules.contains(&index),
             dials: links.iter().filter(|link| link.from == index).map(|link| link.to).collect(),
             ..Plan::new(topology::node_name(index), program)
@@ -147,6 +150,9 @@ impl Plan {
         add("--web-names", path(layout.people_names()));
         if let Some(filter) = &self.log {
             add("--log", filter.clone());
+        }
+        if let Some(engine) = self.index_engine {
+            add("--index-engine", engine.name().to_owned());
         }
         if self.closed {
             add("--web-closed", "true".to_owned());

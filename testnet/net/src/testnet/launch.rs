@@ -13,7 +13,7 @@ use crate::cleanup::{clean_up, delete, delete_all};
 use crate::files::copy::Version;
 use crate::files::{Error, Layout, json_in, save_json};
 use crate::network::{
-    self, Addresses, Conditions, MAX_NODES, NetworkSize, Programs, Settings, State, people, rules, saved,
+    self, Addresses, Conditions, IndexEngine, MAX_NODES, NetworkSize, Programs, Settings, State, people, rules, saved,
 };
 use crate::nodes::{Homes, Plan, Ports, Supervisor, delay};
 use crate::routers::{Internet, Router};
@@ -46,6 +46,7 @@ pub struct Options {
     pub spacing: Option<u32>,
     pub base_port: Option<u16>,
     pub old_rules: Option<u8>,
+    pub index_engine: Option<IndexEngine>,
     pub routers: Vec<Router>,
     pub stratum: Option<SocketAddr>,
     /// The nodes' log filter.
@@ -205,6 +206,7 @@ fn open_network(
     }
     settings.nodes = options.nodes.unwrap_or(settings.nodes);
     settings.hashrate = options.hashrate.unwrap_or(settings.hashrate);
+    settings.index_engine = options.index_engine.or(settings.index_engine);
     choose_old(&mut settings, &params, options)?;
     settings.save(layout)?;
     if settings.hashrate > 0 && settings.hashrate < settings.made_for_hashrate / 2 {
@@ -228,6 +230,7 @@ fn create(layout: &Layout, programs: &Programs, options: &Options) -> Result<Set
     let params = rules::fresh(made_for_hashrate, options.spacing.unwrap_or(usual_spacing))?;
     let size = NetworkSize { nodes: options.nodes.unwrap_or(DEFAULT_NODES), hashrate, made_for_hashrate };
     let mut settings = network::create(layout, &programs.wallet, params.clone(), size)?;
+    settings.index_engine = options.index_engine;
     choose_old(&mut settings, &params, options)?;
     settings.save(layout)?;
     Ok(settings)

@@ -114,6 +114,7 @@ fn fixture_at(script: &str, is_closed: bool, public: Option<&str>) -> Fixture {
         made_for_hashrate: 1,
         clock_ahead_seconds: 0,
         old_rules: BTreeSet::new(),
+        index_engine: None,
         alice: address(1),
         bob: address(2),
         miner: address(3),
@@ -290,8 +291,8 @@ fn a_refusal_names_what_is_wrong() {
         (json!({ "action": "attack", "share": 0.5, "confirmations": 101 }), "confirmations"),
         (json!({ "action": "speed", "factor": 2 }), "from 0 to 1"),
         (json!({ "action": "go_on" }), "no attack is waiting"),
-        (json!({ "action": "offer", "block": "00", "header": "", "coinbase": "" }), ""),
-        (json!([1]), ""),
+        (json!({ "action": "offer", "block": "00", "header": "", "coinbase": "" }), "'00' is not a hash"),
+        (json!([1]), "invalid type: integer `1`"),
     ] {
         let (status, answer) = fixture.control(&action);
         assert_eq!((status, &answer["code"]), (400, &json!(2)), "{action}: {answer}");

@@ -7,6 +7,7 @@ mod changes;
 mod class;
 mod control;
 mod crash;
+mod engines;
 mod errors;
 mod events;
 mod lifecycle;

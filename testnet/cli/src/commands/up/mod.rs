@@ -13,7 +13,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args as ClapArgs, ValueEnum};
 use tally_class::ClassPlan;
 use tally_net::files::Error;
-use tally_net::network::{MAX_NODES, Programs, rules};
+use tally_net::network::{IndexEngine, MAX_NODES, Programs, rules};
 use tally_net::routers::Router;
 use tally_net::terminal::{Interrupts, warnings};
 use tally_net::testnet::{Options, Survey, Testnet};
@@ -31,7 +31,7 @@ use output::Output;
 
 /// The options that `testnet up -h` only names.
 const HEADINGS: &Groups = &[
-    ("Experiments", &["made-for", "old-rules", "routers", "stratum-listen", "log"]),
+    ("Experiments", &["made-for", "old-rules", "index-engine", "routers", "stratum-listen", "log"]),
     ("Control room", &["web", "no-web", "closed", "tls", "tls-certificate", "tls-key", "public-url"]),
     ("Class", &["class", "relay"]),
     ("Scripts", &["base-port", "until-eof", "delete", "json"]),
@@ -92,6 +92,10 @@ pub struct UpArgs {
     /// while the network runs [default: as last time, else 0]
     #[arg(long, value_name = "N")]
     pub old_rules: Option<u8>,
+    /// Storage engine of the nodes' indexes: fjall, sled or redb; a change rebuilds them [default: as last time, else
+    /// fjall]
+    #[arg(long, value_name = "ENGINE", hide_possible_values = true)]
+    pub index_engine: Option<IndexEngine>,
     /// Start one public node, and one behind each of these home routers: none, cone, address, port or symmetric, from
     /// open to strict, or masquerade (plain Linux); needs Linux and root
     #[arg(long, value_name = "KIND,…", value_delimiter = ',', value_parser = router_kind(), hide_possible_values = true)]
@@ -167,6 +171,7 @@ impl UpArgs {
             spacing: self.spacing,
             base_port: self.base_port,
             old_rules: self.old_rules,
+            index_engine: self.index_engine,
             routers: self.routers.clone(),
             stratum: self.stratum_listen.map(|address| address.or(THIS_MACHINE)),
             log: self.log.clone(),

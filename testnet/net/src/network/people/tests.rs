@@ -23,6 +23,7 @@ fn added_people_follow_the_first_three() {
         made_for_hashrate: 1,
         clock_ahead_seconds: 0,
         old_rules: BTreeSet::new(),
+        index_engine: None,
         alice: address(1),
         bob: address(2),
         miner: address(3),
