@@ -212,7 +212,8 @@ fn bench_of_one_kernel_is_one_row() {
     let (_, table, _) = outcome(&["bench", "--kernel", "auto", "--threads", "1", "--seconds", "0.1"]);
     let first = table.lines().next().unwrap_or_default();
     assert!(first.contains(" hashes a second (") && first.ends_with(" on 1 thread"), "{table}");
-    assert_eq!(table.lines().count(), 8, "{table}");
+    // On a busy machine, a warning comes before the first empty line.
+    assert_eq!(table.lines().skip_while(|line| !line.is_empty()).count(), 7, "{table}");
 }
 
 #[test]

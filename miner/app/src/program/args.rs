@@ -164,7 +164,8 @@ cycles per hash. `of bound` compares a kernel with the best that its instruction
 
 With --json each line is an object: kernel, threads, versions, hashes, seconds, mhs, mhs_per_core, cpu_seconds, \
 mhs_per_cpu_second, ratio_to_scalar (to scalar on as many threads in this run, by CPU time; null without it), clock_ghz, \
-cycles_per_hash, share_of_bound, limit, over_limit (a fraction; both null without --limit).";
+cycles_per_hash, share_of_bound, limit, over_limit (a fraction; both null without --limit), mhs_if_idle (an estimate \
+if the machine was busy, else null).";
 
 #[derive(Args)]
 pub struct BenchArgs {

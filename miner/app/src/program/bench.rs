@@ -64,6 +64,9 @@ const WARM_UP: Duration = Duration::from_millis(50);
 /// The beginning of each turn, in which the last contender's threads stop and the next ones start. It is not measured.
 const LEAD: Duration = Duration::from_millis(5);
 
+/// The machine counts as busy if the threads get less than this share of their cores' time.
+const BUSY_BELOW: f64 = 0.8;
+
 fn measure(args: &BenchArgs, show_progress: impl Fn(&str)) -> Result<Run, MinerError> {
     let kernels = chosen_kernels(args)?;
     let mut contenders = Vec::new();
@@ -137,7 +140,9 @@ impl Contender {
         let versions = together(kernel, version_mask);
         let cycles_at_least = kernel.cycles_at_least(versions);
         let (kernel, cpu_seconds) = (kernel.name(), Some(0.0));
-        let measured = Measured { kernel, threads, versions, cpu_seconds, cycles_at_least, ..Measured::default() };
+        let cores = threads.min(EngineConfig::default().threads);
+        let measured =
+            Measured { kernel, threads, cores, versions, cpu_seconds, cycles_at_least, ..Measured::default() };
         Ok(Contender { engine, measured })
     }
 
@@ -179,20 +184,25 @@ fn clock() -> f64 {
     f64::from(CYCLES) / seconds
 }
 
-/// CPU time of this process's living threads, to the nanosecond (Linux; see proc(5), schedstat).
+/// CPU time of all threads of this process.
+#[cfg(unix)]
 fn process_cpu_seconds() -> Option<f64> {
-    let mut nanoseconds = 0_u64;
-    for task in std::fs::read_dir("/proc/self/task").ok()? {
-        let statistics = std::fs::read_to_string(task.ok()?.path().join("schedstat")).ok()?;
-        nanoseconds += statistics.split(' ').next()?.parse::<u64>().ok()?;
-    }
-    Some(nanoseconds as f64 / 1e9)
+    use rustix::time::{ClockId, clock_gettime};
+
+    Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).ok().map(|time| time.as_secs_f64())
+}
+
+#[cfg(not(unix))]
+fn process_cpu_seconds() -> Option<f64> {
+    None
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Measured {
     kernel: &'static str,
     threads: usize,
+    /// How many of the threads can run at the same time.
+    cores: usize,
     /// How many versions of a header were tried together.
     versions: usize,
     hashes: u64,
@@ -212,11 +222,17 @@ impl Measured {
 
     /// The hash rate for each thread, or for each core if there are fewer cores.
     fn mhs_per_core(&self) -> f64 {
-        self.mhs() / self.threads.min(EngineConfig::default().threads) as f64
+        self.mhs() / self.cores as f64
     }
 
     fn mhs_per_cpu_second(&self) -> Option<f64> {
         self.cpu_seconds.filter(|seconds| *seconds > 0.0).map(|seconds| self.cpu_hashes as f64 / seconds / 1e6)
+    }
+
+    /// The hash rate with all the time of its cores, if it got clearly less. Under a limit, threads rest on purpose.
+    fn mhs_if_idle(&self, limit: Option<f64>) -> Option<f64> {
+        let idle = self.mhs_per_cpu_second()? * self.cores as f64;
+        (limit.is_none() && self.mhs() < BUSY_BELOW * idle).then_some(idle)
     }
 
     /// How many cycles a hash takes on a processor with this clock, in hertz.
@@ -254,6 +270,7 @@ fn json_lines(run: &Run, limit: Option<f64>) -> String {
             "ratio_to_scalar": ratio_to_scalar(row, &run.rows), "clock_ghz": run.clock / 1e9,
             "cycles_per_hash": row.cycles_per_hash(run.clock), "share_of_bound": row.share_of_bound(run.clock),
             "limit": limit, "over_limit": limit.map(|limit| row.over_limit(limit)),
+            "mhs_if_idle": row.mhs_if_idle(limit),
         });
         text.push_str(&object.to_string());
         text.push('\n');
@@ -270,7 +287,10 @@ fn report(run: &Run, limit: Option<f64>) -> String {
         mhs if mhs >= 1.0 => format!("{mhs:.1} million hashes a second (MH/s)"),
         mhs => format!("{:.0} hashes a second (H/s)", mhs * 1e6),
     };
-    let mut lines = vec![format!("{figure}, with {} on {}", best.kernel, threads(best.threads)), String::new()];
+    let mut lines = vec![format!("{figure}, with {} on {}", best.kernel, threads(best.threads))];
+    lines.extend(busy_warning(run, best, limit));
+    lines.push(String::new());
+
     let rivals: Vec<_> = rows.iter().filter(|row| row.threads == best.threads).collect();
     if rivals.len() > 1 && limit.is_none() {
         let bar = |row: &Measured| signs::bar(row.mhs() / best.mhs(), 40);
@@ -285,6 +305,23 @@ fn report(run: &Run, limit: Option<f64>) -> String {
     }
     lines.push(format!("Clock: {:.2} GHz, by a chain of dependent operations\n", run.clock / 1e9));
     lines.join("\n")
+}
+
+/// Says what an idle machine would reach, if that is clearly more than the best row. Another row may be the best then.
+fn busy_warning(run: &Run, best: &Measured, limit: Option<f64>) -> Option<String> {
+    let estimates = run.rows.iter().filter_map(|row| Some((row, row.mhs_if_idle(limit)?)));
+    let (row, idle) = estimates.max_by(|(_, a), (_, b)| a.total_cmp(b))?;
+    if best.mhs() >= BUSY_BELOW * idle {
+        return None;
+    }
+
+    let percent = 100.0 * row.mhs() / idle;
+    Some(format!(
+        "warning: the machine is busy: {} on {} got {percent:.0} % of the CPU time.\n\
+         An idle machine would reach about {idle:.1} MH/s.",
+        row.kernel,
+        threads(row.threads)
+    ))
 }
 
 fn threads(count: usize) -> String {

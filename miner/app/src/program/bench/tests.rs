@@ -2,12 +2,23 @@ use std::time::Duration;
 
 use tally_kernels::{BIP_320_MASK, kernel};
 
-use super::{Measured, Run, clock, measure, ratio_to_scalar, report, together};
+use super::{Measured, Run, clock, json_lines, measure, ratio_to_scalar, report, together};
 use crate::program::args::BenchArgs;
 
+/// A measurement on a machine with two cores.
 fn row(kernel: &'static str, threads: usize, hashes: u64, seconds: f64, cpu_seconds: Option<f64>) -> Measured {
     let (versions, cpu_hashes, cycles_at_least) = (1, hashes, None);
-    Measured { kernel, threads, versions, hashes, seconds, cpu_hashes, cpu_seconds, cycles_at_least }
+    Measured {
+        kernel,
+        threads,
+        cores: threads.min(2),
+        versions,
+        hashes,
+        seconds,
+        cpu_hashes,
+        cpu_seconds,
+        cycles_at_least,
+    }
 }
 
 #[test]
@@ -70,6 +81,35 @@ fn over_limit_is_a_fraction_of_the_limit() {
     let row = row("scalar", 1, 3_060, 3.0, None);
     assert!((row.over_limit(1_000.0) - 0.02).abs() < 1e-12);
     assert!((row.over_limit(2_040.0) + 0.5).abs() < 1e-12);
+}
+
+#[test]
+fn a_busy_machine_gets_a_warning() {
+    // One thread happens to be ahead, but two would be on an idle machine.
+    let rows = vec![row("fast", 1, 9_000_000, 1.0, Some(0.9)), row("fast", 2, 5_000_000, 1.0, Some(0.5))];
+    let run = Run { rows, clock: 3e9 };
+    let expected = "\
+9.0 million hashes a second (MH/s), with fast on 1 thread
+warning: the machine is busy: fast on 2 threads got 25 % of the CPU time.
+An idle machine would reach about 20.0 MH/s.
+";
+    let text = report(&run, None);
+    assert!(text.starts_with(expected), "{text}");
+    assert!(json_lines(&run, None).contains(r#""mhs_if_idle":20.0"#));
+}
+
+#[test]
+fn other_reasons_for_little_cpu_time_get_no_warning() {
+    for (reason, row, limit) in [
+        ("a little noise", row("fast", 2, 1_000, 1.0, Some(1.8)), None),
+        ("more threads than cores", row("fast", 8, 1_000, 1.0, Some(2.0)), None),
+        ("a limit", row("fast", 2, 1_000, 1.0, Some(0.1)), Some(1_000.0)),
+        ("unknown CPU time", row("fast", 2, 1_000, 1.0, None), None),
+    ] {
+        let run = Run { rows: vec![row], clock: 3e9 };
+        assert!(!report(&run, limit).contains("warning"), "{reason}");
+        assert!(json_lines(&run, limit).contains(r#""mhs_if_idle":null"#), "{reason}");
+    }
 }
 
 #[test]
