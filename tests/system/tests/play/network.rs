@@ -1,6 +1,7 @@
 //! Links and nodes that go and come back, and miners that change their minds.
 
-use tally_sim::play::{Action, Done, Settings};
+use tally_sim::play::{Action, Done, Play, Settings};
+use tally_sim::world::news::What;
 
 use super::{act, agree, heights, play, settle, small, wait};
 
@@ -54,15 +55,28 @@ fn a_healed_link_connects_soon() {
     assert!(agree(&play), "{:?}", heights(&play));
 }
 
+/// Lets node 0 mine a block, and returns the neighbours from which node 1 gets something new.
+fn senders_to_node_1(play: &mut Play) -> Vec<usize> {
+    play.take_news();
+    act(play, Action::Mine { node: 0, blocks: None });
+    wait(play, SOON_SECONDS);
+
+    let senders = play.take_news().into_iter().filter_map(|news| match news.what {
+        What::Arrived { from, to: 1, .. } => Some(from),
+        _ => None,
+    });
+    senders.collect()
+}
+
 #[test]
 fn only_the_cut_link_is_silent() {
-    let mut play = play(small(4));
-    wait(&mut play, 5);
-    act(&mut play, Action::Cut { a: 0, b: 1 });
-    act(&mut play, Action::Mine { node: 0, blocks: None });
-    wait(&mut play, 3);
+    // Each of three nodes is linked to both others.
+    let mut play = play(Settings { nodes: 3, ..small(4) });
     settle(&mut play);
-    // The block takes another way.
+    assert_eq!(senders_to_node_1(&mut play), [0]);
+
+    act(&mut play, Action::Cut { a: 0, b: 1 });
+    assert_eq!(senders_to_node_1(&mut play), [2]);
     assert!(agree(&play), "{:?}", heights(&play));
 }
 
@@ -82,7 +96,7 @@ fn a_killed_node_comes_back() {
 }
 
 /// Blocks that are found in the next spacings.
-fn found_in(play: &mut tally_sim::play::Play, spacings: u64) -> f64 {
+fn found_in(play: &mut Play, spacings: u64) -> f64 {
     let before = play.world().blocks_mined();
     wait(play, 10 * spacings);
     (play.world().blocks_mined() - before) as f64 / spacings as f64
@@ -117,7 +131,7 @@ fn blocks_belong_to_the_miners_by_hash_rate() {
     wait(&mut play, 6_000);
     let mut found = [0; 6];
     for news in play.take_news() {
-        if let tally_sim::world::news::What::Mined { node, .. } = news.what {
+        if let What::Mined { node, .. } = news.what {
             found[node] += 1;
         }
     }

@@ -33,7 +33,7 @@ fn mistakes_are_named_with_line_and_key() {
         ("\nlissten = 1", "line 2: there is no setting lissten; did you mean listen?", "listen = '127.0.0.1:9740'"),
         ("rpc_user = 'me'", "line 1: there is no setting rpc_user; did you mean rpc-user?", "rpc-user = 'me'"),
         ("mempool = 1\nserver = 1", "line 2: there is no setting server", "node run --help"),
-        ("config = 'other.toml'", "line 1: there is no setting config", ""),
+        ("config = 'other.toml'", "line 1: there is no setting config", "node run --help"),
         ("mempool = 1\n[server]\nuser = 'me'", "line 2: there is no setting server", "node run --help"),
     ] {
         let error = parse(Path::new("/x/node.toml"), text).unwrap_err();
