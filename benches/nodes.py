@@ -13,7 +13,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 # No step takes as long as this many seconds. It ends those that hang.
 LIMIT = 1_800
@@ -23,6 +23,15 @@ OLDEST_CORE = 22
 
 class Failure(Exception):
     """Ends the script with this message."""
+
+
+class Coin(NamedTuple):
+    """With the names of `getaddressutxos`."""
+
+    address: str
+    txid: str
+    value: int
+    height: int
 
 
 class Program:
@@ -41,28 +50,37 @@ class Program:
     def cookie(self, data: Path) -> Path:
         raise NotImplementedError
 
+    def last_coin(self, node: Node) -> Coin | None:
+        """The last coin of the node's last block; None if the program cannot find coins by address."""
+        return None
+
     def blocks(self, part: str) -> Iterator[str]:
         with open(self.chain / part, encoding="ascii") as file:
             yield from map(str.strip, file)
 
 
 class Tallystick(Program):
-    name = "Tallystick"
-
-    def __init__(self, path: Path, twins: Path) -> None:
+    def __init__(self, path: Path, twins: Path, engine: str | None) -> None:
+        self.name = f"{path} on {engine}" if engine else str(path)
         self.path, self.chain = path, twins / "tallystick"
-        self.network = ["--network", str(twins / "network.toml")]
+        self.options = ["--network", str(twins / "network.toml"), *(["--index-engine", engine] if engine else [])]
 
     def run(self, data: Path, port: int, rpc_port: int, processors: int, peer: int | None, is_first_sync: bool) -> list[str]:
         addresses = ["--listen", f"127.0.0.1:{port}", "--rpc-listen", f"127.0.0.1:{rpc_port}", "--max-outbound", "0"]
         connect = ["--connect", f"127.0.0.1:{peer}"] if peer else []
-        return [str(self.path), "run", *self.network, "--data-dir", str(data), *addresses, *connect]
+        return [str(self.path), "run", *self.options, "--data-dir", str(data), *addresses, *connect]
 
     def reindex(self, data: Path, processors: int) -> list[str]:
-        return [str(self.path), "reindex", *self.network, "--data-dir", str(data)]
+        return [str(self.path), "reindex", *self.options, "--data-dir", str(data)]
 
     def cookie(self, data: Path) -> Path:
         return data / ".cookie"
+
+    def last_coin(self, node: Node) -> Coin:
+        block = node.call("getblock", node.call("getbestblockhash"))
+        txid = block["tx"][-1]
+        output = node.call("getrawtransaction", txid, 1)["vout"][-1]
+        return Coin(output["address"], txid, output["value"], block["height"])
 
 
 class Core(Program):
@@ -261,6 +279,15 @@ class Node:
         with self.connect() as connection:
             wait_for(f"block {height}", is_there, pause=0.02)
 
+    def wait_for_coin(self, coin: Coin) -> None:
+        """Waits until a query by its address finds this coin, and no other."""
+
+        def is_found() -> bool:
+            utxos = self.call("getaddressutxos", {"addresses": [coin.address]})["utxos"]
+            return [Coin(*(utxo[field] for field in Coin._fields)) for utxo in utxos] == [coin]
+
+        wait_for(f"the coin of {coin.address}", is_found, pause=0.02)
+
     def wait_for_peers(self, count: int) -> None:
         def are_there() -> bool:
             # A peer has a version when the handshake is over.
@@ -315,7 +342,13 @@ def reindex(program: Program, data: Path, processors: int) -> tuple[float, float
 
     wait_for(f"the end of a reindex by {program.name}", has_ended, pause=0.01)
     running.remove(process)
+    if process.returncode:
+        raise Failure(f"a reindex by {program.name} ended with code {process.returncode}:\n{last_lines(log)}")
     return time.monotonic() - started, memory
+
+
+def megabytes_on_disk(data: Path) -> float:
+    return sum(path.stat().st_blocks for path in data.rglob("*")) * 512 / 1e6
 
 
 def last_lines(log: Path) -> str:

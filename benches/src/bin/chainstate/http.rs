@@ -19,12 +19,11 @@ pub fn call(id: usize, method: &str, params: &[Value]) -> Value {
     json!({"jsonrpc": "2.0", "id": id, "method": method, "params": params})
 }
 
-pub fn request(node: &Node, body: &Value, close: bool) -> Vec<u8> {
+pub fn request(node: &Node, body: &Value) -> Vec<u8> {
     let body = body.to_string();
-    let connection = if close { "connection: close\r\n" } else { "" };
     let authorization = auth::basic(&node.cookie);
     let mut request = format!(
-        "POST / HTTP/1.1\r\nhost: {}\r\nauthorization: {authorization}\r\ncontent-type: application/json\r\n{connection}content-length: {}\r\n\r\n",
+        "POST / HTTP/1.1\r\nhost: {}\r\nauthorization: {authorization}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n",
         node.rpc,
         body.len()
     )
@@ -75,17 +74,4 @@ fn whole_body(answer: &[u8]) -> Option<&[u8]> {
         name.eq_ignore_ascii_case("content-length").then(|| value.trim().parse::<usize>().ok())?
     })?;
     answer[end + END_OF_HEADERS.len()..].get(..length)
-}
-
-/// The first error in the answer to a call or to a batch.
-pub fn refusal(answer: &[u8]) -> Option<String> {
-    let answer: Value = match serde_json::from_slice(answer) {
-        Ok(answer) => answer,
-        Err(_) => return Some(String::from_utf8_lossy(answer).into_owned()),
-    };
-    let of = |answer: &Value| answer.get("error").filter(|error| !error.is_null()).map(Value::to_string);
-    match &answer {
-        Value::Array(answers) => answers.iter().find_map(of),
-        single => of(single),
-    }
 }

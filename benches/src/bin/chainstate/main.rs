@@ -1,4 +1,4 @@
-//! Measures the chain state with real node programs: they read a chain again, fetch it from each other, accept payments, start, and are killed. See
+//! Measures the chain state with real node programs: their memory at rest, kills, a large coin set and a long chain. See
 //! `benches/README.md`.
 //!
 //! | file | what it holds |
@@ -25,12 +25,12 @@ const EXAMPLES: &str = "\
 Examples:
   cargo build --profile dist -p tally-node
   cargo run --profile dist -p tally-benches --bin chainstate
-  cargo run --profile dist -p tally-benches --bin chainstate -- --only reindex,sync --rounds 1
-  cargo run --profile dist -p tally-benches --bin chainstate -- --only submit --json
+  cargo run --profile dist -p tally-benches --bin chainstate -- --only memory,kill --rounds 1
+  cargo run --profile dist -p tally-benches --bin chainstate -- --only coins --json
   cargo run --profile dist -p tally-benches --bin chainstate -- --only long --long-blocks 100000 --long-coins 500000
   cargo run --profile dist -p tally-benches --bin chainstate -- --inputs 5000 --coins 20000 --blocks 10 --rounds 1";
 
-/// Measure reindex, sync, payments by RPC, starts, kills and a large coin set, with real programs on this machine
+/// Measure memory at rest, kills, a large coin set and a long chain, with real programs on this machine
 #[derive(Debug, Parser)]
 #[command(after_help = EXAMPLES)]
 struct Arguments {
@@ -52,9 +52,6 @@ struct Arguments {
     /// Inputs in each block
     #[arg(long, value_name = "N", default_value_t = 2_000)]
     inputs_per_block: usize,
-    /// Payments that are sent by RPC
-    #[arg(long, value_name = "N", default_value_t = 5_000)]
-    payments: usize,
     /// Coins of the large coin set
     #[arg(long, value_name = "N", default_value_t = 1_000_000)]
     coins: usize,
@@ -80,14 +77,8 @@ struct Arguments {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Part {
-    /// `node reindex`, on one core and on two cores
-    Reindex,
-    /// A new node fetches the chain from another node
-    Sync,
-    /// `sendrawtransaction`, in batches and with a connection for each call
-    Submit,
-    /// The time from the start of the program to its first answer, and its memory without work
-    Launch,
+    /// The memory of a node without work
+    Memory,
     /// `kill -9` while blocks are connected
     Kill,
     /// Durable blocks on a large coin set, without signatures

@@ -16,23 +16,12 @@ use crate::Failure;
 
 const DEADLINE: Duration = Duration::from_secs(3_600);
 
-/// Between two looks at the memory of a running process.
-const LOOK_AT_MEMORY: Duration = Duration::from_millis(10);
-
 #[derive(Clone, Debug)]
 pub struct Program {
     pub path: PathBuf,
     pub network: PathBuf,
     /// The number of processors that it may use; `None` for all. These are the last ones of the machine.
     pub processors: Option<usize>,
-}
-
-/// A process that ended by itself.
-#[derive(Clone, Copy, Debug)]
-pub struct Finished {
-    pub seconds: f64,
-    /// Shortly before its end.
-    pub usage: Usage,
 }
 
 /// A running node. Dropping it kills the node.
@@ -89,23 +78,15 @@ impl Program {
         self.start(command, data, "reindex.log")
     }
 
-    /// Runs `node reindex` to its end.
-    pub fn reindex(&self, data: &Path) -> Result<Finished, Failure> {
+    /// Runs `node reindex` to its end, and returns the seconds that it took.
+    pub fn reindex(&self, data: &Path) -> Result<f64, Failure> {
         let started = Instant::now();
         let mut process = self.start_reindex(data)?;
-        let mut usage = Usage::default();
-        loop {
-            usage = Usage::of(process.pid()).unwrap_or(usage);
-            if let Some(status) = process.status()? {
-                let seconds = started.elapsed().as_secs_f64();
-                return if status.success() {
-                    Ok(Finished { seconds, usage })
-                } else {
-                    Err(format!("node reindex: {status}: {}", process.log()).into())
-                };
-            }
-            thread::sleep(LOOK_AT_MEMORY);
+        let status = process.wait(DEADLINE).ok_or("node reindex does not end")?;
+        if !status.success() {
+            return Err(format!("node reindex: {status}: {}", process.log()).into());
         }
+        Ok(started.elapsed().as_secs_f64())
     }
 
     /// Starts `node run` with these peers, and waits until it answers.

@@ -7,7 +7,6 @@ use tally_benches::tools::{Usage, median};
 
 #[derive(Clone, Copy, Debug)]
 pub enum Target {
-    AtLeast(f64),
     AtMost(f64),
     None,
 }
@@ -34,7 +33,6 @@ pub struct Row {
     pub median: f64,
     pub min: f64,
     pub max: f64,
-    pub at_least: Option<f64>,
     pub at_most: Option<f64>,
     /// Whether the median reaches the target.
     pub pass: Option<bool>,
@@ -61,10 +59,9 @@ impl Report {
         let values: Vec<f64> = samples.iter().map(|sample| round(sample.value)).collect();
         let of = |part: fn(&Sample) -> f64| median(samples.iter().map(part).map(round)).unwrap_or_default();
         let median = median(values.clone()).unwrap_or_default();
-        let (at_least, at_most) = match target {
-            Target::AtLeast(bound) => (Some(bound), None),
-            Target::AtMost(bound) => (None, Some(bound)),
-            Target::None => (None, None),
+        let at_most = match target {
+            Target::AtMost(bound) => Some(bound),
+            Target::None => None,
         };
         let row = Row {
             name: name.into(),
@@ -72,9 +69,8 @@ impl Report {
             median,
             min: values.iter().copied().fold(f64::INFINITY, f64::min),
             max: values.iter().copied().fold(0.0, f64::max),
-            at_least,
             at_most,
-            pass: at_least.map(|bound| median >= bound).or(at_most.map(|bound| median <= bound)),
+            pass: at_most.map(|bound| median <= bound),
             peak_mb: of(|sample| sample.usage.peak_mb),
             cpu_s: of(|sample| sample.usage.cpu_s),
             disk_mb: of(|sample| sample.disk_mb),
@@ -102,11 +98,7 @@ impl fmt::Display for Report {
 }
 
 fn line(row: &Row) -> String {
-    let target = match (row.at_least, row.at_most) {
-        (Some(bound), _) => format!("≥ {bound}"),
-        (_, Some(bound)) => format!("≤ {bound}"),
-        _ => String::new(),
-    };
+    let target = row.at_most.map(|bound| format!("≤ {bound}")).unwrap_or_default();
     let verdict = row.pass.map_or("", |pass| if pass { "PASS" } else { "FAIL" });
     let cost = |value: f64| if value > 0.0 { format!("{value:.1}") } else { String::new() };
     let places = if row.median >= 1_000.0 { 0 } else { 3 };

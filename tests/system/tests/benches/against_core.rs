@@ -10,11 +10,12 @@ use tally_testing::programs::folder_with;
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/against-core");
 const STAND_IN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/benches/stand-in-bitcoind");
 
-fn against_core(bitcoind: &str, version: &str, arguments: &[&str]) -> Output {
+/// `rival` is the path of bitcoind, or an option in its place.
+fn against_core(rival: &str, version: &str, arguments: &[&str]) -> Output {
     // The script finds `twins` beside the node.
     let node = folder_with(&["node", "twins"]).join("node");
     let mut command = Command::new(require(&["python3"], "python3"));
-    command.args(["-B", SCRIPT, bitcoind, "--node"]).arg(node).args(arguments).env("STAND_IN_VERSION", version);
+    command.args(["-B", SCRIPT, rival, "--node"]).arg(node).args(arguments).env("STAND_IN_VERSION", version);
     command.output().unwrap()
 }
 
@@ -41,12 +42,28 @@ fn every_row_compares_both_programs() {
         "five nodes connected, ms",
         "empty block over five nodes, ms",
         "known block over five nodes, ms",
+        "unknown block over five nodes, ms",
     ] {
         let figure = figures.iter().find(|figure| figure["figure"] == name);
         let figure = figure.unwrap_or_else(|| panic!("{name} is missing in {lines}"));
         assert_eq!(figure["more_is_better"], name.ends_with("/s"), "{name}");
         assert!(figure["median_ratio"].as_f64().unwrap() > 0.0, "{figure}");
         assert_eq!(figure["pairs"].as_array().unwrap().len(), 1, "{figure}");
+    }
+}
+
+#[test]
+fn our_node_is_measured_without_core() {
+    let other_build = format!("--against-node={}", folder_with(&["node"]).join("node").display());
+    for (option, has_rival) in [("--engine=redb", false), ("--against-engine=sled", true), (&other_build, true)] {
+        let output = against_core(option, "", &["--rows=sync", "--pairs=1", "--inputs=30", "--payments=2", "--json"]);
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+
+        let lines = String::from_utf8(output.stdout).unwrap();
+        let figure: Value = serde_json::from_str(lines.lines().next().unwrap()).unwrap();
+        assert_eq!(figure["figure"], "sync, inputs/s");
+        assert!(figure["median"].as_f64().unwrap() > 0.0, "{figure}");
+        assert_eq!(figure["median_ratio"].is_number(), has_rival, "{figure}");
     }
 }
 

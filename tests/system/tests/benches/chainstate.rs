@@ -10,7 +10,7 @@ use tempfile::TempDir;
 fn run(node: &Path, cache: &TempDir, more: &[&str]) -> Value {
     let mut command = Command::new(path_of("chainstate"));
     command.arg("--node").arg(node).arg("--cache-dir").arg(cache.path());
-    command.args(["--inputs", "60", "--inputs-per-block", "20", "--payments", "110", "--coins", "100"]);
+    command.args(["--inputs", "60", "--inputs-per-block", "20", "--coins", "100"]);
     let output = command
         .args(["--blocks", "3", "--spent", "10", "--rounds", "1", "--rest", "0", "--json"])
         .args(more)
@@ -30,16 +30,7 @@ fn everything_is_measured_and_nothing_is_lost() {
         let found = rows.iter().find(|row| row["name"].as_str().unwrap().starts_with(name));
         found.unwrap_or_else(|| panic!("{name} is missing in {report:#}"))
     };
-    for name in [
-        "reindex, one core",
-        "reindex, two cores",
-        "sync over loopback",
-        "sendrawtransaction, batches of 100",
-        "sendrawtransaction, a connection a call",
-        "launch to the first answer, fresh",
-        "memory at rest, fresh",
-        "3 blocks on 100 coins, each durable",
-    ] {
+    for name in ["memory at rest, fresh", "3 blocks on 100 coins, each durable"] {
         assert!(row(name)["median"].as_f64().unwrap() > 0.0, "{name}");
     }
     for name in
@@ -53,13 +44,10 @@ fn everything_is_measured_and_nothing_is_lost() {
 
     // The chains are kept now. A chain that is made elsewhere must have the same bytes.
     let again = TempDir::new().unwrap();
-    assert_eq!(run(&node, &cache, &["--only", "launch"])["chains"][0], report["chains"][0]);
-    run(&node, &again, &["--only", "submit"]);
-    let payments = |cache: &TempDir| {
-        let chain = cache.path().join("signed-60-20-110-v2");
-        std::fs::read(chain.join("payments")).unwrap()
-    };
-    assert_eq!(payments(&cache), payments(&again));
+    assert_eq!(run(&node, &cache, &["--only", "memory"])["chains"][0], report["chains"][0]);
+    run(&node, &again, &["--only", "coins"]);
+    let blocks = |cache: &TempDir| std::fs::read(cache.path().join("coins-100-3x10-v2/blocks")).unwrap();
+    assert_eq!(blocks(&cache), blocks(&again));
 }
 
 #[test]

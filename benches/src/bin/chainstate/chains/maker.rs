@@ -98,7 +98,7 @@ impl Maker {
         let block = self.block(transactions);
         let (node, connection) = self.node.as_mut().ok_or("the node has been stopped")?;
         let body = http::call(1, "submitblock", &[json!(hex::encode(block.to_bytes()))]);
-        let answer = connection.post(&http::request(node, &body, false))?;
+        let answer = connection.post(&http::request(node, &body))?;
         let refused = serde_json::from_slice::<serde_json::Value>(&answer)?;
         if refused["result"].is_null() && refused.get("error").is_none_or(serde_json::Value::is_null) {
             return Ok(());

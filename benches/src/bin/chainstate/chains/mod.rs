@@ -3,7 +3,7 @@
 //! | file | what it holds |
 //! |---|---|
 //! | `maker` | makes blocks and submits them to a real node |
-//! | `signed` | signed payments, for reindex, sync and payments by RPC |
+//! | `signed` | signed payments, for memory and kills |
 //! | `coins` | a large coin set, and blocks that spend from it without signatures |
 //! | `long` | a million blocks |
 //! | `peer` | the peer from which the node fetches them |
@@ -39,7 +39,7 @@ pub struct Figures {
     pub bytes: u64,
 }
 
-/// A chain on disk: a network file, a data directory without an index, and lists of encoded blocks or payments.
+/// A chain on disk: a network file, a data directory without an index, and lists of encoded blocks.
 #[derive(Clone, Debug, Default)]
 pub struct Chain {
     directory: PathBuf,

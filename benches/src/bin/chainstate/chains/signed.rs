@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use tally_benches::payments::{Coin, Planner, Signer, Size};
-use tally_primitives::encode;
 
 use super::maker::Maker;
-use super::{Chain, Figures, keep_list};
+use super::{Chain, Figures};
 use crate::Failure;
 
 /// The outputs of a transaction that makes coins. They fill a block.
@@ -16,12 +15,9 @@ const MAX_SPLIT: usize = 20_000;
 /// The value of each first coin, in notches.
 const FIRST_VALUE: u64 = 10_000_000_000;
 
-/// The list of payments for the mempool. They are valid at the tip and do not depend on each other.
-pub const PAYMENTS: &str = "payments";
-
 /// Makes the chain if there is none.
 pub fn chain(cache: &Path, program: &Path, size: Size) -> Result<Chain, Failure> {
-    let name = format!("signed-{}-{}-{}", size.inputs, size.per_block, size.payments);
+    let name = format!("signed-{}-{}", size.inputs, size.per_block);
     Chain::find_or_make(cache, &name, |directory| make(directory, program, size))
 }
 
@@ -29,7 +25,7 @@ fn make(directory: &Path, program: &Path, size: Size) -> Result<Figures, Failure
     let mut planner = Planner::default();
     let first = planner.add_coins(size.first_coins(), FIRST_VALUE);
     planner.plan(size, first.clone().collect())?;
-    let Planner { coins, chain, payments } = planner;
+    let Planner { coins, chain, .. } = planner;
 
     let mut maker = Maker::start(program, directory, "bench-signed")?;
     let mut signer = Signer { genesis: maker.params.genesis_hash(), places: BTreeMap::new() };
@@ -42,8 +38,6 @@ fn make(directory: &Path, program: &Path, size: Size) -> Result<Figures, Failure
         eprint!("\rblock {done} of {}", chain.len());
     }
     eprintln!();
-    let waiting = payments.iter().map(|payment| Ok(encode::encode(&signer.sign(&coins, payment)?)));
-    keep_list(directory, PAYMENTS, &waiting.collect::<Result<Vec<_>, Failure>>()?)?;
     maker.stop_node()?;
     Ok(maker.figures)
 }

@@ -27,7 +27,7 @@ pub fn measure(bench: &mut Bench<'_>, size: Size) -> Result<(), Failure> {
         let node = program.run(&directory, &[])?;
         let request = |block: &Vec<u8>| {
             let body = http::call(1, "submitblock", &[json!(hex::encode(block))]);
-            http::request(&node, &body, false)
+            http::request(&node, &body)
         };
         let requests: Vec<Vec<u8>> = blocks.iter().map(request).collect();
         let mut connection = Connection::open(&node)?;

@@ -2,19 +2,15 @@
 //!
 //! | file | what it holds |
 //! |---|---|
-//! | `verify` | reindex and sync |
-//! | `submit` | payments by RPC |
-//! | `launch` | starts, and memory without work |
+//! | `memory` | memory without work |
 //! | `kill` | `kill -9` while blocks are connected |
 //! | `coins` | blocks on a large coin set |
 //! | `long` | opening a long chain |
 
 mod coins;
 mod kill;
-mod launch;
 mod long;
-mod submit;
-mod verify;
+mod memory;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -43,11 +39,8 @@ struct Bench<'a> {
 
 pub fn all(arguments: &Arguments, node: &Path, cache: &Path) -> Result<Report, Failure> {
     let wants = |part: Part| arguments.only.is_empty() || arguments.only.contains(&part);
-    let size = tally_benches::payments::Size {
-        inputs: arguments.inputs,
-        per_block: arguments.inputs_per_block,
-        payments: arguments.payments,
-    };
+    let size =
+        tally_benches::payments::Size { inputs: arguments.inputs, per_block: arguments.inputs_per_block, payments: 0 };
     let mut bench = Bench {
         rounds: arguments.rounds,
         rest: Duration::from_millis(arguments.rest),
@@ -59,21 +52,14 @@ pub fn all(arguments: &Arguments, node: &Path, cache: &Path) -> Result<Report, F
         indexed: None,
         report: Report::new(arguments.rounds),
     };
-    type Measure = fn(&mut Bench<'_>) -> Result<(), Failure>;
-    let parts: [(Part, Measure); 5] = [
-        (Part::Reindex, verify::reindex),
-        (Part::Sync, verify::sync),
-        (Part::Submit, submit::measure),
-        (Part::Launch, launch::measure),
-        (Part::Kill, kill::measure),
-    ];
-    if parts.iter().any(|(part, _)| wants(*part)) {
+    if wants(Part::Memory) || wants(Part::Kill) {
         bench.use_chain("signed", chains::signed::chain(cache, node, size)?);
     }
-    for (part, measure) in parts {
-        if wants(part) {
-            measure(&mut bench)?;
-        }
+    if wants(Part::Memory) {
+        memory::measure(&mut bench)?;
+    }
+    if wants(Part::Kill) {
+        kill::measure(&mut bench)?;
     }
     if wants(Part::Coins) {
         let size = chains::coins::Size { coins: arguments.coins, blocks: arguments.blocks, spent: arguments.spent };
@@ -131,8 +117,8 @@ impl Bench<'_> {
             return Ok(directory.clone());
         }
         let directory = self.blocks()?;
-        let finished = self.program(None).reindex(&directory)?;
-        self.indexed = Some((directory.clone(), finished.seconds));
+        let seconds = self.program(None).reindex(&directory)?;
+        self.indexed = Some((directory.clone(), seconds));
         Ok(directory)
     }
 
