@@ -298,7 +298,7 @@ fn scan_versions(prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Ve
 
             unroll!(GROUP in [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15] {
                 // The registers suffice for one schedule at a time, so each is made at twice the pace.
-                if GROUP % 8 == 0 {
+                if GROUP.is_multiple_of(8) {
                     ring = digest_block(digests[GROUP / 8]);
                 }
                 next[GROUP / 8][GROUP % 8 * 2] = words::<{ GROUP % 8 * 2 }>(&mut ring);

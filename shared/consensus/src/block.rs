@@ -123,4 +123,5 @@ pub fn check_filter_commitments(coinbase: &Transaction, expected: FilterCommitme
 }
 
 #[expect(deprecated, reason = "released paths keep working")]
-pub use crate::deprecated::{check_merkle_not_mutated, check_merkle_root};
+pub use deprecated::{check_merkle_not_mutated, check_merkle_root};
+mod deprecated;

@@ -231,4 +231,5 @@ fn coins_of<'a>(transaction: &Transaction, spent: &'a [Coin]) -> Result<&'a [Coi
 }
 
 #[expect(deprecated, reason = "released paths keep working")]
-pub use crate::deprecated::check_policy_satisfied;
+pub use deprecated::check_policy_satisfied;
+mod deprecated;

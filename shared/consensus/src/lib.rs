@@ -46,7 +46,6 @@
 
 pub mod block;
 pub mod deployment;
-mod deprecated;
 pub mod difficulty;
 pub mod error;
 pub mod header;

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tally_kernels::{BIP_320_MASK, CoinbaseWork, Engine, EngineConfig, Job, Kernel, Report, kernel};
+use tally_process::system::process_cpu_seconds;
 use tally_process::{lines, signs};
 
 use super::args::BenchArgs;
@@ -182,19 +183,6 @@ fn clock() -> f64 {
         })
         .fold(f64::INFINITY, f64::min);
     f64::from(CYCLES) / seconds
-}
-
-/// CPU time of all threads of this process.
-#[cfg(unix)]
-fn process_cpu_seconds() -> Option<f64> {
-    use rustix::time::{ClockId, clock_gettime};
-
-    Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).ok().map(|time| time.as_secs_f64())
-}
-
-#[cfg(not(unix))]
-fn process_cpu_seconds() -> Option<f64> {
-    None
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -343,6 +343,11 @@ pub fn command_lines() -> Vec<CommandLine> {
         .collect()
 }
 
+/// The exact processor time of all threads of this process.
+pub fn process_cpu_seconds() -> Option<f64> {
+    Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).ok().map(|time| time.as_secs_f64())
+}
+
 /// The processor time that a process has used.
 pub fn processor_seconds(pid: u32) -> Option<u64> {
     /// Linux counts in these on all current processors.

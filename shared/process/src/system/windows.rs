@@ -350,6 +350,11 @@ pub fn ending_signal(_: ExitStatus) -> Option<i32> {
     None
 }
 
+/// The exact processor time of this process, which the standard library does not report here.
+pub fn process_cpu_seconds() -> Option<f64> {
+    None
+}
+
 /// The processor time that a process has used.
 pub fn processor_seconds(pid: u32) -> Option<u64> {
     let script = format!("[long](Get-Process -Id {pid}).CPU");

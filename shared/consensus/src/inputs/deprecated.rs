@@ -1,26 +1,11 @@
 //! Wrappers that keep released signatures working. The node calls none of them.
 
-use tally_primitives::block::Block;
 use tally_primitives::hash::SigHash;
-use tally_primitives::merkle;
 use tally_primitives::spending::{SpendContext, Verify, Witness};
 use tally_primitives::transaction::Coin;
 use tally_primitives::units::Height;
 
-use crate::{RuleError, block, inputs};
-
-#[doc(hidden)]
-#[deprecated(note = "the rule is `check_merkle_root_matches`")]
-pub fn check_merkle_root(block: &Block) -> Result<(), RuleError> {
-    block::check_merkle_root_matches(block, block.merkle_root())
-}
-
-#[doc(hidden)]
-#[deprecated(note = "the rule is `check_tree_not_mutated`")]
-pub fn check_merkle_not_mutated(block: &Block) -> Result<(), RuleError> {
-    let (root, mutated) = merkle::root_and_mutation(&block.wtxids());
-    block::check_tree_not_mutated(root, mutated)
-}
+use crate::{RuleError, inputs};
 
 #[doc(hidden)]
 #[deprecated(note = "the rule is `check_witness_satisfies_policy`")]
