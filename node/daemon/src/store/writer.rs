@@ -55,9 +55,10 @@ const TRANSACTION_BYTES: usize = 600;
 const RECORD_BYTES: usize = 200;
 
 /// A larger buffer saves merging and reading of the index, and both cost little while the index is small. So the buffer
-/// grows with the index, from the first size up to half of `--cache`.
-const MIN_BUFFER_BYTES: usize = 8 << 20;
-const INDEX_PER_BUFFER: usize = 8;
+/// grows with the index: quickly to 20 MiB, and then slowly.
+fn useful_buffer_bytes(index_bytes: usize) -> usize {
+    (index_bytes / 4).clamp(8 << 20, 20 << 20).max(index_bytes / 24)
+}
 
 /// Another thread only reads the index for this many coins.
 const COINS_PER_THREAD: usize = 128;
@@ -698,7 +699,7 @@ impl Inner {
     }
 
     fn is_full(&self, buffer: &Buffer) -> bool {
-        let useful = (self.index_bytes.load(Ordering::Relaxed) / INDEX_PER_BUFFER).max(MIN_BUFFER_BYTES);
+        let useful = useful_buffer_bytes(self.index_bytes.load(Ordering::Relaxed));
         // The other half of the memory is for the buffer that is being written.
         buffer.bytes() > useful.min(self.cache_bytes / 2) || buffer.writes() >= self.index.batch_limit()
     }

@@ -49,14 +49,14 @@ const JOURNAL: &str = "recent.log";
 const EPOCH_KEY: [u8; 1] = [u8::MAX];
 
 /// Number of runs that are merged together, size of a table file, and size of a block in it.
-const RUNS_MERGED: u8 = 12;
-const FILE_SIZE: u64 = 64 * 1024 * 1024;
+const RUNS_MERGED: u8 = 24;
+const FILE_SIZE: u64 = 32 * 1024 * 1024;
 const BLOCK_SIZE: u32 = 4096;
 /// Bits per key in the Bloom filters. With 10 bits, one in a hundred reads of a missing key reads a block in vain.
 const FILTER_BITS: f32 = 10.0;
 
 /// A commit waits for merging if more tables than this are unmerged, but not longer than [`MAX_WAIT`].
-const MAX_UNMERGED: usize = 24;
+const MAX_UNMERGED: usize = 40;
 const MAX_WAIT: Duration = Duration::from_secs(10);
 const WAIT_PAUSE: Duration = Duration::from_millis(5);
 
@@ -332,7 +332,7 @@ fn options() -> KeyspaceCreateOptions {
         .data_block_compression_policy(CompressionPolicy::disabled())
         .data_block_size_policy(BlockSizePolicy::all(BLOCK_SIZE))
         .filter_policy(FilterPolicy::all(filter))
-        // Filters take 1 MB for each file. In the cache they would replace each other, and be read again for a single
+        // Filters take 0.5 MB for each file. In the cache they would replace each other, and be read again for a single
         // key.
         .filter_block_pinning_policy(PinningPolicy::all(true))
         // The list of a run's blocks would take 1 MB in one piece, and be read again for a single key.

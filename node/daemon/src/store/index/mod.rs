@@ -246,27 +246,33 @@ pub struct Write<'a> {
 struct Entry {
     /// The table's number and the first seven bytes of the key, which are enough for most comparisons.
     order: u64,
-    offset: usize,
+    piece: u32,
+    offset: u32,
     key: u32,
     value: u32,
 }
 
-/// Writes that happen together or not at all. A flush has hundreds of thousands of them, so all keys and values are in one
-/// piece of memory, and only small entries are sorted.
+/// Writes that happen together or not at all. A flush has hundreds of thousands of them, so keys and values are packed
+/// into pieces of memory, and only small entries are sorted.
 #[derive(Clone, Debug, Default)]
 pub struct IndexBatch {
     /// For each write: the table's number, the key, the value.
-    bytes: Vec<u8>,
+    pieces: Vec<Vec<u8>>,
+    bytes: usize,
     entries: Vec<Entry>,
 }
 
-/// Size of most writes: two ids and a few numbers.
-const USUAL_BYTES: usize = 100;
+/// The allocator can reuse pieces of one size. A single piece would not fit where the last, smaller batch was, and the
+/// process would keep both.
+const PIECE_BYTES: usize = 64 << 10;
+
+/// Nearly every write is shorter. A longer one makes its piece grow.
+const WRITE_BYTES: usize = 256;
 
 impl IndexBatch {
-    /// An empty batch with room for about this many writes. A large one that grows would be copied several times.
+    /// An empty batch with room for this many entries.
     pub fn with_room_for(writes: usize) -> Self {
-        Self { bytes: Vec::with_capacity(writes * USUAL_BYTES), entries: Vec::with_capacity(writes) }
+        Self { entries: Vec::with_capacity(writes), ..Self::default() }
     }
 
     pub fn put(&mut self, table: Table, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) {
@@ -276,10 +282,14 @@ impl IndexBatch {
     /// Puts the value that `write` appends.
     pub fn put_with(&mut self, table: Table, key: impl AsRef<[u8]>, write: impl FnOnce(&mut Vec<u8>)) {
         let entry = self.begin(table, key.as_ref());
-        let start = self.bytes.len();
-        write(&mut self.bytes);
-        let value = length(self.bytes.len() - start);
-        self.entries.push(Entry { value, ..entry });
+
+        let piece = &mut self.pieces[entry.piece as usize];
+        let start = piece.len();
+        write(piece);
+
+        let value = piece.len() - start;
+        self.bytes += value;
+        self.entries.push(Entry { value: length(value), ..entry });
     }
 
     pub fn remove(&mut self, table: Table, key: impl AsRef<[u8]>) {
@@ -288,20 +298,32 @@ impl IndexBatch {
     }
 
     fn begin(&mut self, table: Table, key: &[u8]) -> Entry {
-        let offset = self.bytes.len();
-        self.bytes.push(table as u8);
-        self.bytes.extend_from_slice(key);
+        if self.pieces.last().is_none_or(|piece| piece.len() + WRITE_BYTES > PIECE_BYTES) {
+            self.pieces.push(Vec::with_capacity(PIECE_BYTES));
+        }
+
+        let last = self.pieces.len() - 1;
+        let piece = &mut self.pieces[last];
+        let offset = piece.len();
+        piece.push(table as u8);
+        piece.extend_from_slice(key);
+        self.bytes += 1 + key.len();
+
         let mut order = [0; 8];
-        for (to, from) in order.iter_mut().zip(&self.bytes[offset..]) {
+        for (to, from) in order.iter_mut().zip(&piece[offset..]) {
             *to = *from;
         }
-        Entry { order: u64::from_be_bytes(order), offset, key: length(key.len()), value: REMOVED }
+        let order = u64::from_be_bytes(order);
+        Entry { order, piece: length(last), offset: length(offset), key: length(key.len()), value: REMOVED }
     }
 
     pub fn append(&mut self, other: &Self) {
-        let shift = self.bytes.len();
-        self.bytes.extend_from_slice(&other.bytes);
-        self.entries.extend(other.entries.iter().map(|entry| Entry { offset: entry.offset + shift, ..*entry }));
+        for write in other.iter() {
+            match write.value {
+                Some(value) => self.put(write.table, write.key, value),
+                None => self.remove(write.table, write.key),
+            }
+        }
     }
 
     pub fn iter(&self) -> impl Iterator<Item = Write<'_>> {
@@ -315,8 +337,8 @@ impl IndexBatch {
             return;
         }
         let mut entries = std::mem::take(&mut self.entries);
-        // Later writes have a higher offset, so they come last among equals.
-        entries.sort_unstable_by(|a, b| self.compare(a, b).then(a.offset.cmp(&b.offset)));
+        // Later writes are later in the pieces, so they come last among equals.
+        entries.sort_unstable_by(|a, b| self.compare(a, b).then_with(|| (a.piece, a.offset).cmp(&(b.piece, b.offset))));
         entries.dedup_by(|later, earlier| {
             let same = self.compare(later, earlier) == Ordering::Equal;
             if same {
@@ -333,7 +355,7 @@ impl IndexBatch {
     }
 
     pub fn bytes(&self) -> usize {
-        self.bytes.len()
+        self.bytes
     }
 
     pub fn len(&self) -> usize {
@@ -349,15 +371,15 @@ impl IndexBatch {
     }
 
     fn prefixed(&self, entry: &Entry) -> &[u8] {
-        &self.bytes[entry.offset..=entry.offset + entry.key as usize]
+        &self.pieces[entry.piece as usize][entry.offset as usize..][..=entry.key as usize]
     }
 
     fn write(&self, entry: &Entry) -> Write<'_> {
         let prefixed = self.prefixed(entry);
-        let (table, key) = (usize::from(prefixed[0]), &prefixed[1..]);
-        let start = entry.offset + prefixed.len();
-        let value = (entry.value != REMOVED).then(|| &self.bytes[start..start + entry.value as usize]);
-        Write { table: Table::ALL[table], key, prefixed, value }
+        let start = entry.offset as usize + prefixed.len();
+        let value =
+            (entry.value != REMOVED).then(|| &self.pieces[entry.piece as usize][start..][..entry.value as usize]);
+        Write { table: Table::ALL[usize::from(prefixed[0])], key: &prefixed[1..], prefixed, value }
     }
 }
 

@@ -355,3 +355,19 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_last_write_wins_across_pieces() {
+    let mut batch = IndexBatch::default();
+    batch.put(Table::Coins, [2], [0]);
+    batch.put(Table::Coins, [1], vec![7; 100_000]);
+    batch.put(Table::Coins, [3], [0]);
+    batch.put(Table::Coins, [4], vec![7; 100_000]);
+    batch.remove(Table::Coins, [3]);
+    batch.put(Table::Coins, [2], [1, 1]);
+    assert_eq!(batch.bytes(), 200_016);
+
+    batch.sort();
+    let writes: Vec<_> = batch.iter().map(|write| (write.key[0], write.value.map(<[u8]>::len))).collect();
+    assert_eq!(writes, [(1, Some(100_000)), (2, Some(2)), (3, None), (4, Some(100_000))]);
+}
