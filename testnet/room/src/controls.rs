@@ -245,7 +245,8 @@ impl Controls {
         if !self.net.supervisor().has_old_rules(index) {
             return Err(Refusal::about("refusal.new-rules", name).into());
         }
-        let (client, failed) = (self.net.client(&node)?, |error: ClientError| Error::node(name, error));
+        let client = self.net.client(&node)?;
+        let failed = |error: ClientError| Error::node(name, error);
         let is_active = |client: &Client| {
             let known = client.deployments().map(|info| info.deployments).unwrap_or_default();
             known.values().any(|deployment| deployment.active)
@@ -339,7 +340,9 @@ impl Controls {
 
     /// Has the wallet `by` sign a payment from another wallet, or from the same one.
     fn sign(&self, from: &str, to: &str, amount: &str, by: &str) -> Result<Answer, Error> {
-        let (payer, receiver, signer) = (self.net.person(from)?, self.net.person(to)?, self.net.person(by)?);
+        let payer = self.net.person(from)?;
+        let receiver = self.net.person(to)?;
+        let signer = self.net.person(by)?;
         let unsigned = self.net.wallet(&payer.name).prepare(&receiver.address, amount)?;
         match self.net.wallet(&signer.name).sign(&unsigned) {
             Ok(signed) => {

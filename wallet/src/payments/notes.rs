@@ -16,7 +16,8 @@ use crate::sources::{Nodes, known};
 impl Wallet {
     /// Copies the notes of an order's other attempts to this one.
     pub(super) fn inherit_notes(&self, order: &Order, txid: Txid) -> ChangeSet {
-        let (graph, mut changes) = (self.book.graph(), ChangeSet::default());
+        let graph = self.book.graph();
+        let mut changes = ChangeSet::default();
         for other in order.attempts().iter().filter(|attempt| attempt.txid != txid) {
             if let Some((old, new)) = graph.get(&other.txid).zip(graph.get(&txid)) {
                 changes.merge(self.pass_on_notes(old, new));

@@ -32,7 +32,8 @@ fn figures(coins: &BTreeMap<OutPoint, Coin>) -> CoinStats {
 pub(crate) fn busy_blocks(count: u64) -> Vec<Block> {
     let params = params();
     let mut coins = allocations(&params);
-    let (mut parent, mut height) = (params.genesis().header, Height::GENESIS);
+    let mut parent = params.genesis().header;
+    let mut height = Height::GENESIS;
     let mut blocks = Vec::new();
     for number in 0..count {
         let coin = coins.remove(0);

@@ -37,7 +37,8 @@ impl Testnet {
         let client = self.client(&node)?;
         let failed = |error: ClientError| Error::node(name, error);
         let started = Instant::now();
-        let (mut mined, mut last) = (0, None);
+        let mut mined = 0;
+        let mut last = None;
         while mined < blocks && (mined == 0 || started.elapsed() < MANY_BLOCKS_LIMIT) && !self.is_stopping() {
             let (ahead, nodes) = self.advance_clock(self.spacing_seconds);
             client.set_clock_ahead(ahead).map_err(failed)?;
@@ -114,7 +115,8 @@ impl Testnet {
     }
 
     pub fn link(&self, a: &str, b: &str) -> Result<Link, Error> {
-        let (first, second) = (self.node(a)?.0, self.node(b)?.0);
+        let first = self.node(a)?.0;
+        let second = self.node(b)?.0;
         let all = self.supervisor().links();
         let wanted = Link { from: first.max(second), to: first.min(second) };
         if all.contains(&wanted) {
@@ -136,7 +138,8 @@ impl Testnet {
             supervisor.set_delay(link, delay)?;
             (supervisor.wiring().clone(), supervisor.state().nodes)
         };
-        let (a, b) = (&nodes[link.to], &nodes[link.from]);
+        let a = &nodes[link.to];
+        let b = &nodes[link.from];
         if let Some(cable) = wiring.cables.get(&link).filter(|_| !wiring.cut.contains(&link)) {
             let moved = links::move_to_cable(&self.layout, &nodes, cable, link);
             moved.map_err(|error| Error::node(&b.name, error))?;
@@ -156,7 +159,9 @@ impl Testnet {
         };
         thread::scope(|scope| {
             for link in &changed {
-                let (layout, nodes, wiring) = (&self.layout, &nodes, &wiring);
+                let layout = &self.layout;
+                let nodes = &nodes;
+                let wiring = &wiring;
                 threads::beside(scope, move || links::set_cut(layout, nodes, wiring, *link, cut));
             }
         });

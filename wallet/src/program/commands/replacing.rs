@@ -313,7 +313,8 @@ fn stop_sending(
     }
 
     let order = wallet.book.order(id)?;
-    let (dropped, status) = (order.is_cancelled(), wallet.review().status(order));
+    let dropped = order.is_cancelled();
+    let status = wallet.review().status(order);
     let text = match status {
         Status::Cancelled => format!("Dropped {txid}: it cannot confirm."),
         _ if dropped => format!(

@@ -397,7 +397,8 @@ fn max_repeats_only_from_the_same_source() {
     pay(&mut world, alice, &["send", savings["address"].as_str().unwrap(), "5"]);
     world.mine(2);
     let to = shop(0);
-    let (own, saved) = (["send", &to, "max", "--yes"], ["send", &to, "max", "--from", "savings", "--again", "--yes"]);
+    let own = ["send", &to, "max", "--yes"];
+    let saved = ["send", &to, "max", "--from", "savings", "--again", "--yes"];
     for command in [&own[..], &saved] {
         world.crash = Some(("payment.sent", 1));
         world.run(alice, command);

@@ -101,7 +101,8 @@ fn a_cancelling_order_keeps_its_purpose() {
 fn a_final_conflict_of_an_ancestor_ends_the_attempt() {
     for (light, is_reward) in [(Light::Never, false), (Light::Never, true), (Light::Always, false)] {
         let mut world = World::new(67);
-        let (alice, bob) = (world.alice(), world.bob());
+        let alice = world.alice();
+        let bob = world.bob();
         world.fund(bob, 1);
         let rival = world.ok(bob, &["send", &shop(1), "max", "--dry-run"])["hex"].clone();
         if light == Light::Never {

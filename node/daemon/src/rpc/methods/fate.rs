@@ -102,7 +102,8 @@ pub(crate) async fn locate(context: &Context, txid: Txid, block: Option<BlockHas
             let next = chain.tip().height.next();
             return Some(rival.map_or(Status::Waiting { next }, |by| Status::Replaced { by, next }));
         };
-        let (height, time) = (chain.height_of(&block)?, chain.header(&block)?.time);
+        let height = chain.height_of(&block)?;
+        let time = chain.header(&block)?.time;
         Some(match chain.confirmations(&block) {
             Some(confirmations) => Status::Confirmed { block, height, time, position, confirmations },
             None => Status::Stale { block, height, position, by: rival },

@@ -61,7 +61,8 @@ impl Story<'_> {
     fn inputs(&self) -> Side {
         let inputs = &self.fate.transaction.inputs;
         if self.fate.transaction.is_coinbase() {
-            let (height, value) = (self.fate.place.height(), flow::paid(&self.fate.transaction));
+            let height = self.fate.place.height();
+            let value = flow::paid(&self.fate.transaction);
             let row = Row {
                 picture: Some(drawing::cube("block", &height.to_string())),
                 value,
@@ -105,7 +106,8 @@ impl Story<'_> {
 
     fn outputs(&self, roles: &[Role]) -> Side {
         let (drawn, pile) = self.fate.drawn_outputs(self.followed);
-        let (is_lost, height) = (self.fate.place.is_lost(), self.fate.place.height());
+        let is_lost = self.fate.place.is_lost();
+        let height = self.fate.place.height();
         let is_reward = self.fate.transaction.is_coinbase() && height > Height::GENESIS;
         let (state, remark) = match self.fate.place {
             _ if self.is_replaced() => (CoinState::Lost, "the newer version pays instead".to_owned()),
