@@ -198,7 +198,8 @@ impl<'a, 'b> Round<'a, 'b> {
                     lock: output.lock,
                     path,
                     height,
-                    coinbase: transfer.is_coinbase,
+                    // The coins of the genesis block need not mature.
+                    coinbase: transfer.is_coinbase && height != Some(Height::GENESIS),
                     spent_by: None,
                 });
             }

@@ -242,7 +242,7 @@ impl AddressIndex for FakeNode {
         Ok(self.events.iter().find(|event| event.txid == *txid && !self.is_pruned).map(|event| Transfer {
             inputs: event.takes.iter().map(|(txid, _)| OutPoint { txid: *txid, index: 0 }).collect(),
             outputs: event.pays.iter().map(output).collect(),
-            is_coinbase: false,
+            is_coinbase: event.height == Some(0),
         }))
     }
 
@@ -552,6 +552,20 @@ fn a_spend_undone_during_the_scan_loses_no_coin() {
         [Step::Nothing, Step::Spend { coin: 0, change_to: 3 }, Step::Mine, Step::Reorg { depth: 1, is_lost: true }]
             .into();
     assert_eq!(wallet.run(&mut node, Scope::Coins).unwrap().coins.len(), 3);
+}
+
+#[test]
+fn genesis_coins_are_mature_whenever_a_block_comes() {
+    for quiet_answers in 0..6 {
+        let mut wallet = TestWallet::new();
+        let mut node = FakeNode::default();
+        node.pay(200, Some(0), &[&wallet.address(Keychain::Receive, 0)]);
+        node.script.extend(std::iter::repeat_n(Step::Nothing, quiet_answers).chain([Step::Mine]));
+
+        let snapshot = wallet.run(&mut node, Scope::History).unwrap();
+        let are_rewards: Vec<bool> = snapshot.coins.iter().map(|coin| coin.coinbase).collect();
+        assert_eq!(are_rewards, [false], "a block after {quiet_answers} answers");
+    }
 }
 
 #[test]
