@@ -199,7 +199,11 @@ fn signed(number: u8) -> Claim {
 }
 
 fn is_valid(all: &[Claim]) -> bool {
-    SignatureBatch { claims: all.to_vec() }.is_valid()
+    let mut batch = SignatureBatch::default();
+    for claim in all {
+        batch.add(claim.key, claim.message, claim.signature);
+    }
+    batch.is_valid()
 }
 
 /// The signature with this number s.

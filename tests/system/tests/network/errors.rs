@@ -105,6 +105,8 @@ fn a_node_that_does_not_start() {
     let bin = bin(&[("node", &scripted), ("wallet", &wallet)]);
     let dir = tempfile::tempdir().expect("a directory");
     drop(Net::up(dir.path(), &["--nodes", "2", "--hashrate", "0"]));
+    // Otherwise a note about the other program would come first.
+    fs::remove_file(tally_net::files::Layout::open(Some(dir.path())).expect("a network").build()).expect("removed");
     fs::write(dir.path().join("script"), "echo 'error: the disk is full' >&2; exit 1").expect("written");
     let (code, error) =
         refused(Command::new(bin.path().join("testnet")).args(["up", "--json", "--nodes", "2"]), dir.path());

@@ -170,17 +170,20 @@ fn compare_room_with_wallets(net: &Net, height: u32) {
     wait_for_height(1, height);
     agree("the room has read all coins");
 
+    // The miners use node-2.
     control(net, "cut node-1 node-2");
     control(net, "pay 120 --from miner --to alice");
     agree("the room shows the change");
-    control(net, "mine node-1 2");
+    control(net, "mine node-2 2");
     agree("the room shows the payment");
 
-    control(net, "mine node-2 5");
+    control(net, "mine node-1 5");
     control(net, "heal");
-    wait_for_height(0, height + 5);
+    wait_for_height(1, height + 5);
     agree("the room has followed the reorg");
-    assert_eq!(net.wallet("alice", &["balance"])["pending"], 120 * TALLY);
+    until("the payment is unconfirmed again", || {
+        (net.wallet("alice", &["balance"])["pending"] == 120 * TALLY).then_some(())
+    });
 }
 
 #[test]
