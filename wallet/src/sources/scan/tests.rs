@@ -555,16 +555,18 @@ fn a_spend_undone_during_the_scan_loses_no_coin() {
 }
 
 #[test]
-fn genesis_coins_are_mature_whenever_a_block_comes() {
-    for quiet_answers in 0..6 {
+fn genesis_coins_are_mature_whenever_a_reorg_comes() {
+    for quiet_answers in 0..10 {
         let mut wallet = TestWallet::new();
-        let mut node = FakeNode::default();
+        let mut node = FakeNode { height: 1, ..FakeNode::default() };
         node.pay(200, Some(0), &[&wallet.address(Keychain::Receive, 0)]);
-        node.script.extend(std::iter::repeat_n(Step::Nothing, quiet_answers).chain([Step::Mine]));
+        node.script.extend([Step::Nothing, Step::Mine]);
+        node.script.extend(std::iter::repeat_n(Step::Nothing, quiet_answers));
+        node.script.push_back(Step::Reorg { depth: 2, is_lost: true });
 
         let snapshot = wallet.run(&mut node, Scope::History).unwrap();
         let are_rewards: Vec<bool> = snapshot.coins.iter().map(|coin| coin.coinbase).collect();
-        assert_eq!(are_rewards, [false], "a block after {quiet_answers} answers");
+        assert_eq!(are_rewards, [false], "a reorg after {quiet_answers} answers");
     }
 }
 
