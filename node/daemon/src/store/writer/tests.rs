@@ -183,7 +183,7 @@ fn the_buffer_grows_with_the_index() {
         let log = Log { transactions: megabytes * 1_000_000 / TRANSACTION_BYTES, ..Log::default() };
         store.inner.is_full(&Buffer { log, ..Buffer::default() })
     };
-    for (index, limit) in [(0, 8), (60, 8), (160, 20), (5_000, 30)] {
+    for (index, limit) in [(0, 8), (60, 15), (400, 20), (600, 25), (5_000, 30)] {
         assert_eq!((is_full(index, limit), is_full(index, limit + 1)), (false, true), "an index of {index} MB");
     }
 }
