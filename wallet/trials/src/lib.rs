@@ -20,11 +20,13 @@
 //! | [`act`] | from a step to command lines |
 //! | [`trial`] | a sequence of steps that follows from a seed: run, checked and made shorter |
 //! | [`deal`] | a swap or a channel that follows from a seed, with a partner who may stop |
+//! | [`consent`] | a black-box trial of the real program: it does only what its owner agreed to |
 
 pub mod act;
 pub mod advice;
 pub mod border;
 pub mod checkers;
+pub mod consent;
 pub mod deal;
 pub mod ledger;
 pub mod node;

@@ -79,15 +79,22 @@ pub struct Node {
 impl Node {
     /// Starts a node of the network `name` with an empty chain, and its files in `directory`.
     pub fn start(directory: &Path, name: &str) -> Node {
-        Node::start_by(directory, name, |config| InProcess::start(config, RUNTIME.handle()).expect("a node starts"))
+        Node::start_with(directory, name, &[])
+    }
+
+    /// The same with more options of `node run`.
+    pub fn start_with(directory: &Path, name: &str, more: &[&str]) -> Node {
+        Node::start_by(directory, name, more, |config| {
+            InProcess::start(config, RUNTIME.handle()).expect("a node starts")
+        })
     }
 
     /// Starts another node that has this one's coins, but none of its blocks.
     pub fn start_from_snapshot(&self, directory: &Path, name: &str) -> Node {
-        Node::start_by(directory, name, |config| self.running.start_from_snapshot(config).expect("a node starts"))
+        Node::start_by(directory, name, &[], |config| self.running.start_from_snapshot(config).expect("a node starts"))
     }
 
-    fn start_by(directory: &Path, name: &str, start: impl FnOnce(Config) -> InProcess) -> Node {
+    fn start_by(directory: &Path, name: &str, more: &[&str], start: impl FnOnce(Config) -> InProcess) -> Node {
         let params = network(name);
         let (network, cookie) = (directory.join("network.toml"), directory.join("cookie"));
         let (user, password) = CREDENTIALS;
@@ -103,6 +110,7 @@ impl Node {
             "--max-outbound=0".to_owned(),
             "--no-persist-mempool".to_owned(),
         ];
+        let options = options.into_iter().chain(more.iter().map(ToString::to_string));
         let config = Config::resolve(&run_args(options)).expect("the settings are right");
         let running = start(config);
         let client = Client::new(running.rpc().to_string(), Auth::CookieFile(cookie.clone()));
@@ -112,6 +120,14 @@ impl Node {
     /// Where it answers.
     pub fn rpc(&self) -> SocketAddr {
         self.running.rpc()
+    }
+
+    pub(crate) fn peers(&self) -> SocketAddr {
+        self.running.peers()
+    }
+
+    pub(crate) fn client(&self) -> &Client {
+        &self.client
     }
 
     /// Gives this node the blocks of another one. Returns whether both have the same chain then: it keeps one with more work.

@@ -30,10 +30,10 @@ pub struct Trial {
     pub steps: Vec<Step>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Outcome {
     pub complaints: Vec<Complaint>,
-    /// All commands as a shell script.
+    /// All commands as a shell script, or as a transcript.
     pub script: String,
     /// Commands before the final check.
     pub commands: usize,
@@ -46,6 +46,10 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    pub fn breaks(&self, rule: &str) -> bool {
+        self.complaints.iter().any(|complaint| complaint.rule == rule)
+    }
+
     /// Counts what happened in these commands.
     pub fn of<'a>(log: impl Iterator<Item = &'a Done> + Clone) -> Outcome {
         let count = |is_counted: fn(&Said) -> bool| log.clone().filter(|done| is_counted(&done.said)).count();
@@ -121,23 +125,29 @@ impl Trial {
         self.steps.iter().for_each(|step| act::take(world, step));
     }
 
-    /// Leaves out steps while the same rule stays broken.
     pub fn shrink(&self, rule: &str) -> Trial {
-        let begun = Instant::now();
-        let mut shortest = self.clone();
-        let mut chunk = self.steps.len().div_ceil(2);
-        while chunk > 0 {
-            let mut start = 0;
-            while start < shortest.steps.len() && begun.elapsed() < SHRINKING {
-                let mut shorter = shortest.clone();
-                shorter.steps.drain(start..(start + chunk).min(shortest.steps.len()));
-                match shorter.run().complaints.iter().any(|complaint| complaint.rule == rule) {
-                    true => shortest = shorter,
-                    false => start += chunk,
-                }
-            }
-            chunk /= 2;
-        }
-        shortest
+        let with = |steps: &[Step]| Trial { steps: steps.to_vec(), ..*self };
+        with(&shrink(&self.steps, |steps| with(steps).run().breaks(rule)))
     }
+}
+
+/// Leaves out steps while the sequence still fails.
+pub(crate) fn shrink<S: Clone>(steps: &[S], fails: impl Fn(&[S]) -> bool) -> Vec<S> {
+    let begun = Instant::now();
+    let mut shortest = steps.to_vec();
+    let mut chunk = steps.len().div_ceil(2);
+
+    while chunk > 0 {
+        let mut start = 0;
+        while start < shortest.len() && begun.elapsed() < SHRINKING {
+            let mut shorter = shortest.clone();
+            shorter.drain(start..(start + chunk).min(shortest.len()));
+            match fails(&shorter) {
+                true => shortest = shorter,
+                false => start += chunk,
+            }
+        }
+        chunk /= 2;
+    }
+    shortest
 }

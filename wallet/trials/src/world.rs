@@ -65,9 +65,14 @@ pub struct Done {
     pub said: Said,
 }
 
-fn new_directory() -> Rc<TempDir> {
+pub(crate) fn new_directory() -> Rc<TempDir> {
     let place = if Path::new(MEMORY).is_dir() { MEMORY.into() } else { std::env::temp_dir() };
     Rc::new(tempfile::tempdir_in(place).expect("there is a place for files"))
+}
+
+pub(crate) fn random_words(numbers: &mut Numbers) -> String {
+    let entropy = [numbers.draw().to_le_bytes(), numbers.draw().to_le_bytes()].concat();
+    Words::from_entropy(&entropy).expect("16 bytes make 12 words").reveal().to_string()
 }
 
 /// Something that happens while a command pauses.
@@ -159,11 +164,10 @@ impl World {
         };
         let mut numbers = Numbers::of(seed);
         for (owner, name) in [(Owner::Alice, "alice"), (Owner::Bob, "bob")] {
-            let entropy = [numbers.draw().to_le_bytes(), numbers.draw().to_le_bytes()].concat();
-            let words = Words::from_entropy(&entropy).expect("16 bytes make 12 words").reveal();
+            let words = random_words(&mut numbers);
             let file = format!("{name}.words");
             fs::write(world.directory.join(&file), words.as_bytes()).expect("the directory can be written");
-            world.script.line(format!("echo '{}' > {file}", *words));
+            world.script.line(format!("echo '{words}' > {file}"));
             world.restore(owner, name);
         }
         world

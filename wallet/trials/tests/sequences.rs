@@ -6,17 +6,21 @@
 //! cargo test -p tally-trials --test sequences -- --border --sequences 3000     connections that break, and kills
 //! cargo test -p tally-trials --test sequences -- --seed 137 --sequences 1      that sequence again
 //! cargo test -p tally-trials --test sequences -- --hours 72 --sequences 1      500 payments and 50 reorganisations
+//! cargo test -p tally-trials --test sequences -- --consent --sequences 1000    the real program, as a black box
 //! ```
 //!
 //! One in five of the others has connections that break; `--border` runs only those. One in six is a swap or a channel instead; `--deals` runs only those. `--light` runs all others in light mode, every fourth with a node in turns. A sequence that breaks a rule is made shorter, and printed as a shell script for a real node.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use clap::Parser;
+use tally_testing::programs;
+use tally_trials::consent::ConsentTrial;
 use tally_trials::deal;
 use tally_trials::trial::{Outcome, Trial};
 use tally_trials::world::Light;
@@ -57,6 +61,12 @@ struct Args {
     /// In light mode, without policies, swaps and channels. Every fourth sequence changes between light mode and a node
     #[arg(long, conflicts_with_all = ["deals", "border"])]
     light: bool,
+    /// Black-box sequences: the program does only what its owner agreed to
+    #[arg(long, conflicts_with_all = ["hours", "deals", "border", "light"])]
+    consent: bool,
+    /// The absolute path of another `wallet` for them, such as a released one
+    #[arg(long, value_name = "FILE", requires = "consent")]
+    program: Option<PathBuf>,
     /// How many run at the same time [default: one for each processor]
     #[arg(long, value_name = "N")]
     threads: Option<usize>,
@@ -120,11 +130,16 @@ struct Sums {
 enum Sequence {
     Trial(Trial),
     Deal(u64),
+    Consent(ConsentTrial),
 }
 
 impl Sequence {
     fn of(args: &Args, seed: u64) -> Sequence {
         match args.hours {
+            _ if args.consent => {
+                let program = args.program.clone().unwrap_or_else(|| programs::path_of("wallet"));
+                Sequence::Consent(ConsentTrial::random(&program, seed, args.steps))
+            }
             _ if args.light => {
                 let light = if seed.is_multiple_of(4) { Light::Sometimes } else { Light::Always };
                 Sequence::Trial(Trial::random(seed, args.steps).in_light_mode(light))
@@ -142,6 +157,7 @@ impl Sequence {
         match self {
             Sequence::Trial(trial) => trial.run(),
             Sequence::Deal(seed) => deal::run(*seed),
+            Sequence::Consent(trial) => trial.run(),
         }
     }
 
@@ -149,6 +165,7 @@ impl Sequence {
     fn shrink(self, rule: &str) -> Sequence {
         match self {
             Sequence::Trial(trial) => Sequence::Trial(trial.shrink(rule)),
+            Sequence::Consent(trial) => Sequence::Consent(trial.shrink(rule)),
             Sequence::Deal(_) => self,
         }
     }
@@ -203,7 +220,7 @@ fn run(args: &Args) -> Sums {
 fn report(args: &Args, rule: &str, seed: u64, outcome: &Outcome) {
     let shortest = (!args.brief).then(|| Sequence::of(args, seed).shrink(rule).run());
     // A run depends on the clock too, so the rule may hold in the next one.
-    let shortest = shortest.filter(|again| again.complaints.iter().any(|complaint| complaint.rule == rule));
+    let shortest = shortest.filter(|again| again.breaks(rule));
     let outcome = shortest.as_ref().unwrap_or(outcome);
     for complaint in outcome.complaints.iter().filter(|complaint| complaint.rule == rule) {
         println!("  {}", complaint.what);
