@@ -216,6 +216,8 @@ def test_dropped_orders_are_retried_or_abandoned(network: Network) -> None:
     assert alice.abandon(unwanted) == [dropped.txid]
     with pytest.raises(Refused, match="was abandoned"):
         alice.retry(unwanted)
+    with pytest.raises(Refused, match="belongs to another wallet"):
+        network.bob.retry(wanted)
     retried = alice.retry(wanted)
     assert retried is not None
     assert (retried.status, alice.retry(wanted)) == ("pending", retried)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from types import NoneType
 from typing import TYPE_CHECKING, Any, Protocol, SupportsFloat, TypeVar
 
@@ -157,12 +157,18 @@ class Order:
     """In seconds since 1970."""
     number: int | None = None
     """For `retry` and `abandon`."""
+    reference: str | None = field(default=None, repr=False, compare=False)
+    """The number with the start of the first txid. With it, a wallet refuses the order of another wallet."""
 
 
 def _number_of(order: Order | int) -> int | None:
     number = order.number if isinstance(order, Order) else order
     expect(number, int, "this needs an order or its number", "alice.retry(alice.orders[0])")
     return number
+
+
+def _reference_of(order: Order | int) -> str:
+    return order.reference if isinstance(order, Order) and order.reference else str(_number_of(order))
 
 
 class Wallet:
@@ -347,21 +353,25 @@ class Wallet:
         return next(iter(self._orders(purpose)), None)
 
     def retry(self, order: Order | int, *, fee_rate: SupportsFloat | None = None, anyway: bool = False) -> Order | None:
-        """Does what an order needs to get paid, and never pays it twice. Returns the order, or `None` if it is finished and only in the `history`.
+        """Does what an order needs to get paid, and never pays it twice. Returns the order, or `None` if it is paid and only in the `history`.
 
-        It is refused if a later transaction of this wallet pays one of the recipients, unless you say `anyway=True`.
+        It is refused if a later transaction of this wallet pays one of the recipients, or if the node cannot rule that out,
+        unless you say `anyway=True`.
         """
         number = _number_of(order)
-        words = ["retry", str(number), "--yes", *rate(fee_rate), *(["--anyway"] if anyway else [])]
+        words = ["retry", _reference_of(order), "--yes", *rate(fee_rate), *(["--anyway"] if anyway else [])]
         return self.run_payment(words, lambda _: next((found for found in self._orders() if found.number == number), None))
 
     def abandon(self, order: Order | int) -> list[str]:
         """Ends a stuck order, and frees its coins. Returns the ids of its transactions that may still confirm."""
-        return list(self.run("abandon", str(_number_of(order)), "--yes")["may_confirm"])
+        return list(self.run("abandon", _reference_of(order), "--yes")["may_confirm"])
 
     def _orders(self, purpose: str | None = None) -> list[Order]:
         found = self.run("orders", *_for_purpose(purpose))
-        return [Order(order["purpose"], order["status"], order["txid"], tally(order["fee"]), order["time"], order["order"]) for order in found]
+        return [
+            Order(order["purpose"], order["status"], order["txid"], tally(order["fee"]), order["time"], order["order"], order.get("reference"))
+            for order in found
+        ]
 
     @property
     def history(self) -> Table[Entry]:

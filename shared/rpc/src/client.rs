@@ -232,6 +232,11 @@ impl Client {
         Client { agent: agent(config, trust, certificate), ..self }
     }
 
+    /// Lowers the time limit of each call to `limit`, if it is higher.
+    pub fn limit_calls(&mut self, limit: Duration) {
+        self.timeouts.call = self.timeouts.call.min(limit);
+    }
+
     /// Where the node is.
     pub fn url(&self) -> &str {
         &self.url

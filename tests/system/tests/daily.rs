@@ -241,7 +241,8 @@ fn waiting_never_loses_or_repeats_a_payment() {
     waiting.ends(6, &["sent as order 2", "interrupted"]);
     assert_eq!(user.json("wallet send bob 2 --yes")["order"], 2);
 
-    user.start("wallet send bob 3 --yes --wait --timeout 0").ends(6, &["0 of 1", "retry 4 --wait`"]);
+    user.start("wallet send bob 3 --yes --wait --timeout 0")
+        .ends(6, &["0 of 1", "wallet --wallet alice retry 4-", " --wait`"]);
 
     let waiting = send(4);
     let cancelled = user.newest_short_id();

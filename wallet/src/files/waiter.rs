@@ -10,7 +10,7 @@ use std::time::Duration;
 use tally_process::files::{FileLock, LockError, beside, open_lock_file};
 
 use super::replace::real_path;
-use crate::orders::OrderId;
+use crate::orders::OrderRef;
 
 #[derive(Debug)]
 pub struct Waiter {
@@ -20,14 +20,14 @@ pub struct Waiter {
 
 impl Waiter {
     /// Without a mark the order only stays in doubt, which never pays twice.
-    pub fn mark(wallet: &Path, order: OrderId) -> Option<Waiter> {
+    pub fn mark(wallet: &Path, order: OrderRef) -> Option<Waiter> {
         let path = path_for(wallet, order);
         let lock = FileLock::acquire(|| open_lock_file(&path), Duration::ZERO).ok()?;
         Some(Waiter { path, _lock: lock })
     }
 
     /// Call this with the wallet's lock. It removes the mark of a process that has died.
-    pub fn is_alive(wallet: &Path, order: OrderId) -> bool {
+    pub fn is_alive(wallet: &Path, order: OrderRef) -> bool {
         let path = path_for(wallet, order);
         let lock = File::open(&path).map(FileLock::share);
         if matches!(lock, Ok(Ok(_))) {
@@ -43,6 +43,6 @@ impl Drop for Waiter {
     }
 }
 
-fn path_for(wallet: &Path, order: OrderId) -> PathBuf {
+fn path_for(wallet: &Path, order: OrderRef) -> PathBuf {
     beside(&real_path(wallet), &format!(".wait-{order}.lock"))
 }

@@ -347,8 +347,9 @@ const FORMAT: &str = "tallystick-wallet";
 /// 1: words, and the two rows of addresses. 2: state has more fields, which a program that knows only version 1 would drop; words may have an
 /// extension, or there is a public key instead. 3: state knows payments that are gone. 4: state knows payments without an answer, purposes, and to which
 /// network they belong; without them a program might pay twice. 5: state has orders in place of payments and purposes. 6: orders have numbers,
-/// and can be abandoned or belong to a contract.
-pub const VERSION: u64 = 6;
+/// and can be abandoned or belong to a contract. 7: orders keep their agreed coins and their outcomes, and the book the
+/// highest tip.
+pub const VERSION: u64 = 7;
 /// The largest file that is read, and so the largest that is written.
 const MAX_FILE_BYTES: u64 = 64 << 20;
 

@@ -12,6 +12,7 @@ mod outbox;
 pub mod partial;
 mod policies;
 mod receipts;
+mod substitutes;
 mod view;
 
 use std::collections::BTreeSet;
@@ -35,11 +36,10 @@ use crate::files::wallet_file::{FileError, WalletFile};
 use crate::files::{network, notice};
 use crate::keys::{Account, Addresses, CoinType, KeyPath, Keychain, KeysError};
 use crate::ledger::{ChangeSet, CoinError, Ledger, OwnedCoin, Rows, Snapshot, Withheld, sum};
-use crate::orders::{Book, Order, OrderError, OrderId, Review, View};
+use crate::orders::{BlindSpot, Book, Order, OrderError, OrderId, OrderRef, Review, View};
 use crate::policies::PolicyUseError;
 use crate::sources::{Nodes, NodesError, Scope, look_at_chain};
 
-pub use news::{advice, next_command};
 pub use notes::few;
 pub use outbox::Outgoing;
 pub use policies::{Funds, OwnKey, POLICY_GAP, SpendableCoins, change_policy};
@@ -56,6 +56,8 @@ pub struct Wallet {
     pub params: Params,
     /// The names of addresses, for what commands print.
     pub names: Names,
+    /// How a command for this wallet begins, such as `wallet --wallet bob`.
+    pub command: String,
     ledger: Ledger,
     cache: Cache,
     /// If set, the cache is not loaded, and a look fetches only an excerpt with enough coins for this amount.
@@ -65,6 +67,10 @@ pub struct Wallet {
     /// The orders, and what the chain says about them, as of the last look. [`Wallet::handle`] changes the book here, and [`Wallet::store`] writes it.
     pub book: Book,
     pub view: View,
+    /// What the view cannot show.
+    pub blind_spots: Vec<BlindSpot>,
+    /// By the cache, the wallet file and every look of this process.
+    highest_tip: Height,
     /// The orders that were in doubt before the last look told its news.
     pub earlier_doubts: Vec<OrderId>,
     /// `None` until a node without the whole history answers.
@@ -102,12 +108,15 @@ impl Wallet {
             addresses,
             params,
             names: Names::default(),
+            command: "wallet".to_owned(),
             ledger: Ledger::default(),
             cache,
             excerpt_for: None,
             waiting: BTreeSet::new(),
             book: Book::default(),
             view: View::default(),
+            blind_spots: Vec::new(),
+            highest_tip: Height::GENESIS,
             earlier_doubts: Vec::new(),
             rests_at: None,
             suffers_from_gap: None,
@@ -133,6 +142,28 @@ impl Wallet {
 
     pub fn review(&self) -> Review<'_> {
         self.book.review(&self.view)
+    }
+
+    /// Fails if the reference is that of an order which this file does not have.
+    pub fn check_reference(&self, typed: OrderRef) -> Result<OrderId> {
+        match typed.means(self.book.reference(typed.id())) {
+            true => Ok(typed.id()),
+            false => Err(WalletError::ForeignOrder { order: typed }),
+        }
+    }
+
+    /// Adds the order's reference to an error that needs a decision about that order.
+    pub fn with_reference(&self, error: OrderError) -> WalletError {
+        match error {
+            OrderError::Ambiguous { order, .. }
+            | OrderError::MaybePaid { order, .. }
+            | OrderError::MayConfirm { order, .. }
+                if !matches!(self.book.order(order), Err(OrderError::Unknown { .. })) =>
+            {
+                WalletError::Undecided { source: error, order: self.book.reference(order) }
+            }
+            _ => error.into(),
+        }
     }
 
     /// Keeps other processes from changing the wallet or paying with it, and reads what they have done so far.
@@ -171,16 +202,16 @@ impl Wallet {
         // Before any of these transactions is forgotten: a pruned node may not know their recipients later.
         let stored = &self.file.state().book.graph().0;
         stored.iter().for_each(|(txid, stored)| self.cache.learn(*txid, &stored.transaction));
-        let before = self.ledger.blocks.last().map(|block| block.height);
+
+        let was_behind = self.blind_spots.iter().any(is_far_behind);
         let mut snapshot = self.look_for(self.file.state().rows, nodes, scope)?;
-        snapshot.is_behind = self.is_hidden_by_gap(&snapshot, before) || before > Some(snapshot.height);
-        if let Some(before) = before.filter(|before| *before > snapshot.height.saturating_add(USUAL_LAG)) {
+        let behind = BlindSpot::Behind { tip: snapshot.height, highest: self.highest_tip };
+        if is_far_behind(&behind) && !was_behind {
             notice::warning(format_args!(
-                "the node's chain ends at block {}, but this wallet has seen block {before}. Until the node has caught up, transactions and coins are \
-                 missing here",
-                snapshot.height
+                "{behind}. Until the node has caught up, transactions and coins are missing here"
             ));
         }
+
         if scope != Scope::Addresses {
             snapshot = self.follow_orders(nodes, snapshot)?;
             let changes = self.follow_incoming(nodes, &snapshot);
@@ -230,15 +261,26 @@ impl Wallet {
     }
 
     fn look_for(&mut self, rows: Rows, nodes: &mut Nodes, scope: Scope) -> Result<Snapshot> {
+        let mut excerpt = None;
         if let Some(amount) = self.excerpt_for {
-            match self.look_for_excerpt(amount, rows, nodes)? {
-                Some(snapshot) => return Ok(snapshot),
-                None => self.load_cache(),
+            excerpt = self.look_for_excerpt(amount, rows, nodes)?;
+            if excerpt.is_none() {
+                self.load_cache();
             }
         }
 
-        let place = Some(self.file.path.as_path());
-        Ok(look_at_chain(&mut self.addresses, &mut self.ledger, rows, scope, nodes, place)?)
+        let last_seen = self.ledger.blocks.last().map(|block| block.height);
+        let known = last_seen.max(self.file.state().book.highest_tip());
+        self.highest_tip = self.highest_tip.max(known.unwrap_or_default());
+
+        let path = Some(self.file.path.as_path());
+        let mut snapshot = match excerpt {
+            Some(snapshot) => snapshot,
+            None => look_at_chain(&mut self.addresses, &mut self.ledger, rows, scope, nodes, path)?,
+        };
+        self.highest_tip = self.highest_tip.max(snapshot.height);
+        snapshot.is_behind = self.is_hidden_by_gap(&snapshot, last_seen) || snapshot.height < self.highest_tip;
+        Ok(snapshot)
     }
 
     /// An unwritten cache only costs time. Findings of a node that is behind or lacks history are not kept: another node knows more. Neither are findings
@@ -258,7 +300,7 @@ impl Wallet {
         }
         let old = &self.file.state().news;
         changes.news.retain(|text| !old.contains(text));
-        old.iter().chain(&changes.news).for_each(notice::say);
+        old.iter().chain(&changes.news).for_each(|text| notice::say(self.for_this_wallet(text)));
         changes.news.clear();
         changes.seen.extend(old.iter().cloned());
     }
@@ -330,6 +372,10 @@ impl Wallet {
     }
 }
 
+fn is_far_behind(spot: &BlindSpot) -> bool {
+    matches!(spot, BlindSpot::Behind { tip, highest } if *highest > tip.saturating_add(USUAL_LAG))
+}
+
 #[derive(Debug)]
 pub struct OnlineWallet {
     pub wallet: Wallet,
@@ -363,6 +409,15 @@ pub enum WalletError {
     NotWritten(FileError),
     #[error(transparent)]
     Order(#[from] OrderError),
+    /// See [`Wallet::with_reference`].
+    #[error("{source}")]
+    Undecided { source: OrderError, order: OrderRef },
+    #[error("this wallet has no order {order}: that order belongs to another wallet, network, or copy of this file")]
+    ForeignOrder { order: OrderRef },
+    #[error("the wallet cannot tell whether you have paid order {} in another way, because {spot}: nothing was sent", order.id())]
+    CannotTell { order: OrderRef, spot: BlindSpot },
+    #[error("order {} may spend only the coins that you agreed to, and {problem}: nothing was sent", order.id())]
+    BeyondAgreement { order: OrderRef, problem: &'static str },
     /// The answer about an attempt is missing. The wallet sends it again, which it does not do for other transactions.
     #[error("{source}")]
     Unanswered { source: Box<NodesError>, next_command: String },
@@ -388,7 +443,8 @@ pub enum WalletError {
 
 impl WalletError {
     pub fn unanswered(order: &Order, source: NodesError) -> WalletError {
-        WalletError::Unanswered { source: Box::new(source), next_command: next_command(order) }
+        let next_command = order.contract().map_or_else(|| format!("retry {}", order.reference()), str::to_owned);
+        WalletError::Unanswered { source: Box::new(source), next_command }
     }
 
     /// Why no coins could be selected, if that is the failure.

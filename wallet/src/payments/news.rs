@@ -10,36 +10,43 @@ use tally_rpc::error::FORBIDDEN;
 use super::Wallet;
 use super::outbox::Refusals;
 use crate::files::notice;
-use crate::ledger::{
-    ChangeSet, CoinStatus, EndReason, EndedPayment, Ending, Entry, Net, OwnedCoin, Snapshot, saturating_sum,
-};
+use crate::ledger::{ChangeSet, EndReason, EndedPayment, Ending, Entry, Net, Snapshot, saturating_sum};
 use crate::orders::{Attempt, Fate, News, Order, Review, Status};
 use crate::sources::NodesError;
-
-/// The command that does what an order needs, without the program's name.
-pub fn next_command(order: &Order) -> String {
-    order.contract().map_or_else(|| format!("retry {}", order.id()), str::to_owned)
-}
-
-/// What the owner can do about an order that has a setback.
-pub fn advice(review: &Review<'_>, order: &Order) -> String {
-    let id = order.id();
-    match (order.contract(), review.substitute(order)) {
-        (Some(command), _) => format!("It funds a contract: `wallet {command}` decides how that goes on"),
-        (None, Some(txid)) => format!(
-            "Your transaction {txid} pays one of its recipients. If that has paid order {id}, end it with `wallet abandon {id}`; if not, run \
-             `wallet retry {id} --anyway`"
-        ),
-        (None, None) => format!("To pay, run `wallet retry {id}`, and never pay in another way"),
-    }
-}
 
 /// The amount that each lock receives.
 type Payees = BTreeMap<LockHash, Amount>;
 
 impl Wallet {
+    /// What the owner can do about an order that has a setback.
+    pub fn advice(&self, review: &Review<'_>, order: &Order) -> String {
+        // A contract's state file names its wallet.
+        if let Some(command) = order.contract() {
+            return format!("It funds a contract: `wallet {command}` decides how that goes on");
+        }
+
+        let id = order.id();
+        let reference = order.reference();
+        self.for_this_wallet(&match (review.substitute(order), review.blind_spot(order, &self.blind_spots)) {
+            (Some(txid), _) => format!(
+                "Your transaction {txid} pays one of its recipients. If that has paid order {id}, end it with \
+                 `wallet abandon {reference}`; if not, run `wallet retry {reference} --anyway`"
+            ),
+            (None, Some(spot)) => format!(
+                "The wallet cannot tell whether you have paid it in another way, because {spot}. Ask a node that has \
+                 all blocks; if you are sure that it is unpaid, run `wallet retry {reference} --anyway`"
+            ),
+            (None, None) => format!("To pay, run `wallet retry {reference}`, and never pay in another way"),
+        })
+    }
+
+    /// Names this wallet in the commands of a text.
+    pub(super) fn for_this_wallet(&self, text: &str) -> String {
+        text.replace("`wallet ", &format!("`{} ", self.command))
+    }
+
     /// Prints the news. Labels and frozen coins move to the attempt that has arrived.
-    pub(super) fn tell_news(&self, news: &[News], snapshot: &Snapshot, refusals: &Refusals) -> ChangeSet {
+    pub(super) fn tell_news(&self, news: &[News], refusals: &Refusals) -> ChangeSet {
         let review = self.review();
         let mut changes = ChangeSet::default();
 
@@ -49,7 +56,7 @@ impl Wallet {
             let Some(attempt) = order.attempt(&txid) else { continue };
             match piece {
                 News::Arrived(_) => self.tell_arrived(order, attempt),
-                News::Unsent(_) => self.tell_unsent(order, txid, snapshot, refusals),
+                News::Unsent(_) => self.tell_unsent(order, txid, refusals),
                 News::Gone(_) => {
                     let newest = order.payments().rfind(|other| news.contains(&News::Gone(other.txid)));
                     self.tell_gone(&review, order, attempt, newest.map_or(txid, |newest| newest.txid));
@@ -110,6 +117,7 @@ impl Wallet {
             _ => "is lost: a coin that it spends does not exist now".to_owned(),
         };
         let payees = self.payees(&txid);
+        let wallet = &self.command;
         let result = match (status, review.subject(order)) {
             (Status::Pending | Status::Paid | Status::Settled, _) | (Status::Cancelling, _)
                 if attempt.is_cancellation =>
@@ -123,7 +131,9 @@ impl Wallet {
             (Status::Cancelling | Status::Cancelled, _) => ". You have cancelled it".to_owned(),
             (Status::Abandoned, _) => ". You have abandoned it".to_owned(),
             _ if order.terms().recipients.is_empty() => {
-                return notice::note(format_args!("your payment {txid} to yourself {what}; look at `wallet balance`"));
+                return notice::note(format_args!(
+                    "your payment {txid} to yourself {what}; look at `{wallet} balance`"
+                ));
             }
             _ if txid != newest => format!(". It is the same order as {newest}"),
             _ => {
@@ -134,13 +144,14 @@ impl Wallet {
                     (None, amount) => format!(". {amount} TALLY have not arrived"),
                 };
                 let future = if status == Status::Failed { "it cannot confirm" } else { "it may still confirm" };
-                format!("{missing}, and {future}. {}. To stop it, run `wallet cancel {txid}`", advice(review, order))
+                let advice = self.advice(review, order);
+                format!("{missing}, and {future}. {advice}. To stop it, run `{wallet} cancel {txid}`")
             }
         };
         notice::warning(format_args!("your payment {txid} {what}{result}"));
     }
 
-    fn tell_unsent(&self, order: &Order, txid: Txid, snapshot: &Snapshot, refusals: &Refusals) {
+    fn tell_unsent(&self, order: &Order, txid: Txid, refusals: &Refusals) {
         let error = match (refusals.get(&txid), order.contract()) {
             (Some(error), _) if error.is_unreachable() => return warn_of_doubt(txid),
             (Some(error), _) => error,
@@ -159,18 +170,13 @@ impl Wallet {
         };
 
         let coins: Vec<_> = self.book.graph().inputs(&txid).collect();
-        let is_immature = |coin: &OwnedCoin| {
-            let status = coin.status(snapshot.height, self.params.coinbase_maturity);
-            coins.contains(&coin.outpoint) && matches!(status, CoinStatus::Immature { .. })
-        };
         let way_out = match (coins.iter().find(|coin| refusals.contains_key(&coin.txid)), error) {
             (Some(coin), _) => format!("it spends from {}, which is not accepted either", coin.txid),
-            _ if snapshot.coins.iter().any(is_immature) => "its mined coin must mature again first".to_owned(),
             (_, NodesError::Refused { source, .. }) if source.code == FORBIDDEN => {
                 "the node lets this user only read, and another one must send it".to_owned()
             }
             _ if !self.account.can_sign() => "the wallet that has the recovery phrase can take it back".to_owned(),
-            _ => format!("`wallet cancel {txid}` takes it back"),
+            _ => format!("`{} cancel {txid}` takes it back", self.command),
         };
         notice::warning(format_args!(
             "no node accepts your payment {txid} now, but it will be sent again: do not pay it twice; {way_out}"

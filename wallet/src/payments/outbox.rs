@@ -19,7 +19,8 @@ use crate::files::wallet_file::FileError;
 use crate::files::{failpoint, notice};
 use crate::ledger::{ChangeSet, OwnedCoin, Snapshot};
 use crate::orders::{
-    Answer, Command, Effect, Event, Order, OrderError, OrderId, Place, Sending, Signed, Stored, Terms, Transfers,
+    Answer, Circumstances, CoinChoice, Command, Effect, Event, Order, OrderError, OrderId, Place, Sending, Signed,
+    Stored, Terms, Transfers, Wish,
 };
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError, Scope};
@@ -49,7 +50,13 @@ impl Outgoing {
 
 impl OnlineWallet {
     /// Adds an attempt to the book in memory. `coins` includes those that it spends, as far as they are known.
-    pub fn prepare(&mut self, snapshot: &Snapshot, coins: &[OwnedCoin], mut signed: Signed) -> Result<Outgoing> {
+    pub fn prepare(
+        &mut self,
+        snapshot: &Snapshot,
+        coins: &[OwnedCoin],
+        mut signed: Signed,
+        choice: CoinChoice,
+    ) -> Result<Outgoing> {
         let OnlineWallet { wallet, nodes } = self;
         let transaction = &signed.stored.transaction;
         let txid = transaction.txid();
@@ -60,7 +67,14 @@ impl OnlineWallet {
         wallet.learn_ancestors(nodes, snapshot, &spent)?;
         signed.stored.reward = newest_reward(nodes, &spent, snapshot.height)?;
 
-        let effects = wallet.handle(Event::Signed(Box::new(signed)))?;
+        let mut circumstances = Circumstances::default();
+        circumstances.coins = choice;
+        if let Command::Begin { wish: Wish { terms, .. }, .. } | Command::Broadcast { terms, .. } = &signed.command {
+            circumstances.earlier_payments = wallet.earlier_payments(nodes, snapshot, terms);
+        }
+
+        let added = wallet.book.add_attempt(&wallet.view, signed, &circumstances);
+        let effects = added.map_err(|error| wallet.with_reference(error))?;
         let order = wallet.book.order_with(&txid).expect("the book has accepted the attempt");
         notes.merge(wallet.inherit_notes(order, txid));
         Ok(Outgoing { order: order.id(), txid, effects, notes })
@@ -73,7 +87,7 @@ impl OnlineWallet {
 
         let command = Command::Fund { terms: self.wallet.terms_of(&funding), contract };
         let signed = Signed::new(command, funding, UnixTime::now(), snapshot.height);
-        let outgoing = self.prepare(&snapshot, &snapshot.coins, signed)?;
+        let outgoing = self.prepare(&snapshot, &snapshot.coins, signed, CoinChoice::AsBefore)?;
         self.send_out(lock, outgoing)
     }
 
@@ -108,7 +122,7 @@ impl OnlineWallet {
             } else {
                 let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
                 let signed = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
-                let outgoing = self.prepare(snapshot, &payment.spent, signed)?;
+                let outgoing = self.prepare(snapshot, &payment.spent, signed, CoinChoice::AsBefore)?;
                 self.send_out(lock, outgoing)?;
                 on_accepted();
             }
@@ -263,8 +277,7 @@ impl Wallet {
     }
 
     fn look_again(&mut self, nodes: &mut Nodes, snapshot: &mut Snapshot) -> Result<Vec<Effect>> {
-        let found = self.look_for(self.file.state().rows, nodes, Scope::Coins)?;
-        *snapshot = Snapshot { is_behind: snapshot.is_behind, ..found };
+        *snapshot = self.look_for(self.file.state().rows, nodes, Scope::Coins)?;
         self.observe(nodes, snapshot)
     }
 
@@ -308,7 +321,14 @@ impl Wallet {
         if !snapshot.is_behind {
             tidied.handle(&mut self.view.clone(), Event::LookEnded)?;
         }
-        Ok(has_unsent || has_news || tidied != self.file.state().book)
+
+        // A higher tip alone is not worth a write, unless an order is open or its blocks concern this wallet.
+        let mut stored = self.file.state().book.clone();
+        let first_new = stored.highest_tip().unwrap_or_default().next();
+        if stored.orders().is_empty() && self.ledger.since(first_new).next().is_none() {
+            stored.note_tip(self.highest_tip);
+        }
+        Ok(has_unsent || has_news || tidied != stored)
     }
 
     fn resend(&mut self, nodes: &mut Nodes, snapshot: &mut Snapshot, effects: Vec<Effect>) -> Result<Refusals> {
@@ -352,7 +372,7 @@ impl Wallet {
                     Effect::Send(_) => {}
                 }
             }
-            changes = self.tell_news(&news, snapshot, refusals);
+            changes = self.tell_news(&news, refusals);
             self.handle(Event::NewsPrinted)?;
         }
 
@@ -371,10 +391,9 @@ impl Wallet {
 
     /// Call this before printing the statuses of orders. It changes nothing while another process uses the wallet.
     pub fn note_listed(&mut self, orders: Vec<OrderId>) -> Result<()> {
-        let before_lock = self.file.state().book.clone();
         let Ok(lock) = self.file.try_lock() else { return Ok(()) };
 
-        if self.file.refresh().is_ok() && self.file.state().book == before_lock {
+        if self.file.refresh().is_ok() && self.file.state().book == self.book {
             self.handle(Event::Listed(orders))?;
             // The list is right also on a full disk.
             let _ = self.store_new_doubts(&lock);

@@ -11,7 +11,7 @@ use tally_primitives::units::{Amount, Height};
 use super::Wallet;
 use crate::keys::Keychain;
 use crate::ledger::{Record, Snapshot, spends_any};
-use crate::orders::{Book, Effect, Event, FINAL_DEPTH, Facts, Order, OwnPayment, Place, Status, Stored, View};
+use crate::orders::{Book, Effect, Event, FINAL_DEPTH, Facts, Order, Place, Stored, View};
 use crate::policies::UnixTime;
 use crate::sources::{MAX_ADDRESSES, Nodes, NodesError, Result, read_coins, read_history};
 
@@ -69,10 +69,12 @@ impl Wallet {
             view.missing.clear();
         }
 
+        book.note_tip(self.highest_tip);
         self.book = book;
         self.view = view;
         let sends = self.handle(Event::Viewed(facts))?;
-        self.view.own_payments = self.find_own_payments(nodes, snapshot)?;
+        self.blind_spots = self.blind_spots_of(nodes, snapshot);
+        self.find_own_payments(nodes, snapshot)?;
         Ok(sends)
     }
 
@@ -88,39 +90,13 @@ impl Wallet {
         policies.filter_map(|(lock, known)| Some((*lock, command_for(&known.name)?))).collect()
     }
 
-    /// The transactions with which the owner may have paid a stuck order in another way.
-    fn find_own_payments(&mut self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<Vec<OwnPayment>> {
-        let review = self.book.review(&self.view);
-        let is_stuck = |order: &&Order| {
-            matches!(review.status(order), Status::Blocked | Status::Failed | Status::Paused | Status::Unsigned)
-        };
-        let stuck: Vec<&Order> = self.book.orders().iter().filter(is_stuck).collect();
-        if stuck.is_empty() {
-            return Ok(Vec::new());
-        }
-
-        let mut of_policies = Foreign::default();
+    /// The transactions of the wallet's policies. Light mode finds none.
+    pub(super) fn policy_records(&self, nodes: &mut Nodes) -> Result<Vec<Record>> {
+        let mut found = Foreign::default();
         if nodes.light_client().is_none() {
-            self.ask_about_locks(nodes, self.file.state().policies.keys().copied().collect(), &mut of_policies)?;
+            self.ask_about_locks(nodes, self.file.state().policies.keys().copied().collect(), &mut found)?;
         }
-        let records = snapshot.waiting.iter().chain(self.ledger.records()).chain(of_policies.records.values());
-
-        let mut payments = Vec::new();
-        for record in records.filter(|record| record.is_ours()) {
-            let payment = OwnPayment { txid: record.txid, height: record.height, time: record.time, payees: None };
-            if !stuck.iter().any(|order| review.may_substitute(order, &payment)) {
-                continue;
-            }
-            if self.cache.details(&record.txid).is_none()
-                && let Some(transaction) = fetch(nodes, &record.txid)?
-            {
-                self.cache.learn(record.txid, &transaction);
-            }
-            let outputs = self.cache.details(&record.txid).map(|details| &details.outputs);
-            let payees = outputs.map(|outputs| outputs.iter().map(|(_, lock)| *lock).collect());
-            payments.push(OwnPayment { payees, ..payment });
-        }
-        Ok(payments)
+        Ok(found.records.into_values().collect())
     }
 
     /// In light mode: the confirmed transactions that spend other people's coins, where an ancestor that the peers lack spends them too.

@@ -16,7 +16,6 @@ use super::commands::{
     transaction,
 };
 use crate::ledger::GAP_LIMIT;
-use crate::orders::OrderId;
 use crate::payments::fees::{DEFAULT_BLOCKS, FeeChoice, parse_rate};
 use crate::payments::plan::{FeeLimit, SendAmount};
 
@@ -251,8 +250,4 @@ pub(super) fn gap_parser() -> clap::builder::RangedI64ValueParser<u32> {
 /// Reads an argument that people paste, often with white space around it.
 pub(super) fn pasted<T: FromStr>(text: &str) -> Result<T, T::Err> {
     text.trim().parse()
-}
-
-pub(super) fn parse_order(text: &str) -> Result<OrderId, &'static str> {
-    text.trim().parse().map(OrderId).map_err(|_| "give the number of an order, as `wallet orders` shows it")
 }

@@ -59,6 +59,8 @@ pub struct Context {
     pub wallet: PathBuf,
     /// See [`wallet_named`].
     pub is_named: bool,
+    /// How advice names the wallet: as the owner did, or by its person. `None` for the one in the home directory.
+    pub name: Option<PathBuf>,
     pub passphrase: PassphraseSource,
     pub json: bool,
     pub is_background: bool,
@@ -106,6 +108,7 @@ impl Context {
         Ok(Context {
             wallet,
             is_named,
+            name: global.wallet,
             passphrase: PassphraseSource::new(global.passphrase_file),
             json: global.json,
             is_background: global.background,
@@ -114,6 +117,11 @@ impl Context {
             network,
             config,
         })
+    }
+
+    /// How an advised command begins. It must mean this wallet also later, and in another terminal.
+    pub fn command(&self) -> String {
+        command_with(self.name.as_deref())
     }
 
     /// The network of the command line, else of the settings, else the one that `recorded` names.
@@ -163,6 +171,7 @@ impl Context {
         Ok(Context {
             wallet: wallet.to_owned(),
             is_named: true,
+            name: if is_same { self.name.clone() } else { Some(wallet.to_owned()) },
             passphrase,
             json,
             is_background,
@@ -226,6 +235,7 @@ impl Context {
         let mut wallet = Wallet::without_cache(opened?, params)?;
         // A damaged file of names must not prevent a payment to an address.
         wallet.names = self.names_and_people().unwrap_or_default();
+        wallet.command = self.command();
         Ok(wallet)
     }
 
@@ -234,7 +244,9 @@ impl Context {
         let closed = Closed::read(&self.wallet).ok()?;
         let params = self.params(Some(closed.mark())).ok()?;
         let passphrase = if closed.is_encrypted() { Some(self.passphrase.without_asking().ok()??) } else { None };
-        Wallet::new(closed.open(passphrase.as_ref()).ok()?, params).ok()
+        let mut wallet = Wallet::new(closed.open(passphrase.as_ref()).ok()?, params).ok()?;
+        wallet.command = self.command();
+        Some(wallet)
     }
 
     /// Makes the error about a mistyped address show how addresses of the wallet's own network begin. Addresses are read before the wallet is
@@ -360,10 +372,12 @@ pub(super) fn default_wallet() -> Result<PathBuf, ContextError> {
 
 /// How a command for this wallet begins. The default wallet needs no name.
 pub fn command_for(wallet: &Path) -> String {
-    match default_wallet().is_ok_and(|default| is_same_file(&default, wallet)) {
-        true => "wallet".to_owned(),
-        false => format!("wallet --wallet {}", shell::word(wallet)),
-    }
+    let is_default = default_wallet().is_ok_and(|default| is_same_file(&default, wallet));
+    command_with((!is_default).then_some(wallet))
+}
+
+pub(super) fn command_with(name: Option<&Path>) -> String {
+    name.map_or_else(|| "wallet".to_owned(), |name| format!("wallet --wallet {}", shell::word(name)))
 }
 
 /// `~/.tallystick`.

@@ -24,13 +24,21 @@ const STAND_IN: &str = "alice";
 
 /// Chooses the wallet of a command, and resolves its settings.
 pub fn context_for(command: &Command, mut global: Global) -> Result<Context, ProgramError> {
+    let typed = global.wallet.clone();
     if !matches!(command, Command::Create(_) | Command::Restore(_)) {
         global.wallet = global.wallet.map(file_or_person);
     }
-    let Some(wallet) = stand_in(command, &global) else { return Context::resolve(global) };
+    let Some(wallet) = stand_in(command, &global) else {
+        let mut context = Context::resolve(global)?;
+        context.name = typed;
+        return Ok(context);
+    };
 
+    // A file of that name would come before the person.
+    let name = if Path::new(STAND_IN).is_file() { wallet.clone() } else { STAND_IN.into() };
     let mut context = Context::resolve(Global { wallet: Some(wallet), ..global })?;
     context.is_named = false;
+    context.name = Some(name);
 
     let note = format!("you have no wallet, so this is {STAND_IN}'s of the local testnet");
     match command {

@@ -30,7 +30,7 @@ use tally_primitives::printable::one_line;
 use tally_primitives::units::Amount;
 use tally_process::system::forbid_core_dumps;
 use tally_process::testnet::LocalTestnet;
-use tally_process::{arguments, lines, shell};
+use tally_process::{arguments, lines};
 use tally_rpc::error::FORBIDDEN;
 
 use crate::contracts::ContractError;
@@ -39,7 +39,7 @@ use crate::files::state_file;
 use crate::files::wallet_file::{self, FileError};
 use crate::keys::messages::MessageError;
 use crate::keys::{AccountKeyError, KeysError, WordsError};
-use crate::orders::{OrderError, OrderId, Status};
+use crate::orders::{OrderError, OrderId, OrderRef, Status};
 use crate::payments::WalletError;
 use crate::payments::addresses::UriError;
 use crate::payments::fees::WaitingError;
@@ -70,8 +70,16 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Ok(arguments) => arguments,
         Err(error) => return wrong_usage(&error, &words),
     };
-    let named = context::wallet_named(&arguments.global).map(shell::word);
-    match commands::run(arguments) {
+    let typed = context::command_with(context::wallet_named(&arguments.global));
+    let context = match local::context_for(&arguments.command, arguments.global) {
+        Ok(context) => context,
+        Err(error) => return fail(&error, &typed, &words),
+    };
+
+    // Advice about an order names the wallet even if the owner did not.
+    let advised = context.command();
+    let fail = |error: &ProgramError| fail(error, if error.order_hint().is_some() { &advised } else { &typed }, &words);
+    match commands::run_in(&context, arguments.command) {
         Ok(mut printed) => {
             let written = writeln!(io::stdout().lock(), "{}", printed.as_str());
             // A caller that has died does not learn the exit code either.
@@ -79,21 +87,21 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
                 printed.note_printed();
             }
             let code = code_after_printing(written, &printed);
-            printed.doubt.as_ref().map_or(code, |doubt| fail(doubt, named.as_deref(), &words))
+            printed.doubt.as_ref().map_or(code, fail)
         }
-        Err(error) => fail(&error, named.as_deref(), &words),
+        Err(error) => fail(&error),
     }
 }
 
-fn fail(error: &ProgramError, wallet: Option<&str>, words: &[OsString]) -> ExitCode {
-    let hint = error.hint().map(|hint| wallet.map_or(hint.clone(), |wallet| for_wallet(&hint, wallet)));
+fn fail(error: &ProgramError, command: &str, words: &[OsString]) -> ExitCode {
+    let hint = error.hint().map(|hint| for_wallet(&hint, command));
     lines::failure(&error.to_string(), local::hint(error, words).or(hint).as_deref());
     ExitCode::from(error.exit_code() as u8)
 }
 
-/// A hint with commands for the wallet that was named. Only `restore` makes a new file.
-fn for_wallet(hint: &str, wallet: &str) -> String {
-    let named = format!("`wallet --wallet {wallet} ");
+/// A hint whose commands begin with `command`. Only `restore` makes a new file.
+fn for_wallet(hint: &str, command: &str) -> String {
+    let named = format!("`{command} ");
     hint.replace("`wallet ", &named).replace(&format!("{named}restore"), "`wallet restore")
 }
 
@@ -179,8 +187,14 @@ pub enum ProgramError {
     Sweep(#[from] SweepError),
     #[error(transparent)]
     Id(#[from] ids::IdError),
-    #[error("the payment was sent as order {order}, but {source}")]
-    Wait { order: OrderId, source: wait::WaitError },
+    #[error("the payment was sent as order {}, but {source}", order.id())]
+    Wait { order: OrderRef, source: wait::WaitError },
+    #[error("order {} is not signed yet, so there is nothing to wait for", order.id())]
+    WaitForDraft { order: OrderRef },
+    #[error("order {order} is not paid, and has ended with the status '{status}': nothing was sent")]
+    EndedUnpaid { order: OrderId, status: Status },
+    #[error("order {order} has ended, and the wallet file does not say whether it was paid: nothing was sent")]
+    OutcomeLost { order: OrderId },
     /// The command line is wrong in a way that its parser does not see.
     #[error("{problem}")]
     Usage { problem: String },
@@ -250,19 +264,25 @@ impl ProgramError {
     }
 
     pub fn hint(&self) -> Option<String> {
-        match self {
-            ProgramError::Wallet(WalletError::Order(error)) => Some(for_order(error)),
+        self.order_hint().or_else(|| self.general_hint().map(str::to_owned))
+    }
+
+    fn order_hint(&self) -> Option<String> {
+        Some(match self {
+            ProgramError::Wallet(error) => return order_hint_for(error),
             ProgramError::Wait { source: wait::WaitError::Lost(_), .. } => {
-                Some("do not pay again: `wallet orders` shows what the order needs".to_owned())
+                "do not pay again: `wallet orders` shows what the order needs".to_owned()
             }
-            ProgramError::Wait { order, .. } => {
-                Some(format!("do not pay again: `wallet retry {order} --wait` waits again"))
+            ProgramError::Wait { source: wait::WaitError::OrderGone, .. } | ProgramError::OutcomeLost { .. } => {
+                "before you pay again, look for the payment in `wallet history`".to_owned()
             }
-            ProgramError::Wallet(WalletError::Unanswered { next_command, .. }) => Some(format!(
-                "do not pay again: `wallet {next_command}` finishes this payment. `wallet orders` shows it, and `wallet cancel TXID` takes it back"
-            )),
-            _ => self.general_hint().map(str::to_owned),
-        }
+            ProgramError::Wait { order, .. } => format!("do not pay again: `wallet retry {order} --wait` waits again"),
+            ProgramError::WaitForDraft { order } => {
+                format!("sign and broadcast it, and then wait with `wallet retry {order} --wait`")
+            }
+            ProgramError::EndedUnpaid { .. } => "a payment after all needs a new order".to_owned(),
+            _ => return None,
+        })
     }
 
     fn general_hint(&self) -> Option<&'static str> {
@@ -307,6 +327,7 @@ fn exit_code_of(error: &WalletError) -> Code {
             | PolicyUseError::NameTaken { .. },
         )
         | WalletError::Partial(PartialError::NoSuchWay { .. })
+        | WalletError::ForeignOrder { .. }
         | WalletError::NoSuchCoin { .. }
         | WalletError::Order(OrderError::Unknown { .. })
         | WalletError::Payment(
@@ -364,25 +385,48 @@ fn hint_for(error: &WalletError) -> Option<&'static str> {
     })
 }
 
+fn order_hint_for(error: &WalletError) -> Option<String> {
+    Some(match error {
+        WalletError::Order(error) => for_order(error),
+        WalletError::ForeignOrder { .. } => "`wallet orders` lists this wallet's orders".to_owned(),
+        WalletError::Undecided { source: OrderError::Ambiguous { .. }, order } => {
+            format!("`wallet retry {order}` finishes that order; for a second payment, add --again")
+        }
+        WalletError::Undecided { source: OrderError::MaybePaid { .. }, order } => format!(
+            "if it has paid the order, end that with `wallet abandon {order}`; if not, run \
+             `wallet retry {order} --anyway`"
+        ),
+        WalletError::Undecided { order, .. } => format!(
+            "try again after more blocks. If you accept that both may confirm, end the order with \
+             `wallet abandon {order}`, and pay with a new one"
+        ),
+        WalletError::CannotTell { order, .. } => format!(
+            "ask a node that has all blocks; if you are sure that it is unpaid, run `wallet retry {order} --anyway`"
+        ),
+        WalletError::BeyondAgreement { order, .. } => format!(
+            "`wallet coins` shows your coins. To pay with others, end the order with `wallet abandon {order}`, and \
+             make a new one"
+        ),
+        WalletError::Unanswered { next_command, .. } => format!(
+            "do not pay again: `wallet {next_command}` finishes this payment. `wallet orders` shows it, and \
+             `wallet cancel TXID` takes it back"
+        ),
+        _ => return None,
+    })
+}
+
 fn for_order(error: &OrderError) -> String {
     let hint: &str = match error {
-        OrderError::Ambiguous { order, .. } => {
-            &format!("`wallet retry {order}` finishes that order; for a second payment, add --again")
-        }
-        OrderError::MaybePaid { order, .. } => &format!(
-            "if it has paid the order, end that with `wallet abandon {order}`; if not, run `wallet retry {order} --anyway`"
-        ),
-        OrderError::MayConfirm { order, .. } => &format!(
-            "try again after more blocks, without --coins. If you accept that both may confirm, end the order with `wallet abandon {order}`, and pay \
-             with a new one"
-        ),
         OrderError::Contract { command, .. } => &format!("`wallet {command}` goes on"),
         OrderError::NotStuck { txid, status: Status::Pending | Status::Cancelling, .. } => {
             &format!("`wallet cancel {txid}` takes it back")
         }
-        OrderError::NotStuck { .. } | OrderError::Finished { .. } | OrderError::Unknown { .. } => {
-            "`wallet orders` lists the orders"
-        }
+        OrderError::Ambiguous { .. }
+        | OrderError::MaybePaid { .. }
+        | OrderError::MayConfirm { .. }
+        | OrderError::NotStuck { .. }
+        | OrderError::Finished { .. }
+        | OrderError::Unknown { .. } => "`wallet orders` lists the orders",
         OrderError::NoRecipient { .. } => "`wallet coins` shows where the coins are",
         OrderError::Stopped { .. } => "`wallet orders` shows its status. A payment after all needs a new order",
         OrderError::Different { .. } => "if this is another payment, give it another --purpose",

@@ -23,7 +23,7 @@ fn a_crash_leaves_no_core_dump() {
 
 #[test]
 fn hints_are_for_the_named_wallet() {
-    let hint = for_wallet("`wallet balance` shows it, `wallet restore` makes it again", "a.wallet");
+    let hint = for_wallet("`wallet balance` shows it, `wallet restore` makes it again", "wallet --wallet a.wallet");
     assert_eq!(hint, "`wallet --wallet a.wallet balance` shows it, `wallet restore` makes it again");
 }
 

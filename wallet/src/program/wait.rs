@@ -22,6 +22,10 @@ const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 /// Long enough for a node to restart.
 const MAX_SILENCE: Duration = Duration::from_secs(20);
+/// A node that works answers within this time, so even the last look of a wait gets it.
+const MIN_CALL_LIMIT: Duration = Duration::from_secs(2);
+/// The same before the wait, where a call may scan many addresses.
+const MIN_CALL_LIMIT_BEFORE: Duration = Duration::from_secs(5);
 const MAX_CONDITION_BYTES: u64 = 64 << 10;
 
 #[derive(Clone, Copy, Debug, Args)]
@@ -33,6 +37,22 @@ pub struct WaitArgs {
     /// Stop waiting after this time, with exit code 6 [default: never]
     #[arg(long, value_name = "SECONDS", requires = "wait")]
     pub timeout: Option<u32>,
+}
+
+impl WaitArgs {
+    fn limit(self) -> Duration {
+        self.timeout.map_or(Duration::MAX, |seconds| Duration::from_secs(seconds.into()))
+    }
+
+    /// How long a node may take for an answer before the wait begins.
+    pub(super) fn call_limit_before(self) -> Duration {
+        self.limit().max(MIN_CALL_LIMIT_BEFORE)
+    }
+}
+
+/// How long each node may take for an answer, so that frozen nodes do not prolong the wait.
+pub(super) fn call_limit(time_left: Duration, nodes: usize) -> Duration {
+    (time_left / u32::try_from(nodes.max(1)).unwrap_or(u32::MAX)).max(MIN_CALL_LIMIT)
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -54,6 +74,10 @@ pub(super) enum Progress {
 pub enum WaitError {
     #[error("it has {confirmations} of {wanted} confirmations after {seconds} s")]
     TimedOut { confirmations: u32, wanted: u32, seconds: u32 },
+    #[error("its status is unknown after {seconds} s: {cause}")]
+    NoAnswer { seconds: u32, cause: String },
+    #[error("the wallet file was replaced, and no longer has that order")]
+    OrderGone,
     #[error("{0}")]
     Lost(String),
     #[error("its status is unknown: {0}")]
@@ -77,12 +101,19 @@ impl fmt::Display for Confirmed {
 
 /// Waits for any transaction, without a wallet. With `testnet`, a note says why no block can come.
 pub fn for_transaction(
-    node: &Client,
+    node: &mut Client,
     txid: Txid,
     args: WaitArgs,
     testnet: Option<&LocalTestnet>,
 ) -> Result<Confirmed, WaitError> {
-    poll(txid, args, testnet, |txid| match node.transaction_fate(&txid, None).map_err(unknown)?.lost_to {
+    poll(txid, args, testnet, |txid, time_left| {
+        node.limit_calls(call_limit(time_left, 1));
+        follow(node, txid)
+    })
+}
+
+fn follow(node: &Client, txid: Txid) -> Result<Progress, WaitError> {
+    match node.transaction_fate(&txid, None).map_err(unknown)?.lost_to {
         None => locate(node, txid).map_err(unknown),
         // The next look finds out whether the replacement was replaced too.
         Some(Rival { txid, outcome: Outcome::Replaced, .. }) => {
@@ -92,7 +123,7 @@ pub fn for_transaction(
             Err(WaitError::Lost(format!("transaction {txid} has cancelled it")))
         }
         Some(Rival { txid, .. }) => Err(WaitError::Lost(format!("it has lost against the double spend {txid}"))),
-    })
+    }
 }
 
 pub(super) fn unknown(error: impl fmt::Display) -> WaitError {
@@ -109,22 +140,24 @@ pub(super) fn locate(node: &Client, txid: Txid) -> Result<Progress, ClientError>
     Ok(Progress::Confirmed(Confirmed { txid, height: block.header.height, confirmations, miner: block.miner }))
 }
 
-/// Calls `look` with the newest version of the transaction until the wait is over.
+/// Calls `look` with the newest version of the transaction and the time that is left, until the wait is over.
 pub(super) fn poll(
     mut txid: Txid,
     args: WaitArgs,
     testnet: Option<&LocalTestnet>,
-    mut look: impl FnMut(Txid) -> Result<Progress, WaitError>,
+    mut look: impl FnMut(Txid, Duration) -> Result<Progress, WaitError>,
 ) -> Result<Confirmed, WaitError> {
     let wanted = args.wait.unwrap_or(1);
-    let limit = args.timeout.map_or(Duration::MAX, |seconds| Duration::from_secs(seconds.into()));
+    let limit = args.limit();
+    let seconds = args.timeout.unwrap_or(0);
     let start = Instant::now();
     let mut last_answer = start;
     let mut seemed_lost = false;
     let mut reported = Vec::new();
 
     loop {
-        let progress = look(txid);
+        let progress = look(txid, limit.saturating_sub(start.elapsed()));
+        let is_time_up = start.elapsed() >= limit;
         if let Ok(Progress::Unconfirmed(newest) | Progress::Confirmed(Confirmed { txid: newest, .. })) = progress {
             last_answer = Instant::now();
             if newest != txid {
@@ -133,12 +166,13 @@ pub(super) fn poll(
             }
         }
 
-        let timed_out =
-            |confirmations| WaitError::TimedOut { confirmations, wanted, seconds: args.timeout.unwrap_or(0) };
+        let timed_out = |confirmations| WaitError::TimedOut { confirmations, wanted, seconds };
         let failure = match progress {
             Ok(Progress::Confirmed(confirmed)) if confirmed.confirmations >= wanted => return Ok(confirmed),
             Ok(Progress::Confirmed(confirmed)) => timed_out(confirmed.confirmations),
             Ok(Progress::Unconfirmed(_)) => timed_out(0),
+            Err(WaitError::Unknown(cause)) if is_time_up => WaitError::NoAnswer { seconds, cause },
+            Err(WaitError::OrderGone) => return Err(WaitError::OrderGone),
             Err(error) => error,
         };
 
@@ -148,7 +182,7 @@ pub(super) fn poll(
 
         // A single look may fall into the middle of a reorg or of a fee bump.
         let is_lost = matches!(failure, WaitError::Lost(_));
-        if (is_lost && seemed_lost) || start.elapsed() >= limit || last_answer.elapsed() > MAX_SILENCE {
+        if (is_lost && seemed_lost) || is_time_up || last_answer.elapsed() > MAX_SILENCE {
             return Err(failure);
         }
         seemed_lost = is_lost;

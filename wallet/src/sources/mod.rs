@@ -125,6 +125,21 @@ impl Nodes {
         }
     }
 
+    pub fn count(&self) -> usize {
+        match self {
+            Nodes::Rpc(nodes) => nodes.nodes.len(),
+            Nodes::Light(client) => client.peer_count(),
+        }
+    }
+
+    /// Lowers the time that each node may take for an answer.
+    pub fn limit_calls(&mut self, limit: Duration) {
+        match self {
+            Nodes::Rpc(nodes) => nodes.nodes.iter_mut().for_each(|node| node.client.limit_calls(limit)),
+            Nodes::Light(client) => client.limit_calls(limit),
+        }
+    }
+
     /// Asks the node that answered last. If it cannot be reached or is still starting, asks the next one. Any answer is final, also an error:
     /// other nodes are not asked for a second opinion.
     pub fn ask<T>(&mut self, call: impl Fn(&Client) -> Result<T, ClientError>) -> Result<T, NodesError> {

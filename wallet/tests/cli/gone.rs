@@ -122,7 +122,7 @@ fn a_speed_up_of_a_replaced_payment_is_no_loss() {
     let bumped = txid(&run(&home, "alice", &["bump", &sent, "--yes"]));
     let told = run(&home, "bob", &["balance"]);
     let note = format!(
-        "note: your payment {child} to yourself has lost its coins to another transaction, {bumped}; look at `wallet balance`\n"
+        "note: your payment {child} to yourself has lost its coins to another transaction, {bumped}; look at `wallet --wallet bob balance`\n"
     );
     assert_eq!((&told.json()["pending"], &told.stderr), (&json!(6 * TALLY), &note));
     assert_eq!(run(&home, "bob", &["balance"]).stderr, "", "once is enough");

@@ -33,7 +33,8 @@ fn unanswered(outcome: &Outcome) -> String {
     let txid = sent["txid"].as_str().unwrap().to_owned();
     assert_eq!((outcome.code, &sent["answer"]), (5, &json!("unknown")), "{outcome:?}");
     assert!(outcome.stderr.contains(&format!("payment {txid} may have been sent")), "{outcome:?}");
-    assert!(outcome.stderr.contains("do not pay again: `wallet --wallet alice retry 1`"), "{outcome:?}");
+    let hint = format!("do not pay again: `wallet --wallet alice retry 1-{txid:.4}`");
+    assert!(outcome.stderr.contains(&hint), "{outcome:?}");
     txid
 }
 
@@ -75,6 +76,22 @@ fn a_payment_that_no_node_accepts_yet_is_shown() {
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
     let blind = alice(&home, &["balance", "--rpc", &closed, "--cookie", "cookie"]);
     assert!(blind.code == 5 && blind.stderr.contains(&format!("your payment {txid} may have been sent")), "{blind:?}");
+}
+
+/// A payment that spends from one that nodes refuse cannot be cancelled either: its coins do not exist yet.
+#[test]
+fn a_payment_names_the_one_that_it_waits_for() {
+    let (home, node, address, bob) = two_wallets("parent first");
+    node.pay(&address, 10 * TALLY, Some(40), false);
+    let sent = ["3", "4"].map(|amount| alice(&home, &["send", &bob, amount, "--yes", "--json"]).json());
+    let [first, second] = sent.each_ref().map(|sent| sent["txid"].as_str().unwrap());
+    node.forget();
+    node.ledger().refuses = Some(RpcError::new(-26, "not now"));
+
+    let told = alice(&home, &["balance"]).stderr;
+    let warning = "now, but it will be sent again: do not pay it twice";
+    assert!(told.contains(&format!("{first} {warning}; `wallet --wallet alice cancel {first}`")), "{told}");
+    assert!(told.contains(&format!("{second} {warning}; it spends from {first}")), "{told}");
 }
 
 /// The node that answers now is one block behind, and does not know the payment's coin.
@@ -225,10 +242,8 @@ fn a_lost_coin_keeps_other_coins_from_paying() {
     node.ledger().coins.retain(|coin| coin.outpoint != lost);
     node.ledger().fork = (90, 7);
     let told = alice(&home, &["balance"]).stderr;
-    assert!(
-        told.contains("5.00000000 TALLY have not arrived, and it may still confirm. To pay, run `wallet retry 1`"),
-        "{told}"
-    );
+    let advice = format!("To pay, run `wallet --wallet alice retry 1-{txid:.4}`");
+    assert!(told.contains(&format!("5.00000000 TALLY have not arrived, and it may still confirm. {advice}")), "{told}");
     alice(&home, &["send", &bob, "5", "--yes"]).fails_with(1, &format!("{txid} may still confirm"));
     assert_eq!(alice(&home, &["send", &bob, "5", "--again", "--yes"]).code, 0);
 }

@@ -10,7 +10,9 @@ use crate::view::list;
 use crate::world::{Done, Repeated, WalletId, World};
 
 /// Good advice may end with these errors. They say to wait or to decide, or that the money or the fee does not suffice.
-const HONEST: [&str; 7] = [
+const HONEST: [&str; 9] = [
+    "cannot tell whether",
+    "only the coins that you agreed to",
     "perhaps in its place",
     "may still confirm",
     "not enough funds",
@@ -56,7 +58,7 @@ impl World {
 
     fn retry(&mut self, wallet: WalletId, command: &[String]) {
         let orders = self.run(wallet, &["orders", "--background"]).result.unwrap_or_default();
-        let Some(order) = list(&orders).iter().find(|order| order["order"].as_u64() == command[1].parse().ok()) else {
+        let Some(order) = list(&orders).iter().find(|order| order["reference"] == command[1]) else {
             return;
         };
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();

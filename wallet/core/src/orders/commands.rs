@@ -11,10 +11,10 @@
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::spending::SpendingPolicy;
-use tally_primitives::transaction::Transaction;
+use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Amount;
 
-use super::{FINAL_DEPTH, Order, OrderId, OwnPayment, Receipt, Review, Status, Terms};
+use super::{Order, OrderId, Receipt, Review, Status, Terms};
 use crate::label::Label;
 
 /// What a `send` asks for.
@@ -36,7 +36,7 @@ pub enum Intent {
     New,
 }
 
-/// What tells two `send`s with the same terms apart. Coins and fees do not count.
+/// What tells two `send`s with the same terms apart. Fees do not count, and coins only for `max`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Options {
@@ -136,9 +136,20 @@ impl Options {
 impl Review<'_> {
     /// `archived` are the receipts that have left the book, as far as they may have the purpose.
     pub fn send(&self, wish: &Wish, caller: &Caller, archived: &[Receipt]) -> Result<Step, OrderError> {
+        self.send_coins(wish, &[], caller, archived)
+    }
+
+    /// The same for a `send` that names its coins.
+    pub fn send_coins(
+        &self,
+        wish: &Wish,
+        coins: &[OutPoint],
+        caller: &Caller,
+        archived: &[Receipt],
+    ) -> Result<Step, OrderError> {
         match &wish.purpose {
             Some(purpose) => self.send_for(purpose, &wish.terms, caller, archived),
-            None => self.send_without_purpose(wish, caller),
+            None => self.send_without_purpose(wish, coins, caller),
         }
     }
 
@@ -158,7 +169,10 @@ impl Review<'_> {
         let all = open.filter_map(|order| self.receipt(order)).chain(finished.cloned());
         let best =
             all.min_by_key(|one| (one.digest != terms.digest, one.status.is_stopped(), !one.status.is_setback()));
-        let Some(receipt) = best else { return Ok(Step::Begin { conflicts_with: None }) };
+        let Some(mut receipt) = best else { return Ok(Step::Begin { conflicts_with: None }) };
+
+        // Beside a restored wallet file, the number in an archived receipt may belong to another order.
+        receipt.order.take_if(|id| self.book.order(*id).is_ok_and(|order| !has_purpose(&order.purpose)));
 
         let Receipt { txid, status, .. } = receipt;
         let order = receipt.order.and_then(|id| self.book.order(id).ok());
@@ -176,9 +190,11 @@ impl Review<'_> {
         }
     }
 
-    fn send_without_purpose(&self, wish: &Wish, caller: &Caller) -> Result<Step, OrderError> {
+    fn send_without_purpose(&self, wish: &Wish, coins: &[OutPoint], caller: &Caller) -> Result<Step, OrderError> {
         let equal = self.equal_orders(&wish.terms);
-        let is_same = |receipt: &Receipt| self.is_same_command(receipt, wish);
+        let is_same = |receipt: &Receipt| {
+            self.is_same_command(receipt, wish) && !self.is_max_of_other_coins(receipt, wish, coins)
+        };
         let may_be_meant = |receipt: &&Receipt| {
             receipt.doubt.concerns(wish.intent)
                 && receipt.order.is_some_and(|id| caller.doubts.contains(&id))
@@ -209,6 +225,11 @@ impl Review<'_> {
         open.filter_map(|order| self.receipt(order)).chain(finished.cloned()).collect()
     }
 
+    fn is_max_of_other_coins(&self, earlier: &Receipt, wish: &Wish, coins: &[OutPoint]) -> bool {
+        let agreed = earlier.order.and_then(|id| self.book.agreements.get(&id));
+        wish.terms.max_to().is_some() && agreed.is_some_and(|agreed| !agreed.has_same_coins(coins))
+    }
+
     /// What an older wallet file did not store matches.
     fn is_same_command(&self, earlier: &Receipt, wish: &Wish) -> bool {
         let new = &wish.options;
@@ -226,7 +247,8 @@ impl Review<'_> {
             && !has_new_money
     }
 
-    /// What an order needs. It is safe to do that at any time, and any number of times.
+    /// What an order needs. It is safe to do that at any time, and any number of times. Before it signs, a wallet
+    /// checks the order's [blind spot](Review::blind_spot) and its [agreement](super::Book::agreement).
     pub fn retry(&self, id: OrderId, caller: &Caller) -> Result<Step, OrderError> {
         let receipt = match self.book.receipts.iter().find(|receipt| receipt.order == Some(id)) {
             Some(receipt) => receipt.clone(),
@@ -265,36 +287,5 @@ impl Review<'_> {
         let shown = || order.payments().find_map(|attempt| self.book.graph.get(&attempt.txid)).map(Options::of);
         let options = order.options.clone().or_else(shown).unwrap_or_default();
         Wish { terms: order.terms.clone(), purpose: order.purpose.clone(), options, intent: Intent::Unstated }
-    }
-
-    /// A transaction with which the owner may have paid an order in another way: from a copy of the wallet, or together with co-signers.
-    pub fn substitute(&self, order: &Order) -> Option<Txid> {
-        let pays_recipient = |payment: &&OwnPayment| {
-            payment.payees.as_ref().is_none_or(|payees| payees.iter().any(|lock| order.terms.pays(lock)))
-        };
-        let found =
-            self.view.own_payments.iter().filter(pays_recipient).find(|payment| self.may_substitute(order, payment));
-        found.map(|payment| payment.txid).or_else(|| self.partial_payment(order))
-    }
-
-    /// Whether a transaction is later than an order, and not known to be another payment. Its recipients play no part here.
-    pub fn may_substitute(&self, order: &Order, payment: &OwnPayment) -> bool {
-        /// The clocks of a miner and of this machine may differ by this many seconds.
-        const CLOCK_MARGIN: u32 = 7_200;
-
-        let begun = order.attempts.first().map_or(0, |first| first.time.0);
-        let is_later = match (payment.height, order.height) {
-            (None, _) => true,
-            // After a reorg, a later block may be lower.
-            (Some(height), Some(tip)) => {
-                height > tip || height.saturating_add(FINAL_DEPTH) > tip && payment.time.0 >= begun
-            }
-            (Some(_), None) => payment.time.0.saturating_add(CLOCK_MARGIN) >= begun,
-        };
-        is_later && !self.is_other_payment(order, &payment.txid)
-    }
-
-    pub(super) fn is_other_payment(&self, order: &Order, txid: &Txid) -> bool {
-        order.other_payments.contains(txid) || self.book.order_with(txid).is_some_and(|other| other.differs_from(order))
     }
 }

@@ -165,6 +165,7 @@ impl Book {
         if let Ok(order) = self.order_mut(id) {
             order.doubt.end();
         }
+        self.keep_outcome_of_receipt(id);
         self.receipts.retain(|receipt| receipt.order != Some(id) || receipt.purpose.is_some());
         for receipt in self.receipts.iter_mut().filter(|receipt| receipt.order == Some(id)) {
             receipt.doubt.end();

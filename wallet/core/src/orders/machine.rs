@@ -95,6 +95,25 @@ pub struct Signed {
     pub is_draft: bool,
 }
 
+/// What the book keeps about a new attempt, and cannot read from its transaction.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Circumstances {
+    pub coins: CoinChoice,
+    /// For a new order: the wallet's transactions that are not final, as far as they may pay its recipients.
+    pub earlier_payments: Vec<Txid>,
+}
+
+/// How the coins of an attempt were chosen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum CoinChoice {
+    /// The owner has said nothing new, so the order keeps its [`Agreement`](super::Agreement).
+    #[default]
+    AsBefore,
+    ByWallet,
+    ByOwner,
+}
+
 /// What the owner has asked for. It decides which order gets the attempt.
 #[derive(Clone, Debug)]
 pub enum Command {
@@ -158,12 +177,12 @@ impl Sending {
 }
 
 impl Book {
-    /// The only way to change an order. After an error, the book is unchanged.
+    /// Every change of an order is an event. After an error, the book is unchanged.
     pub fn handle(&mut self, view: &mut View, event: Event) -> Result<Vec<Effect>, OrderError> {
         match event {
             Event::Viewed(facts) => return Ok(self.follow_view(view, facts)),
             Event::OwnerLooks { has_resent } => return Ok(self.tell_news(view, has_resent)),
-            Event::Signed(signed) => return self.add_attempt(view, *signed),
+            Event::Signed(signed) => return self.add_attempt(view, *signed, &Circumstances::default()),
             Event::BatchSigned(transfers) => return self.add_batch(view, transfers),
             Event::BatchEnded { accepted, unsent } => self.end_batch(view, &accepted, &unsent),
             Event::Fetched(transactions) => self.graph.extend(transactions),
@@ -181,6 +200,8 @@ impl Book {
 
     fn follow_view(&mut self, view: &View, facts: Facts) -> Vec<Effect> {
         self.adopt(view, facts.now);
+        self.recover_agreements();
+        self.note_replaced_coins(view);
 
         for transaction in facts.completed {
             self.set_stage(&transaction.txid(), Stage::Accepted);
@@ -210,7 +231,13 @@ impl Book {
         }
     }
 
-    fn add_attempt(&mut self, view: &View, signed: Signed) -> Result<Vec<Effect>, OrderError> {
+    /// Handles [`Event::Signed`], with its circumstances.
+    pub fn add_attempt(
+        &mut self,
+        view: &View,
+        signed: Signed,
+        circumstances: &Circumstances,
+    ) -> Result<Vec<Effect>, OrderError> {
         let txid = signed.stored.transaction.txid();
         let mut order = self.order_meant_by(view, &signed)?;
         match self.order_with(&txid) {
@@ -239,6 +266,14 @@ impl Book {
             // The contract's state file has the transaction too, so its coins stay reserved.
             Command::Fund { .. } => sending.stage_if_refused = Stage::Unanswered,
             _ => {}
+        }
+
+        if order.id > self.last_id {
+            self.note_earlier_payments(&order, &circumstances.earlier_payments);
+        }
+        if circumstances.coins != CoinChoice::AsBefore {
+            let is_named = circumstances.coins == CoinChoice::ByOwner;
+            self.set_agreement(&order, &signed.stored.transaction, signed.fee, is_named);
         }
         self.put(order);
         self.graph.extend([signed.stored]);
@@ -354,7 +389,8 @@ impl Book {
         if answer == Answer::Accepted {
             view.places.insert(txid, Place::Mempool);
         }
-        self.put(Order { attempts: vec![Attempt::new(txid, time, stage)], ..self.new_order(terms) });
+        let attempts = vec![Attempt::new(txid, time, stage)];
+        self.put(Order { attempts, height: self.highest_tip, ..self.new_order(terms) });
         self.graph.insert(transaction);
     }
 }
@@ -375,6 +411,7 @@ impl Order {
     fn push_attempt(&mut self, signed: &Signed) -> Stage {
         let txid = signed.stored.transaction.txid();
         let stage = if signed.is_draft { Stage::Draft } else { Stage::Unanswered };
+        self.reference = (!self.attempts.is_empty()).then(|| self.reference());
         let known = self.attempts.extract_if(.., |attempt| attempt.txid == txid).next();
 
         let attempt = match &known {

@@ -16,23 +16,30 @@
 //! | `review.rs` | what is the status of an order, and what must be sent again? |
 //! | `doubt.rs` | what does the owner know about it? |
 //! | `commands.rs` | which order does a `send` or `retry` mean, and what does that order need? |
+//! | `reference.rs` | how does advice name an order? |
+//! | `agreement.rs` | which coins may another attempt spend? |
+//! | `substitutes.rs` | has the owner paid in another way? |
 //! | `machine.rs` | how does an order change? |
 //! | `batch.rs` | how do many orders begin at once? |
 //! | `receipts.rs` | what remains of a finished order? |
 //!
 //! `tests/checker.rs` explores every state of small worlds with these functions.
 
+mod agreement;
 mod batch;
 mod commands;
 mod doubt;
 mod graph;
 mod machine;
 mod receipts;
+mod reference;
 mod review;
+mod substitutes;
 mod terms;
 
 use core::fmt;
-use core::ops::Not;
+use core::ops::{Not, RangeInclusive};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{LockHash, Txid};
@@ -41,13 +48,16 @@ use tally_primitives::units::{Amount, Height};
 use crate::label::Label;
 use crate::policies::UnixTime;
 
+pub use agreement::Agreement;
 pub use batch::Transfers;
 pub use commands::{Balances, Caller, Intent, Options, OrderError, Step, Wish};
 pub use doubt::{Doubt, News};
 pub use graph::{Graph, Stored, in_hex};
-pub use machine::{Answer, Command, Effect, Event, Facts, Sending, Signed};
+pub use machine::{Answer, Circumstances, CoinChoice, Command, Effect, Event, Facts, Sending, Signed};
 pub use receipts::Receipt;
+pub use reference::OrderRef;
 pub use review::{FINAL_DEPTH, Fate, OwnPayment, Place, Review, Status, View};
+pub use substitutes::BlindSpot;
 pub use terms::{Recipient, SendAmount, Terms};
 
 /// The orders of a wallet on one network.
@@ -59,6 +69,14 @@ pub struct Book {
     pub(crate) graph: Graph,
     pub(crate) receipts: Vec<Receipt>,
     last_id: OrderId,
+    /// Of open orders, and of finished ones that are in doubt.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    agreements: BTreeMap<OrderId, Agreement>,
+    /// Transactions of the wallet, each with the orders that began while it was known and not final.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    earlier_payments: BTreeMap<Txid, RangeInclusive<OrderId>>,
+    outcomes: receipts::Outcomes,
+    highest_tip: Option<Height>,
 }
 
 /// The number of an order, from 1 on. A book never gives it to another order.
@@ -69,6 +87,9 @@ pub struct OrderId(pub u64);
 #[serde(default)]
 pub struct Order {
     id: OrderId,
+    /// Stored from the second attempt on, because a repeated attempt moves to the end of the list.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reference: Option<OrderRef>,
     pub(crate) terms: Terms,
     /// An idempotency key, such as the number of an invoice.
     pub(crate) purpose: Option<Label>,
@@ -133,7 +154,7 @@ impl fmt::Display for OrderId {
 }
 
 impl Book {
-    /// Whether the book has never had an order.
+    /// Whether the book has nothing to store.
     pub fn is_empty(&self) -> bool {
         *self == Book::default()
     }

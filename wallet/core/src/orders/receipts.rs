@@ -1,11 +1,13 @@
-//! Settled and cancelled are permanent. So such an order shrinks to a receipt, and without a purpose it disappears.
+//! Settled and cancelled are permanent. So such an order shrinks to a receipt, and without a purpose to its outcome.
+
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 
-use super::{Book, Doubt, Options, Order, OrderId, Place, Review, Stage, Status, View};
+use super::{Book, Doubt, Options, Order, OrderId, OrderRef, Place, Review, Stage, Status, View};
 use crate::label::Label;
 use crate::policies::UnixTime;
 
@@ -59,6 +61,42 @@ impl Receipt {
     }
 }
 
+/// How an order has ended.
+pub(super) struct Outcome {
+    pub order: OrderRef,
+    status: Status,
+}
+
+/// The references of all finished orders, each after a space. They stay forever, and as text they take about ten bytes
+/// each and need no decoding.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Outcomes {
+    settled: String,
+    cancelled: String,
+    failed: String,
+}
+
+impl Outcomes {
+    fn add(&mut self, order: OrderRef, status: Status) {
+        let list = match status {
+            Status::Settled => &mut self.settled,
+            Status::Cancelled => &mut self.cancelled,
+            _ => &mut self.failed,
+        };
+        list.push_str(&format!(" {order}"));
+    }
+
+    fn find(&self, id: OrderId) -> Option<Outcome> {
+        let find_in = |list: &str, status| {
+            let start = list.rfind(&format!(" {id}-"))?;
+            Some(Outcome { order: list[start..].split_whitespace().next()?.parse().ok()?, status })
+        };
+        find_in(&self.settled, Status::Settled)
+            .or_else(|| find_in(&self.cancelled, Status::Cancelled))
+            .or_else(|| find_in(&self.failed, Status::Failed))
+    }
+}
+
 impl Review<'_> {
     /// `None` before the first attempt.
     pub fn receipt(&self, order: &Order) -> Option<Receipt> {
@@ -90,6 +128,29 @@ impl Review<'_> {
 }
 
 impl Book {
+    /// The status of a finished order. `None` if the order is open, or if an older file has not kept its outcome.
+    pub fn outcome(&self, id: OrderId) -> Option<Status> {
+        self.find_outcome(id).map(|outcome| outcome.status)
+    }
+
+    /// In an older file, only a receipt can have the outcome.
+    pub(super) fn find_outcome(&self, id: OrderId) -> Option<Outcome> {
+        self.outcomes.find(id).or_else(|| {
+            let receipt = self.receipts.iter().find(|receipt| receipt.order == Some(id))?;
+            Some(Outcome { order: OrderRef::new(id, receipt.txid), status: receipt.status })
+        })
+    }
+
+    /// Call this before the book drops a receipt.
+    pub(super) fn keep_outcome_of_receipt(&mut self, id: OrderId) {
+        if self.order(id).is_err()
+            && self.outcomes.find(id).is_none()
+            && let Some(Outcome { order, status }) = self.find_outcome(id)
+        {
+            self.outcomes.add(order, status);
+        }
+    }
+
     /// The book to store once another file has the receipts that [can be archived](Receipt::can_be_archived).
     pub fn without_archived(&self) -> Book {
         let mut book = self.clone();
@@ -111,12 +172,13 @@ impl Book {
             }
         }
         self.forget_transactions(view);
+        self.forget_circumstances();
     }
 
     /// Somebody waits for the money of a failed order, so it stays until the owner retries or cancels it. Nobody waits for a mere draft.
     fn keep_failed(&mut self, mut order: Order) {
         if order.purpose.is_none() && !order.doubt.exists() && order.payments().all(|attempt| attempt.is_draft()) {
-            return self.orders.retain(|other| other.id != order.id);
+            return self.finish(&order, Status::Failed);
         }
         // This must be stored, because the book forgets the final transaction that proves it.
         for attempt in &mut order.attempts {
@@ -126,7 +188,7 @@ impl Book {
     }
 
     fn shrink(&mut self, view: &View, order: &Order, mut receipt: Receipt) {
-        self.orders.retain(|other| other.id != order.id);
+        self.finish(order, receipt.status);
 
         if receipt.status == Status::Settled && !order.terms.recipients.is_empty() {
             let is_unpaid = |other: &&mut Order| !other.payments().any(|attempt| view.is_confirmed(&attempt.txid));
@@ -141,6 +203,20 @@ impl Book {
         if receipt.purpose.is_some() || receipt.doubt.exists() || order.is_abandoned {
             self.receipts.push(receipt);
         }
+    }
+
+    fn finish(&mut self, order: &Order, status: Status) {
+        self.orders.retain(|other| other.id != order.id);
+        self.outcomes.add(order.reference(), status);
+    }
+
+    fn forget_circumstances(&mut self) {
+        let open: BTreeSet<OrderId> = self.orders.iter().map(Order::id).collect();
+        let doubts = self.doubts();
+
+        self.agreements.retain(|id, _| open.contains(id) || doubts.contains(id));
+        self.earlier_payments
+            .retain(|_, orders| open.range(orders.start()..).next().is_some_and(|id| id <= orders.end()));
     }
 
     /// Keeps the attempts that can still confirm, their ancestors that are not final, and their rivals.

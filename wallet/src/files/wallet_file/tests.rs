@@ -171,9 +171,9 @@ fn a_file_cannot_ask_for_endless_work() {
 #[test]
 fn a_newer_format_says_so() {
     let (_directory, path) = new_wallet(Protection::None);
-    let text = fs::read_to_string(&path).unwrap().replace("\"version\": 6", "\"version\": 7");
+    let text = fs::read_to_string(&path).unwrap().replace("\"version\": 7", "\"version\": 8");
     fs::write(&path, text).unwrap();
-    assert!(matches!(Closed::read(&path).unwrap_err(), FileError::NewerVersion { found: 7, known: 6, .. }));
+    assert!(matches!(Closed::read(&path).unwrap_err(), FileError::NewerVersion { found: 8, known: 7, .. }));
 }
 
 #[test]

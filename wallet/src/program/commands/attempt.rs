@@ -9,7 +9,7 @@ use tally_primitives::units::Amount;
 
 use super::paying::{Draft, describe};
 use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
-use crate::orders::{Command, OrderError, OrderId, Wish};
+use crate::orders::{Agreement, CoinChoice, Command, OrderId, OrderRef, Wish};
 use crate::payments::fees::{self, ChosenRate};
 use crate::payments::plan::{self, Payment, Request};
 use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
@@ -28,6 +28,7 @@ pub(super) struct Asked<'a> {
     pub from: Option<String>,
     /// The coins to spend. If there are none, the wallet selects them.
     pub coins: &'a [OutPoint],
+    pub choice: CoinChoice,
     pub fee: &'a FeeOptions,
 }
 
@@ -41,6 +42,9 @@ pub(super) fn draft(
 ) -> Result<Draft> {
     let order = earlier.map(|id| online.wallet.book.order(id)).transpose()?;
     let replaced: Vec<Txid> = order.iter().flat_map(|order| order.payments()).map(|attempt| attempt.txid).collect();
+    let reference = order.map(|order| order.reference());
+    let kept = order.filter(|_| asked.choice == CoinChoice::AsBefore);
+    let agreement = kept.and_then(|order| online.wallet.book.agreement(order));
     let rate = fees::choose(asked.fee.choice(), &mut online.nodes)?;
 
     // If others must sign too, a retried order gets a draft, like its replacement would.
@@ -57,14 +61,21 @@ pub(super) fn draft(
             .and_then(|last| change_of_draft(&online.wallet, last))
             .unwrap_or(spendable.change_to),
         limit: asked.fee.limit(),
-        must_spend: take_named(&online.wallet, snapshot, &mut spendable, asked.coins)?,
+        must_spend: match agreement {
+            Some(_) => Vec::new(),
+            None => take_named(&online.wallet, snapshot, &mut spendable, asked.coins)?,
+        },
         input_size: spendable.input_size,
         parents: Parents::default(),
     };
-    let planned = plan_conflicting(online, snapshot, earlier, request, &spendable.coins);
-    let payment = planned.map_err(|error| error.with_frozen(spendable.withheld.frozen))?;
+    let payment = match agreement.as_ref().zip(reference) {
+        Some((agreement, order)) => plan_within(online, snapshot, order, agreement, request, &spendable.coins)?,
+        None => plan_conflicting(online, snapshot, earlier, request, &spendable.coins)
+            .map_err(|error| error.with_frozen(spendable.withheld.frozen))?,
+    };
 
-    let left = payment.max_to.filter(|_| asked.coins.is_empty()).map(|_| left_by(&payment, &spendable));
+    let why_unspent = if agreement.is_some() { "not part of this order" } else { "coins worth less than their fee" };
+    let left = payment.max_to.filter(|_| asked.coins.is_empty()).map(|_| left_by(&payment, &spendable, why_unspent));
     let mut summary = summary(&online.wallet, &payment, &asked.payees, &rate, &spendable);
     summary.extend(left.iter().flatten().map(|(left, reason)| format!("{left} TALLY stay in the wallet: {reason}.")));
     match replaced.last() {
@@ -77,6 +88,7 @@ pub(super) fn draft(
         balances.after = balances.before.checked_sub(sum(&payment.spent)).unwrap_or_default();
     }
     Ok(Draft {
+        choice: asked.choice,
         signer: spendable.signer,
         missing: spendable.missing,
         label: wish.options.label.clone(),
@@ -106,6 +118,33 @@ fn take_named(
     Ok(coins)
 }
 
+/// Plans an attempt that spends the agreed coins, as far as the wallet still has them.
+fn plan_within(
+    online: &mut OnlineWallet,
+    snapshot: &Snapshot,
+    order: OrderRef,
+    agreement: &Agreement,
+    mut request: Request,
+    coins: &[OwnedCoin],
+) -> Result<Payment, WalletError> {
+    let refusal = |problem| WalletError::BeyondAgreement { order, problem };
+    if agreement.is_lost() {
+        return Err(refusal("an earlier version of the wallet has not kept them"));
+    }
+
+    request.must_spend = coins.iter().filter(|coin| agreement.includes(&coin.outpoint)).cloned().collect();
+    let outpoints: Vec<OutPoint> = request.must_spend.iter().map(|coin| coin.outpoint).collect();
+    if outpoints.is_empty() {
+        return Err(refusal("none of them can be spent now"));
+    }
+    if !agreement.allows(&outpoints, sum(&request.must_spend)) {
+        return Err(refusal("a larger coin has replaced one of them"));
+    }
+
+    let planned = plan_conflicting(online, snapshot, Some(order.id()), request, &[]);
+    planned.map_err(|error| if error.lacks_funds() { refusal("they are not enough now") } else { error })
+}
+
 /// If the usual choice of coins does not conflict with the earlier order, some coins are prescribed.
 fn plan_conflicting(
     online: &mut OnlineWallet,
@@ -117,9 +156,12 @@ fn plan_conflicting(
     let usual = plan::plan(&request, coins)?;
     let Some(earlier) = earlier else { return Ok(usual) };
 
-    let exclude = |wallet: &Wallet, coins: &[OwnedCoin]| -> Result<Vec<OutPoint>, OrderError> {
+    let exclude = |wallet: &Wallet, coins: &[OwnedCoin]| -> Result<Vec<OutPoint>, WalletError> {
         let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
-        wallet.review().coins_that_exclude(wallet.book.order(earlier)?, &coins)
+        wallet
+            .review()
+            .coins_that_exclude(wallet.book.order(earlier)?, &coins)
+            .map_err(|error| wallet.with_reference(error))
     };
     if exclude(&online.wallet, &usual.spent).is_ok() {
         return Ok(usual);
@@ -200,11 +242,11 @@ fn reused(wallet: &Wallet, payees: &[Payee]) -> Vec<String> {
 }
 
 /// What a payment of everything (`max`) leaves behind, and why. The owner should know that before they delete the wallet.
-fn left_by(payment: &Payment, spendable: &SpendableCoins) -> Vec<(Amount, &'static str)> {
+fn left_by(payment: &Payment, spendable: &SpendableCoins, why_unspent: &'static str) -> Vec<(Amount, &'static str)> {
     let reasons = [
         (spendable.withheld.frozen, "frozen"),
         (spendable.withheld.waiting, "not confirmed, not mature, or still locked"),
-        (sum(&spendable.coins).checked_sub(sum(&payment.spent)).unwrap_or_default(), "coins worth less than their fee"),
+        (sum(&spendable.coins).checked_sub(sum(&payment.spent)).unwrap_or_default(), why_unspent),
     ];
     reasons.into_iter().filter(|(amount, _)| *amount > Amount::ZERO).collect()
 }

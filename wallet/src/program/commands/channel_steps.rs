@@ -54,7 +54,8 @@ impl<'a> Channel<'a> {
         match super::channel::check_lock(online, self.file.state.channel.terms.refund_height) {
             Err(ProgramError::Contract(ContractError::TooShort { .. })) => {
                 notice::warning(format_args!(
-                    "the node lacks the channel's first transaction, and it is too late to send it again. `wallet cancel {}` frees its coins",
+                    "the node lacks the channel's first transaction, and it is too late to send it again. `{} cancel {}` frees its coins",
+                    online.wallet.command,
                     funding.txid()
                 ));
                 return Ok(());

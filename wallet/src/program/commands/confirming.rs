@@ -14,10 +14,10 @@ use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
-use crate::orders::{OrderId, Receipt, Status};
+use crate::orders::{BlindSpot, OrderRef, Receipt, Status};
 use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
-use crate::program::{Code, Context, ProgramError, command_for};
+use crate::program::{Code, Context, ProgramError};
 use crate::sources::Scope;
 
 /// Prints the payment, and waits for it if `args` ask for that. JSON is one object at the end.
@@ -28,9 +28,14 @@ pub(super) fn report(
     lock: FileLock,
     args: WaitArgs,
 ) -> Printed {
-    let Some(order) = sent.accepted_order().filter(|_| args.wait.is_some() && !online.wallet.is_dry_run) else {
+    let is_waiting = args.wait.is_some() && !online.wallet.is_dry_run && !sent.is_unanswered();
+    let Some(order) = sent.order.filter(|_| is_waiting).map(|id| online.wallet.book.reference(id)) else {
         return sent.report(context, online.wallet, lock);
     };
+    if sent.is_draft() {
+        return sent.print(context).but(Some(ProgramError::WaitForDraft { order }));
+    }
+
     let failure = |source| ProgramError::Wait { order, source };
     let mut report = json!(sent);
 
@@ -39,22 +44,26 @@ pub(super) fn report(
     let waiter = report_interruption(context, order, &report, waiter);
     if !context.json {
         // Printing the result reports a closed output.
-        let _ = writeln!(io::stdout(), "{}", sent.text());
+        let _ = writeln!(io::stdout(), "{}", sent.text(context));
     }
 
     // News about other orders is for the owner's next command.
     online.wallet.is_background = true;
-    let result =
-        wait::poll(sent.txid, args, context.testnet().as_ref(), |txid| look(context, &mut online, order, txid));
+    // Nothing can change a settled order, and its receipt may be in the archive.
+    let open = Some(order).filter(|_| sent.status != Some(Status::Settled));
+    let result = wait::poll(sent.txid, args, context.testnet().as_ref(), |txid, time_left| {
+        online.nodes.limit_calls(wait::call_limit(time_left, online.nodes.count()));
+        look(context, &mut online, open, txid)
+    });
 
-    if let Some(Receipt { txid, fee, size, status, .. }) = receipt(&online.wallet, order) {
+    if let Some(Receipt { txid, fee, size, status, .. }) = open.and_then(|order| receipt(&online.wallet, order)) {
         extend(&mut report, json!({ "txid": txid, "fee": fee, "size": size, "status": status }));
     }
     extend(&mut report, json!(result.as_ref().ok()));
     let text = result.as_ref().map_or_else(|_| "Not confirmed.".to_owned(), ToString::to_string);
 
-    let has_result = matches!(result, Ok(_) | Err(WaitError::TimedOut { .. }));
-    let reported = has_result.then(|| lock_again(online, order)).flatten();
+    let has_result = matches!(result, Ok(_) | Err(WaitError::TimedOut { .. } | WaitError::NoAnswer { .. }));
+    let reported = has_result.then(|| lock_again(online.wallet, order)).flatten();
     drop(waiter.lock().map(|mut waiter| waiter.take()));
     let printed = Printed { done: sent_in([sent.txid]), reported, ..Printed::new(context, &report, text) };
     printed.but(result.err().map(failure))
@@ -63,13 +72,13 @@ pub(super) fn report(
 /// Ctrl-C ends the program at once, even while a node does not answer. The order stays in doubt.
 fn report_interruption(
     context: &Context,
-    order: OrderId,
+    order: OrderRef,
     report: &Value,
     waiter: Option<Waiter>,
 ) -> Arc<Mutex<Option<Waiter>>> {
     let json = context.json.then(|| to_json(report));
     let message = ProgramError::Wait { order, source: WaitError::Interrupted }.to_string();
-    let hint = format!("do not pay again: `{} retry {order} --wait` waits again", command_for(&context.wallet));
+    let hint = format!("do not pay again: `{} retry {order} --wait` waits again", context.command());
     let waiter = Arc::new(Mutex::new(waiter));
 
     let shared = Arc::clone(&waiter);
@@ -87,7 +96,12 @@ fn report_interruption(
     waiter
 }
 
-fn look(context: &Context, online: &mut OnlineWallet, order: OrderId, last: Txid) -> Result<Progress, WaitError> {
+fn look(
+    context: &Context,
+    online: &mut OnlineWallet,
+    order: Option<OrderRef>,
+    last: Txid,
+) -> Result<Progress, WaitError> {
     let OnlineWallet { wallet, nodes } = online;
     wallet.file.refresh().map_err(unknown)?;
     let snapshot = wallet.sync(nodes, Scope::Coins).inspect_err(|_| {
@@ -98,16 +112,24 @@ fn look(context: &Context, online: &mut OnlineWallet, order: OrderId, last: Txid
     });
     let snapshot = snapshot.map_err(unknown)?;
 
-    let txid = match receipt(wallet, order) {
-        // The book forgets an order that has settled.
-        None => last,
+    if order.is_some_and(|order| wallet.check_reference(order).is_err()) {
+        return Err(WaitError::OrderGone);
+    }
+
+    let lost = |status| WaitError::Lost(format!("the order's status is '{status}'"));
+    let txid = match order.and_then(|order| receipt(wallet, order)) {
+        None => match order.and_then(|order| wallet.book.outcome(order.id())) {
+            None | Some(Status::Settled) => last,
+            Some(status) => return Err(lost(status)),
+        },
         Some(Receipt { pays_otherwise: true, txid, .. }) => {
             return Err(WaitError::Lost(format!("transaction {txid} has replaced it, and pays differently")));
         }
-        Some(Receipt { status: Status::Paid | Status::Settled | Status::Unknown, txid, .. }) => txid,
+        Some(Receipt { status: Status::Paid | Status::Settled, txid, .. }) => txid,
         Some(Receipt { status: Status::Pending | Status::Unsent, txid, .. }) => return Ok(Progress::Unconfirmed(txid)),
-        Some(_) if snapshot.is_behind => return Ok(Progress::Unconfirmed(last)),
-        Some(Receipt { status, .. }) => return Err(WaitError::Lost(format!("the order's status is '{status}'"))),
+        Some(Receipt { status: Status::Unknown, .. }) => return Err(unknown(BlindSpot::Policies)),
+        Some(Receipt { status, .. }) if status.is_stopped() || !snapshot.is_behind => return Err(lost(status)),
+        Some(_) => return Ok(Progress::Unconfirmed(last)),
     };
 
     // The ledger lacks a payment that touches only the coins of a policy.
@@ -119,24 +141,31 @@ fn look(context: &Context, online: &mut OnlineWallet, order: OrderId, last: Txid
     Ok(Progress::Confirmed(Confirmed { txid, height, confirmations, miner }))
 }
 
-fn receipt(wallet: &Wallet, id: OrderId) -> Option<Receipt> {
+fn receipt(wallet: &Wallet, order: OrderRef) -> Option<Receipt> {
+    let id = wallet.check_reference(order).ok()?;
     match wallet.book.order(id) {
         Ok(order) => wallet.review().receipt(order),
         Err(_) => wallet.book.receipts().iter().find(|receipt| receipt.order == Some(id)).cloned(),
     }
 }
 
-/// Printing the result ends the order's doubt. That needs the newest book, because other commands have run in the meantime.
-fn lock_again(mut online: OnlineWallet, order: OrderId) -> Option<Box<Reported>> {
+/// Printing the result ends the order's doubt. That needs no node, but it needs the newest book, because other commands
+/// have run in the meantime.
+fn lock_again(mut wallet: Wallet, order: OrderRef) -> Option<Box<Reported>> {
     let warn = |error: &WalletError| {
         notice::warning(format_args!(
             "the next equal `wallet send` may repeat this payment instead of paying: {error}"
         ));
     };
-    let (lock, _) = online.lock_and_sync(Scope::Coins).inspect_err(warn).ok()?;
+    let lock = wallet.lock().inspect_err(warn).ok()?;
+    wallet.book = wallet.file.state().book.clone();
+    let order = wallet.check_reference(order).ok()?;
 
-    let has_setback = receipt(&online.wallet, order).is_some_and(|receipt| receipt.status.is_setback());
-    (!has_setback).then(|| Box::new(Reported { wallet: online.wallet, lock, order }))
+    // One of those commands may have reported the payment as lost.
+    let is_lost = wallet.book.order(order).is_ok_and(|order| {
+        !order.payments().any(|attempt| attempt.is_expected() || wallet.view.is_confirmed(&attempt.txid))
+    });
+    (!is_lost).then(|| Box::new(Reported { wallet, lock, order }))
 }
 
 fn extend(report: &mut Value, more: Value) {

@@ -11,10 +11,10 @@ use tally_process::tally::examples_in;
 use super::Printed;
 use crate::files::notice;
 use crate::ledger::{Label, saturating_sum};
-use crate::orders::{Event, Order, OrderId, Receipt, Review, SendAmount, Status};
-use crate::payments::{Wallet, advice, few};
+use crate::orders::{Event, Order, OrderId, OrderRef, Receipt, Review, SendAmount, Status};
+use crate::payments::{Wallet, few};
 use crate::policies::UnixTime;
-use crate::program::args::parse_order;
+use crate::program::args::pasted;
 use crate::program::formats::{render, text_or};
 use crate::program::{Context, Result, prompt};
 use crate::sources::Scope;
@@ -45,9 +45,9 @@ pub struct OrdersArgs {
 
 #[derive(Debug, Args)]
 pub struct Abandon {
-    /// The order's number, as `wallet orders` shows it
-    #[arg(value_parser = parse_order)]
-    pub order: OrderId,
+    /// The order's number, as `wallet orders` shows it, or its reference from a message, such as 7-3fa9
+    #[arg(value_parser = pasted::<OrderRef>)]
+    pub order: OrderRef,
     /// Do not ask
     #[arg(long, short)]
     pub yes: bool,
@@ -56,6 +56,9 @@ pub struct Abandon {
 #[derive(Serialize)]
 struct ShownOrder {
     order: Option<OrderId>,
+    /// Not for archived orders.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reference: Option<OrderRef>,
     purpose: Option<Label>,
     status: Status,
     /// The transaction that the status is about.
@@ -128,6 +131,8 @@ fn newest_receipts(wallet: &Wallet, options: &OrdersArgs) -> Result<Vec<Receipt>
 fn show(wallet: &Wallet, review: &Review<'_>, receipt: Receipt) -> ShownOrder {
     let open =
         receipt.order.and_then(|id| wallet.book.order(id).ok()).filter(|order| order.attempt(&receipt.txid).is_some());
+    let is_in_book = open.is_some() || wallet.book.receipts().contains(&receipt);
+    let reference = receipt.order.filter(|_| is_in_book).map(|id| wallet.book.reference(id));
     let Receipt { order, purpose, status, txid, fee, time, pays_otherwise, doubt, .. } =
         open.and_then(|order| review.receipt(order)).unwrap_or(receipt);
 
@@ -142,10 +147,11 @@ fn show(wallet: &Wallet, review: &Review<'_>, receipt: Receipt) -> ShownOrder {
     // An older wallet has told its owner to pay in another way.
     let is_wanted = |order: &&Order| !recipients.is_empty() && order.payments().any(|attempt| !attempt.is_withdrawn);
     let stuck = open.filter(is_wanted).filter(|_| status.is_setback());
-    let advice = stuck.map(|order| format!("Order {} is {status}. {}.", order.id(), advice(review, order)));
+    let advice = stuck.map(|order| format!("Order {} is {status}. {}.", order.id(), wallet.advice(review, order)));
 
     ShownOrder {
         order,
+        reference,
         purpose,
         status,
         txid,
@@ -191,10 +197,10 @@ fn text(orders: &[ShownOrder]) -> String {
 }
 
 pub(super) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
-    let id = options.order;
     let mut online = context.online()?;
     online.wallet.may_resend = false;
     let (lock, _) = online.lock_and_sync(Scope::Coins)?;
+    let id = online.wallet.check_reference(options.order)?;
 
     // Only in memory, until the owner agrees.
     let wallet = &mut online.wallet;

@@ -28,7 +28,7 @@ use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
 use crate::ledger::{OwnedCoin, Snapshot};
-use crate::orders::{Answer, Command, Signed};
+use crate::orders::{Answer, CoinChoice, Command, Signed};
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice, parse_rate};
 use crate::payments::fees::{WaitingError, list};
 use crate::payments::partial::{PartialError, PartialRequest, PartialTransaction, View, Viewer, create};
@@ -440,7 +440,7 @@ fn send_own(online: &mut OnlineWallet, transaction: &Transaction, replacement: R
 
     let command = Command::Broadcast { terms: online.wallet.terms_of(transaction), displaces };
     let signed = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
-    let outgoing = online.prepare(&snapshot, &snapshot.coins, signed)?;
+    let outgoing = online.prepare(&snapshot, &snapshot.coins, signed, CoinChoice::AsBefore)?;
     warn_of_drops(&online.wallet, &snapshot, &outgoing, &replaced);
     online.send_out(&lock, outgoing)?;
     Ok(replaced)

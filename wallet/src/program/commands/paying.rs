@@ -13,11 +13,11 @@ use super::{Printed, Reported, sent_in};
 use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, Label, OwnedCoin, Record, Snapshot, saturating_sum};
-use crate::orders::{Command, OrderError, OrderId, Receipt, Signed, Status};
+use crate::orders::{CoinChoice, Command, OrderError, OrderId, Receipt, Signed, Status};
 use crate::payments::fees::ChosenRate;
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
-use crate::payments::{OnlineWallet, Outgoing, Wallet, WalletError, advice};
+use crate::payments::{OnlineWallet, Outgoing, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::program::args::Consent;
 use crate::program::flow::{Flow, Row};
@@ -29,7 +29,7 @@ use crate::sources::NodesError;
 pub(super) struct Sent {
     /// `None` after a dry run.
     #[serde(skip_serializing_if = "Option::is_none")]
-    order: Option<OrderId>,
+    pub order: Option<OrderId>,
     pub txid: Txid,
     fee: Amount,
     size: usize,
@@ -57,7 +57,7 @@ pub(super) struct Sent {
     answer: Option<&'static str>,
     /// The status of its order, unless this is a dry run.
     #[serde(skip_serializing_if = "Option::is_none")]
-    status: Option<Status>,
+    pub status: Option<Status>,
     /// Whether an earlier command has made this transaction.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     repeated: bool,
@@ -73,6 +73,7 @@ pub(super) struct Sent {
 pub(super) struct Draft {
     pub command: Command,
     pub payment: Payment,
+    pub choice: CoinChoice,
     /// What a payment of everything (`max`) leaves in the wallet.
     pub left: Option<Amount>,
     /// The keys of a policy; `None` for the wallet's own coins.
@@ -93,6 +94,7 @@ impl Draft {
             payment,
             summary,
             question,
+            choice: CoinChoice::AsBefore,
             left: None,
             signer: None,
             missing: None,
@@ -111,7 +113,7 @@ pub(super) fn settle(
     draft: Draft,
     consent: Consent,
 ) -> Result<Sent> {
-    let Draft { command, payment, left, signer, missing, summary, question, replaces, label, notes } = draft;
+    let Draft { command, payment, choice, left, signer, missing, summary, question, replaces, label, notes } = draft;
     let account = &online.wallet.account;
     let genesis = online.wallet.params.genesis_hash();
     let signer: &dyn Signer = match &signer {
@@ -124,7 +126,7 @@ pub(super) fn settle(
 
     let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
     let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
-    let mut outgoing = online.prepare(snapshot, &payment.spent, attempt)?;
+    let mut outgoing = online.prepare(snapshot, &payment.spent, attempt, choice)?;
     outgoing.notes.merge(notes);
     outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
 
@@ -170,7 +172,7 @@ pub(super) fn warn_of_drops(wallet: &Wallet, snapshot: &Snapshot, outgoing: &Out
         let Some(txid) = review.subject(order).map(|attempt| attempt.txid) else { continue };
         notice::warning(format_args!(
             "your payment {txid} spends from {old} and disappears with it. {}",
-            advice(&review, order)
+            wallet.advice(&review, order)
         ));
         drops.push(txid);
     }
@@ -276,7 +278,7 @@ impl Sent {
 
     pub fn print(self, context: &Context) -> Printed {
         let done = sent_in(Some(self.txid).filter(|_| self.hex.is_none() && self.doubt.is_none()));
-        let printed = Printed { done, ..Printed::new(context, &self, self.text()) };
+        let printed = Printed { done, ..Printed::new(context, &self, self.text(context)) };
         printed.but(self.doubt.map(Into::into))
     }
 
@@ -286,14 +288,18 @@ impl Sent {
         Printed { reported: order.map(|order| Box::new(Reported { wallet, lock, order })), ..self.print(context) }
     }
 
-    /// The order, if a node has its transaction.
-    pub fn accepted_order(&self) -> Option<OrderId> {
-        self.order.filter(|_| self.doubt.is_none() && self.hex.is_none())
+    pub fn is_draft(&self) -> bool {
+        self.partial.is_some()
     }
 
-    pub fn text(&self) -> String {
+    pub fn is_unanswered(&self) -> bool {
+        self.doubt.is_some()
+    }
+
+    pub fn text(&self, context: &Context) -> String {
         if let Some(partial) = &self.partial {
             let wallet = typed("wallet");
+            let own = context.command().replacen("wallet", &wallet, 1);
             let replace = if self.replaces.is_some() { " --replace" } else { "" };
             let (why, who) = match &self.missing {
                 Some(missing) => (format!("others must sign too ({missing})"), "They sign"),
@@ -303,7 +309,7 @@ impl Sent {
             };
             return format!(
                 "{}\nNothing was sent: {why}. Put these lines into a file. {who} it with `{wallet} sign FILE --output SIGNED`, and \
-                 `{wallet} broadcast SIGNED{replace}` sends it.\n\n{}",
+                 `{own} broadcast SIGNED{replace}` sends it.\n\n{}",
                 self.summary,
                 partial.trim_end()
             );

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 use tally_primitives::address::Address;
+use tally_primitives::transaction::OutPoint;
 
 use super::attempt::{self, Asked};
 use super::paying::{Sent, settle};
@@ -14,15 +15,16 @@ use crate::files::replace::FileLock;
 use crate::files::waiter::Waiter;
 use crate::ledger::{Label, Snapshot, saturating_sum, sum};
 use crate::orders::{
-    Balances, Caller, Command, Intent, Options, OrderError, OrderId, Receipt, Recipient, SendAmount, Step, Terms, Wish,
+    Balances, BlindSpot, Caller, CoinChoice, Command, FINAL_DEPTH, Intent, Options, OrderError, OrderId, OrderRef,
+    Receipt, Recipient, SendAmount, Status, Step, Terms, Wish,
 };
-use crate::payments::{OnlineWallet, Wallet};
+use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::policies::PolicyUseError;
-use crate::program::args::{Paying, parse_order, pasted};
+use crate::program::args::{Paying, pasted};
 use crate::program::ids::{TypedCoin, resolve_coins};
 use crate::program::recipients::{self, Payee};
-use crate::program::wait::WaitArgs;
-use crate::program::{Context, Result, prompt, spreadsheet};
+use crate::program::wait::{self, WaitArgs};
+use crate::program::{Context, ProgramError, Result, prompt, spreadsheet};
 use crate::sources::Scope;
 
 #[derive(Debug, Args)]
@@ -82,16 +84,17 @@ pub struct Send {
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-It sends the order's transaction again, or signs one that conflicts with all earlier ones, or reports that the order is paid.
+It sends the order's transaction again, or signs one that conflicts with all earlier ones, or reports that the order is paid. \
+It keeps --from and --coins, and for max the coins of the first attempt.
 
 Examples:
   wallet retry 7
-  wallet retry 7 --fee-rate 5 --yes")]
+  wallet retry 7-3fa9 --fee-rate 5 --yes")]
 pub struct Retry {
-    /// The order's number, as `wallet orders` shows it
-    #[arg(value_parser = parse_order)]
-    pub order: OrderId,
-    /// Pay although a later transaction of yours pays one of the order's recipients
+    /// The order's number, as `wallet orders` shows it, or its reference from a message, such as 7-3fa9
+    #[arg(value_parser = pasted::<OrderRef>)]
+    pub order: OrderRef,
+    /// Pay although a later transaction of yours pays one of the order's recipients, or the node cannot rule that out
     #[arg(long)]
     pub anyway: bool,
     #[command(flatten)]
@@ -122,35 +125,40 @@ pub(super) fn send(context: &Context, options: &Send) -> Result<Printed> {
 
     let mut session = Session::begin(context, online, &options.paying, options.wait)?;
     let mut wish = session.wish_of(options, &payees)?;
-    let step = session.step_for_send(&mut wish)?;
+    let step = session.step_for_send(&mut wish, &coins)?;
 
-    let asked = Asked { wish, payees, from: options.from.clone(), coins: &coins, fee: &options.paying.fee };
+    let book = &session.online.wallet.book;
+    let choice = match step {
+        Step::Sign(order) if !book.is_new_agreement(book.order(order)?, &wish, &coins) => CoinChoice::AsBefore,
+        _ if coins.is_empty() => CoinChoice::ByWallet,
+        _ => CoinChoice::ByOwner,
+    };
+    let asked = Asked { wish, payees, from: options.from.clone(), coins: &coins, choice, fee: &options.paying.fee };
     session.take_step(step, asked)
 }
 
 pub(super) fn retry(context: &Context, options: &Retry) -> Result<Printed> {
     let mut session = Session::begin(context, context.paying(options.paying.consent)?, &options.paying, options.wait)?;
     session.caller.pays_anyway = options.anyway;
+    let order = session.online.wallet.check_reference(options.order)?;
 
-    let step = match session.online.wallet.review().retry(options.order, &session.caller) {
-        Err(OrderError::Finished { order }) => {
-            let text = format!("Order {order} is finished, and needs nothing.");
-            return Ok(Printed::new(context, &json!({ "order": order, "finished": true }), text));
-        }
+    let step = match session.online.wallet.review().retry(order, &session.caller) {
+        Err(OrderError::Finished { .. }) => return session.report_finished(order),
         step => session.ask_about_substitute(step)?,
     };
     if let Step::Report(receipt) = step {
         return session.report(&receipt);
     }
 
-    let asked = session.asked_by(options.order)?;
+    let asked = session.asked_by(order)?;
     session.take_step(step, asked)
 }
 
 /// The owner has no reason to doubt an order that goes well while another command waits for it.
 fn doubts_of_owner(wallet: &Wallet) -> Vec<OrderId> {
     let has_setback = |id| wallet.book.order(id).is_ok_and(|order| wallet.review().status(order).is_setback());
-    let is_doubted = |id: &OrderId| !Waiter::is_alive(&wallet.file.path, *id) || has_setback(*id);
+    let is_doubted =
+        |id: &OrderId| !Waiter::is_alive(&wallet.file.path, wallet.book.reference(*id)) || has_setback(*id);
     wallet.earlier_doubts.iter().copied().filter(is_doubted).collect()
 }
 
@@ -172,6 +180,7 @@ impl<'a> Session<'a> {
         paying: &'a Paying,
         wait: WaitArgs,
     ) -> Result<Session<'a>> {
+        online.nodes.limit_calls(wait.call_limit_before());
         let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
         let can_be_asked = !paying.consent.yes && !paying.consent.dry_run && online.wallet.account.can_sign();
         let caller = Caller { doubts: doubts_of_owner(&online.wallet), can_be_asked, pays_anyway: false };
@@ -218,7 +227,7 @@ impl<'a> Session<'a> {
     }
 
     /// What the owner has said when they made this order.
-    fn asked_by(&mut self, order: OrderId) -> Result<Asked<'a>> {
+    fn asked_by(&self, order: OrderId) -> Result<Asked<'a>> {
         let wallet = &self.online.wallet;
         let wish = wallet.review().wish_of(wallet.book.order(order)?);
 
@@ -234,16 +243,16 @@ impl<'a> Session<'a> {
             Some(known) => known.name.clone(),
             None => wallet.address_to(lock).to_string(),
         });
-        Ok(Asked { wish: self.with_balance(wish)?, payees, from, coins: &[], fee: &self.paying.fee })
+        Ok(Asked { wish, payees, from, coins: &[], choice: CoinChoice::AsBefore, fee: &self.paying.fee })
     }
 
     /// Finds out which order a `send` means. Where that is not clear, it asks the owner.
-    fn step_for_send(&self, wish: &mut Wish) -> Result<Step> {
+    fn step_for_send(&self, wish: &mut Wish, coins: &[OutPoint]) -> Result<Step> {
         let wallet = &self.online.wallet;
         let review = wallet.review();
         let archived = wish.purpose.as_ref().map(|purpose| wallet.archived_receipts(Some(purpose))).transpose()?;
 
-        let step = match review.send(wish, &self.caller, &archived.unwrap_or_default()) {
+        let step = match review.send_coins(wish, coins, &self.caller, &archived.unwrap_or_default()) {
             Err(OrderError::Ambiguous { order, status }) if self.caller.can_be_asked => {
                 notice::say(format_args!("Order {order} has the same recipients and amounts. It is {status}."));
                 if prompt::ask_either("Do you mean that payment, or a second one?", ["that", "second"])? == "second" {
@@ -265,14 +274,27 @@ impl<'a> Session<'a> {
 
     /// Asks before it pays an order that the owner may have paid in another way.
     fn ask_about_substitute(&self, step: Result<Step, OrderError>) -> Result<Step> {
-        match step {
+        let wallet = &self.online.wallet;
+        let (order, reason) = match step {
             Err(OrderError::MaybePaid { order, txid }) if self.caller.can_be_asked => {
-                notice::say(format_args!("Your later transaction {txid} pays a recipient of order {order}."));
-                prompt::agree("Pay the order anyway?", false, "nothing was sent")?;
-                Ok(Step::Sign(order))
+                (order, format!("Your later transaction {txid} pays a recipient of order {order}."))
             }
-            step => Ok(step?),
-        }
+            Ok(Step::Sign(id)) if !self.caller.pays_anyway => {
+                let order = wallet.book.order(id)?;
+                let Some(spot) = wallet.review().blind_spot(order, &wallet.blind_spots) else {
+                    return Ok(Step::Sign(id));
+                };
+                if !self.caller.can_be_asked {
+                    return Err(WalletError::CannotTell { order: order.reference(), spot: spot.clone() }.into());
+                }
+                (id, format!("The wallet cannot tell whether you have paid order {id} in another way, because {spot}."))
+            }
+            step => return Ok(step.map_err(|error| wallet.with_reference(error))?),
+        };
+
+        notice::say(reason);
+        prompt::agree("Pay the order anyway?", false, "nothing was sent")?;
+        Ok(Step::Sign(order))
     }
 
     fn take_step(mut self, step: Step, asked: Asked<'_>) -> Result<Printed> {
@@ -289,6 +311,30 @@ impl<'a> Session<'a> {
 
         let sent = settle(online, &self.lock, &self.snapshot, draft, self.paying.consent)?;
         Ok(confirming::report(self.context, sent, self.online, self.lock, self.wait))
+    }
+
+    /// Prints an order of which only the outcome is left.
+    fn report_finished(&self, order: OrderId) -> Result<Printed> {
+        let wallet = &self.online.wallet;
+        let archived = || wallet.archived_receipts(None).ok()?.into_iter().rfind(|old| old.order == Some(order));
+        let outcome = wallet.book.outcome(order).or_else(|| Some(archived()?.status));
+
+        // A replaced chain may lack even a final block.
+        let lacks_final_blocks = |spot: &&BlindSpot| matches!(spot, BlindSpot::Behind { tip, highest } if tip.saturating_add(FINAL_DEPTH) < *highest);
+        let failure = match outcome {
+            Some(Status::Settled) => {
+                let spot = wallet.blind_spots.iter().find(lacks_final_blocks).filter(|_| self.wait.wait.is_some());
+                spot.map(|spot| ProgramError::Wait { order: wallet.book.reference(order), source: wait::unknown(spot) })
+            }
+            Some(status) => Some(ProgramError::EndedUnpaid { order, status }),
+            None => Some(ProgramError::OutcomeLost { order }),
+        };
+
+        let text = format!(
+            "Order {order} is finished{}.",
+            if failure.is_none() { " and paid, and needs nothing" } else { "" }
+        );
+        Ok(Printed::new(self.context, &json!({ "order": order, "finished": true }), text).but(failure))
     }
 
     /// Prints an order that needs no new attempt.

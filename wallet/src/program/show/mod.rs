@@ -101,7 +101,7 @@ fn run(args: &ShowArgs) -> Result<Shown> {
     };
     let source = Source::choose(&args.source)?;
     if args.waiting.wait.is_some() {
-        return wait_for(&source, what, args.waiting);
+        return wait_for(source, what, args.waiting);
     }
 
     let Some(what) = what else { return blocks::overview(&source) };
@@ -123,12 +123,13 @@ fn run(args: &ShowArgs) -> Result<Shown> {
     }
 }
 
-fn wait_for(source: &Source, what: Option<&str>, waiting: WaitArgs) -> Result<Shown> {
-    let Some(Found::Transaction(txid)) = what.map(|what| search(source, what)).transpose()? else {
+fn wait_for(mut source: Source, what: Option<&str>, waiting: WaitArgs) -> Result<Shown> {
+    source.node.limit_calls(waiting.call_limit_before());
+    let Some(Found::Transaction(txid)) = what.map(|what| search(&source, what)).transpose()? else {
         return Err(ShowError::Usage("--wait needs a transaction: `tally show TXID --wait`".to_owned()));
     };
-    let confirmed = wait::for_transaction(&source.node, txid, waiting, source.testnet.as_ref());
-    transaction::whole(source, &confirmed.map_err(|source| ShowError::Wait { txid, source })?.txid)
+    let confirmed = wait::for_transaction(&mut source.node, txid, waiting, source.testnet.as_ref());
+    transaction::whole(&source, &confirmed.map_err(|source| ShowError::Wait { txid, source })?.txid)
 }
 
 fn search(source: &Source, text: &str) -> Result<Found> {

@@ -291,6 +291,7 @@ struct Calls {
     /// The open question. Its answers must come before the deadline.
     question: Vec<Message>,
     deadline: Instant,
+    answer_limit: Duration,
     /// Whether the peer was called again for this question.
     is_repeated: bool,
     /// `None` if nothing is saved.
@@ -345,7 +346,7 @@ impl Calls {
     }
 
     fn send(&mut self, peer: usize) -> Result<(), PeerFault> {
-        self.deadline = Instant::now() + Duration::from_secs(ANSWER_SECONDS);
+        self.deadline = Instant::now() + self.answer_limit;
         let sent = self.links[peer].as_mut().map_or(Err(PeerFault::Silent), |link| link.send(&self.question));
         sent.or_else(|fault| self.repeat(peer, fault))
     }
@@ -432,9 +433,28 @@ impl LightClient {
             Ways { proxy, seeds: public.map(|peer| peer.host_and_port(params.peer_port)).chain(usual).collect() };
         let (links, question, deadline) = (addresses.iter().map(|_| None).collect(), Vec::new(), Instant::now());
         let shown = notice::is_watched().then(Instant::now);
-        let calls =
-            Calls { addresses, ways, params, links, question, deadline, is_repeated: false, memory: None, shown };
+        let calls = Calls {
+            addresses,
+            ways,
+            params,
+            links,
+            question,
+            deadline,
+            answer_limit: Duration::from_secs(ANSWER_SECONDS),
+            is_repeated: false,
+            memory: None,
+            shown,
+        };
         LightClient { wallet, peers: Vec::new(), calls, known: None }
+    }
+
+    pub fn peer_count(&self) -> usize {
+        self.calls.addresses.len()
+    }
+
+    /// Lowers the time that a peer may take for an answer.
+    pub fn limit_calls(&mut self, limit: Duration) {
+        self.calls.answer_limit = self.calls.answer_limit.min(limit);
     }
 
     fn connect(&mut self) {

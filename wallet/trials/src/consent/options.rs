@@ -77,13 +77,13 @@ pub const MOVING_MONEY: &[(&str, &[Group])] = &[
     ("swap offer", &[&[("--other-wallet --give --get --lock --confirmations --yes", CONTRACT)]]),
     ("swap accept", &[&[("--other-wallet --confirmations --yes", CONTRACT)]]),
     ("swap begin", &[]),
-    ("swap next", &[&[("--other-wallet --yes --every --fee-rate --confirm-within --max-fee", CONTRACT)]]),
-    ("channel open", &[&[("--lock --yes --fee-rate --confirm-within --max-fee", CONTRACT)]]),
+    ("swap next", &[&[("--other-wallet --yes --every", CONTRACT)]]),
+    ("channel open", &[&[("--lock --yes", CONTRACT)]]),
     ("channel accept", &[&[("--confirmations", CONTRACT)]]),
     ("channel pay", &[&[("--total", CONTRACT)]]),
     ("channel receive", &[]),
     ("channel close", &[&[("--every", CONTRACT)]]),
-    ("channel refund", &[&[("--every --fee-rate --confirm-within --max-fee", CONTRACT)]]),
+    ("channel refund", &[&[("--every", CONTRACT)]]),
     ("channel status", &[]),
 ];
 

@@ -3,6 +3,7 @@
 // Helpers of tests may panic as tests do.
 #![allow(clippy::unwrap_used)]
 
+mod consent;
 mod orders;
 mod point_1;
 mod point_10;

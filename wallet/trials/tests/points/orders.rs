@@ -294,7 +294,7 @@ fn two_attempts_that_end_together_get_one_advice() {
     pay(&mut world, copy, &["cancel", &first]);
     let notices = world.run(alice, &["balance"]).notices;
     assert_eq!(notices.len(), 2, "{notices:?}");
-    assert_eq!(notices.iter().filter(|notice| notice.contains("wallet retry 1")).count(), 1, "{notices:?}");
+    assert_eq!(notices.iter().filter(|notice| notice.contains("alice retry 1-")).count(), 1, "{notices:?}");
 }
 
 #[test]

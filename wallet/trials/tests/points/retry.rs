@@ -34,7 +34,7 @@ fn another_memo_is_not_taken_for_a_repetition() {
 
     let june = ["send", &shop(0), "1", "--memo", "June"];
     let said = refusal(&mut world, alice, &june);
-    assert!(said.contains("`wallet retry 1`") && said.contains("--again"), "{said}");
+    assert!(said.contains(&format!("`wallet retry 1-{may:.4}`")) && said.contains("--again"), "{said}");
     assert_eq!(pay(&mut world, alice, &["retry", "1"]), may);
     assert_eq!(world.ok(alice, &["retry", "1"]), json!({"order": 1, "finished": true}));
     assert!(refusal(&mut world, alice, &["retry", "2"]).contains("no order 2"));

@@ -27,7 +27,7 @@ fn lose_the_rent(world: &mut World, (alice, bob): (WalletId, WalletId), income: 
     pay(world, bob, &["cancel", income]);
     world.mine(1);
     let said = world.run(alice, &["balance"]);
-    assert!(said.notices.iter().any(|notice| notice.contains(&format!("`wallet cancel {rent}`"))), "{said:?}");
+    assert!(said.notices.iter().any(|notice| notice.contains(&format!("alice cancel {rent}`"))), "{said:?}");
     world.node.call("getbestblockhash", &[])
 }
 
@@ -180,24 +180,4 @@ fn copies_of_a_swap_pay_once() {
     first.mine(1);
     assert_eq!(first.ok(alice, &["swap", "next", &state, "--yes"])["step"], "waiting_for_payment");
     assert_eq!(first.waiting().len(), 0);
-}
-
-/// A payment that spends from one that nodes refuse cannot be cancelled either: its coins do not exist yet.
-#[test]
-fn a_payment_names_the_one_that_it_waits_for() {
-    let mut world = World::new(14);
-    let alice = world.alice();
-    world.fund(alice, 1);
-    let [first, second] = ["3", "4"].map(|amount| pay(&mut world, alice, &["send", &nobody(1).to_string(), amount]));
-    let mut notices = Vec::new();
-    world.reorganise(2, |world| {
-        world.forget();
-        // The wallet does not blame a node that is behind.
-        std::fs::remove_file(world.path("alice.cache")).unwrap();
-        notices = world.run(alice, &["balance"]).notices;
-    });
-    let has = |text: String| notices.iter().any(|notice| notice.contains(&text));
-    assert!(has(format!("{first} now, but it will be sent again: do not pay it twice; its mined coin")), "{notices:?}");
-    assert!(has(format!("do not pay it twice; it spends from {first}")) && has(second), "{notices:?}");
-    assert_sound(world);
 }

@@ -1,0 +1,133 @@
+//! The coins that the owner has agreed to spend. With `--coins` the owner names them. With `max` they *are* the amount,
+//! so another attempt with other coins would be another payment.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use tally_primitives::hash::Txid;
+use tally_primitives::transaction::{OutPoint, Output, Transaction};
+use tally_primitives::units::Amount;
+
+use super::graph::inputs;
+use super::{Book, Order, OrderId, View, Wish};
+
+/// The coins of an order's first attempt. Only orders with `--coins` or `max` have one.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Agreement {
+    inputs: BTreeSet<OutPoint>,
+    /// Whether the owner has named them. `None` in older wallet files.
+    is_named: Option<bool>,
+    /// Outputs of replacements, which stand for the inputs that they have replaced.
+    replacements: BTreeSet<OutPoint>,
+    /// For `max`: the value of the inputs.
+    max_value: Option<Amount>,
+}
+
+impl Agreement {
+    fn of(order: &Order, first: &Transaction, fee: Amount, is_named: Option<bool>) -> Agreement {
+        let value = Amount::checked_sum(first.outputs.iter().map(|output| output.value).chain([fee]));
+        Agreement {
+            inputs: inputs(first).into_iter().collect(),
+            is_named,
+            replacements: BTreeSet::new(),
+            max_value: order.terms.max_to().map(|_| value.unwrap_or_default()),
+        }
+    }
+
+    /// Whether an older wallet file has lost the coins of a `max`.
+    pub fn is_lost(&self) -> bool {
+        self.inputs.is_empty()
+    }
+
+    pub fn includes(&self, coin: &OutPoint) -> bool {
+        self.inputs.contains(coin) || self.replacements.contains(coin)
+    }
+
+    /// Whether an attempt may spend these coins, which are worth `value`. A replacement's change can be far larger than
+    /// the change that it replaces, because `bump` may add a coin.
+    pub fn allows(&self, coins: &[OutPoint], value: Amount) -> bool {
+        let is_within_value = self.max_value.is_none_or(|max| value <= max);
+        coins.iter().all(|coin| self.inputs.contains(coin) || self.replacements.contains(coin) && is_within_value)
+    }
+
+    /// Whether a `send` with these `--coins` asks for the same ones.
+    pub(super) fn has_same_coins(&self, named: &[OutPoint]) -> bool {
+        match named {
+            [] => self.is_named != Some(true),
+            _ => self.is_named != Some(false) && self.inputs == named.iter().copied().collect(),
+        }
+    }
+}
+
+impl Book {
+    /// What limits the next attempt of an order. If an older file has lost the coins of a `max`, it allows none.
+    pub fn agreement(&self, order: &Order) -> Option<Agreement> {
+        self.agreements.get(&order.id).cloned().or_else(|| order.terms.max_to().map(|_| Agreement::default()))
+    }
+
+    /// Whether a `send` that means this order states a new agreement. A command that is merely repeated does not.
+    pub fn is_new_agreement(&self, order: &Order, wish: &Wish, named: &[OutPoint]) -> bool {
+        let has_other_coins = match named {
+            [] => order.terms.max_to().is_none(),
+            _ => self.agreements.get(&order.id).is_none_or(|agreed| !agreed.has_same_coins(named)),
+        };
+        let has_other_source = order.options.as_ref().is_some_and(|options| options.from != wish.options.from);
+
+        order.is_cancelled || order.terms.digest != wish.terms.digest || has_other_source || has_other_coins
+    }
+
+    pub(super) fn set_agreement(&mut self, order: &Order, first: &Transaction, fee: Amount, is_named: bool) {
+        if is_named || order.terms.max_to().is_some() {
+            self.agreements.insert(order.id, Agreement::of(order, first, fee, Some(is_named)));
+        } else {
+            self.agreements.remove(&order.id);
+        }
+    }
+
+    /// Older files have no agreements, but they have a first attempt until it fails.
+    pub(super) fn recover_agreements(&mut self) {
+        for order in self.orders.iter().filter(|order| order.terms.max_to().is_some()) {
+            let first = order.payments().find(|attempt| !attempt.is_withdrawn).or(order.payments().next());
+            if let Some(first) = first
+                && let Some(transaction) = self.graph.get(&first.txid)
+            {
+                self.agreements.entry(order.id).or_insert_with(|| Agreement::of(order, transaction, first.fee, None));
+            }
+        }
+    }
+
+    /// This must be stored, because the book forgets a replacement once it is final.
+    pub(super) fn note_replaced_coins(&mut self, view: &View) {
+        let orders: Vec<OrderId> = self.agreements.keys().copied().collect();
+        for id in orders {
+            let agreed = &self.agreements[&id];
+            let gone = agreed.inputs.iter().chain(&agreed.replacements).filter(|coin| !view.has(&coin.txid));
+            let found: Vec<OutPoint> = gone.flat_map(|coin| self.replacements_of(*coin, view)).collect();
+            self.agreements.entry(id).or_default().replacements.extend(found);
+        }
+    }
+
+    /// The outputs in the view that have taken the place of a coin: the change of another attempt of the same order, or
+    /// the same output of a transaction that spends the same coin.
+    fn replacements_of(&self, coin: OutPoint, view: &View) -> Vec<OutPoint> {
+        let Some(old) = self.graph.get(&coin.txid) else { return Vec::new() };
+        let Some(Output { lock, .. }) = old.outputs.get(coin.index as usize) else { return Vec::new() };
+        let spent: BTreeSet<OutPoint> = inputs(old).into_iter().collect();
+        // An address may have several outputs, of which the owner has named one.
+        let rank = old.outputs[..coin.index as usize].iter().filter(|output| output.lock == *lock).count();
+        let change_of = self.order_with(&coin.txid).filter(|order| !order.terms.pays(lock));
+
+        let replacement_in = |txid: &Txid| {
+            let mut outputs = (0..).zip(&self.graph.get(txid)?.outputs);
+            let (index, _) = match change_of.filter(|order| order.attempt(txid).is_some()) {
+                Some(order) => outputs.find(|(_, output)| !order.terms.pays(&output.lock))?,
+                None if self.graph.inputs(txid).any(|input| spent.contains(&input)) => {
+                    outputs.filter(|(_, output)| output.lock == *lock).nth(rank)?
+                }
+                None => return None,
+            };
+            Some(OutPoint { txid: *txid, index })
+        };
+        view.places.keys().filter_map(replacement_in).collect()
+    }
+}

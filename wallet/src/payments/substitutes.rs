@@ -1,0 +1,84 @@
+//! Collects what the orders need to tell whether the owner has paid in another way: the wallet's own transactions, and
+//! what the node cannot show.
+
+use tally_primitives::hash::Txid;
+
+use super::Wallet;
+use super::view::fetch;
+use crate::ledger::{Record, Snapshot};
+use crate::orders::{BlindSpot, FINAL_DEPTH, Order, OwnPayment, Place, Status, Terms};
+use crate::sources::{Nodes, Result};
+
+impl Wallet {
+    /// See [`Circumstances::earlier_payments`](crate::orders::Circumstances::earlier_payments).
+    pub(super) fn earlier_payments(&self, nodes: &mut Nodes, snapshot: &Snapshot, terms: &Terms) -> Vec<Txid> {
+        if terms.recipients.is_empty() {
+            return Vec::new();
+        }
+
+        // Without these, `retry` may only ask a needless question.
+        let of_policies = self.policy_records(nodes).unwrap_or_default();
+        let recent = self.ledger.since(snapshot.height.checked_sub_blocks(FINAL_DEPTH).unwrap_or_default());
+        let may_pay = |record: &&Record| {
+            let details = self.cache.details(&record.txid);
+            record.is_ours()
+                && Place::at(record.height, snapshot.height) != Place::Final
+                && details.is_none_or(|details| details.outputs.iter().any(|(_, lock)| terms.pays(lock)))
+        };
+        snapshot.waiting.iter().chain(recent).chain(&of_policies).filter(may_pay).map(|record| record.txid).collect()
+    }
+
+    pub(super) fn blind_spots_of(&self, nodes: &mut Nodes, snapshot: &Snapshot) -> Vec<BlindSpot> {
+        let mut spots = Vec::new();
+        if snapshot.height < self.highest_tip {
+            spots.push(BlindSpot::Behind { tip: snapshot.height, highest: self.highest_tip });
+        }
+        if nodes.light_client().is_some() && !self.file.state().policies.is_empty() {
+            spots.push(BlindSpot::Policies);
+        }
+        spots.extend(snapshot.gap_until.map(BlindSpot::Snapshot));
+        spots
+    }
+
+    /// Adds the transactions that may have paid a stuck order to the view, or to its blind spots.
+    pub(super) fn find_own_payments(&mut self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<()> {
+        for payment in self.later_payments(nodes, snapshot)? {
+            if self.cache.details(&payment.txid).is_none()
+                && let Some(transaction) = fetch(nodes, &payment.txid)?
+            {
+                self.cache.learn(payment.txid, &transaction);
+            }
+
+            match self.cache.details(&payment.txid) {
+                Some(details) => {
+                    let payees = Some(details.outputs.iter().map(|(_, lock)| *lock).collect());
+                    self.view.own_payments.push(OwnPayment { payees, ..payment });
+                }
+                None => self.blind_spots.push(BlindSpot::Pruned(payment)),
+            }
+        }
+        Ok(())
+    }
+
+    /// The wallet's transactions that may be later than a stuck order, without their recipients.
+    fn later_payments(&self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<Vec<OwnPayment>> {
+        let review = self.review();
+        let is_stuck = |order: &&Order| {
+            matches!(review.status(order), Status::Blocked | Status::Failed | Status::Paused | Status::Unsigned)
+        };
+        let stuck: Vec<&Order> = self.book.orders().iter().filter(is_stuck).collect();
+        if stuck.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let of_policies = self.policy_records(nodes)?;
+        let records = snapshot.waiting.iter().chain(self.ledger.records()).chain(&of_policies);
+        let payments = records.filter(|record| record.is_ours()).map(|&Record { txid, height, time, .. }| OwnPayment {
+            txid,
+            height,
+            time,
+            payees: None,
+        });
+        Ok(payments.filter(|payment| stuck.iter().any(|order| review.may_substitute(order, payment))).collect())
+    }
+}
