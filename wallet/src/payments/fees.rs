@@ -3,13 +3,14 @@
 use core::fmt;
 
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::Transaction;
+use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate};
 
 use super::plan::{PaymentError, ToBeat};
 use super::{OnlineWallet, Result, Wallet};
-use crate::ledger::{OwnedCoin, Snapshot, spends};
-use crate::orders::{Fate, Order};
+use crate::ledger::{OwnedCoin, Snapshot, saturating_sum, spends, sum};
+use crate::orders::{Fate, Order, OrderError};
+use crate::sources::light::LightError;
 use crate::sources::{Nodes, NodesError, Parents, Relatives, known};
 
 /// The default number of blocks within which a payment should be confirmed.
@@ -131,6 +132,10 @@ pub enum WaitingError {
     NothingForUs { txid: Txid },
     #[error("the output of {txid} is already spent by {by}")]
     SpentBy { txid: Txid, by: Txid },
+    #[error("the output of {txid} is already spent by {by}, which no node accepts now")]
+    SpentByUnsent { txid: Txid, by: Txid },
+    #[error("the node lacks {txid}, and the wallet does not send it, because it is unsigned or withdrawn")]
+    NotSendable { txid: Txid },
     #[error("{txid} already pays {rate}, with its unconfirmed ancestors: {wanted} would not speed it up")]
     FastEnough { txid: Txid, rate: FeeRate, wanted: FeeRate },
     /// Change and other coins are not enough for a higher fee. The recipient's amount would be: see `--from-payment`.
@@ -195,29 +200,60 @@ impl WaitingPayment {
         coins.filter(|coins| !coins.is_empty()).ok_or(WaitingError::NotOurs { txid: self.txid })
     }
 
+    fn fee(&self, coins: &[OwnedCoin]) -> Amount {
+        let outputs = saturating_sum(self.transaction.outputs.iter().map(|output| output.value));
+        sum(coins).checked_sub(outputs).unwrap_or_default()
+    }
+
     /// What a replacement must outbid. `coins` are those that the payment spends.
     pub fn to_beat(&self, coins: &[OwnedCoin], incremental: FeeRate) -> ToBeat {
-        let sum = |amounts: &mut dyn Iterator<Item = Amount>| Amount::checked_sum(amounts).unwrap_or_default();
-        let outputs = sum(&mut self.transaction.outputs.iter().map(|output| output.value));
-        let own_fee = sum(&mut coins.iter().map(|coin| coin.value)).checked_sub(outputs).unwrap_or_default();
+        let own_fee = self.fee(coins);
         // If this node has forgotten the payment, others may still have it.
         let fees = self.relatives.map_or(own_fee, |relatives| relatives.fees_below.max(own_fee));
         ToBeat { fees, rate: FeeRate::of(own_fee, self.transaction.encoded_size()), incremental }
     }
 
-    /// The payment with all its unconfirmed ancestors. Fails if the node does not have it: then nothing can spend from it.
-    pub fn with_parents(&self) -> Result<Parents, WaitingError> {
-        let relatives = self.relatives.ok_or(WaitingError::Unknown { txid: self.txid })?;
-        relatives.above.ok_or(WaitingError::UnknownFee { txid: self.txid })
+    /// The payment with all its unconfirmed ancestors. If the node lacks it, the wallet must be able to send it in a
+    /// package with its child.
+    pub fn with_parents(&self, online: &mut OnlineWallet, snapshot: &Snapshot) -> Result<Parents> {
+        let OnlineWallet { wallet, nodes } = online;
+        let txid = self.txid;
+        let Some(order) = wallet.book.order_with(&txid).filter(|_| !wallet.view.has(&txid)) else {
+            let relatives = self.relatives.ok_or(WaitingError::Unknown { txid })?;
+            return Ok(relatives.above.ok_or(WaitingError::UnknownFee { txid })?);
+        };
+
+        if let Some(command) = order.contract() {
+            return Err(OrderError::Contract { order: order.id(), command: command.to_owned() }.into());
+        }
+        let attempt = order.attempt(&txid).filter(|attempt| !attempt.is_withdrawn && !attempt.is_draft());
+        let attempt = attempt.ok_or(WaitingError::NotSendable { txid })?;
+        if nodes.light_client().is_some() {
+            return Err(NodesError::from(LightError::NeedsNode).into());
+        }
+
+        let fee = self.own_coins(snapshot).map_or(attempt.fee, |coins| self.fee(&coins));
+        Ok(Parents { size: self.transaction.encoded_size(), fee })
     }
 
     /// The most valuable output that the wallet can spend.
     pub fn best_output(&self, wallet: &Wallet, snapshot: &Snapshot) -> Result<OwnedCoin, WaitingError> {
+        let own_coin = |(index, &Output { value, lock })| {
+            let outpoint = OutPoint { txid: self.txid, index };
+            let path = wallet.addresses.path_of(&lock)?;
+            let in_mempool =
+                snapshot.coins.iter().find(|coin| coin.outpoint == outpoint).and_then(|coin| coin.spent_by);
+            let spent_by = in_mempool.or_else(|| snapshot.promised.get(&outpoint).copied());
+            Some(OwnedCoin { outpoint, value, lock, path, height: None, coinbase: false, spent_by })
+        };
+        let ours: Vec<OwnedCoin> = (0..).zip(&self.transaction.outputs).filter_map(own_coin).collect();
+
         let frozen = &wallet.file.state().frozen;
-        let ours = || snapshot.coins.iter().filter(|coin| coin.outpoint.txid == self.txid);
-        let free = ours().filter(|coin| coin.spent_by.is_none() && !frozen.contains(&coin.outpoint));
-        let spent_by = ours().find_map(|coin| coin.spent_by);
-        free.max_by_key(|coin| coin.value).cloned().ok_or(match spent_by {
+        let free = ours.iter().filter(|coin| coin.spent_by.is_none() && !frozen.contains(&coin.outpoint));
+        free.max_by_key(|coin| coin.value).cloned().ok_or(match ours.iter().find_map(|coin| coin.spent_by) {
+            Some(by) if snapshot.promised.values().any(|unsent| *unsent == by) => {
+                WaitingError::SpentByUnsent { txid: self.txid, by }
+            }
             Some(by) => WaitingError::SpentBy { txid: self.txid, by },
             None => WaitingError::NothingForUs { txid: self.txid },
         })

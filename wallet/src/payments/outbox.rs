@@ -216,7 +216,8 @@ impl OnlineWallet {
     /// A node also refuses a transaction that it has just put into a block. So a refusal counts only after another look.
     fn submit(&mut self, txid: Txid) -> Result<(), NodesError> {
         let OnlineWallet { wallet, nodes } = self;
-        let Err(error) = wallet.submit(nodes, &txid) else { return Ok(()) };
+        let is_unsent = |parent: &Txid| !wallet.view.has(parent) && wallet.review().to_send().contains(parent);
+        let Err(error) = wallet.submit(nodes, &txid, is_unsent) else { return Ok(()) };
 
         let has_looked = !error.is_unreachable() && wallet.look_again(nodes, &mut Snapshot::default()).is_ok();
         if has_looked && wallet.view.has(&txid) { Ok(()) } else { Err(error) }
@@ -271,9 +272,16 @@ impl Wallet {
         transaction.inputs.iter().all(|input| is_own(input.witness.policy.hash()))
     }
 
-    /// Its owner has agreed to the fee, so the node need not suspect a mistake.
-    fn submit(&self, nodes: &mut Nodes, txid: &Txid) -> Result<(), NodesError> {
-        self.book.graph().get(txid).map_or(Ok(()), |transaction| nodes.submit_at_any_fee(transaction))
+    /// Its owner has agreed to the fee, so the node need not suspect a mistake. A parent that `is_unsent` goes with it,
+    /// because the child may pay for both.
+    fn submit(&self, nodes: &mut Nodes, txid: &Txid, is_unsent: impl Fn(&Txid) -> bool) -> Result<(), NodesError> {
+        let graph = self.book.graph();
+        let Some(transaction) = graph.get(txid) else { return Ok(()) };
+
+        match graph.inputs(txid).find_map(|coin| graph.get(&coin.txid).filter(|_| is_unsent(&coin.txid))) {
+            Some(parent) => nodes.submit_package(parent, transaction),
+            None => nodes.submit_at_any_fee(transaction),
+        }
     }
 
     fn look_again(&mut self, nodes: &mut Nodes, snapshot: &mut Snapshot) -> Result<Vec<Effect>> {
@@ -336,7 +344,7 @@ impl Wallet {
         let mut refusals = Refusals::new();
         for effect in effects {
             let Effect::Send(Sending { txid, .. }) = effect else { continue };
-            match self.submit(nodes, &txid) {
+            match self.submit(nodes, &txid, |parent| refusals.contains_key(parent)) {
                 Ok(()) => accepted.push(txid),
                 Err(error) => drop(refusals.insert(txid, error)),
             }

@@ -518,7 +518,10 @@ fn for_waiting(error: &WaitingError) -> Option<&'static str> {
     Some(match error {
         WaitingError::NotOurs { .. } => "if it pays this wallet, `wallet speed-up` can speed it up (CPFP)",
         WaitingError::NothingForUs { .. } => "if this wallet made the transaction, `wallet bump` can replace it (RBF)",
-        WaitingError::Ended { .. } => "`wallet orders` shows the status of its order, and what it needs",
+        WaitingError::SpentByUnsent { .. } => "`wallet bump` the parent, or `wallet cancel` the child and try again",
+        WaitingError::Ended { .. } | WaitingError::NotSendable { .. } => {
+            "`wallet orders` shows the status of its order, and what it needs"
+        }
         WaitingError::SpentBy { .. } => "bump or speed up that one",
         WaitingError::FastEnough { .. } | WaitingError::TooLow { .. } => "name a higher rate with --fee-rate",
         WaitingError::NotEnough(_) => "`--from-payment` takes the higher fee from what the recipient gets",

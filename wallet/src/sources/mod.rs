@@ -20,8 +20,10 @@ use tally_primitives::units::{Amount, Height};
 use tally_process::testnet::LocalTestnet;
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
-use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN};
-use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo};
+use tally_rpc::error::{
+    IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN, VERIFY_REJECTED,
+};
+use tally_rpc::transaction::{InputInfo, OutputInfo, PackageResult, SpendInfo, TransactionInfo};
 
 use crate::files::notice;
 use crate::keys::KeysError;
@@ -159,10 +161,28 @@ impl Nodes {
         self.submit_with(transaction, &[json!(0)])
     }
 
+    /// Submits a child with a parent that nodes may refuse alone, at any fee. Light mode sends only the child.
+    pub fn submit_package(&mut self, parent: &Transaction, child: &Transaction) -> Result<(), NodesError> {
+        let Nodes::Rpc(nodes) = self else { return self.submit_at_any_fee(child) };
+        let package = [parent, child].map(|member| hex::encode(encode::encode(member)));
+
+        nodes.hand_over(child.txid(), &|node| {
+            let result: PackageResult = node.call("submitpackage", vec![json!(package), json!(0)])?;
+            if result.tx_results.get(&child.wtxid()).is_some_and(|verdict| verdict.error.is_none()) {
+                return Ok(());
+            }
+            let error_of = |member: &Transaction| result.tx_results.get(&member.wtxid())?.error.clone();
+            let errors: Vec<String> = [parent, child].into_iter().filter_map(error_of).collect();
+            Err(RpcError::new(VERIFY_REJECTED, format!("{}: {}", result.package_msg, errors.join("; "))).into())
+        })
+    }
+
     fn submit_with(&mut self, transaction: &Transaction, options: &[Value]) -> Result<(), NodesError> {
         let arguments = [&[json!(hex::encode(encode::encode(transaction)))], options].concat();
         match self {
-            Nodes::Rpc(nodes) => nodes.hand_over(transaction.txid(), &arguments),
+            Nodes::Rpc(nodes) => nodes.hand_over(transaction.txid(), &|node| {
+                node.call::<Txid>("sendrawtransaction", arguments.clone()).map(drop)
+            }),
             Nodes::Light(client) => client.broadcast(transaction).map_err(|error| match error {
                 LightError::Unanswered { reasons } => NodesError::Unanswered { txid: transaction.txid(), reasons },
                 error => error.into(),
@@ -365,13 +385,12 @@ impl RpcNodes {
     }
 
     /// Submits a transaction. A node that breaks off may have it all the same: then a refusal by the next one proves nothing.
-    fn hand_over(&mut self, txid: Txid, arguments: &[Value]) -> Result<(), NodesError> {
+    fn hand_over(&mut self, txid: Txid, submit: &dyn Fn(&Client) -> Result<(), ClientError>) -> Result<(), NodesError> {
         let doubts = RefCell::new(Vec::new());
         let submitted = self.ask(&|node| {
             // If this fails, the node has not got the transaction.
             node.block_hash(Height::GENESIS)?;
-            let answer: Result<Txid, ClientError> = node.call("sendrawtransaction", arguments.to_vec());
-            answer.inspect_err(|error| {
+            submit(node).inspect_err(|error| {
                 if let ClientError::Unreachable { .. } | ClientError::BadAnswer { .. } = error {
                     doubts.borrow_mut().push(error.to_string());
                 }

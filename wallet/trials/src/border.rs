@@ -74,7 +74,7 @@ impl State {
     /// What happens to the next call.
     fn judge(&mut self, body: &[u8]) -> Option<Break> {
         self.calls += 1;
-        let sends = body.windows(SENDING.len()).any(|part| part == SENDING);
+        let sends = SENDING.iter().any(|method| body.windows(method.len()).any(|part| part == *method));
         let fault = self.fault?;
         if self.is_down {
             return Some(Break::Before);
@@ -85,7 +85,7 @@ impl State {
     }
 }
 
-const SENDING: &[u8] = b"\"sendrawtransaction\"";
+const SENDING: [&[u8]; 2] = [b"\"sendrawtransaction\"", b"\"submitpackage\""];
 
 impl Border {
     pub fn open() -> Border {

@@ -262,6 +262,9 @@ impl Book {
                     sending.displaced.push(other.clone());
                     other.cancel();
                 }
+                if order.terms.recipients.is_empty() && !signed.is_draft {
+                    sending.displaced.extend(self.resume_parents(view, &signed.stored.transaction));
+                }
             }
             // The contract's state file has the transaction too, so its coins stay reserved.
             Command::Fund { .. } => sending.stage_if_refused = Stage::Unanswered,
@@ -283,6 +286,21 @@ impl Book {
             return Ok(vec![Effect::Store]);
         }
         Ok(vec![Effect::Store, Effect::Send(sending)])
+    }
+
+    /// A child that pays for a refused parent (CPFP) leaves together with it. Returns their orders as they were.
+    fn resume_parents(&mut self, view: &View, child: &Transaction) -> Vec<Order> {
+        let is_refused = |attempt: &Attempt| attempt.stage == Stage::Refused && !attempt.is_withdrawn;
+        let mut before = Vec::new();
+
+        for parent in child.inputs.iter().map(|input| input.outpoint.txid).filter(|parent| !view.has(parent)) {
+            if let Some(order) = self.order_with(&parent).filter(|order| order.attempt(&parent).is_some_and(is_refused))
+            {
+                before.push(order.clone());
+                self.set_stage(&parent, Stage::Unanswered);
+            }
+        }
+        before
     }
 
     /// A copy of the order that gets the attempt, or a new order.
@@ -345,6 +363,8 @@ impl Book {
     fn note_accepted(&mut self, view: &mut View, txid: Txid) {
         let before = self.review(view);
         let news = before.news();
+        let parents = self.graph.inputs(&txid).map(|coin| coin.txid);
+        let accepted: Vec<Txid> = parents.filter(|parent| before.fate(*parent) == Fate::Unsent).chain([txid]).collect();
         *view = before.view_with(txid);
 
         let after = self.review(view);
@@ -358,7 +378,9 @@ impl Book {
         for old in replaced {
             self.set_stage(&old, Stage::Gone);
         }
-        self.set_stage(&txid, Stage::Accepted);
+        for new in accepted {
+            self.set_stage(&new, Stage::Accepted);
+        }
     }
 
     fn abandon(&mut self, view: &View, id: OrderId) -> Result<(), OrderError> {

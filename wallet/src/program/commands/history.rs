@@ -12,7 +12,7 @@ use tally_primitives::text::BYTE_ORDER_MARK;
 use tally_primitives::units::{Amount, Height};
 
 use super::{Printed, look, to_json};
-use crate::ledger::{Entry, Net};
+use crate::ledger::{Entry, Net, Snapshot, sum};
 use crate::payments::{OnlineWallet, few};
 use crate::policies::UnixTime;
 use crate::program::formats::{render, text_or};
@@ -130,7 +130,7 @@ pub(super) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
     wallet.read_details(&mut nodes, &snapshot, &confirmed);
     // Within a block incoming payments first: the balance never falls below zero.
     entries.sort_by_key(|(height, entry)| (*height, Reverse(entry.net.to_notches())));
-    let mut balance = Amount::ZERO;
+    let mut balance = opening_balance(&snapshot, &confirmed).ok_or(NodesError::Overflow)?;
     let mut rows = Vec::new();
     for (height, entry) in entries {
         balance = entry.net.apply_to(balance).ok_or(NodesError::Overflow)?;
@@ -155,6 +155,17 @@ pub(super) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
     let mut lines = vec![names.join(separator(options.format))];
     lines.extend(rows.iter().map(|row| row.to_csv(options.format)));
     Ok(Printed::new(context, &rows, for_spreadsheets(lines.join("\n"))))
+}
+
+/// The balance before the first entry. A node that began with a snapshot lacks the older transactions, but not their coins.
+fn opening_balance(snapshot: &Snapshot, confirmed: &[&Entry]) -> Option<Amount> {
+    if snapshot.gap_until.is_none() {
+        return Some(Amount::ZERO);
+    }
+
+    let closing = sum(snapshot.coins.iter().filter(|coin| coin.height.is_some()));
+    let net: i128 = confirmed.iter().map(|entry| entry.net.to_notches()).sum();
+    u64::try_from(i128::from(closing.to_notches()) - net).ok().map(Amount::from_notches)
 }
 
 impl DumpRow {

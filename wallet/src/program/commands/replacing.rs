@@ -4,6 +4,7 @@
 //!
 //! `wallet speed-up` leaves the payment as it is: the wallet spends what it brought, to itself, with a fee that is enough for both (child pays for
 //! parent). Miners can include the child only together with its parent. So this works for payments from others as well.
+//! If the node refuses the wallet's own payment alone, it gets both as a package.
 
 use clap::Args;
 use serde::Serialize;
@@ -358,7 +359,7 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
     let waiting = WaitingPayment::find(txid, &mut online)?;
     let output = waiting.best_output(&online.wallet, &snapshot)?;
-    let parents = waiting.with_parents()?;
+    let parents = waiting.with_parents(&mut online, &snapshot)?;
     let paid = FeeRate::of(parents.fee, parents.size);
     // The same step as for a replacement.
     let step = fees::for_replacement(&mut online.nodes)?;

@@ -14,7 +14,7 @@ use tally_rpc::fate::Rival;
 use tally_rpc::transaction::{InputInfo, LostTransaction, OutputInfo, TransactionInfo};
 
 use super::{Printed, look};
-use crate::ledger::{Ending, Label, OwnedCoin, Snapshot, readable, saturating_sum};
+use crate::ledger::{Ending, Entry, Label, OwnedCoin, Snapshot, readable, saturating_sum};
 use crate::orders::Status;
 use crate::payments::fees::WaitingError;
 use crate::payments::{OnlineWallet, Wallet};
@@ -23,7 +23,7 @@ use crate::program::args::pasted;
 use crate::program::flow::{Flow, Row, counted};
 use crate::program::ids::TypedTxid;
 use crate::program::{Context, Result};
-use crate::sources::{Nodes, Scope, describe};
+use crate::sources::{Nodes, NodesError, Scope, describe};
 
 /// The node is asked about this many outputs of other people, one by one.
 const MAX_ASKED: u32 = 20;
@@ -110,6 +110,9 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     let (mut lost, mut replaced_by) = (ended.is_some(), ended.as_ref().and_then(|ending| ending.by));
     let info = match describe_absent(&wallet, &mut nodes, &snapshot, &txid).map_or_else(|| nodes.describe(&txid), Ok) {
         Ok(info) => info,
+        Err(NodesError::Refused { .. }) if let Some(entry) = entry.filter(|entry| entry.height.is_some()) => {
+            return Ok(show_pruned(context, &wallet, entry));
+        }
         Err(unknown) => match nodes.ask(|node| node.call("getlosttransaction", vec![json!(txid)])) {
             Ok(Some(LostTransaction { transaction, replaced_by: winner })) => {
                 (lost, replaced_by) = (true, replaced_by.or(winner));
@@ -155,6 +158,35 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         outputs,
     };
     Ok(Printed::new(context, &shown, shown.text()))
+}
+
+/// What the history says about a transaction whose block the node has deleted.
+fn show_pruned(context: &Context, wallet: &Wallet, entry: &Entry) -> Printed {
+    let Entry { txid, height, time, net, fee, confirmations, .. } = *entry;
+    let label = wallet.label_of(entry);
+    let recipients = wallet.recipients_of(entry);
+
+    let mut lines = vec![format!("{net} TALLY for this wallet")];
+    lines.extend(height.map(|height| describe_block(height, time, confirmations)));
+    lines.extend(entry.is_ours.then(|| format!("Fee: {fee} TALLY, which is included")));
+    lines.extend(recipients.iter().map(|address| format!("To: {address}")));
+    lines.extend(label.iter().map(|label| format!("Label: {label}")));
+    lines.extend(wallet.memo_of(&txid).map(|memo| format!("Memo: {memo}")));
+    lines.push("\nThe node no longer has this block, so it cannot show the inputs and outputs.".to_owned());
+    lines.push(format!("\nTransaction {txid}"));
+
+    let mut report = json!(entry);
+    report["pruned"] = json!(true);
+    report["label"] = json!(label);
+    report["recipients"] = json!(recipients);
+    Printed::new(context, &report, lines.join("\n"))
+}
+
+fn describe_block(height: Height, time: UnixTime, confirmations: u32) -> String {
+    let count = counted(confirmations as usize, "confirmation");
+    let later = confirmations.saturating_sub(1);
+    let later = if later == 0 { String::new() } else { format!(" and the {later} after it") };
+    format!("{count}: block {height} ({time} UTC){later}")
 }
 
 /// The node has to guess which outputs are the payer's. The wallets of the payer and of a recipient know better.
@@ -283,12 +315,7 @@ impl ShownTransaction {
         }
 
         match (self.height.zip(self.time), &self.ended, self.replaced_by) {
-            (Some((height, time)), ..) => {
-                let count = counted(self.confirmations as usize, "confirmation");
-                let later = self.confirmations.saturating_sub(1);
-                let later = if later == 0 { String::new() } else { format!(" and the {later} after it") };
-                format!("{count}: block {height} ({time} UTC){later}")
-            }
+            (Some((height, time)), ..) => describe_block(height, time, self.confirmations),
             _ if self.unsent => "No confirmations: not sent yet; the wallet tries again".to_owned(),
             (_, Some(ended @ Ending { by: Some(_), .. }), _) | (_, Some(ended), None) => {
                 format!("No confirmations: {ended}")

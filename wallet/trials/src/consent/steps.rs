@@ -67,6 +67,7 @@ const EPISODES: &[&[Action]] = {
         &[SetClock, Mine(3), Send, Reorg, Retry, FollowAdvice],
         &[Send, Change("cancel"), Bury, Look, Retry],
         &[Send, Change("bump"), Change("speed-up"), Revive, Mine(1), Retry],
+        &[Send, Change("speed-up"), Revive, Look, Retry],
         &[Send, SendAgain, SignDraft, Mine(1), Retry],
         &[Send, Revive, Abandon, SendAgain, Revive, Mine(1), FollowAdvice],
         &[BackUp, Send, DoubleSpend, Look, RestoreBackup, Send, FollowAdvice],

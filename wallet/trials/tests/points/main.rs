@@ -3,8 +3,11 @@
 // Helpers of tests may panic as tests do.
 #![allow(clippy::unwrap_used)]
 
+mod agreed;
+mod blind;
 mod consent;
 mod orders;
+mod packages;
 mod point_1;
 mod point_10;
 mod point_6;

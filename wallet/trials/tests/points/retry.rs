@@ -10,7 +10,7 @@ use crate::support::{TALLY, confirmed, pay, world};
 
 /// The error and the hint of a command that must fail.
 #[track_caller]
-fn refusal(world: &mut World, wallet: WalletId, command: &[&str]) -> String {
+pub fn refusal(world: &mut World, wallet: WalletId, command: &[&str]) -> String {
     let said = world.run(wallet, &[command, &["--yes"]].concat());
     format!("{}\n{}", said.error().unwrap_or_else(|| panic!("{said:?}")), said.notices.join("\n"))
 }
