@@ -22,4 +22,5 @@ mod run;
 mod safety;
 mod saved;
 mod sweeping;
+mod waiting;
 mod way_out;

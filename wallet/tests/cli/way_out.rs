@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tally_primitives::hash::sha256;
 use tally_primitives::params::Params;
+use tally_primitives::units::Height;
 use tally_rpc::error::{FORBIDDEN, RpcError};
 use tally_wallet::files::replace::FileLock;
 use tally_wallet::files::wallet_file::Closed;
@@ -399,4 +400,22 @@ fn only_an_address_without_a_name_warns_of_reuse() {
     assert!(warns());
     assert_eq!(alice(&home, &["name", "bob", &bob]).code, 0);
     assert!(!warns());
+}
+
+/// A released wallet wrote the file. Order 1 is finished. Order 2 is a `max` that has failed, and order 3 a `max` of the
+/// first coin, which a node has refused.
+#[test]
+fn orders_of_format_6_stay_within_their_coins() {
+    let (home, node, ..) = two_wallets("format 6");
+    fs::write(home.path("alice"), include_str!("../vectors/version-6.wallet")).unwrap();
+    let addresses = alice(&home, &["addresses", "--json"]).json();
+    node.ledger().tip = Height::new(250);
+    for tally in [1, 40] {
+        node.pay(addresses[0]["address"].as_str().unwrap(), tally * TALLY, Some(40), false);
+    }
+
+    let finished = alice(&home, &["retry", "1"]);
+    assert!(finished.code == 1 && finished.stderr.contains("does not say whether it was paid"), "{finished:?}");
+    alice(&home, &["retry", "2", "--yes"]).fails_with(1, "has not kept them");
+    assert_eq!(alice(&home, &["retry", "3", "--yes", "--json"]).json()["left"], 40 * TALLY);
 }

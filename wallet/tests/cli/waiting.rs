@@ -1,0 +1,74 @@
+//! `--wait` ends with 0 only for its own payment in a block, and in time.
+
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::process::Child;
+use std::time::{Duration, Instant};
+
+use tally_wallet::files::replace::FileLock;
+
+use super::run::{Home, two_wallets};
+
+const TALLY: u64 = 100_000_000;
+
+/// Returns once the wait has begun.
+fn start_wait(home: &Home, to: &str, timeout: &str) -> Child {
+    let send = ["-w", "alice", "send", to, "1", "--yes", "--wait", "--timeout", timeout];
+    let mut child = home.command(&send).spawn().unwrap();
+    assert!(BufReader::new(child.stdout.as_mut().unwrap()).lines().any(|line| line.unwrap().starts_with("Sent in")));
+    child
+}
+
+/// The error of a wait that must fail.
+#[track_caller]
+fn failure(wait: Child) -> String {
+    let output = wait.wait_with_output().unwrap();
+    assert_eq!(output.status.code(), Some(6), "{output:?}");
+    String::from_utf8(output.stderr).unwrap()
+}
+
+#[test]
+fn a_frozen_node_neither_delays_nor_leaves_doubt() {
+    let (home, node, alice, bob) = two_wallets("frozen");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    let wait = start_wait(&home, &bob, "2");
+
+    let frozen = node.ledger();
+    let start = Instant::now();
+    failure(wait);
+    assert!(start.elapsed() < Duration::from_secs(29), "a call without a limit takes 30 seconds");
+    drop(frozen);
+
+    assert_eq!(home.run(&["-w", "alice", "send", &bob, "1", "--yes", "--json"]).json()["order"], 2);
+}
+
+#[test]
+fn another_order_with_the_same_number_ends_the_wait() {
+    let (home, node, alice, bob) = two_wallets("same number");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    fs::copy(home.path("alice"), home.path("copy")).unwrap();
+    fs::copy(home.path("alice.toml"), home.path("copy.toml")).unwrap();
+    home.run(&["-w", "copy", "send", &bob, "2", "--yes", "--json"]).json();
+    node.mine();
+
+    let wait = start_wait(&home, &bob, "600");
+    let lock = FileLock::acquire(&home.path("alice"), Duration::from_secs(600)).unwrap();
+    fs::rename(home.path("copy"), home.path("alice")).unwrap();
+    drop(lock);
+    assert!(failure(wait).contains("no longer has that order"));
+}
+
+#[test]
+fn a_draft_is_printed_but_not_awaited() {
+    let (home, node, alice, bob) = two_wallets("draft");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    fs::copy(home.path("alice.toml"), home.path("watcher.toml")).unwrap();
+    let key = home.run(&["-w", "alice", "xpub"]).stdout;
+    home.run(&["-w", "watcher", "create", "--no-passphrase", "--watch", key.trim(), "--json"]).json();
+
+    let send = ["-w", "watcher", "send", &bob, "1", "--wait", "--dry-run"];
+    assert_eq!(home.run(&send).code, 0);
+    let outcome = home.run(&send[..6]);
+    assert!(outcome.code == 1 && outcome.stdout.contains("-----BEGIN"), "{outcome:?}");
+    assert!(outcome.stderr.contains("`wallet --wallet watcher retry 1-"), "{outcome:?}");
+}
