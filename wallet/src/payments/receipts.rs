@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tally_primitives::hash::LockHash;
+use tally_primitives::hash::{LockHash, Txid};
 
 use super::Wallet;
 use crate::files::archive::{Archive, PART_SIZE};
@@ -10,8 +10,9 @@ use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::ledger::{ChangeSet, Label, OldPayments};
-use crate::orders::Receipt;
+use crate::orders::{OrderId, Receipt};
 use crate::policies::UnixTime;
+use crate::sources::{Nodes, NodesError};
 
 impl Wallet {
     /// Stores the orders together with other changes, or neither. The caller has held the lock since the orders were read.
@@ -61,6 +62,13 @@ impl Wallet {
     /// See [`Archive::newest`].
     pub fn newest_archived(&self, count: usize) -> Result<Vec<Receipt>, FileError> {
         self.archive()?.newest(self.params.genesis_hash(), count)
+    }
+
+    /// The confirmed transaction that has settled a finished order, as of the last look.
+    pub fn find_settlement(&self, nodes: &mut Nodes, order: OrderId) -> Result<Option<Txid>, NodesError> {
+        let of_policies = self.policy_records(nodes)?;
+        let confirmed = self.ledger.records().chain(&of_policies).filter(|record| record.height.is_some());
+        Ok(self.book.find_settlement(order, confirmed.map(|record| record.txid)))
     }
 
     /// When this wallet first paid these locks. Paying an address again shows everybody that both payments went to the same owner.

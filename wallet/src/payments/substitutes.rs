@@ -2,11 +2,12 @@
 //! what the node cannot show.
 
 use tally_primitives::hash::Txid;
+use tally_primitives::transaction::Transaction;
 
 use super::Wallet;
 use super::view::fetch;
 use crate::ledger::{Record, Snapshot};
-use crate::orders::{BlindSpot, FINAL_DEPTH, Order, OwnPayment, Place, Status, Terms};
+use crate::orders::{Attempt, BlindSpot, FINAL_DEPTH, Fate, Order, OwnPayment, Place, Terms};
 use crate::sources::{Nodes, Result};
 
 impl Wallet {
@@ -44,7 +45,7 @@ impl Wallet {
     pub(super) fn find_own_payments(&mut self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<()> {
         for payment in self.later_payments(nodes, snapshot)? {
             if self.cache.details(&payment.txid).is_none()
-                && let Some(transaction) = fetch(nodes, &payment.txid)?
+                && let Some(transaction) = self.stored_or_fetched(nodes, &payment.txid)?
             {
                 self.cache.learn(payment.txid, &transaction);
             }
@@ -60,12 +61,14 @@ impl Wallet {
         Ok(())
     }
 
+    fn stored_or_fetched(&self, nodes: &mut Nodes, txid: &Txid) -> Result<Option<Transaction>> {
+        self.book.graph().get(txid).map_or_else(|| fetch(nodes, txid), |stored| Ok(Some(stored.clone())))
+    }
+
     /// The wallet's transactions that may be later than a stuck order, without their recipients.
     fn later_payments(&self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<Vec<OwnPayment>> {
         let review = self.review();
-        let is_stuck = |order: &&Order| {
-            matches!(review.status(order), Status::Blocked | Status::Failed | Status::Paused | Status::Unsigned)
-        };
+        let is_stuck = |order: &&Order| review.status(order).needs_attempt();
         let stuck: Vec<&Order> = self.book.orders().iter().filter(is_stuck).collect();
         if stuck.is_empty() {
             return Ok(Vec::new());
@@ -79,6 +82,11 @@ impl Wallet {
             time,
             payees: None,
         });
-        Ok(payments.filter(|payment| stuck.iter().any(|order| review.may_substitute(order, payment))).collect())
+        // The wallet keeps sending these, so they count like those in the mempool.
+        let unsent = self.book.attempts().filter(|attempt| review.fate(attempt.txid) == Fate::Unsent);
+        let unsent = unsent.map(|&Attempt { txid, time, .. }| OwnPayment { txid, height: None, time, payees: None });
+
+        let is_later = |payment: &OwnPayment| stuck.iter().any(|order| review.may_substitute(order, payment));
+        Ok(payments.chain(unsent).filter(is_later).collect())
     }
 }

@@ -397,15 +397,15 @@ fn order_hint_for(error: &WalletError) -> Option<String> {
              `wallet retry {order} --anyway`"
         ),
         WalletError::Undecided { order, .. } => format!(
-            "try again after more blocks. If you accept that both may confirm, end the order with \
+            "run `wallet retry {order}` after more blocks. If you accept that both may confirm, end the order with \
              `wallet abandon {order}`, and pay with a new one"
         ),
         WalletError::CannotTell { order, .. } => format!(
             "ask a node that has all blocks; if you are sure that it is unpaid, run `wallet retry {order} --anyway`"
         ),
         WalletError::BeyondAgreement { order, .. } => format!(
-            "`wallet coins` shows your coins. To pay with others, end the order with `wallet abandon {order}`, and \
-             make a new one"
+            "if its coin is frozen or comes from another stuck order, fix that first. To pay with other coins, end \
+             the order with `wallet abandon {order}`, and make a new one"
         ),
         WalletError::Unanswered { next_command, .. } => format!(
             "do not pay again: `wallet {next_command}` finishes this payment. `wallet orders` shows it, and \

@@ -74,8 +74,6 @@ pub(super) enum Progress {
 pub enum WaitError {
     #[error("it has {confirmations} of {wanted} confirmations after {seconds} s")]
     TimedOut { confirmations: u32, wanted: u32, seconds: u32 },
-    #[error("its status is unknown after {seconds} s: {cause}")]
-    NoAnswer { seconds: u32, cause: String },
     #[error("the wallet file was replaced, and no longer has that order")]
     OrderGone,
     #[error("{0}")]
@@ -157,7 +155,6 @@ pub(super) fn poll(
 
     loop {
         let progress = look(txid, limit.saturating_sub(start.elapsed()));
-        let is_time_up = start.elapsed() >= limit;
         if let Ok(Progress::Unconfirmed(newest) | Progress::Confirmed(Confirmed { txid: newest, .. })) = progress {
             last_answer = Instant::now();
             if newest != txid {
@@ -171,7 +168,6 @@ pub(super) fn poll(
             Ok(Progress::Confirmed(confirmed)) if confirmed.confirmations >= wanted => return Ok(confirmed),
             Ok(Progress::Confirmed(confirmed)) => timed_out(confirmed.confirmations),
             Ok(Progress::Unconfirmed(_)) => timed_out(0),
-            Err(WaitError::Unknown(cause)) if is_time_up => WaitError::NoAnswer { seconds, cause },
             Err(WaitError::OrderGone) => return Err(WaitError::OrderGone),
             Err(error) => error,
         };
@@ -182,7 +178,7 @@ pub(super) fn poll(
 
         // A single look may fall into the middle of a reorg or of a fee bump.
         let is_lost = matches!(failure, WaitError::Lost(_));
-        if (is_lost && seemed_lost) || is_time_up || last_answer.elapsed() > MAX_SILENCE {
+        if (is_lost && seemed_lost) || start.elapsed() >= limit || last_answer.elapsed() > MAX_SILENCE {
             return Err(failure);
         }
         seemed_lost = is_lost;

@@ -43,6 +43,11 @@ impl Agreement {
         self.inputs.contains(coin) || self.replacements.contains(coin)
     }
 
+    /// How many of the coins an attempt needs. A `max` of named coins is paid in full only with all of them.
+    pub fn min_coins(&self) -> usize {
+        if self.max_value.is_some() && self.is_named == Some(true) { self.inputs.len() } else { 1 }
+    }
+
     /// Whether an attempt may spend these coins, which are worth `value`. A replacement's change can be far larger than
     /// the change that it replaces, because `bump` may add a coin.
     pub fn allows(&self, coins: &[OutPoint], value: Amount) -> bool {

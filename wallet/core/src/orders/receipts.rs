@@ -65,10 +65,19 @@ impl Receipt {
 pub(super) struct Outcome {
     pub order: OrderRef,
     status: Status,
+    /// The first bytes of the txid that the status is about.
+    txid_prefix: [u8; 4],
 }
 
-/// The references of all finished orders, each after a space. They stay forever, and as text they take about ten bytes
-/// each and need no decoding.
+impl Outcome {
+    fn new(order: OrderRef, receipt: &Receipt) -> Outcome {
+        let [a, b, c, d, ..] = *receipt.txid.as_bytes();
+        Outcome { order, status: receipt.status, txid_prefix: [a, b, c, d] }
+    }
+}
+
+/// The outcomes of all finished orders, each as ` 7-3fa9=0c51e2d4`. They stay forever, and as text they are small and
+/// need no decoding.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Outcomes {
     settled: String,
@@ -77,19 +86,20 @@ pub(super) struct Outcomes {
 }
 
 impl Outcomes {
-    fn add(&mut self, order: OrderRef, status: Status) {
-        let list = match status {
+    fn add(&mut self, outcome: Outcome) {
+        let list = match outcome.status {
             Status::Settled => &mut self.settled,
             Status::Cancelled => &mut self.cancelled,
             _ => &mut self.failed,
         };
-        list.push_str(&format!(" {order}"));
+        list.push_str(&format!(" {}={}", outcome.order, const_hex::encode(outcome.txid_prefix)));
     }
 
     fn find(&self, id: OrderId) -> Option<Outcome> {
         let find_in = |list: &str, status| {
             let start = list.rfind(&format!(" {id}-"))?;
-            Some(Outcome { order: list[start..].split_whitespace().next()?.parse().ok()?, status })
+            let (order, prefix) = list[start..].split_whitespace().next()?.split_once('=')?;
+            Some(Outcome { order: order.parse().ok()?, status, txid_prefix: const_hex::decode_to_array(prefix).ok()? })
         };
         find_in(&self.settled, Status::Settled)
             .or_else(|| find_in(&self.cancelled, Status::Cancelled))
@@ -133,11 +143,17 @@ impl Book {
         self.find_outcome(id).map(|outcome| outcome.status)
     }
 
+    /// Which of the wallet's transactions has settled a finished order.
+    pub fn find_settlement(&self, id: OrderId, mut txids: impl Iterator<Item = Txid>) -> Option<Txid> {
+        let outcome = self.find_outcome(id).filter(|outcome| outcome.status == Status::Settled)?;
+        txids.find(|txid| txid.as_bytes().starts_with(&outcome.txid_prefix))
+    }
+
     /// In an older file, only a receipt can have the outcome.
     pub(super) fn find_outcome(&self, id: OrderId) -> Option<Outcome> {
         self.outcomes.find(id).or_else(|| {
             let receipt = self.receipts.iter().find(|receipt| receipt.order == Some(id))?;
-            Some(Outcome { order: OrderRef::new(id, receipt.txid), status: receipt.status })
+            Some(Outcome::new(OrderRef::new(id, receipt.txid), receipt))
         })
     }
 
@@ -145,9 +161,9 @@ impl Book {
     pub(super) fn keep_outcome_of_receipt(&mut self, id: OrderId) {
         if self.order(id).is_err()
             && self.outcomes.find(id).is_none()
-            && let Some(Outcome { order, status }) = self.find_outcome(id)
+            && let Some(outcome) = self.find_outcome(id)
         {
-            self.outcomes.add(order, status);
+            self.outcomes.add(outcome);
         }
     }
 
@@ -166,7 +182,7 @@ impl Book {
 
         for (order, receipt) in ended {
             if receipt.status == Status::Failed && (order.purpose.is_some() || !order.terms.recipients.is_empty()) {
-                self.keep_failed(order);
+                self.keep_failed(order, &receipt);
             } else {
                 self.shrink(view, &order, receipt);
             }
@@ -176,9 +192,9 @@ impl Book {
     }
 
     /// Somebody waits for the money of a failed order, so it stays until the owner retries or cancels it. Nobody waits for a mere draft.
-    fn keep_failed(&mut self, mut order: Order) {
+    fn keep_failed(&mut self, mut order: Order, receipt: &Receipt) {
         if order.purpose.is_none() && !order.doubt.exists() && order.payments().all(|attempt| attempt.is_draft()) {
-            return self.finish(&order, Status::Failed);
+            return self.finish(&order, receipt);
         }
         // This must be stored, because the book forgets the final transaction that proves it.
         for attempt in &mut order.attempts {
@@ -188,7 +204,7 @@ impl Book {
     }
 
     fn shrink(&mut self, view: &View, order: &Order, mut receipt: Receipt) {
-        self.finish(order, receipt.status);
+        self.finish(order, &receipt);
 
         if receipt.status == Status::Settled && !order.terms.recipients.is_empty() {
             let is_unpaid = |other: &&mut Order| !other.payments().any(|attempt| view.is_confirmed(&attempt.txid));
@@ -205,9 +221,9 @@ impl Book {
         }
     }
 
-    fn finish(&mut self, order: &Order, status: Status) {
+    fn finish(&mut self, order: &Order, receipt: &Receipt) {
         self.orders.retain(|other| other.id != order.id);
-        self.outcomes.add(order.reference(), status);
+        self.outcomes.add(Outcome::new(order.reference(), receipt));
     }
 
     fn forget_circumstances(&mut self) {

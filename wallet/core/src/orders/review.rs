@@ -122,6 +122,11 @@ impl Status {
         matches!(self, Status::Unsent | Status::Paused | Status::Blocked | Status::Failed)
     }
 
+    /// Whether `retry` makes another attempt.
+    pub fn needs_attempt(self) -> bool {
+        matches!(self, Status::Unsigned | Status::Paused | Status::Blocked | Status::Failed)
+    }
+
     /// Whether the owner does not want the payment any more.
     pub fn is_stopped(self) -> bool {
         matches!(self, Status::Cancelling | Status::Cancelled | Status::Abandoned)

@@ -8,7 +8,7 @@ use core::fmt;
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Height;
 
-use super::{Book, Order, OwnPayment, Place, Review, Status};
+use super::{Book, Order, OwnPayment, Place, Review};
 
 /// Something that a view cannot show.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,8 +57,7 @@ impl Review<'_> {
             BlindSpot::Snapshot(height) => *height > Height::GENESIS && !order.began_after(Some(*height)),
             BlindSpot::Pruned(payment) => self.may_substitute(order, payment),
         };
-        let needs_attempt = matches!(self.status(order), Status::Paused | Status::Blocked | Status::Failed);
-        spots.iter().find(matters).filter(|_| needs_attempt)
+        spots.iter().find(matters).filter(|_| self.status(order).needs_attempt())
     }
 
     /// Whether a transaction may be later than an order, and is not known to be another payment. Its recipients play no

@@ -134,8 +134,8 @@ fn plan_within(
 
     request.must_spend = coins.iter().filter(|coin| agreement.includes(&coin.outpoint)).cloned().collect();
     let outpoints: Vec<OutPoint> = request.must_spend.iter().map(|coin| coin.outpoint).collect();
-    if outpoints.is_empty() {
-        return Err(refusal("none of them can be spent now"));
+    if outpoints.len() < agreement.min_coins() {
+        return Err(refusal("one that it needs is spent, frozen or missing"));
     }
     if !agreement.allows(&outpoints, sum(&request.must_spend)) {
         return Err(refusal("a larger coin has replaced one of them"));

@@ -14,7 +14,7 @@ use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
-use crate::orders::{BlindSpot, OrderRef, Receipt, Status};
+use crate::orders::{BlindSpot, OrderId, OrderRef, Receipt, Status};
 use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
 use crate::program::{Code, Context, ProgramError};
@@ -47,14 +47,9 @@ pub(super) fn report(
         let _ = writeln!(io::stdout(), "{}", sent.text(context));
     }
 
-    // News about other orders is for the owner's next command.
-    online.wallet.is_background = true;
     // Nothing can change a settled order, and its receipt may be in the archive.
     let open = Some(order).filter(|_| sent.status != Some(Status::Settled));
-    let result = wait::poll(sent.txid, args, context.testnet().as_ref(), |txid, time_left| {
-        online.nodes.limit_calls(wait::call_limit(time_left, online.nodes.count()));
-        look(context, &mut online, open, txid)
-    });
+    let result = follow(context, &mut online, open, sent.txid, args);
 
     if let Some(Receipt { txid, fee, size, status, .. }) = open.and_then(|order| receipt(&online.wallet, order)) {
         extend(&mut report, json!({ "txid": txid, "fee": fee, "size": size, "status": status }));
@@ -62,11 +57,52 @@ pub(super) fn report(
     extend(&mut report, json!(result.as_ref().ok()));
     let text = result.as_ref().map_or_else(|_| "Not confirmed.".to_owned(), ToString::to_string);
 
-    let has_result = matches!(result, Ok(_) | Err(WaitError::TimedOut { .. } | WaitError::NoAnswer { .. }));
+    // A caller with a time limit expects an open end, also if no node answers.
+    let has_result = match result {
+        Ok(_) | Err(WaitError::TimedOut { .. }) => true,
+        Err(WaitError::Unknown(_)) => args.timeout.is_some(),
+        Err(_) => false,
+    };
     let reported = has_result.then(|| lock_again(online.wallet, order)).flatten();
     drop(waiter.lock().map(|mut waiter| waiter.take()));
     let printed = Printed { done: sent_in([sent.txid]), reported, ..Printed::new(context, &report, text) };
     printed.but(result.err().map(failure))
+}
+
+/// Checks a settled order against the node's chain, which may be another one by now.
+pub(super) fn wait_for_finished(
+    context: &Context,
+    mut online: OnlineWallet,
+    id: OrderId,
+    known: Option<Txid>,
+    args: WaitArgs,
+) -> Result<(), ProgramError> {
+    let order = online.wallet.book.reference(id);
+    let is_unable_to_check = matches!(online.wallet.blind_spots[..], [BlindSpot::Snapshot(_) | BlindSpot::Policies]);
+
+    let result = match known.or(online.wallet.find_settlement(&mut online.nodes, id)?) {
+        Some(txid) => follow(context, &mut online, None, txid, args).map(drop),
+        None if is_unable_to_check => Ok(()),
+        None => Err(unknown("the node's chain does not have the transaction that paid it")),
+    };
+    result.map_err(|source| ProgramError::Wait { order, source })
+}
+
+/// Waits for an order, or without one for this very transaction.
+fn follow(
+    context: &Context,
+    online: &mut OnlineWallet,
+    order: Option<OrderRef>,
+    txid: Txid,
+    args: WaitArgs,
+) -> Result<Confirmed, WaitError> {
+    // News about other orders is for the owner's next command.
+    online.wallet.is_background = true;
+
+    wait::poll(txid, args, context.testnet().as_ref(), |txid, time_left| {
+        online.nodes.limit_calls(wait::call_limit(time_left, online.nodes.count()));
+        look(context, online, order, txid)
+    })
 }
 
 /// Ctrl-C ends the program at once, even while a node does not answer. The order stays in doubt.

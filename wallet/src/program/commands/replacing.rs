@@ -17,7 +17,7 @@ use super::paying::{Draft, Sent, describe, fee_line, settle};
 use crate::files::replace::FileLock;
 use crate::keys::Keychain;
 use crate::ledger::{OwnedCoin, Snapshot, spends};
-use crate::orders::{Answer, Attempt, Command, Event, OrderId, Status, Terms};
+use crate::orders::{Answer, Attempt, Command, Event, OrderError, OrderId, Status, Terms};
 use crate::payments::fees::{self, ChosenRate, RateSource, WaitingError, WaitingPayment};
 use crate::payments::plan::{self, Payment, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
 use crate::payments::selection::SelectionError;
@@ -149,6 +149,7 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let mut online = context.paying(options.change.paying.consent)?;
     let look = online.lock_and_sync(Scope::Coins)?;
     let mut old = Replacing::new((context, &options.change), online, look, txid)?;
+    refuse_if_paid_otherwise(&old.online.wallet, &txid)?;
     let change = change_of(&mut old.online.wallet, &old.waiting, &old.spendable)?;
     let pays_itself = pays_itself(&mut old.online.wallet, &old.waiting, &old.spendable)?;
     let request = Request {
@@ -183,6 +184,17 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let is_cancellation = old.attempt().is_some_and(|attempt| attempt.is_cancellation);
     let command = if is_cancellation { Command::Cancel(old.order) } else { Command::Bump(old.order) };
     old.settle(Draft::new(command, payment, summary.join("\n"), "Replace it?"))
+}
+
+/// A higher fee makes a paused order pay after all, so it needs the same care as `retry`.
+fn refuse_if_paid_otherwise(wallet: &Wallet, txid: &Txid) -> Result<(), WalletError> {
+    let review = wallet.review();
+    let stuck = wallet.book.order_with(txid).filter(|order| review.status(order).needs_attempt());
+
+    match stuck.zip(stuck.and_then(|order| review.substitute(order))) {
+        Some((order, txid)) => Err(wallet.with_reference(OrderError::MaybePaid { order: order.id(), txid })),
+        None => Ok(()),
+    }
 }
 
 /// Tries `next` if the money is not enough for what was `planned`.
@@ -358,6 +370,7 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     let mut online = context.paying(options.paying.consent)?;
     let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
     let waiting = WaitingPayment::find(txid, &mut online)?;
+    refuse_if_paid_otherwise(&online.wallet, &txid)?;
     let output = waiting.best_output(&online.wallet, &snapshot)?;
     let parents = waiting.with_parents(&mut online, &snapshot)?;
     let paid = FeeRate::of(parents.fee, parents.size);
@@ -382,12 +395,15 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     };
     let frozen = online.wallet.withheld(&snapshot).frozen;
     let payment = planned.map_err(|error| WalletError::from(error).with_frozen(frozen))?;
-    let summary = [
+    let mut summary = vec![
         format!("Speed up {}", waiting.txid),
         format!("from {paid}, with its unconfirmed ancestors, to {}: {}", rate.rate, rate.source),
         format!("Fee     {:>17} TALLY  (for {} bytes more)", payment.fee, payment.size),
         format!("Back    {:>17} TALLY", payment.amount()),
     ];
+    if let Some(order) = online.wallet.book.order_with(&txid).filter(|_| !online.wallet.view.has(&txid)) {
+        summary.push(format!("The node lacks that transaction, so this sends both, and pays order {}.", order.id()));
+    }
     let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
     let draft = Draft::new(command, payment, summary.join("\n"), "Send it?");
     Ok(settle(&mut online, &lock, &snapshot, draft, options.paying.consent)?.print(context))

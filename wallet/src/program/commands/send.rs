@@ -15,15 +15,15 @@ use crate::files::replace::FileLock;
 use crate::files::waiter::Waiter;
 use crate::ledger::{Label, Snapshot, saturating_sum, sum};
 use crate::orders::{
-    Balances, BlindSpot, Caller, CoinChoice, Command, FINAL_DEPTH, Intent, Options, OrderError, OrderId, OrderRef,
-    Receipt, Recipient, SendAmount, Status, Step, Terms, Wish,
+    Balances, Caller, CoinChoice, Command, Intent, Options, OrderError, OrderId, OrderRef, Receipt, Recipient,
+    SendAmount, Status, Step, Terms, Wish,
 };
 use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::policies::PolicyUseError;
 use crate::program::args::{Paying, pasted};
 use crate::program::ids::{TypedCoin, resolve_coins};
 use crate::program::recipients::{self, Payee};
-use crate::program::wait::{self, WaitArgs};
+use crate::program::wait::WaitArgs;
 use crate::program::{Context, ProgramError, Result, prompt, spreadsheet};
 use crate::sources::Scope;
 
@@ -314,27 +314,28 @@ impl<'a> Session<'a> {
     }
 
     /// Prints an order of which only the outcome is left.
-    fn report_finished(&self, order: OrderId) -> Result<Printed> {
-        let wallet = &self.online.wallet;
-        let archived = || wallet.archived_receipts(None).ok()?.into_iter().rfind(|old| old.order == Some(order));
-        let outcome = wallet.book.outcome(order).or_else(|| Some(archived()?.status));
+    fn report_finished(self, order: OrderId) -> Result<Printed> {
+        let Session { context, wait, online, lock, .. } = self;
+        drop(lock);
 
-        // A replaced chain may lack even a final block.
-        let lacks_final_blocks = |spot: &&BlindSpot| matches!(spot, BlindSpot::Behind { tip, highest } if tip.saturating_add(FINAL_DEPTH) < *highest);
-        let failure = match outcome {
-            Some(Status::Settled) => {
-                let spot = wallet.blind_spots.iter().find(lacks_final_blocks).filter(|_| self.wait.wait.is_some());
-                spot.map(|spot| ProgramError::Wait { order: wallet.book.reference(order), source: wait::unknown(spot) })
+        // An older wallet file has the outcome only if the order had a purpose.
+        let wallet = &online.wallet;
+        let find_archived = || wallet.archived_receipts(None).ok()?.into_iter().rfind(|old| old.order == Some(order));
+        let outcome = wallet.book.outcome(order);
+        let archived = if outcome.is_none() { find_archived() } else { None };
+
+        let report = json!({ "order": order, "finished": true });
+        let failure = match outcome.or(archived.as_ref().map(|receipt| receipt.status)) {
+            Some(Status::Settled) if wait.wait.is_some() && !wallet.is_dry_run => {
+                confirming::wait_for_finished(context, online, order, archived.map(|receipt| receipt.txid), wait).err()
             }
+            Some(Status::Settled) => None,
             Some(status) => Some(ProgramError::EndedUnpaid { order, status }),
             None => Some(ProgramError::OutcomeLost { order }),
         };
 
-        let text = format!(
-            "Order {order} is finished{}.",
-            if failure.is_none() { " and paid, and needs nothing" } else { "" }
-        );
-        Ok(Printed::new(self.context, &json!({ "order": order, "finished": true }), text).but(failure))
+        let ending = if failure.is_none() { " and paid, and needs nothing" } else { "" };
+        Ok(Printed::new(context, &report, format!("Order {order} is finished{ending}.")).but(failure))
     }
 
     /// Prints an order that needs no new attempt.

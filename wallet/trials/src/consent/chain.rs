@@ -68,7 +68,7 @@ impl Chain {
     }
 
     fn asked_node(&self) -> &Node {
-        self.snapshot.as_ref().map_or(&self.node, |(node, _)| node)
+        self.snapshot.as_ref().filter(|_| self.source == Source::Snapshot).map_or(&self.node, |(node, _)| node)
     }
 
     /// The height of the wallets' source.
@@ -85,7 +85,7 @@ impl Chain {
         if let Some(first_hidden) = self.blocks.get(self.visible_height()) {
             self.node.call("reconsiderblock", &[json!(first_hidden.hash)]);
         }
-        if self.snapshot.take().is_some() {
+        if self.source == Source::Snapshot {
             self.relay(&mempool);
         }
 
@@ -95,6 +95,9 @@ impl Chain {
             Source::Node | Source::Down => {}
             Source::Light => self.node.wait_for_filters(),
             Source::Behind(_) => self.invalidate_above(self.visible_height()),
+            // An earlier snapshot gets the newer blocks, so that its node has a part of the history.
+            Source::Snapshot
+                if !self.is_pruned && self.snapshot.as_ref().is_some_and(|(node, _)| node.follow(&self.node)) => {}
             Source::Snapshot => {
                 let directory = tempfile::tempdir_in(&self.directory).expect("the directory can be written");
                 self.snapshot = Some((self.node.start_from_snapshot(directory.path(), NETWORK), directory));
@@ -179,6 +182,7 @@ impl Chain {
     pub fn rewind(&mut self, height: usize) {
         self.invalidate_above(height);
         self.blocks.truncate(height);
+        self.snapshot = None;
     }
 
     fn invalidate_above(&mut self, height: usize) {

@@ -29,7 +29,8 @@ impl Session {
         let wallet = bill.map_or(0, |bill| self.judge.bills[bill].wallet);
         match (step.action, bill) {
             (Action::Send, _) => {
-                let wallet = self.numbers.choose(&[0, 1, WATCHER, wallet, wallet, wallet.min(1)]);
+                let same = wallet % WATCHER;
+                let wallet = self.numbers.choose(&[0, 1, WATCHER, same, same, same, same]);
                 self.send_new(wallet, false);
             }
             (Action::SendChange, _) => self.send_new(wallet, true),

@@ -63,6 +63,7 @@ const EPISODES: &[&[Action]] = {
         &[Send, SendChange, ChangeParent("cancel"), Bury, Look, Retry, SendAgain],
         &[Send, DoubleSpend, Receive, Bury, Look, FollowAdvice, SendAgain],
         &[Send, DoubleSpend, Bury, PayOtherwise, Mine(5), Look, DeleteCache, Retry, Retry, Retry],
+        &[Send, DoubleSpend, PayOtherwise, Mine(3), Look, Retry, Retry, Bury, Look, Retry, Retry],
         &[Send, DoubleSpend, Bury, Look, Send, Bury, DeleteCache, Look, FollowAdvice],
         &[SetClock, Mine(3), Send, Reorg, Retry, FollowAdvice],
         &[Send, Change("cancel"), Bury, Look, Retry],
@@ -104,7 +105,7 @@ impl Step {
             _ => false,
         };
 
-        let behind = Source::Behind(numbers.choose(&[1, 6, 6, 10, 104]));
+        let behind = Source::Behind(numbers.choose(&[1, 4, 6, 6, 104]));
         let broken = Source::Broken(numbers.choose(&[Break::Before, Break::After]));
         let poor = numbers.choose(&[Source::Light, Source::Snapshot, behind, broken]);
         Step { action, source: if is_poor { poor } else { Source::Node }, seed: numbers.draw() }

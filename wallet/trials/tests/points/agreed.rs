@@ -68,6 +68,37 @@ fn a_repeated_max_leaves_new_money() {
 }
 
 #[test]
+fn max_needs_all_of_its_named_coins() {
+    let (mut world, alice, ..) = world();
+    let coins = coins(&mut world, alice);
+    refusal(&mut world, alice, &["send", &shop(0), "max", "--coins", &coins.join(","), "--fee-rate", "0"]);
+
+    world.ok(alice, &["coins", "freeze", &coins[0]]);
+    assert!(refusal(&mut world, alice, &["retry", "1"]).contains("frozen"));
+    world.ok(alice, &["coins", "unfreeze", &coins[0]]);
+    assert_eq!(world.ok(alice, &["retry", "1", "--yes"])["left"], 0);
+}
+
+#[test]
+fn no_command_revives_what_was_paid_otherwise() {
+    let (mut world, alice, ..) = world();
+    let coins = coins(&mut world, alice);
+    refusal(&mut world, alice, &["send", &shop(0), "2", "--coins", &coins[0], "--fee-rate", "0"]);
+    let paused = world.ok(alice, &["orders"])[0]["txid"].as_str().unwrap().to_owned();
+    let other = pay(&mut world, alice, &["send", &shop(0), "3", "--coins", &coins[1]]);
+
+    for command in [["speed-up", &paused], ["bump", &paused], ["retry", "1"]] {
+        assert!(refusal(&mut world, alice, &command).contains(&format!("{other} pays a recipient")));
+    }
+
+    // The other payment counts also while it is unsent.
+    world.forget();
+    world.fault = CUT;
+    assert!(refusal(&mut world, alice, &["retry", "1"]).contains(&format!("{other} pays a recipient")));
+    assert_got(world, &[3]);
+}
+
+#[test]
 fn max_of_another_coin_is_another_payment() {
     let (mut world, alice, ..) = world();
     let coins = coins(&mut world, alice);
@@ -97,6 +128,12 @@ fn a_finished_order_keeps_its_reference_and_outcome() {
     assert!(said.result.is_ok() && said.notices.is_empty(), "{said:?}");
     let said = world.run(alice, &["retry", &format!("2-{cancelled:.4}")]);
     assert!(said.notices[0].starts_with("error: order 2 is not paid"), "{said:?}");
+
+    let said = world.run(alice, &["retry", "1", "--wait=500", "--timeout", "0"]);
+    assert!(said.notices[0].starts_with("error: the payment was sent as order 1, but"), "{said:?}");
+    world.reorganise(101, World::forget);
+    let said = world.run(alice, &["retry", "1", "--wait"]);
+    assert!(said.notices.iter().any(|notice| notice.contains("chain does not have the transaction")), "{said:?}");
 }
 
 #[test]
