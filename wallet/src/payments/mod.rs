@@ -67,9 +67,8 @@ pub struct Wallet {
     /// The orders, and what the chain says about them, as of the last look. [`Wallet::handle`] changes the book here, and [`Wallet::store`] writes it.
     pub book: Book,
     pub view: View,
-    /// What the view cannot show.
     pub blind_spots: Vec<BlindSpot>,
-    /// By the cache, the wallet file and every look of this process.
+    /// The maximum of the cache, the wallet file and all looks of this process.
     highest_tip: Height,
     /// The orders that were in doubt before the last look told its news.
     pub earlier_doubts: Vec<OrderId>,
@@ -414,7 +413,10 @@ pub enum WalletError {
     Undecided { source: OrderError, order: OrderRef },
     #[error("this wallet has no order {order}: that order belongs to another wallet, network, or copy of this file")]
     ForeignOrder { order: OrderRef },
-    #[error("the wallet cannot tell whether you have paid order {} in another way, because {spot}: nothing was sent", order.id())]
+    #[error(
+        "the wallet cannot tell whether you have paid order {} in another way, because {spot}: nothing was sent",
+        order.id()
+    )]
     CannotTell { order: OrderRef, spot: BlindSpot },
     #[error("order {} may spend only the coins that you agreed to, and {problem}: nothing was sent", order.id())]
     BeyondAgreement { order: OrderRef, problem: &'static str },

@@ -61,7 +61,6 @@ impl Receipt {
     }
 }
 
-/// How an order has ended.
 pub(super) struct Outcome {
     pub order: OrderRef,
     status: Status,

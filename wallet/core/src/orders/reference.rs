@@ -1,4 +1,4 @@
-//! A number alone is no order: another wallet has the same numbers, and they start again after a restored backup.
+//! A number does not identify an order: other wallets have the same numbers, and so does a restored backup.
 
 use core::fmt;
 use core::str::FromStr;

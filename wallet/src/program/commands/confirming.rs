@@ -14,7 +14,7 @@ use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
-use crate::orders::{BlindSpot, OrderId, OrderRef, Receipt, Status};
+use crate::orders::{BlindSpot, Book, OrderId, OrderRef, Receipt, Status};
 use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
 use crate::program::{Code, Context, ProgramError};
@@ -57,7 +57,7 @@ pub(super) fn report(
     extend(&mut report, json!(result.as_ref().ok()));
     let text = result.as_ref().map_or_else(|_| "Not confirmed.".to_owned(), ToString::to_string);
 
-    // A caller with a time limit expects an open end, also if no node answers.
+    // A script with `--timeout` cannot tell a silent node from its time limit, so both end the doubt.
     let has_result = match result {
         Ok(_) | Err(WaitError::TimedOut { .. }) => true,
         Err(WaitError::Unknown(_)) => args.timeout.is_some(),
@@ -139,7 +139,14 @@ fn look(
     last: Txid,
 ) -> Result<Progress, WaitError> {
     let OnlineWallet { wallet, nodes } = online;
+    let check_order = |book: &Book| match order {
+        Some(order) if !order.means(book.reference(order.id())) => Err(WaitError::OrderGone),
+        _ => Ok(()),
+    };
+
+    // A look must not write the old chain's tip into a restored file. It may also read the file again.
     wallet.file.refresh().map_err(unknown)?;
+    check_order(&wallet.file.state().book)?;
     let snapshot = wallet.sync(nodes, Scope::Coins).inspect_err(|_| {
         // A restarted node may have another port.
         if let Ok(current) = context.nodes(&wallet.params) {
@@ -147,10 +154,7 @@ fn look(
         }
     });
     let snapshot = snapshot.map_err(unknown)?;
-
-    if order.is_some_and(|order| wallet.check_reference(order).is_err()) {
-        return Err(WaitError::OrderGone);
-    }
+    check_order(&wallet.book)?;
 
     let lost = |status| WaitError::Lost(format!("the order's status is '{status}'"));
     let txid = match order.and_then(|order| receipt(wallet, order)) {

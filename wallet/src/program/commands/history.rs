@@ -157,7 +157,7 @@ pub(super) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
     Ok(Printed::new(context, &rows, for_spreadsheets(lines.join("\n"))))
 }
 
-/// The balance before the first entry. A node that began with a snapshot lacks the older transactions, but not their coins.
+/// The balance before the first entry. A node that began with a snapshot lacks older transactions, not their coins.
 fn opening_balance(snapshot: &Snapshot, confirmed: &[&Entry]) -> Option<Amount> {
     if snapshot.gap_until.is_none() {
         return Some(Amount::ZERO);

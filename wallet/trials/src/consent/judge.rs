@@ -25,7 +25,7 @@ pub const BEHIND: &str = "the wallet warns of a node that is behind";
 pub const READABLE: &str = "commands that only read work beside every node";
 pub const NO_CRASH: &str = "the program ends with a documented exit code";
 
-/// Somebody whom the owner wants to pay.
+/// A recipient that the owner wants to pay.
 #[derive(Clone, Debug, Default)]
 pub struct Bill {
     pub wallet: usize,

@@ -91,7 +91,7 @@ impl Session {
         let line = self.agree(bill, spends_change);
         let printed = self.send(bill, &line);
 
-        // A script repeats a command that had no result, which is no new consent.
+        // A script repeats a command that had no result, which is not new consent.
         if matches!(printed.code, 4 | 5) && !line.has("--new-order") && self.numbers.once_in(3) {
             self.switch_to(Source::Node);
             self.retry(bill, &for_wallet(wallet, &line));
@@ -215,7 +215,9 @@ impl Session {
         if process.wait_until_sent() {
             self.chain.mempool();
             self.learn_numbers(wallet);
+            self.is_waiting = true;
             self.disturb_wait(bill);
+            self.is_waiting = false;
         }
         let printed = self.finish(process);
         self.check_result(bill, &line, &printed);

@@ -58,6 +58,8 @@ pub struct Session {
     /// The transactions that each bill's commands have printed.
     pub sent: Vec<(usize, Txid)>,
     pub backup: Option<Backup>,
+    /// Whether a `send --wait` runs, which may send its payment again at any moment.
+    pub is_waiting: bool,
     outcome: Outcome,
     program: PathBuf,
     home: Rc<TempDir>,
@@ -76,6 +78,7 @@ impl Session {
             advice: Vec::new(),
             sent: Vec::new(),
             backup: None,
+            is_waiting: false,
             outcome: Outcome::default(),
             program: program.to_owned(),
             home,
@@ -189,7 +192,7 @@ impl Session {
         let after = self.chain.mempool();
         let typed = line.0.join(" ");
 
-        self.judge.require(!line.has("--dry-run") || before == after, judge::DRY_RUN, &typed);
+        self.judge.require(!line.has("--dry-run") || self.is_waiting || before == after, judge::DRY_RUN, &typed);
         if let Some(limit) = line.value("--max-fee").and_then(|limit| limit.strip_suffix("notch")?.parse().ok()) {
             let holds = printed.new_txid().is_none() || notches(&printed.json()["fee"]) <= limit;
             self.judge.require(holds, judge::MAX_FEE_HOLDS, &typed);
@@ -222,7 +225,7 @@ impl Session {
                 self.advice.push(Advice { wallet, bill, line });
             }
 
-            // "Your transaction TXID pays a recipient of order N", or "… pays one of its recipients. If that has paid order N".
+            // Errors and warnings both say "your transaction TXID pays … order N, …".
             let claim = text.split_once("our transaction ").and_then(|(_, rest)| {
                 let (txid, rest) = rest.split_once(" pays ")?;
                 let number = rest.split_once("order ")?.1.split(',').next()?.parse().ok()?;
