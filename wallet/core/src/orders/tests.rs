@@ -3,7 +3,11 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
-use super::{Book, Caller, OrderError, Receipt, Recipient, SendAmount, Status, Step, Terms, View, Wish};
+use super::{
+    Attempt, Book, Caller, Order, OrderError, OwnPayment, Receipt, Recipient, SendAmount, Stage, Status, Step, Terms,
+    View, Wish,
+};
+use crate::policies::UnixTime;
 
 mod chain;
 mod checker;
@@ -83,4 +87,20 @@ fn doubts_of_format_5_get_numbers_and_stay() {
     let send = |terms| book.review(&View::default()).send(&Wish { terms, ..Wish::default() }, &caller, &[]);
     assert_eq!(send(open), Ok(Step::Sign(super::OrderId(2))));
     assert!(matches!(send(settled), Ok(Step::Report(receipt)) if receipt.order == Some(super::OrderId(1))));
+}
+
+#[test]
+fn no_clock_decides_whether_a_payment_is_later() {
+    let attempts = vec![Attempt::new(Txid::ZERO, UnixTime(1_000_000), Stage::Accepted)];
+    let is_later = |tip: Option<u32>, height, time| {
+        let order = Order { attempts: attempts.clone(), height: tip.map(Height::new), ..Order::default() };
+        let txid = Txid::from_bytes([1; 32]);
+        let payment = OwnPayment { txid, height: Some(Height::new(height)), time: UnixTime(time), payees: None };
+        Book::default().review(&View::default()).may_substitute(&order, &payment)
+    };
+
+    for time in [0, u32::MAX] {
+        assert_eq!([100, 101, 200, 201].map(|height| is_later(Some(200), height, time)), [false, true, true, true]);
+        assert!(is_later(None, 1, time), "an older file does not say when the order began");
+    }
 }
