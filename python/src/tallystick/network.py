@@ -113,8 +113,15 @@ class Network:
         network = cls.__new__(cls)
         network.programs = programs.find(program)
         network.directory = Path(directory).resolve()
+        network._check_directory()
         network.nodes = network._find_nodes()
         return network
+
+    def _check_directory(self) -> None:
+        """The files of a copy name the original's control room, and those from somebody else may name any server."""
+        status = command.execute([*self.programs.testnet, "status", "--json", "--dir", str(self.directory)], "")
+        if not status.stdout:
+            raise NotRunning(*command.read_error(status.stderr))
 
     def _find_nodes(self) -> list[Node]:
         # A strong reference would be a circle, which Python deletes late.

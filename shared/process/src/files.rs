@@ -4,6 +4,7 @@
 //! system releases a [`FileLock`] when the process ends, however it ends.
 
 mod clutter;
+mod watched;
 
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::hash::{BuildHasher, RandomState};
@@ -18,6 +19,7 @@ use tally_primitives::text;
 use crate::system::{DirBuilderExt, OpenOptionsExt, close_to_others, is_locked, replace_file, sync_directory};
 
 pub use clutter::{is_clutter, list_directory, remove_empty_directory};
+pub use watched::WatchedFile;
 
 /// Digits in the name of a temporary file: `savings.0123456789abcdef.tmp`.
 const RANDOM_DIGITS: usize = 16;
@@ -207,16 +209,18 @@ fn directory_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
+/// If this is the name of a temporary file of [`NewFile::create_among_others`], the name that it would have got.
+pub fn final_name(temporary: &str) -> Option<&str> {
+    let (name, random) = temporary.strip_suffix(".tmp")?.rsplit_once('.')?;
+    let is_digit = |byte: u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
+    (random.len() == RANDOM_DIGITS && random.bytes().all(is_digit)).then_some(name)
+}
+
 /// Removes temporary files of `path` that no process is writing.
 fn remove_leftovers(path: &Path) {
     let (Some(name), Ok(entries)) = (path.file_name(), fs::read_dir(directory_of(path))) else { return };
-    let is_temporary = |found: &[u8]| {
-        let rest = found.strip_prefix(name.as_encoded_bytes());
-        let random = rest.and_then(|rest| rest.strip_prefix(b".")?.strip_suffix(b".tmp"));
-        let is_digit = |byte: &u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
-        random.is_some_and(|random| random.len() == RANDOM_DIGITS && random.iter().all(is_digit))
-    };
-    for entry in entries.flatten().filter(|entry| is_temporary(entry.file_name().as_encoded_bytes())) {
+    let name = name.to_string_lossy();
+    for entry in entries.flatten().filter(|entry| final_name(&entry.file_name().to_string_lossy()) == Some(&name)) {
         // Keep the lock until the file is removed: a process that has just created it waits for the lock, and then sees
         // that the file is gone.
         if entry.file_type().is_ok_and(|kind| kind.is_file())
@@ -295,6 +299,12 @@ impl Drop for FileLock {
 /// Opens or creates a lock file. Only its owner can open a new one, because a reader can lock it.
 pub fn open_lock_file(path: &Path) -> io::Result<File> {
     OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)
+}
+
+/// Whether a process holds the [`FileLock`] of this file. A link never counts: it may lead to any program's lock.
+pub fn is_held(path: &Path) -> bool {
+    let is_file = path.symlink_metadata().is_ok_and(|file| file.is_file());
+    is_file && matches!(File::open(path).map(FileLock::share), Ok(Err(LockError::Held { .. })))
 }
 
 /// Whether a file looks like the file of a [`FileLock`]: it contains a process id, or nothing.

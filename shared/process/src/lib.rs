@@ -17,9 +17,9 @@
 //! | [`tally`] | the program that contains all others, and how it shows commands |
 //! | [`help`] | the layout of `-h` and `--help` |
 //! | [`arguments`] | the command line and the environment |
-//! | [`testnet`] | finds the local testnet, its people and its running nodes |
 //! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
+//! | [`testnet`] | finds the local testnet, checks its directory, and lists its people and running nodes |
 //! | [`threads`] | starts threads on a system that may refuse them |
 //! | [`lookup`] | looks up the names of hosts and of network interfaces |
 //! | `signals` | Ctrl-C, SIGTERM and SIGHUP (feature `signals`) |

@@ -1,4 +1,7 @@
-//! The local testnet, as every program finds it. This module only reads the files that `testnet up` writes.
+//! The local testnet, as every program finds it. This module never writes to a network's directory.
+
+pub mod elsewhere;
+mod trust;
 
 use std::env;
 use std::fs::File;
@@ -7,13 +10,15 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use tally_primitives::address::Address;
-use tally_primitives::names::{self, Name, Names};
-use tally_primitives::text;
+use tally_primitives::names::{Name, Names};
+use tally_primitives::{params, text};
 
-use crate::files::{FileLock, LockError, list_directory};
+use crate::files::{is_held, list_directory};
 use crate::home::{TESTNET_VARIABLE, expand, usual_testnet_in};
 use crate::system::{is_own, may_be_running};
 use crate::{arguments, shell};
+
+pub use trust::{Untrusted, check};
 
 /// The value of `--network` that means the local testnet.
 pub const LOCAL: &str = "local";
@@ -23,6 +28,12 @@ pub const NETWORK_FILE: &str = "network.toml";
 pub const NAMES_FILE: &str = "names.toml";
 /// Locked while the network runs.
 pub const LOCK_FILE: &str = "up.lock";
+/// Locked while the network runs with `--trust-dir`. The file alone permits nothing.
+pub const TRUST_FILE: &str = "up.lock.trust";
+/// What the network was made with.
+pub const SETTINGS_FILE: &str = "settings.json";
+/// In a node's directory; locked while that node runs.
+pub const NODE_LOCK_FILE: &str = ".lock";
 
 /// Why there is no local testnet to use.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -40,17 +51,28 @@ pub enum FindError {
     /// The network runs, but without any node.
     #[error("all nodes of the local testnet are down: `testnet start node-1` starts one")]
     NodesDown,
+    /// Its directory fails the [`check`].
+    #[error("{0}; if you meant that, start the network with `{command} --trust-dir`", command = start_command(&.0.dir))]
+    Untrusted(#[from] Untrusted),
+}
+
+impl FindError {
+    /// Whether the user may mean a network that runs [`elsewhere`].
+    pub fn is_not_running(&self) -> bool {
+        matches!(self, FindError::Nowhere | FindError::NotIn(_) | FindError::Stopped(_))
+    }
 }
 
 /// Finds the local testnet, running or not: by the option, else by the variable, else in this directory and its parents.
 pub fn find(option: Option<&Path>) -> Result<LocalTestnet, FindError> {
     let dir = find_directory(option).ok_or(FindError::Nowhere)?;
+    check(&dir)?;
     LocalTestnet::at(&dir).ok_or(FindError::NotIn(dir))
 }
 
 /// The directory that [`find`] chooses. Its network may be missing or damaged.
 pub fn find_directory(option: Option<&Path>) -> Option<PathBuf> {
-    option.map(Path::to_owned).or_else(named_by_variable).or_else(|| search(&env::current_dir().ok()?, is_own))
+    option.map(Path::to_owned).or_else(named_by_variable).or_else(|| search(&env::current_dir().ok()?, is_own).found)
 }
 
 /// The wallet file of a person of the local testnet, which may outlast its network. Letter case is ignored.
@@ -79,17 +101,40 @@ fn named_by_variable() -> Option<PathBuf> {
     arguments::variable(TESTNET_VARIABLE).map(|path| expand(Path::new(&path)))
 }
 
-/// Skips directories of other users: anybody can make `/tmp/testnet-data`, and would choose our nodes and recipients.
-fn search(start: &Path, is_own: impl Fn(&Path) -> bool) -> Option<PathBuf> {
-    let found = start.ancestors().find_map(|parent| {
-        let dir = usual_testnet_in(parent);
-        let is_trusted = dir.ancestors().take_while(|part| *part != parent).all(&is_own);
-        (dir.is_dir() && is_trusted).then_some(dir)
-    })?;
+/// A running network in a directory above this one. Commands do not find it while there is a nearer one.
+pub fn running_above(dir: &Path) -> Option<LocalTestnet> {
+    let found = |parent: &Path| LocalTestnet::at(&parent.join(search(parent, is_own).found?));
+    dir.ancestors().filter_map(found).find(|other| !is_same_directory(&other.dir, dir) && other.is_running())
+}
 
-    // Messages show the path, so keep it short.
-    let below = found.strip_prefix(start).ok().filter(|below| !below.as_os_str().is_empty());
-    Some(below.unwrap_or(&found).to_owned())
+#[derive(Default)]
+struct Search {
+    found: Option<PathBuf>,
+    skipped: Vec<PathBuf>,
+}
+
+/// Skips directories of other users: anybody can make `/tmp/testnet-data`, and would choose our nodes and recipients.
+fn search(start: &Path, is_own: impl Fn(&Path) -> bool) -> Search {
+    let mut search = Search::default();
+    for parent in start.ancestors() {
+        let dir = usual_testnet_in(parent);
+        if !dir.is_dir() {
+            continue;
+        }
+
+        // The clone around it may be another user's, as in a container. But that user's link could lead anywhere.
+        let mut way = dir.ancestors().take_while(|part| *part != parent);
+        if !is_own(&dir) || way.any(|part| part.is_symlink() && !is_own(part)) {
+            search.skipped.push(dir);
+            continue;
+        }
+
+        // Messages show the path, so keep it short.
+        let below = dir.strip_prefix(start).ok().filter(|below| !below.as_os_str().is_empty());
+        search.found = Some(below.unwrap_or(&dir).to_owned());
+        break;
+    }
+    search
 }
 
 fn is_same_directory(one: &Path, other: &Path) -> bool {
@@ -120,7 +165,9 @@ impl LocalTestnet {
     /// The testnet in exactly this directory.
     pub fn at(dir: &Path) -> Option<LocalTestnet> {
         let has = |name| dir.join(name).is_file();
-        (has(NETWORK_FILE) && has(LOCK_FILE)).then(|| LocalTestnet { dir: dir.to_owned() })
+        // A repository may leave out the lock.
+        let is_network = has(NETWORK_FILE) && (has(LOCK_FILE) || has(SETTINGS_FILE));
+        is_network.then(|| LocalTestnet { dir: dir.to_owned() })
     }
 
     /// The testnet that this network file belongs to, unless it is another user's.
@@ -146,8 +193,7 @@ impl LocalTestnet {
 
     /// Whether a `testnet up` runs it.
     pub fn is_running(&self) -> bool {
-        let lock = File::open(self.dir.join(LOCK_FILE)).map(FileLock::share);
-        matches!(lock, Ok(Err(LockError::Held { .. })))
+        is_held(&self.dir.join(LOCK_FILE))
     }
 
     /// Its people and their addresses; nobody if the file is missing or damaged.
@@ -189,6 +235,19 @@ impl LocalTestnet {
         self.nodes()?.into_iter().next().ok_or(FindError::NodesDown)
     }
 
+    /// The running node with this number, even if its `testnet up` was killed. In a copy of the directory, the node's
+    /// files name the original's port, but nobody holds their locks.
+    pub fn running_node(&self, number: u8) -> Option<LocalNode> {
+        self.node(number).filter(|node| self.is_running() || is_held(&node.dir.join(NODE_LOCK_FILE)))
+    }
+
+    /// The number of its node that has this cookie file, or had it.
+    pub fn owner_of_cookie(&self, cookie: &Path) -> Option<u8> {
+        let node = cookie.parent().filter(|_| cookie.ends_with(".cookie"))?;
+        let number = node.file_name()?.to_str()?.strip_prefix("node-")?.parse().ok()?;
+        is_same_directory(node.parent()?, &self.dir).then_some(number)
+    }
+
     fn node(&self, number: u8) -> Option<LocalNode> {
         let name = format!("node-{number}");
         let dir = self.dir.join(&name);
@@ -216,8 +275,11 @@ impl NodeFile {
 }
 
 fn read_text(path: &Path) -> Option<String> {
+    // Opening a pipe would wait for its other end.
+    let file = path.is_file().then(|| File::open(path).ok())??;
+
     let mut bytes = Vec::new();
-    text::read_limited(File::open(path).ok()?, names::MAX_FILE_BYTES, &mut bytes).ok()?;
+    text::read_limited(file, params::MAX_FILE_BYTES as u64, &mut bytes).ok()?;
     text::decode(&bytes).ok()
 }
 

@@ -17,7 +17,7 @@ use clap::Args as ClapArgs;
 use futures_util::{SinkExt, StreamExt};
 use tally_class_core::frames;
 use tally_class_core::words::{JoinError, Phone, SeatState, ToPhone, VERSION};
-use tally_net::files::Error;
+use tally_net::files::{Error, Layout};
 use tally_net::terminal::Interrupts;
 use tally_primitives::hash::LockHash;
 use tally_primitives::printable::one_line;
@@ -51,6 +51,9 @@ pub struct JoinArgs {
     /// Directory for the node and the wallet
     #[arg(long, value_name = "DIR", default_value = "testnet-class")]
     pub dir: PathBuf,
+    /// Use the directory even if its links or settings reach beyond it or beyond this machine
+    #[arg(long, hide_short_help = true)]
+    pub trust_dir: bool,
 }
 
 fn parse_address(text: &str) -> Result<SiteUrl, &'static str> {
@@ -87,7 +90,8 @@ pub fn run(args: &JoinArgs) -> Result<(), Error> {
         Error::bad(format!("{} knows no class yet: give the address that the lecturer shows", args.dir.display()))
             .with_hint("to join the parts of a split network, use `testnet heal`")
     })?;
-    let dir = StudentDir::open(&args.dir, args.name.clone(), user)?;
+    let layout = Layout::create(Some(&args.dir))?.trusted(args.trust_dir);
+    let dir = StudentDir::open(layout, args.name.clone(), user)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
     let runtime = runtime.map_err(Error::system("start threads"))?;
     let mut student = Student { address, interrupts, computer: None, dir, problem: None, log: Log::stdout() };

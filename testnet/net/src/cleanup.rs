@@ -1,16 +1,18 @@
 //! Stops what runs in a network's directory, and deletes the files that `testnet up` made.
 
 use std::fs;
-use std::path::PathBuf;
-use std::time::Duration;
+use std::path::Path;
+use std::time::{Duration, Instant};
 
-use tally_process::files::{FileLock, remove_empty_directory};
-use tally_process::system::End;
-use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
+use tally_process::files::{FileLock, is_held, remove_empty_directory};
+use tally_process::system::{End, resume};
+use tally_process::testnet::NODE_LOCK_FILE;
 
+use crate::files::holder::{Holder, StopRequest};
 use crate::files::{self, Error, FIRST_OWNERS, Layout};
+use crate::network::leftovers::{DELETING, is_leftover};
 use crate::network::people::Added;
-use crate::network::{self, people, wallets};
+use crate::network::{self, people, rules, wallets};
 use crate::nodes::{end_attackers, end_ours, remove_traces, signal};
 
 /// How long an `up` may take to stop. It gives its nodes ten seconds.
@@ -18,6 +20,8 @@ const UP_LIMIT: Duration = Duration::from_secs(20);
 
 /// How long nodes without an `up` may take.
 const NODE_LIMIT: Duration = Duration::from_secs(10);
+
+const PAUSE: Duration = Duration::from_millis(20);
 
 /// People whose wallets `testnet person` made. It also adds people with wallets of their own, which stay.
 pub fn added_wallets(layout: &Layout) -> Vec<String> {
@@ -50,18 +54,55 @@ fn remove_if_empty(layout: &Layout) {
 
 /// Stops the `up` that uses the directory, if there is one, and locks the directory.
 pub fn take_over(layout: &Layout) -> Result<FileLock, Error> {
-    let pid = match layout.lock(Duration::ZERO) {
-        Err(Error::InUse { pid, .. }) => pid,
-        outcome => return outcome,
-    };
-    // The process that holds the lock wrote its id there and still runs, so the id cannot belong to another process.
-    if let Some(pid) = pid {
-        signal(pid, End::Ask);
+    take_over_to(layout, StopRequest::KeepChain)
+}
+
+/// The same, and tells that `up` what becomes of its chain.
+pub fn take_over_to(layout: &Layout, request: StopRequest) -> Result<FileLock, Error> {
+    let end = Instant::now() + UP_LIMIT;
+    let mut asked = None;
+    loop {
+        // Each attempt waits for a moment.
+        let (dir, pid) = match layout.lock(Duration::ZERO) {
+            Err(Error::InUse { dir, pid }) => (dir, pid),
+            outcome => return outcome,
+        };
+
+        match asked {
+            _ if Instant::now() < end => asked = asked.or_else(|| ask_to_stop(layout, request, pid)),
+            Some(pid) => return Err(Error::DoesNotStop { dir, pid }),
+            None => return Err(Error::InUse { dir, pid }),
+        }
     }
-    layout.lock(UP_LIMIT).map_err(|error| match (error, pid) {
-        (Error::InUse { dir, .. }, Some(pid)) => Error::DoesNotStop { dir, pid },
-        (error, _) => error,
+}
+
+/// Returns the process that was asked. `locker` is the id in the lock file, where that can be read.
+fn ask_to_stop(layout: &Layout, request: StopRequest, locker: Option<u32>) -> Option<u32> {
+    let holder = Holder::load(layout).filter(|holder| locker.is_none_or(|pid| pid == holder.pid));
+    if let Some(holder) = holder
+        && request.save(layout).is_ok()
+    {
+        resume(holder.pid);
+        return Some(holder.pid);
+    }
+
+    // An earlier version reads no request, and a full disk takes none. The process that wrote its id into the lock file
+    // still runs, so the id cannot be another's.
+    locker.inspect(|pid| {
+        signal(*pid, End::Ask);
     })
+}
+
+/// Stops the nodes of a network and of its attacker, and touches no file. The directory may be deleted or untrusted.
+/// Returns the number of the network's own nodes.
+pub fn stop_nodes_in(dir: &Path) -> usize {
+    let Some(layout) = Layout::unopened(dir) else { return 0 };
+
+    let attackers = layout.attackers_dir();
+    if let Some(attackers) = Layout::unopened(&attackers).filter(|_| !attackers.is_symlink()) {
+        end_attackers(&attackers, NODE_LIMIT);
+    }
+    end_ours(&layout, NODE_LIMIT).len()
 }
 
 /// Stops nodes that no `up` looks after, and removes the files that say that something runs. Works without the state
@@ -70,9 +111,12 @@ pub fn clean_up(layout: &Layout) -> Result<usize, Error> {
     let ended = end_ours(layout, NODE_LIMIT);
     end_attack(layout)?;
     for name in node_names(layout)? {
+        // After a move, a node has the old path on its command line. It stops by itself.
+        let lock = layout.node_dir(&name).join(NODE_LOCK_FILE);
+        tally_launch::until(NODE_LIMIT, PAUSE, || (!is_held(&lock)).then_some(()));
         remove_traces(layout, &name);
     }
-    for path in [layout.state(), layout.condition(), layout.control(), layout.attack(), layout.pace()] {
+    for path in layout.files_of_run() {
         files::remove_if_there(&path)?;
     }
     files::remove_all(&layout.programs())?;
@@ -82,7 +126,7 @@ pub fn clean_up(layout: &Layout) -> Result<usize, Error> {
 /// Stops the nodes of an attack that was killed, and removes its files.
 fn end_attack(layout: &Layout) -> Result<(), Error> {
     let attackers = layout.attackers_dir();
-    if attackers.is_dir() {
+    if attackers.is_dir() && !attackers.is_symlink() {
         let attackers = Layout::open(Some(&attackers))?;
         end_attackers(&attackers, NODE_LIMIT);
         if network::refuse_strangers(&attackers).is_ok() {
@@ -101,45 +145,59 @@ fn node_names(layout: &Layout) -> Result<Vec<String>, Error> {
 /// Removes the chain, which is every node's directory, and the payment channels on it.
 pub fn delete_nodes(layout: &Layout) -> Result<(), Error> {
     let nodes = node_names(layout)?.into_iter().map(|name| layout.node_dir(&name));
-    for dir in nodes.chain(Some(layout.channels()).filter(|dir| dir.is_dir())) {
-        fs::remove_dir_all(&dir).map_err(Error::file("remove", &dir))?;
+    let doomed = layout.dir().join(DELETING);
+    files::remove_all(&doomed)?;
+
+    for dir in nodes.chain([layout.channels()]).filter(|dir| dir.is_dir()) {
+        // A node refuses to start from half a directory.
+        fs::rename(&dir, &doomed).map_err(Error::file("remove", &dir))?;
+        files::remove_all(&doomed)?;
     }
     Ok(())
 }
 
 /// Removes the files that `up` made, by their names. Other files stay, and then the directory stays too.
 pub fn delete(layout: &Layout) -> Result<(), Error> {
+    layout.require_in_place()?;
+    // First, so that an interruption leaves no network that seems complete.
+    if rules::is_made_by_up(layout) {
+        files::remove_if_there(&layout.settings())?;
+    }
     delete_nodes(layout)?;
-    let mut files: Vec<PathBuf> = vec![
-        layout.network_file(),
-        layout.old_network_file(),
-        layout.settings(),
-        layout.people_names(),
-        layout.attack_log(),
-        layout.room(),
-        layout.ports(),
-        layout.build(),
-        layout.up_log(),
-        files::logs::old_path(&layout.up_log()),
-        layout.token_key(),
-        layout.dir().join(CERTIFICATE_FILE),
-        layout.dir().join(CERTIFICATE_KEY_FILE),
-        layout.entrance(),
-        layout.saved(),
-        layout.class(),
-    ];
-    // A copy that the user made has another ending, and stays.
-    let of_a_wallet = |name: &String| wallets::owner_of(name).is_some_and(|owner| FIRST_OWNERS.contains(&owner));
-    files.extend(layout.names()?.into_iter().filter(of_a_wallet).map(|name| layout.dir().join(name)));
+    delete_first_wallets(layout)?;
+
     // A wallet that somebody brought along has settings of ours only if it had none.
-    let brought = people::added_names(layout)?.into_iter().filter(|name| Added::has_brought(layout, name));
-    files.extend(
-        brought.filter(|name| !wallets::has_own_settings(layout, name)).map(|name| layout.wallet_config(&name)),
-    );
-    files.push(layout.lock_file());
-    for path in files {
+    for name in people::added_names(layout)? {
+        if Added::has_brought(layout, &name) && !wallets::has_own_settings(layout, &name) {
+            files::remove_if_there(&layout.wallet_config(&name))?;
+        }
+    }
+
+    for name in layout.names()?.iter().filter(|name| is_leftover(layout, name)) {
+        files::remove_all(&layout.dir().join(name))?;
+    }
+    for path in layout.own_files().into_iter().chain([layout.lock_file()]) {
         files::remove_if_there(&path)?;
     }
     remove_if_empty(layout);
     Ok(())
+}
+
+/// A copy that the user made has another ending, and stays.
+fn delete_first_wallets(layout: &Layout) -> Result<(), Error> {
+    FIRST_OWNERS.iter().try_for_each(|owner| wallets::remove(layout, owner, &wallets::ENDINGS))
+}
+
+/// For a directory without settings: removes the network file and the empty wallets that a killed first start has
+/// left. Fails if the network ever had coins.
+pub(crate) fn undo_first_start(layout: &Layout) -> Result<(), Error> {
+    let Some(params) = rules::load(layout).ok().filter(|params| params.is_local_testnet()) else { return Ok(()) };
+
+    let is_other = |owner: &&str| layout.wallet(owner).exists() && !wallets::is_made_for(layout, owner, &params.name);
+    if !params.allocations.is_empty() || !node_names(layout)?.is_empty() || FIRST_OWNERS.iter().any(is_other) {
+        return Err(layout.damaged(&layout.settings(), "it is missing"));
+    }
+
+    delete_first_wallets(layout)?;
+    files::remove_if_there(&layout.network_file())
 }

@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead, ErrorKind, Write};
 use std::ops::RangeInclusive;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
 use anstyle::{AnsiColor, Style};
@@ -288,6 +288,7 @@ pub fn progress_bar(what: &'static str, total: u64, hidden: bool) -> ProgressBar
 #[derive(Debug)]
 pub struct Interrupts {
     receiver: Receiver<()>,
+    sender: Sender<()>,
 }
 
 impl Interrupts {
@@ -314,7 +315,11 @@ impl Interrupts {
     /// Interrupts that are sent by other code, for tests.
     pub fn channel() -> (Sender<()>, Interrupts) {
         let (sender, receiver) = channel();
-        (sender, Interrupts { receiver })
+        (sender.clone(), Interrupts { receiver, sender })
+    }
+
+    pub(crate) fn sender(&self) -> Sender<()> {
+        self.sender.clone()
     }
 
     /// Waits for this time. Fails at once if there is an interrupt.
@@ -329,15 +334,7 @@ impl Interrupts {
 
     /// Waits for this time. Returns true at once if there is an interrupt.
     pub fn wait(&self, time: Duration) -> bool {
-        match self.receiver.recv_timeout(time) {
-            Ok(()) => true,
-            Err(RecvTimeoutError::Timeout) => false,
-            Err(RecvTimeoutError::Disconnected) => {
-                // No signal can come any more, but the caller still wants to wait.
-                std::thread::sleep(time);
-                false
-            }
-        }
+        self.receiver.recv_timeout(time).is_ok()
     }
 }
 

@@ -79,7 +79,7 @@ impl AttackProcess {
         let path = layout.attack_log();
         let log = File::create(&path).map_err(Error::file("write", &path))?;
         let errors = log.try_clone().map_err(Error::file("write", &path))?;
-        let mut command = programs.testnet.command();
+        let mut command = programs.testnet.command_in(layout.dir());
         command.arg("attack").arg("--dir").arg(layout.dir()).args(["--share", &share.to_string()]);
         command.args(["--confirmations", &confirmations.to_string(), "--auto"]);
         if steps {

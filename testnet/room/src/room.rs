@@ -161,8 +161,10 @@ impl Drop for ControlRoom {
         hub.close();
         self.server.take();
         attack.close(&net.layout);
-        // If this fails, the next `up` overwrites the file.
-        let _ = files::remove_if_there(&net.layout.control());
+        if !net.layout.is_gone() {
+            // If this fails, the next `up` overwrites the file.
+            let _ = files::remove_if_there(&net.layout.control());
+        }
     }
 }
 

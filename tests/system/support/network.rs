@@ -26,7 +26,8 @@ pub fn programs() -> PathBuf {
 /// `testnet` with these arguments, without the user's `TALLY_…` settings.
 pub fn testnet<I: IntoIterator<Item = S>, S: AsRef<OsStr>>(arguments: I) -> Command {
     let mut command = Command::new(programs().join("testnet"));
-    command.args(arguments);
+    // Otherwise the network would be listed among those of the user, and in the errors of other tests.
+    command.args(arguments).env("HOME", "/nonexistent");
     tally_net::network::programs::without_settings(&mut command);
     command
 }

@@ -7,6 +7,7 @@ mod book;
 mod browser;
 mod build;
 mod daily;
+mod directory;
 mod edits;
 mod examiner;
 mod hostile;

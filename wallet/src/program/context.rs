@@ -75,12 +75,16 @@ pub struct Context {
 impl Context {
     /// Arguments come before the environment, then the settings, then defaults.
     pub fn resolve(global: Global) -> Result<Context, ProgramError> {
-        let is_named = wallet_named(&global).is_some();
         let wallet = match &global.wallet {
             Some(path) => path.clone(),
             None => default_wallet()?,
         };
-        let mut config = Config::load(&wallet)?;
+        let config = Config::load(&wallet)?;
+        Context::with_settings(wallet, config, global)
+    }
+
+    pub(super) fn with_settings(wallet: PathBuf, mut config: Config, global: Global) -> Result<Context, ProgramError> {
+        let is_named = wallet_named(&global).is_some();
         let typed = typed_nodes(&global, &config.rpc)?;
         if !typed.is_empty() {
             config.rpc = typed;
@@ -311,32 +315,17 @@ impl Context {
 
     /// This machine's own node if it runs, else the nodes of the wallet's local testnet.
     fn usual_nodes(&self, params: &Params) -> Vec<RpcEntry> {
-        let Some(testnet) = self.testnet().filter(|_| !has_own_node(params)) else { return vec![RpcEntry::default()] };
-
-        match testnet.nodes() {
-            Ok(nodes) => nodes.into_iter().map(RpcEntry::of_local).collect(),
-            // Some commands need no node. The others reach nothing at port 0, and report the stopped testnet.
-            Err(_) => {
-                vec![RpcEntry {
-                    cookie: Some(testnet.dir().join("node-1").join(COOKIE_FILE)),
-                    ..RpcEntry::at("127.0.0.1:0".to_owned())
-                }]
-            }
+        match self.testnet().filter(|_| !has_own_node(params)) {
+            Some(testnet) => RpcEntry::all_of(&testnet),
+            None => vec![RpcEntry::default()],
         }
     }
 
-    /// A node of the local testnet may have another port at each start, so its cookie file identifies it. But a URL at
-    /// which something listens stays: it may be the owner's proxy.
     fn named_nodes(&self) -> Vec<RpcEntry> {
-        let testnet = self.testnet().filter(|_| !self.has_typed_urls);
-        let running = testnet.and_then(|testnet| testnet.nodes().ok()).unwrap_or_default();
-
-        let follow = |entry: &RpcEntry| {
-            let cookie = entry.cookie.as_ref()?;
-            let node = running.iter().find(|node| is_same_file(cookie, &node.cookie))?;
-            (node.rpc != entry.url && is_closed_local_port(&entry.url)).then(|| RpcEntry::of_local(node.clone()))
-        };
-        self.config.rpc.iter().map(|entry| follow(entry).unwrap_or_else(|| entry.clone())).collect()
+        match self.testnet().filter(|_| !self.has_typed_urls) {
+            Some(testnet) => self.config.rpc.iter().map(|entry| entry.clone().following(&testnet)).collect(),
+            None => self.config.rpc.clone(),
+        }
     }
 }
 
@@ -478,7 +467,7 @@ fn password(entry: &RpcEntry) -> Result<String, ContextError> {
     env::var(RPC_PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()).ok_or(ContextError::NoPassword)
 }
 
-fn is_this_machine(url: &str) -> bool {
+pub(super) fn is_this_machine(url: &str) -> bool {
     let host = url.split_once("://").map_or(url, |(_, rest)| rest);
     let authority = host.split(['/', '?', '#']).next().unwrap_or_default();
     // `http://localhost:x@evil.example` leads to evil.example.
@@ -589,11 +578,41 @@ pub struct RpcEntry {
 }
 
 impl RpcEntry {
-    fn of_local(node: LocalNode) -> RpcEntry {
+    /// The running nodes of a testnet, or else one that cannot be reached.
+    pub(super) fn all_of(testnet: &LocalTestnet) -> Vec<RpcEntry> {
+        let first = RpcEntry { cookie: Some(testnet.dir().join("node-1").join(COOKIE_FILE)), ..RpcEntry::default() };
+        match testnet.nodes() {
+            Ok(nodes) => nodes.into_iter().map(RpcEntry::of_local).collect(),
+            Err(_) => vec![first.unreachable()],
+        }
+    }
+
+    /// A node of the local testnet may have another port at each start, so its cookie file identifies it. But a URL at
+    /// which something listens stays: it may be the owner's proxy.
+    fn following(self, testnet: &LocalTestnet) -> RpcEntry {
+        let is_testnets = |cookie: &PathBuf| cookie.exists() && testnet.owner_of_cookie(cookie).is_some();
+        match self.running_node(testnet) {
+            Some(node) if node.rpc != self.url && is_closed_local_port(&self.url) => RpcEntry::of_local(node),
+            // In the copy of a running testnet, the URL and the cookie would open the original's node.
+            None if !testnet.is_running() && self.cookie.as_ref().is_some_and(is_testnets) => self.unreachable(),
+            _ => self,
+        }
+    }
+
+    pub(super) fn running_node(&self, testnet: &LocalTestnet) -> Option<LocalNode> {
+        testnet.running_node(testnet.owner_of_cookie(self.cookie.as_ref()?)?)
+    }
+
+    /// Some commands need no node. The others reach nothing at port 0, and report the stopped testnet.
+    pub(super) fn unreachable(self) -> RpcEntry {
+        RpcEntry { url: "127.0.0.1:0".to_owned(), ..self }
+    }
+
+    pub(super) fn of_local(node: LocalNode) -> RpcEntry {
         RpcEntry { cookie: Some(node.cookie), ..RpcEntry::at(node.rpc) }
     }
 
-    fn at(url: String) -> RpcEntry {
+    pub(super) fn at(url: String) -> RpcEntry {
         RpcEntry { url, ..RpcEntry::default() }
     }
 }

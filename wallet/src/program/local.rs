@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 
 use clap::error::ContextKind;
 use tally_primitives::names::Name;
-use tally_process::shell;
-use tally_process::testnet::{self, LocalTestnet};
+use tally_process::arguments;
+use tally_process::shell::{self, take_option};
+use tally_process::system::is_own;
+use tally_process::testnet::{self, LocalTestnet, elsewhere};
 
-use super::ProgramError;
-use super::args::{Command, Global};
-use super::context::{Config, Context, default_wallet};
+use super::args::{Arguments, Command, Global};
+use super::context::{Config, Context, ContextError, default_wallet};
+use super::{ProgramError, person};
 use crate::files::notice;
 use crate::files::replace::is_same_file;
 use crate::files::wallet_file::FileError;
@@ -23,20 +25,19 @@ use crate::sources::NodesError;
 const STAND_IN: &str = "alice";
 
 /// Chooses the wallet of a command, and resolves its settings.
-pub fn context_for(command: &Command, mut global: Global) -> Result<Context, ProgramError> {
+pub fn context_for(command: &Command, global: Global) -> Result<Context, ProgramError> {
+    let may_be_person = !matches!(command, Command::Create(_) | Command::Restore(_));
     let typed = global.wallet.clone();
-    if !matches!(command, Command::Create(_) | Command::Restore(_)) {
-        global.wallet = global.wallet.map(file_or_person);
-    }
-    let Some(wallet) = stand_in(command, &global) else {
-        let mut context = Context::resolve(global)?;
+    if let Some(wallet) = typed.as_deref().filter(|_| may_be_person).and_then(wallet_of_person) {
+        let mut context = context_of_person(wallet, global)?;
         context.name = typed;
         return Ok(context);
-    };
+    }
+    let Some(wallet) = stand_in(command, &global) else { return Context::resolve(global) };
 
     // A file of that name would come before the person.
     let name = if Path::new(STAND_IN).is_file() { wallet.clone() } else { STAND_IN.into() };
-    let mut context = Context::resolve(Global { wallet: Some(wallet), ..global })?;
+    let mut context = context_of_person(wallet, global)?;
     context.is_named = false;
     context.name = Some(name);
 
@@ -51,22 +52,39 @@ pub fn context_for(command: &Command, mut global: Global) -> Result<Context, Pro
     Ok(context)
 }
 
-/// `--wallet alice` means the wallet of that person, unless there is a file of this name. The owner may have meant a
-/// wallet in another directory, so this says what it has chosen.
-pub fn file_or_person(typed: PathBuf) -> PathBuf {
-    let person = typed.to_str().filter(|_| is_missing(&typed) || typed.is_dir());
-    let Some(wallet) = person.and_then(testnet::wallet_of) else { return typed };
-
-    notice::note(format_args!("{} is {}, of the local testnet", typed.display(), wallet.display()));
-    wallet
+fn context_of_person(wallet: PathBuf, global: Global) -> Result<Context, ProgramError> {
+    elsewhere::note_skipped();
+    let config = person::settings(&wallet, global.network.as_deref())?;
+    Context::with_settings(wallet.clone(), config, Global { wallet: Some(wallet), ..global })
 }
 
-fn stand_in(command: &Command, global: &Global) -> Option<PathBuf> {
+/// The second wallet of a command.
+pub fn file_or_person(typed: &Path) -> Result<PathBuf, ProgramError> {
+    let Some(wallet) = wallet_of_person(typed) else { return Ok(typed.to_owned()) };
+    person::settings(&wallet, None).map(|_| wallet)
+}
+
+/// `--wallet alice` means the wallet of that person, unless there is a file of this name. The owner may have meant a
+/// wallet in another directory, so this says what it has chosen.
+fn wallet_of_person(typed: &Path) -> Option<PathBuf> {
+    let person = typed.to_str().filter(|_| is_missing(typed) || typed.is_dir())?;
+    let wallet = testnet::wallet_of(person)?;
+
+    notice::note(format_args!("{} is {}, of the local testnet", typed.display(), wallet.display()));
+    Some(wallet)
+}
+
+/// Whether Alice's wallet would do for this command line.
+fn accepts_stand_in(command: &Command, global: &Global) -> bool {
     let needs_own_wallet =
         matches!(command, Command::Create(_) | Command::Restore(_) | Command::Passphrase(_) | Command::Sweep(_));
     let needs_no_wallet =
         matches!(command, Command::Broadcast(_) | Command::VerifyMessage(_) | Command::Completions { .. });
-    if needs_own_wallet || needs_no_wallet || global.wallet.is_some() || names_a_node(global) {
+    !needs_own_wallet && !needs_no_wallet && global.wallet.is_none() && !names_a_node(global)
+}
+
+fn stand_in(command: &Command, global: &Global) -> Option<PathBuf> {
+    if !accepts_stand_in(command, global) {
         return None;
     }
 
@@ -76,7 +94,7 @@ fn stand_in(command: &Command, global: &Global) -> Option<PathBuf> {
         return None;
     }
 
-    let network_file = testnet::find(None).ok()?.network_file();
+    let network_file = LocalTestnet::at(&testnet::find_directory(None)?)?.network_file();
     let is_local = |network: &str| testnet::is_local(network) || is_same_file(Path::new(network), &network_file);
     testnet::wallet_of(STAND_IN).filter(|_| global.network.as_deref().is_none_or(is_local))
 }
@@ -97,6 +115,9 @@ fn is_missing(path: &Path) -> bool {
 /// A hint that knows the local testnet, if that helps with this error. `words` is the command line.
 pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
     match error {
+        ProgramError::NotOfTestnet { wallet, .. } => {
+            Some(format!("if you trust this wallet and its settings, give its path: `{}`", with_file(wallet, words)))
+        }
         ProgramError::Wallet(WalletError::File(FileError::Missing { path })) => for_missing_wallet(path),
         ProgramError::Wallet(WalletError::Policy(PolicyUseError::Unknown { .. })) => for_payer(words),
         ProgramError::UnknownName { name, testnet: Some(testnet), .. } => Some(for_new_person(testnet, name)),
@@ -116,6 +137,38 @@ pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// If no testnet runs here: the same command line for each of the user's testnets that runs elsewhere.
+pub fn other_testnets(error: &ProgramError, words: &[OsString]) -> Option<String> {
+    let recipient = match error {
+        ProgramError::Context(ContextError::Testnet(error)) if error.is_not_running() => {
+            return elsewhere::hint_with_variable("wallet");
+        }
+        ProgramError::UnknownName { name, testnet: None, .. } => Some(name.to_string()),
+        ProgramError::Wallet(
+            WalletError::File(FileError::Missing { .. })
+            | WalletError::Nodes(NodesError::Unreachable { testnet: Some(_), .. }),
+        ) => None,
+        _ => return None,
+    };
+    if testnet::find(None).is_ok_and(|here| here.is_running()) {
+        return None;
+    }
+
+    let Arguments { command, global } = arguments::try_parse(words.to_vec()).ok()?;
+    let person = match &global.wallet {
+        Some(typed) => typed.to_str()?.parse::<Name>().ok()?.to_string().to_ascii_lowercase(),
+        None => (accepts_stand_in(&command, &global) && global.network.is_none()).then(|| STAND_IN.to_owned())?,
+    };
+
+    elsewhere::hint(|dir| {
+        // A path would skip the check of another user's settings.
+        let testnet = LocalTestnet::at(dir).filter(|_| is_own(dir))?;
+        let knows_recipient = recipient.as_ref().is_none_or(|name| testnet.address_of(name).is_some());
+        let wallet = dir.join(format!("{person}.wallet"));
+        (knows_recipient && wallet.is_file()).then(|| with_file(&wallet, words))
+    })
 }
 
 /// The hint for `wallet balance alice`.
@@ -165,19 +218,18 @@ fn dir_option(testnet: &LocalTestnet) -> String {
 
 /// The same command line with a person's wallet.
 fn as_person(person: &str, words: &[OsString]) -> String {
+    format!("wallet -w {person} {}", without_wallet(words))
+}
+
+fn with_file(wallet: &Path, words: &[OsString]) -> String {
+    format!("wallet --wallet {} {}", shell::word(wallet), without_wallet(words))
+}
+
+fn without_wallet(words: &[OsString]) -> String {
     let mut words = words.to_vec();
     take_option(&mut words, "--wallet");
     take_option(&mut words, "-w");
 
     let rest: Vec<String> = words.iter().skip(1).map(shell::word).collect();
-    format!("wallet -w {person} {}", if rest.is_empty() { "balance".to_owned() } else { rest.join(" ") })
-}
-
-/// Removes `OPTION VALUE` or `OPTION=VALUE`, and returns the value.
-fn take_option(words: &mut Vec<OsString>, option: &str) -> Option<String> {
-    let index = words.iter().position(|word| word.to_string_lossy().split('=').next() == Some(option))?;
-    match words.remove(index).to_string_lossy().split_once('=') {
-        Some((_, value)) => Some(value.to_owned()),
-        None => (index < words.len()).then(|| words.remove(index).to_string_lossy().into_owned()),
-    }
+    if rest.is_empty() { "balance".to_owned() } else { rest.join(" ") }
 }

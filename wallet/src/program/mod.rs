@@ -11,6 +11,7 @@ mod flow;
 pub mod formats;
 pub mod ids;
 mod local;
+mod person;
 pub mod prompt;
 mod recipients;
 pub mod show;
@@ -20,6 +21,7 @@ pub mod wait;
 
 use std::ffi::OsString;
 use std::io::{self, Write};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
@@ -95,7 +97,9 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 
 fn fail(error: &ProgramError, command: &str, words: &[OsString]) -> ExitCode {
     let hint = error.hint().map(|hint| for_wallet(&hint, command));
-    lines::failure(&error.to_string(), local::hint(error, words).or(hint).as_deref());
+    let hints =
+        Vec::from_iter(local::hint(error, words).or(hint).into_iter().chain(local::other_testnets(error, words)));
+    lines::failure(&error.to_string(), Some(hints.join("\n  ")).filter(|hint| !hint.is_empty()).as_deref());
     ExitCode::from(error.exit_code() as u8)
 }
 
@@ -204,6 +208,8 @@ pub enum ProgramError {
     /// No address has this name, neither in the wallet nor in the local testnet that it belongs to.
     #[error("{problem}")]
     UnknownName { problem: String, name: Name, testnet: Option<LocalTestnet> },
+    #[error("{problem}")]
+    NotOfTestnet { wallet: PathBuf, problem: String },
     #[error("{address} is not an address of this wallet")]
     NotOurs { address: Address },
     #[error("this is not a transaction: {source}")]
@@ -254,6 +260,7 @@ impl ProgramError {
             | ProgramError::Usage { .. }
             | ProgramError::Name { .. }
             | ProgramError::UnknownName { .. }
+            | ProgramError::NotOfTestnet { .. }
             | ProgramError::Sweep(SweepError::NoKeys | SweepError::NotAKey { .. } | SweepError::SameWallet) => {
                 Code::Usage
             }

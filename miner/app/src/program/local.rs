@@ -23,3 +23,9 @@ pub fn complete(args: &mut RunArgs) -> Result<(), MinerError> {
     }
     Ok(())
 }
+
+/// Lists the testnets that run elsewhere, if none runs here.
+pub fn hint(error: &MinerError) -> Option<String> {
+    let is_not_running = matches!(error, MinerError::Testnet(error) if error.is_not_running());
+    is_not_running.then(|| testnet::elsewhere::hint_with_variable("miner"))?
+}

@@ -36,7 +36,8 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Err(error) => {
             let code = error.exit_code();
             // If the terminal is paused (Ctrl-S), the program must still end.
-            write_within(LAST_WORDS, move || lines::failure(&error.to_string(), error.hint()));
+            let hint = local::hint(&error);
+            write_within(LAST_WORDS, move || lines::failure(&error.to_string(), hint.as_deref().or(error.hint())));
             ExitCode::from(code)
         }
     }

@@ -10,7 +10,8 @@ use tally_primitives::params::Params;
 use tally_primitives::printable;
 use tally_process::lines;
 use tally_process::server::rpc_url;
-use tally_process::testnet::{self, LocalNode};
+use tally_process::shell;
+use tally_process::testnet::{self, FindError, LocalNode, elsewhere};
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::node_file::NodeFile;
 
@@ -102,14 +103,20 @@ fn local_node(args: &NodeArgs) -> Result<Option<LocalNode>> {
     let found = testnet::find(None);
     let is_meant = match network {
         Some(network) => testnet::is_local(network),
-        None => found.is_ok() && !has_own_node(args)?,
+        None => matches!(found, Ok(_) | Err(FindError::Untrusted(_))) && !has_own_node(args)?,
     };
     if !is_meant {
         return Ok(None);
     }
 
     let node = found.and_then(|testnet| testnet.first_node());
-    let node = node.map_err(|error| CommandError::new(exit_code::UNREACHABLE, &error))?;
+    let node = node.map_err(|error| {
+        let failure = CommandError::new(exit_code::UNREACHABLE, &error);
+        match elsewhere::hint_with_variable("node").filter(|_| error.is_not_running()) {
+            Some(hint) => failure.with_hint(hint),
+            None => failure,
+        }
+    })?;
     lines::say(&format!("note: this is {} of the local testnet", node.name));
     Ok(Some(node))
 }
@@ -164,7 +171,12 @@ fn failure(error: &ClientError) -> CommandError {
         ClientError::Unreachable { .. } => {
             let hint = "is the node running, with this --network and --data-dir? If it has an --rpc-user, give --user and --password";
             let is_running = testnet::find(None).is_ok_and(|testnet| testnet.is_running());
-            let local = if is_running { ". `testnet rpc METHOD` asks the local testnet" } else { "" };
+            let local = match is_running {
+                true => ". `testnet rpc METHOD` asks the local testnet".to_owned(),
+                false => elsewhere::hint(|dir| Some(format!("testnet rpc METHOD --dir {}", shell::word(dir))))
+                    .map(|others| format!("\n  {others}"))
+                    .unwrap_or_default(),
+            };
             CommandError::new(exit_code::UNREACHABLE, error).with_hint(format!("{hint}{local}"))
         }
         ClientError::Untrusted { .. } => CommandError::new(exit_code::REFUSED, error),

@@ -188,7 +188,7 @@ fn holds_something(path: &Path) -> bool {
 
 const WAIT_LIMIT: Duration = Duration::from_secs(1);
 
-pub const LOCK_FILE: &str = ".lock";
+pub const LOCK_FILE: &str = tally_process::testnet::NODE_LOCK_FILE;
 
 #[derive(Debug, thiserror::Error)]
 pub enum LockError {

@@ -6,7 +6,7 @@ use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::ExitStatus;
+use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -117,6 +117,17 @@ pub fn is_own(path: &Path) -> bool {
     [fs::symlink_metadata(path), fs::metadata(path)].into_iter().all(|file| file.is_ok_and(|file| file.uid() == user))
 }
 
+/// Tells a file from another one that had the same path.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct FileId {
+    device: u64,
+    inode: u64,
+}
+
+pub(crate) fn file_id(metadata: &fs::Metadata) -> FileId {
+    FileId { device: metadata.dev(), inode: metadata.ino() }
+}
+
 /// False if there is certainly no such process.
 pub fn may_be_running(pid: u32) -> bool {
     let pid = i32::try_from(pid).ok().and_then(rustix::process::Pid::from_raw);
@@ -197,6 +208,13 @@ pub fn has_terminal() -> bool {
 /// Whether standard output is a terminal that belongs to another job, as after `&` in a shell.
 pub fn is_background_job() -> bool {
     rustix::termios::tcgetpgrp(io::stdout()).is_ok_and(|foreground| foreground != rustix::process::getpgrp())
+}
+
+/// Prepares a command that will outlive its caller. No child of this process inherits the caller's pipes and locks
+/// from here on, apart from the standard streams. The child still has to call [`leave_terminal`].
+pub fn detach(_: &mut Command) {
+    const FIRST_OTHER_DESCRIPTOR: i32 = 3;
+    close_fds::set_fds_cloexec_threadsafe(FIRST_OTHER_DESCRIPTOR, &[]);
 }
 
 /// Lets this process outlive its terminal, and keeps that terminal's Ctrl-C away from it.
@@ -300,6 +318,14 @@ pub fn signal(pid: u32, end: End) -> bool {
         // A process that was paused (SIGSTOP) reacts only when it continues.
         End::Ask => kill_process(pid, Signal::TERM).is_ok() && kill_process(pid, Signal::CONT).is_ok(),
         End::Kill => kill_process(pid, Signal::KILL).is_ok(),
+    }
+}
+
+/// Lets a process continue, if Ctrl-Z or SIGSTOP has paused it.
+pub fn resume(pid: u32) {
+    if let Some(pid) = i32::try_from(pid).ok().and_then(Pid::from_raw) {
+        // It may have ended.
+        let _ = kill_process(pid, Signal::CONT);
     }
 }
 

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use super::words::words_of;
 use super::{CommandLine, End};
@@ -49,6 +49,10 @@ const USUAL_RIGHTS: u32 = 0o055;
 
 /// Ctrl-C does not reach a process that was started with this flag (`CREATE_NEW_PROCESS_GROUP`).
 const NEW_PROCESS_GROUP: u32 = 0x0000_0200;
+
+/// The process gets a console of its own, without a window (`CREATE_NO_WINDOW`). With `DETACHED_PROCESS` it would have
+/// none, and each of its children would open a window.
+const NO_WINDOW: u32 = 0x0800_0000;
 
 /// Lists processes, one a line: the id, then the command line.
 const LIST_PROCESSES: &str = "[Console]::OutputEncoding = [Text.Encoding]::UTF8; \
@@ -197,6 +201,16 @@ pub fn is_own(path: &Path) -> bool {
     roots.into_iter().flatten().any(|root| root.canonicalize().is_ok_and(|root| path.starts_with(root)))
 }
 
+/// Tells a file from another one that had the same path. The standard library cannot read a file's index.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct FileId {
+    created: Option<SystemTime>,
+}
+
+pub(crate) fn file_id(metadata: &fs::Metadata) -> FileId {
+    FileId { created: metadata.created().ok() }
+}
+
 /// Always true, because asking would start another program.
 pub fn may_be_running(_: u32) -> bool {
     true
@@ -258,7 +272,12 @@ pub fn is_background_job() -> bool {
     false
 }
 
-/// A process cannot leave its console here. Its parent must start it without one.
+/// Prepares a command that will outlive its caller: neither Ctrl-C nor the end of this console reaches it.
+pub fn detach(command: &mut Command) {
+    command.creation_flags(NEW_PROCESS_GROUP | NO_WINDOW);
+}
+
+/// Changes nothing: [`detach`] has started this process in another console.
 pub fn leave_terminal() {}
 
 /// Returns false: a console cannot tell.
@@ -344,6 +363,9 @@ pub fn open_output() -> io::Result<(File, File)> {
     let (reader, writer) = io::pipe()?;
     Ok((OwnedHandle::from(reader).into(), OwnedHandle::from(writer).into()))
 }
+
+/// Changes nothing: a console cannot pause a process.
+pub fn resume(_: u32) {}
 
 /// Returns `None`: there are no signals.
 pub fn ending_signal(_: ExitStatus) -> Option<i32> {

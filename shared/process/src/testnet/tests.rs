@@ -17,13 +17,20 @@ fn the_nearest_own_directory_wins() {
     let near = make(&root.path().join("clone/testnet/data")).dir;
     let start = root.path().join("clone/docs/src");
 
-    assert_eq!(search(&start, is_own), Some(near.clone()));
-    assert_eq!(search(&near, is_own), Some(near.clone()));
-    assert_eq!(search(root.path(), is_own), Some("testnet-data".into()));
+    assert_eq!(search(&start, is_own).found, Some(near.clone()));
+    assert_eq!(search(&near, is_own).found, Some(near.clone()));
+    assert_eq!(search(root.path(), is_own).found, Some("testnet-data".into()));
 
-    assert_eq!(search(&start, |dir| dir != near), Some(far.clone()));
-    assert_eq!(search(&start, |dir| !dir.ends_with("testnet")), Some(far));
-    assert_eq!(search(root.path(), |_| false), None);
+    let skipping = search(&start, |dir| dir != near);
+    assert_eq!(skipping.found, Some(far));
+    assert_eq!(skipping.skipped, std::slice::from_ref(&near));
+    assert_eq!(search(root.path(), |_| false).found, None);
+
+    // Only the network's own directory counts, and links on the way to it.
+    let in_foreign_clone = |dir: &Path| !dir.ends_with("testnet");
+    assert_eq!(search(&start, in_foreign_clone).found, Some(near));
+    std::os::unix::fs::symlink("clone/testnet", root.path().join("testnet")).unwrap();
+    assert_eq!(search(root.path(), in_foreign_clone).found, None);
 }
 
 #[test]

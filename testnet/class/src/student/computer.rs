@@ -62,8 +62,9 @@ pub struct StudentDir {
 }
 
 impl StudentDir {
-    pub fn open(dir: &Path, name: Option<String>, usual_name: Option<String>) -> Result<StudentDir, Error> {
-        let (programs, layout) = (Programs::find()?, Layout::create(Some(dir))?);
+    pub fn open(layout: Layout, name: Option<String>, usual_name: Option<String>) -> Result<StudentDir, Error> {
+        layout.check()?;
+        let programs = Programs::find()?;
         let (shown, path) = (layout.dir().display(), layout.dir().join(SEAT_FILE));
         let other_dir = |problem: &str| Error::bad(format!("{shown} {problem}: choose another --dir"));
         if !path.exists() && layout.names()?.iter().any(|name| layout.dir().join(name) != layout.lock_file()) {
@@ -73,6 +74,9 @@ impl StudentDir {
             Error::InUse { .. } => other_dir("is in use by another `testnet join`"),
             error => error,
         })?;
+        // The first check passes a directory without a network.
+        layout.check()?;
+
         let mut seat = match files::read_if_there(&path)? {
             Some(text) => serde_json::from_str(&text).map_err(|_| other_dir(&format!("has a damaged {SEAT_FILE}")))?,
             None => Seat { key: new_token()?, name: usual_name.unwrap_or_default(), address: None, class: None },
@@ -124,7 +128,7 @@ impl StudentDir {
             return Ok(Address::new(params.address_prefix.clone(), address.lock));
         }
         let wallet = Wallet::of(&self.programs.wallet, &self.layout, OWNER);
-        let address = if self.layout.wallet(OWNER).exists() { wallet.address()? } else { wallet.create()? };
+        let address = if self.layout.wallet(OWNER).exists() { wallet.offline().address()? } else { wallet.create()? };
         self.seat.address = Some(address.clone());
         self.save()?;
         Ok(address)

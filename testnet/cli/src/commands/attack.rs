@@ -84,6 +84,7 @@ pub fn run(args: &AttackArgs) -> Result<(), Error> {
     let outcome = match &args.dir {
         Some(dir) => {
             let layout = Layout::open(Some(dir))?;
+            layout.check()?;
             layout.require_running()?;
             let (programs, interrupts, screen) = (&programs, &interrupts, &mut screen);
             let look_after = &mut || Ok(());

@@ -29,6 +29,7 @@ const NO_ANSWER: u8 = 5;
 
 pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
     let layout = common.dir.open()?;
+    layout.require_running()?;
     let answer = access::ask(&layout, action);
     if let Action::Pay { from, .. } = action
         && answer.as_ref().map_or_else(Error::exit_code, |_| 0) != BAD_REQUEST

@@ -21,7 +21,7 @@ mod up;
 
 use std::ffi::OsString;
 use std::io::{self, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args as ClapArgs, CommandFactory, Parser, Subcommand};
@@ -36,6 +36,7 @@ use tally_net::network::MAX_RATE;
 use tally_net::terminal::written;
 use tally_primitives::names::Name;
 use tally_process::help::{self, Groups};
+use tally_process::testnet::elsewhere;
 use tally_process::{arguments, lines};
 use tally_room::remote::{self, WatchArgs};
 use tally_testnet_core::controls::Action;
@@ -57,14 +58,30 @@ use up::UpArgs;
 
 /// The command line starts with the program's name. Wrong usage ends the process.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    tally_process::threads::stop_when_refused(|| match parse(arguments).and_then(run) {
+    let arguments = Vec::from_iter(arguments);
+    tally_process::threads::stop_when_refused(|| match parse(arguments.clone()).and_then(run) {
         // A closed output is no error: `| head -1` has read enough.
         Ok(()) | Err(Error::NobodyReads) => ExitCode::SUCCESS,
         Err(error) => {
-            lines::failure(&error.to_string(), error.hint().as_deref());
+            lines::failure(&error.to_string(), hint(&error, &arguments).as_deref());
             ExitCode::from(error.exit_code())
         }
     })
+}
+
+/// If no network runs here, the user may mean one that runs elsewhere.
+fn hint(error: &Error, arguments: &[OsString]) -> Option<String> {
+    let Error::NotRunning { dir: here } = error else { return error.hint() };
+
+    // Nobody should delete another network's chain by copying a line.
+    let mut words = arguments.get(1..).unwrap_or_default().to_vec();
+    if words.first().is_some_and(|command| command == "reset") {
+        words = vec!["status".into()];
+    }
+    let command_for = |dir: &Path| (dir != here).then(|| format!("testnet {}", elsewhere::with_dir(&words, dir)));
+
+    let lines: Vec<String> = error.hint().into_iter().chain(elsewhere::hint(command_for)).collect();
+    Some(lines.join("\n  "))
 }
 
 fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Args, Error> {
@@ -351,17 +368,32 @@ pub struct DirArgs {
     /// Directory of the network [default: testnet/data where it exists, else testnet-data]
     #[arg(long, value_name = "DIR", env = tally_process::home::TESTNET_VARIABLE)]
     pub dir: Option<PathBuf>,
+    /// Use the directory even if its links or settings reach beyond it or beyond this machine
+    #[arg(long, hide_short_help = true)]
+    pub trust_dir: bool,
 }
 
 impl DirArgs {
-    /// The network's directory. Fails if there is none.
+    /// The network's directory. Fails if there is none, or if it cannot be trusted.
     pub fn open(&self) -> Result<Layout, Error> {
-        Layout::open(self.dir.as_deref())
+        let layout = self.open_unchecked()?;
+        layout.check()?;
+        Ok(layout)
     }
 
     /// The same without a search in parent directories.
     pub fn open_here(&self) -> Result<Layout, Error> {
-        Layout::open_here(self.dir.as_deref())
+        let layout = Layout::open_here(self.dir.as_deref())?.trusted(self.trust_dir);
+        layout.check()?;
+        Ok(layout)
+    }
+
+    fn open_unchecked(&self) -> Result<Layout, Error> {
+        let layout = Layout::open(self.dir.as_deref())?.trusted(self.trust_dir);
+        if self.dir.is_none() {
+            elsewhere::note_skipped();
+        }
+        Ok(layout)
     }
 }
 

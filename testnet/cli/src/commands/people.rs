@@ -4,7 +4,8 @@
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_class::bridge;
-use tally_net::cleanup::{clean_up, delete_nodes, take_over};
+use tally_net::cleanup::{clean_up, delete_nodes, take_over_to};
+use tally_net::files::holder::StopRequest;
 use tally_net::files::{self, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
 use tally_net::network::people::{self, Added, parse_name};
 use tally_net::network::{self, Programs, Settings, State, Wallet, rules, wallets};
@@ -14,6 +15,7 @@ use tally_primitives::units::Amount;
 use tally_process::lines::say;
 use tally_process::shell;
 use tally_process::tally::typed;
+use tally_testnet_core::topology;
 
 use super::CommonArgs;
 
@@ -60,7 +62,7 @@ pub fn add_person(args: &PersonArgs) -> Result<(), Error> {
     let is_new = known.is_none();
     let mut person = match known {
         Some(person) => person,
-        None => introduce(&programs, &layout, &args.name)?,
+        None => introduce(&programs, &layout, &state, &args.name)?,
     };
     person.save(&layout, &args.name)?;
     // `up` will do this too, but only at its next look, and the next command may need the name and the nodes.
@@ -76,7 +78,7 @@ pub fn add_person(args: &PersonArgs) -> Result<(), Error> {
     }
     let gift = match args.amount {
         Amount::ZERO => None,
-        amount => Some(give(&programs, &layout, &person.address, amount)?),
+        amount => Some(give(&programs, &layout, &state, &person.address, amount)?),
     };
     person.given = person.given.checked_add(args.amount).unwrap_or(person.given);
     person.save(&layout, &args.name)?;
@@ -92,19 +94,27 @@ pub fn add_person(args: &PersonArgs) -> Result<(), Error> {
 }
 
 /// Makes a wallet, unless there is a wallet of this name: it may be the person's own.
-fn introduce(programs: &Programs, layout: &Layout, name: &str) -> Result<Added, Error> {
+fn introduce(programs: &Programs, layout: &Layout, state: &State, name: &str) -> Result<Added, Error> {
     let wallet = Wallet::of(&programs.wallet, layout, name);
     let is_made_here = !layout.wallet(name).exists();
-    let address = if is_made_here { wallet.create()? } else { wallet.address()? };
+    let address = if is_made_here { wallet.create()? } else { wallet.by_way_of(&state.nodes, 0).address()? };
     Ok(Added { address, given: Amount::ZERO, is_made_here })
 }
 
 /// Pays from the first wallet that has enough. Returns its owner and the payment's id.
-fn give(programs: &Programs, layout: &Layout, to: &Address, amount: Amount) -> Result<(&'static str, String), Error> {
+fn give(
+    programs: &Programs,
+    layout: &Layout,
+    state: &State,
+    to: &Address,
+    amount: Amount,
+) -> Result<(&'static str, String), Error> {
     let (to, amount) = (to.to_string(), amount.to_string());
     let mut last_asked = MINER;
     for from in [MINER, PEOPLE[0], PEOPLE[1]] {
-        match Wallet::of(&programs.wallet, layout, from).send(&to, &amount) {
+        let index = FIRST_OWNERS.iter().position(|owner| *owner == from).unwrap_or_default();
+        let wallet = Wallet::of(&programs.wallet, layout, from);
+        match wallet.by_way_of(&state.nodes, topology::home(index, state.nodes.len())).send(&to, &amount) {
             Ok(sent) => {
                 if sent.may_be_sent() {
                     say(
@@ -169,7 +179,7 @@ pub fn reset(args: &ResetArgs) -> Result<(), Error> {
     people::added(&layout)?;
     bridge::check_saved(&layout)?;
     let programs = Programs::find()?;
-    let lock = take_over(&layout)?;
+    let lock = take_over_to(&layout, StopRequest::DeleteChain)?;
     clean_up(&layout)?;
     let params = rules::again(old, settings.made_for_hashrate, args.spacing)?;
     let spacing_seconds = params.spacing_seconds;

@@ -63,6 +63,9 @@ pub fn run(args: &SaveArgs) -> Result<(), Error> {
 
 /// Only the `up` that runs the nodes can stop them for a moment. It saves the network in its own directory.
 fn save_running(layout: &Layout, file: &Path) -> Result<(), Error> {
+    // Before any node stops.
+    NewFile::create_among_others(file).map_err(Error::file("write", file))?;
+
     access::save(layout)?;
     let saved = layout.saved();
     let moved = replace_file(&saved, file).and_then(|()| sync_name(file)).or_else(|_| copy(&saved, file));

@@ -19,24 +19,18 @@ use tally_process::lines::say;
 use tally_process::shell;
 use tally_process::tally::commands_in;
 use tally_room::access::ControlFile;
+use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::state::{Agreement, NetworkState, Sentence};
 use tally_testnet_core::words::short;
 
-use super::CommonArgs;
 use super::control::ATTACK_WAITS;
+use super::{CommonArgs, nodes};
 
 pub fn run(args: &CommonArgs) -> Result<(), Error> {
     let layout = args.dir.open()?;
-    let mut state = State::of_running(&layout)?;
-    // The file may be older than the latest crash.
-    let alive = our_processes(&layout);
-    for node in &mut state.nodes {
-        node.pid = alive.iter().find(|process| process.node == node.name).map(|process| process.pid);
-    }
+    let report = Report::of_running(&layout)?;
+
     let is_held = layout.is_locked()?;
-    if alive.is_empty() && !is_held {
-        return Err(layout.not_running());
-    }
     if !is_held {
         let dir = shell::word(layout.dir());
         say(&format!("note: `testnet up` was killed, but its nodes still run; `testnet down --dir {dir}` stops them"));
@@ -45,9 +39,6 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
         say(ATTACK_WAITS);
     }
 
-    let calls = calls(&layout, &state);
-    let survey = Survey { calls, ..Survey::take(&layout, state, &mut Watch::default()) };
-    let report = Report::new(&layout, &survey);
     if args.json { print_json(&report) } else { print_text(&report) }?;
 
     if report.state.agreement == Agreement::NoAnswer {
@@ -55,6 +46,27 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
         return Err(Error::Refused { message: "no node answers".to_owned(), hint: Some(hint), code: 5 });
     }
     Ok(())
+}
+
+/// What runs. `state.json` may be missing, or older than the latest crash, so processes and their own files come first.
+fn find_processes(layout: &Layout) -> Result<State, Error> {
+    let saved = State::load(layout)?;
+    let alive = our_processes(layout);
+    if alive.is_empty() && !(saved.is_some() && layout.is_locked()?) {
+        return Err(layout.not_running());
+    }
+
+    let mut state = saved.unwrap_or_default();
+    if state.nodes.is_empty() {
+        let unknown = |name| NodeState { name, pid: None, addresses: None };
+        state.nodes = nodes::names(layout)?.into_iter().map(unknown).collect();
+    }
+    for node in &mut state.nodes {
+        node.pid = alive.iter().find(|process| process.node == node.name).map(|process| process.pid);
+        let file = node.pid.and_then(|pid| NodeFile::read(&layout.node_dir(&node.name)).filter(|file| file.pid == pid));
+        node.addresses = file.map(Into::into).or(node.addresses);
+    }
+    Ok(state)
 }
 
 fn print_text(report: &Report) -> Result<(), Error> {
@@ -117,6 +129,14 @@ pub struct NodeReport {
 }
 
 impl Report {
+    /// Asks the nodes.
+    pub fn of_running(layout: &Layout) -> Result<Report, Error> {
+        let state = find_processes(layout)?;
+        let calls = calls(layout, &state);
+        let survey = Survey { calls, ..Survey::take(layout, state, &mut Watch::default()) };
+        Ok(Report::new(layout, &survey))
+    }
+
     pub fn new(layout: &Layout, survey: &Survey) -> Report {
         let is_found = Layout::open(None).is_ok_and(|found| found == *layout);
         let health = survey.health.iter().map(Option::as_ref).chain(std::iter::repeat(None));

@@ -212,8 +212,12 @@ pub(super) struct AttackersDir {
 
 impl AttackersDir {
     pub(super) fn take(net: &Layout) -> Result<AttackersDir, Error> {
-        let layout = Layout::create(Some(&net.attackers_dir()))?;
         // All of it is removed at the end.
+        if net.attackers_dir().is_symlink() {
+            return Err(Error::other(format!("{} is a link", net.attackers_dir().display())).with_hint("remove it"));
+        }
+        // The check of the network has included it.
+        let layout = Layout::create(Some(&net.attackers_dir()))?.trusted(true);
         network::refuse_strangers(&layout)?;
         match layout.lock(CLEARING_LIMIT) {
             Ok(lock) => Ok(AttackersDir { layout, _lock: lock }),

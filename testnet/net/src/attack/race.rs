@@ -95,7 +95,8 @@ impl<'a, 'r> Race<'a, 'r> {
     fn prepare(setting: Setting<'a>, dir: AttackersDir, record: &'r mut Record<'a>) -> Result<Race<'a, 'r>, Error> {
         record.sync()?;
         let settings = Settings::of_existing(setting.layout)?;
-        let honest = Honest::find(setting.layout, &State::of_running(setting.layout)?)?;
+        let state = State::of_running(setting.layout)?;
+        let honest = Honest::find(setting.layout, &state)?;
         let others_rate = honest.hash_rate()?;
         let speed = record.pace.speed;
         if others_rate <= 0.0 || speed <= 0.0 {
@@ -119,7 +120,7 @@ impl<'a, 'r> Race<'a, 'r> {
         record.now.node = Some(AttackersNode { name: attacker.node.name.clone(), rpc });
         let told = record.now.story.len();
 
-        let wallet = Wallet::of(&setting.programs.wallet, setting.layout, PEOPLE[0]);
+        let wallet = Wallet::of(&setting.programs.wallet, setting.layout, PEOPLE[0]).by_way_of(&state.nodes, 0);
         let payments = sign_payments(&wallet, &settings.bob, &attacker, setting.interrupts)?;
         attacker.cut_off(&honest, setting.interrupts)?;
         attacker.node.ask(|client| client.send_raw_transaction(&payments.conflict.hex))?;

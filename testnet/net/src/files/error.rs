@@ -3,10 +3,11 @@
 use std::fmt::Display;
 use std::io;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tally_launch::StartError;
 use tally_process::shell;
+use tally_process::testnet::{NETWORK_FILE, SETTINGS_FILE};
 use tally_process::threads;
 use tally_rpc::client::ClientError;
 use tally_testnet_core::refusal::Refusal;
@@ -172,13 +173,7 @@ impl Error {
 
     pub fn hint(&self) -> Option<String> {
         Some(match self {
-            Error::Damaged { path, .. } if path.ends_with(super::CLASS_FILE) => format!(
-                "delete {}: phones then get new seats and keep their money, and the class gets a new address at a relay",
-                shell::word(path)
-            ),
-            Error::Damaged { dir, .. } => {
-                format!("`testnet down --dir {}` cleans up; the chain is not touched", shell::word(dir))
-            }
+            Error::Damaged { path, dir, .. } => hint_for_damage(path, dir),
             Error::InUse { dir, .. } => {
                 format!("stop it with `testnet down --dir {}`, or choose another --dir", shell::word(dir))
             }
@@ -224,6 +219,22 @@ impl Error {
             Error::Refusal(refusal) => refusal.hint()?.to_string(),
             _ => return None,
         })
+    }
+}
+
+fn hint_for_damage(path: &Path, dir: &Path) -> String {
+    let file = shell::word(path);
+    let dir = shell::word(dir);
+
+    match path.file_name().and_then(|name| name.to_str()).unwrap_or_default() {
+        super::CLASS_FILE => format!(
+            "delete {file}: phones then get new seats and keep their money, and the class gets a new address at a relay"
+        ),
+        NETWORK_FILE | SETTINGS_FILE => {
+            format!("restore the file, or delete the network with its wallets: `testnet down --delete --dir {dir}`")
+        }
+        name if name.ends_with(super::PERSON_ENDING) => format!("restore or delete {file}; the person's wallet stays"),
+        _ => format!("`testnet down --dir {dir}` cleans up; the chain is not touched"),
     }
 }
 

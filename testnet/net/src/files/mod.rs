@@ -3,12 +3,14 @@
 
 pub mod copy;
 pub mod error;
+pub mod holder;
 pub mod logs;
 
 use std::env;
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -16,11 +18,12 @@ use serde::de::DeserializeOwned;
 use tally_primitives::printable::one_line;
 use tally_primitives::text;
 use tally_process::disks;
-use tally_process::files::{self, FileLock, LockError, Readers, is_lock_file, open_lock_file};
+use tally_process::files::{self, FileLock, LockError, Readers, WatchedFile, is_held, is_lock_file, open_lock_file};
 use tally_process::home::usual_testnet;
 use tally_process::system::{DirBuilderExt, is_own};
 use tally_process::testnet;
 use tally_rpc::token::TOKEN_KEY_FILE;
+use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 
 pub use error::Error;
 
@@ -35,15 +38,30 @@ pub const FIRST_OWNERS: [&str; 3] = [PEOPLE[0], PEOPLE[1], MINER];
 
 const CLASS_FILE: &str = "class.json";
 
+/// The ending of an added person's file.
+pub(crate) const PERSON_ENDING: &str = ".person.json";
+
 /// The attacker of `testnet attack`, and the directory of the attacker's own nodes.
 pub const ATTACKER: &str = "attacker";
 
 /// A network's directory, as an absolute path. A process is recognised as a node of this network by this path on its
 /// command line.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct Layout {
     dir: PathBuf,
+    /// Whether the user has given `--trust-dir`.
+    is_trusted: bool,
+    /// The lock file, if this process runs the network.
+    watched_lock: Option<Arc<WatchedFile>>,
 }
+
+impl PartialEq for Layout {
+    fn eq(&self, other: &Layout) -> bool {
+        self.dir == other.dir
+    }
+}
+
+impl Eq for Layout {}
 
 impl Layout {
     /// This directory, or the usual one. Makes it if there is none.
@@ -88,7 +106,55 @@ impl Layout {
             let source = io::Error::new(ErrorKind::InvalidInput, "its path is not UTF-8");
             return Err(Error::File { action: "use the directory", path: dir, source });
         }
-        Ok(Layout { dir })
+        Ok(Layout { dir, is_trusted: false, watched_lock: None })
+    }
+
+    /// A directory that may no longer exist, only to find the processes that have its path on their command lines.
+    pub(crate) fn unopened(dir: &Path) -> Option<Layout> {
+        let dir = std::path::absolute(dir).ok()?;
+        let real = |above: &Path| Some(real_path(above).ok()?.join(dir.strip_prefix(above).ok()?));
+        Some(Layout { dir: dir.ancestors().find_map(real)?, is_trusted: false, watched_lock: None })
+    }
+
+    /// A trusted directory passes every [`Layout::check`].
+    pub fn trusted(self, is_trusted: bool) -> Layout {
+        Layout { is_trusted, ..self }
+    }
+
+    pub(crate) fn is_trusted(&self) -> bool {
+        self.is_trusted
+    }
+
+    /// Refuses a directory whose links or settings lead out of it, see [`testnet::check`].
+    pub fn check(&self) -> Result<(), Error> {
+        if self.is_trusted {
+            return Ok(());
+        }
+        testnet::check(&self.dir).map_err(|untrusted| {
+            Error::other(untrusted).with_hint(match is_held(&self.lock_file()) {
+                true => "remove it; if you meant it, stop the network and start it with --trust-dir",
+                false => "remove it; if you meant it, add --trust-dir",
+            })
+        })
+    }
+
+    /// Makes [`Layout::is_gone`] work. Call it with the lock.
+    pub(crate) fn watched(self) -> Result<Layout, Error> {
+        let lock = WatchedFile::open(&self.lock_file()).map_err(Error::file("open", self.lock_file()))?;
+        Ok(Layout { watched_lock: Some(Arc::new(lock)), ..self })
+    }
+
+    /// Whether the directory was deleted or moved while this process ran its network. Then nothing may be written or
+    /// removed there: the path may belong to another network already.
+    pub fn is_gone(&self) -> bool {
+        self.watched_lock.as_ref().is_some_and(|lock| lock.is_gone())
+    }
+
+    pub fn require_in_place(&self) -> Result<(), Error> {
+        match self.is_gone() {
+            true => Err(Error::other(format!("{} was deleted or moved, so its network stops", self.dir.display()))),
+            false => Ok(()),
+        }
     }
 
     pub fn dir(&self) -> &Path {
@@ -103,6 +169,10 @@ impl Layout {
 
     /// The name of something in the directory that is not its lock, not clutter, and not allowed.
     pub fn find_other_file(&self, is_allowed: fn(&str) -> bool) -> Result<Option<String>, Error> {
+        self.find_file_except(&is_allowed)
+    }
+
+    pub(crate) fn find_file_except(&self, is_allowed: &dyn Fn(&str) -> bool) -> Result<Option<String>, Error> {
         let entries = files::list_directory(&self.dir).map_err(Error::file("read", &self.dir))?;
         for entry in entries {
             let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
@@ -151,6 +221,34 @@ impl Layout {
         Error::Damaged { path: path.to_owned(), reason: reason.to_string(), dir: self.dir.clone() }
     }
 
+    /// The files that exist only while the network runs.
+    pub(crate) fn files_of_run(&self) -> [PathBuf; 5] {
+        [self.state(), self.condition(), self.control(), self.attack(), self.pace()]
+    }
+
+    /// All files with a fixed name, except the lock. The network file is last: it marks a half-deleted network as ours.
+    pub(crate) fn own_files(&self) -> Vec<PathBuf> {
+        let lasting = [
+            self.settings(),
+            self.old_network_file(),
+            self.people_names(),
+            self.attack_log(),
+            self.room(),
+            self.ports(),
+            self.build(),
+            self.up_log(),
+            logs::old_path(&self.up_log()),
+            self.token_key(),
+            self.dir.join(CERTIFICATE_FILE),
+            self.dir.join(CERTIFICATE_KEY_FILE),
+            self.entrance(),
+            self.saved(),
+            self.class(),
+            self.network_file(),
+        ];
+        self.files_of_run().into_iter().chain(lasting).collect()
+    }
+
     pub fn network_file(&self) -> PathBuf {
         self.dir.join(testnet::NETWORK_FILE)
     }
@@ -162,7 +260,7 @@ impl Layout {
 
     /// What the network was made with. It is written last, so a network that has this file is complete.
     pub fn settings(&self) -> PathBuf {
-        self.dir.join("settings.json")
+        self.dir.join(testnet::SETTINGS_FILE)
     }
 
     /// What runs now. Missing when nothing runs.

@@ -1,6 +1,7 @@
 //! What a network consists of: its rules, its people with their wallets, and its settings. This file makes all of it in
 //! a directory, unless that holds other files; and it has what is remembered of a network.
 
+pub(crate) mod leftovers;
 pub mod people;
 pub mod programs;
 pub mod rules;
@@ -143,9 +144,9 @@ fn is_network(layout: &Layout) -> Result<bool, Error> {
     Ok(is_made || (is_lock_file(&layout.lock_file()) && layout.is_locked()?))
 }
 
-/// Fails if the directory contains anything but the lock and files with allowed names.
+/// Fails if the directory contains anything but the lock, our temporary files, and files with allowed names.
 fn refuse_other_files(layout: &Layout, is_allowed: fn(&str) -> bool) -> Result<(), Error> {
-    match layout.find_other_file(is_allowed)? {
+    match layout.find_file_except(&|name| is_allowed(name) || leftovers::is_leftover(layout, name))? {
         Some(found) => Err(Error::NotOurs { dir: layout.dir().to_owned(), found }),
         None => Ok(()),
     }

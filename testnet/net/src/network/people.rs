@@ -9,10 +9,7 @@ use tally_primitives::names::Names;
 use tally_primitives::units::Amount;
 
 use super::Settings;
-use crate::files::{self, ATTACKER, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
-
-/// The ending of an added person's file.
-const ENDING: &str = ".person.json";
+use crate::files::{self, ATTACKER, Error, FIRST_OWNERS, Layout, MINER, PEOPLE, PERSON_ENDING};
 
 /// In letters. Names are parts of file names and stand in tables.
 const MAX_NAME_LENGTH: usize = 30;
@@ -51,7 +48,7 @@ impl Added {
 }
 
 pub fn file_of(layout: &Layout, name: &str) -> PathBuf {
-    layout.dir().join(format!("{name}{ENDING}"))
+    layout.dir().join(format!("{name}{PERSON_ENDING}"))
 }
 
 /// Reads the name of a person to be added.
@@ -78,7 +75,7 @@ pub fn is_reserved(name: &str) -> bool {
 
 /// The person's name, if this is the name of an added person's file.
 pub fn name_in(file: &str) -> Option<&str> {
-    file.strip_suffix(ENDING).filter(|name| parse_name(name).is_ok())
+    file.strip_suffix(PERSON_ENDING).filter(|name| parse_name(name).is_ok())
 }
 
 pub fn added_names(layout: &Layout) -> Result<Vec<String>, Error> {

@@ -50,6 +50,17 @@ impl Program {
         command
     }
 
+    /// The same in a network's directory. The directory in which the network was started may be deleted.
+    pub fn command_in(&self, dir: &Path) -> Command {
+        let file = self.file();
+        // A name alone is looked up on the `PATH`.
+        let absolute = path::absolute(&file).ok().filter(|_| file.components().count() > 1);
+
+        let mut command = Command::new(absolute.unwrap_or(file));
+        without_settings(&mut command).args(&self.words).current_dir(dir);
+        command
+    }
+
     pub fn command_with_settings(&self) -> Command {
         let mut command = Command::new(self.file());
         command.args(&self.words);

@@ -25,7 +25,7 @@ use tally_testnet_core::topology::node_name;
 use tar::{Archive, Builder, Entry, Header, HeaderMode};
 
 use super::people::{self, parse_name};
-use super::{MAX_DELAY, MAX_RATE, Settings, rules, since_epoch, wallets};
+use super::{MAX_DELAY, MAX_RATE, Settings, leftovers, rules, since_epoch, wallets};
 use crate::files::{self, Error, FIRST_OWNERS, Layout};
 
 /// A [`Head`]. It is the first entry, unless somebody packed the archive again.
@@ -40,7 +40,7 @@ const FORMAT_WITHOUT_CONTRACTS: u32 = 1;
 const MAX_HEAD_BYTES: u64 = 64 << 10;
 
 /// Where a network is unpacked, inside its directory. What a crash leaves there is removed by the next `up --from`.
-const UNPACKING: &str = "saved-network.unpacking";
+pub(super) const UNPACKING: &str = "saved-network.unpacking";
 
 /// A node's own files. Its other files are of one run, or of one machine.
 const NODE_FILES: [&str; 3] = ["genesis", "mempool.dat", "fees.dat"];
@@ -111,17 +111,10 @@ struct Head {
 /// The owners of all wallets in the directory: those whose wallets are saved, and the others. A wallet that somebody
 /// brought along stays out: its words may guard other money too.
 fn owners(layout: &Layout) -> Result<(Vec<String>, Vec<String>), Error> {
-    #[derive(Deserialize)]
-    struct Wallet {
-        network: String,
-    }
     let (added, network) = (people::added(layout)?, rules::load(layout)?.name);
     let is_made_here = |name: &String| match added.iter().find(|(added, _)| added == name) {
         Some((_, added)) => added.is_made_here,
-        None => {
-            let is_for_network = |wallet: Wallet| parse_name(name).is_ok() && wallet.network == network;
-            people::is_reserved(name) || files::json_in(&layout.wallet(name)).is_some_and(is_for_network)
-        }
+        None => people::is_reserved(name) || (parse_name(name).is_ok() && wallets::is_made_for(layout, name, &network)),
     };
     Ok(wallets::owners(layout)?.into_iter().partition(is_made_here))
 }
@@ -165,6 +158,13 @@ fn is_contract(path: &Path) -> bool {
 pub fn refuse_to_replace(path: &Path) -> Result<(), Error> {
     let may_replace = !path.exists() || find_head(path).is_ok();
     if may_replace { Ok(()) } else { Err(Error::NotReplaced { path: path.to_owned() }) }
+}
+
+/// Fails if [`save`] would refuse the network. Its nodes may still run.
+pub(crate) fn check_saveable(layout: &Layout) -> Result<(), Error> {
+    layout.check()?;
+    refuse_unchecked_chains(layout, &Settings::of_existing(layout)?)?;
+    owners(layout).map(drop)
 }
 
 /// Another machine would trust whatever a program of the user has stored.
@@ -261,9 +261,9 @@ fn is_node(name: &str) -> bool {
     name.strip_prefix("node-").is_some_and(|number| number.parse::<u8>().is_ok())
 }
 
-/// Fails if the directory contains anything but the lock, and what an interrupted [`unpack`] left behind.
+/// Fails if the directory contains anything but the lock and our temporary files.
 pub fn refuse_unless_empty(layout: &Layout) -> Result<(), Error> {
-    match layout.find_other_file(|name| name == UNPACKING)? {
+    match layout.find_file_except(&|name| leftovers::is_leftover(layout, name))? {
         Some(found) => Err(Error::NotEmpty { dir: layout.dir().to_owned(), found }),
         None => Ok(()),
     }
@@ -431,12 +431,13 @@ fn check(path: &Path, dir: &Path, conditions: &Conditions) -> Result<(), Error> 
     settings.save(&layout)
 }
 
-/// Moves everything to its place. The settings come last: a directory that has them holds a complete network.
+/// Moves everything to its place. The network file comes first and marks the directory as ours. The settings come last:
+/// a directory that has them holds a complete network.
 fn move_all(from: &Path, layout: &Layout) -> Result<(), Error> {
     let entries = list_directory(from);
     let mut paths: Vec<PathBuf> =
         entries.map_err(Error::file("read", from))?.into_iter().map(|entry| entry.path()).collect();
-    paths.sort_by_key(|path| path.ends_with("settings.json"));
+    paths.sort_by_key(|path| (path.ends_with("settings.json"), !path.ends_with("network.toml")));
     let place = |path: &Path| layout.dir().join(path.file_name().unwrap_or_default());
     let moved = paths.iter().try_for_each(|path| {
         let to = place(path);

@@ -15,11 +15,17 @@ use tally_process::files::{beside, sync_name};
 use tally_process::system::replace_file;
 use tally_process::threads;
 use tally_testnet_core::answer::Payment;
-use tally_testnet_core::topology::home;
+use tally_testnet_core::topology::{home, node_name};
 
 use super::people::Added;
 use super::{NodeState, Program, State};
 use crate::files::{self, Error, Layout, MINER};
+
+/// Nothing can listen at port 0.
+const NOBODY: &str = "http://127.0.0.1:0";
+
+/// Follows the owner's name while [`Wallet::renew`] makes the new wallet.
+pub(super) const FRESH: &str = ".fresh";
 
 /// A person's wallet, as the wallet program shows it.
 #[derive(Clone, Debug)]
@@ -95,7 +101,13 @@ impl<'a> Wallet<'a> {
                 self.nodes.extend(["--rpc".to_owned(), addresses.rpc_url(), "--cookie".to_owned(), cookie]);
             }
         }
-        self
+        if self.nodes.is_empty() { self.offline() } else { self }
+    }
+
+    /// Makes it ask no node, not even one in its configuration, which somebody else may have written.
+    pub fn offline(self) -> Wallet<'a> {
+        let cookie = self.layout.cookie(&node_name(0)).display().to_string();
+        Wallet { nodes: vec!["--rpc".to_owned(), NOBODY.to_owned(), "--cookie".to_owned(), cookie], ..self }
     }
 
     /// Makes a wallet without a passphrase, and returns its first address.
@@ -167,7 +179,7 @@ impl<'a> Wallet<'a> {
     }
 
     fn command(&self) -> Command {
-        let mut command = self.program.command();
+        let mut command = self.program.command_in(self.layout.dir());
         command.arg("--wallet").arg(self.layout.wallet(self.person));
         // A wallet that somebody brought along may have settings for another network.
         command.arg("--network").arg(self.layout.network_file()).args(&self.nodes);
@@ -198,21 +210,19 @@ impl<'a> Wallet<'a> {
     /// payments of the old chain. A wallet that does not show its words (it has a passphrase, or only watches) stays as
     /// it is. The old wallet stays until the new one is complete.
     pub fn renew(&self) -> Result<(), Error> {
-        let words = match self.ask::<Value>(&["words", "--yes", "--json"]) {
+        let old = self.clone().offline();
+        let words = match old.ask::<Value>(&["words", "--yes", "--json"]) {
             Ok(answer) => answer["words"].as_str().map(str::to_owned),
             Err(Error::Refused { .. }) => None,
             Err(error) => return Err(error),
         };
         if let Some(words) = words {
-            let name = format!("{}.fresh", self.person);
+            let name = format!("{}{FRESH}", self.person);
             // An interrupted reset may have left one.
             remove(self.layout, &name, &ENDINGS)?;
-            let fresh = Wallet::of(self.program, self.layout, &name);
-            // No node runs now, and the wallet must not look for one elsewhere. It asks nobody without a cookie.
-            let nobody = RpcEndpoint { url: "http://127.0.0.1:0".to_owned(), cookie: self.layout.cookie(MINER) };
-            configure(self.layout, &[&name], &[nobody])?;
+            let fresh = Wallet::of(self.program, self.layout, &name).offline();
             fresh.run(&["--json", "restore", "--no-passphrase", "--words-file", "-"], &(words + "\n"))?;
-            fresh.learn_from(self)?;
+            fresh.learn_from(&old)?;
             let (from, to) = (self.layout.wallet(&name), self.layout.wallet(self.person));
             replace_file(&from, &to).and_then(|()| sync_name(&to)).map_err(Error::file("replace", to))?;
             remove(self.layout, &name, &ENDINGS)?;
@@ -261,6 +271,11 @@ pub const SAVED: [&str; 2] = [RECEIPTS, ".names"];
 pub fn owner_of(file: &str) -> Option<&str> {
     let (owner, ending) = file.split_once(".wallet")?;
     (!owner.is_empty() && ENDINGS.contains(&ending)).then_some(owner)
+}
+
+/// Whether a person's wallet was made for the network of this name.
+pub(crate) fn is_made_for(layout: &Layout, person: &str, network: &str) -> bool {
+    files::json_in::<Value>(&layout.wallet(person)).is_some_and(|wallet| wallet["network"] == network)
 }
 
 /// Removes what a wallet remembers of the chain. It finds everything again.

@@ -94,6 +94,8 @@ impl Node {
     fn prepare(&mut self, layout: &Layout, speed: f64) -> Result<Plan, Error> {
         let mut plan = self.plan.at_speed(speed);
         if self.is_switching {
+            layout.check()?;
+            layout.require_in_place()?;
             restore_checkpoint(layout, &plan.name)?;
             if self.own_program.is_some() {
                 make_checkpoint(layout, &plan.name)?;
@@ -530,7 +532,8 @@ impl Supervisor {
             if let Phase::Starting { process } | Phase::Ready { process, .. } =
                 std::mem::replace(&mut node.phase, Phase::Down)
             {
-                process.signal(End::Ask);
+                // A node that stops properly writes to its old path.
+                process.signal(if self.layout.is_gone() { End::Kill } else { End::Ask });
                 running.push((node.plan.name.clone(), process));
             }
         }
@@ -547,7 +550,7 @@ impl Supervisor {
             }
             std::thread::sleep(Duration::from_millis(5));
         }
-        for node in &self.nodes {
+        for node in self.nodes.iter().filter(|_| !self.layout.is_gone()) {
             remove_traces(&self.layout, &node.plan.name);
         }
     }
@@ -660,6 +663,7 @@ pub fn change_settings(layout: &Layout, change: impl FnOnce(&mut Settings)) -> R
     /// Prevents two controls from writing the same temporary file at the same time.
     static SAVING: Mutex<()> = Mutex::new(());
     let _saving = lock(&SAVING);
+    layout.require_in_place()?;
     if let Some(mut settings) = Settings::load(layout)? {
         change(&mut settings);
         settings.save(layout)?;

@@ -116,8 +116,12 @@ impl Plan {
         usual: Option<Addresses>,
         peers: &[String],
     ) -> Result<NodeProcess, Error> {
+        // A restored checkpoint may have changed the directory since the last check.
+        layout.check()?;
+        layout.require_in_place()?;
+
         let log = layout.node_log(&self.name);
-        let mut command = self.program.command();
+        let mut command = self.program.command_in(layout.dir());
         command.args(self.arguments(layout, usual, peers));
         // Ctrl-C in a terminal reaches the whole process group. We stop the nodes ourselves, in order.
         command.process_group(0);

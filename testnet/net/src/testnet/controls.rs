@@ -217,6 +217,8 @@ impl Testnet {
     /// Saves the network as [`Layout::saved`](crate::files::Layout::saved). All nodes stop until their files are copied. Returns when they answer
     /// again.
     pub fn save(&self) -> Result<(), Error> {
+        saved::check_saveable(&self.layout)?;
+
         let (saved, ran) = {
             // Until the end: nobody may start a node now.
             let mut supervisor = self.supervisor();
@@ -246,6 +248,7 @@ impl Testnet {
         if node.pid.is_some() {
             return Err(Refusal::about("refusal.runs", name).with_hint("hint.restart").with_code(1).into());
         }
+        self.layout.check()?;
         self.supervisor().restart(index, Instant::now());
         self.wait_until_ready(index, name, None)
     }

@@ -9,7 +9,7 @@ use tally_primitives::params::Params;
 use tally_testnet_core::topology::{Link, node_name};
 
 use super::{Claim, Testnet};
-use crate::cleanup::{clean_up, delete, delete_all};
+use crate::cleanup::{clean_up, delete, delete_all, undo_first_start};
 use crate::files::copy::Version;
 use crate::files::{Error, Layout, json_in, save_json};
 use crate::network::{
@@ -59,27 +59,46 @@ pub struct Options {
     pub is_temporary: bool,
 }
 
+impl Options {
+    /// Makes the network's directory, unless this machine cannot have the routers.
+    pub fn create_directory(&self) -> Result<Layout, Error> {
+        nodes_for(&self.routers)?;
+        if let Some(first) = self.routers.first() {
+            Internet::new()?.add_home(*first)?;
+        }
+        Layout::create(self.dir.as_deref())
+    }
+}
+
 impl Testnet {
     /// The first step of [`Testnet::start_with`]: starts the processes. `note` receives remarks for the user.
     pub fn launch(
+        programs: Programs,
+        options: Options,
+        interrupts: &Interrupts,
+        note: &mut dyn FnMut(&str),
+    ) -> Result<Testnet, Error> {
+        let claim = Claim::take(options.create_directory()?, &options)?;
+        Testnet::launch_in(claim, programs, options, interrupts, note)
+    }
+
+    /// The same in a directory that the caller has taken.
+    pub fn launch_in(
+        claim: Claim,
         programs: Programs,
         mut options: Options,
         interrupts: &Interrupts,
         note: &mut dyn FnMut(&str),
     ) -> Result<Testnet, Error> {
         options.nodes = options.nodes.or(nodes_for(&options.routers)?);
-        let layout = Layout::create(options.dir.as_deref())?;
-        // Before anything is written or removed there.
-        match options.from {
-            Some(_) => saved::refuse_unless_empty(&layout)?,
-            None => network::refuse_strangers_beside_wallets(&layout)?,
-        }
-        let lock = layout.lock(Duration::ZERO)?;
+        let layout = claim.layout().clone();
 
         let conditions = options.from.as_ref().map(|file| unpack(file, &layout, &options, interrupts)).transpose()?;
         stop_earlier_nodes(&layout, note)?;
         let programs = programs.keep(layout.programs());
         let prepared = open_network(&layout, &programs, &options, note).and_then(|settings| {
+            // A saved network may have seeds.
+            layout.check()?;
             rules::save_old(&layout)?;
             let plans = plans(&layout, &settings, &programs, &options)?;
             note_other_build(&layout, &programs, note)?;
@@ -110,19 +129,20 @@ impl Testnet {
         }
 
         let mut testnet = Testnet::around(supervisor, programs, settings, spacing_seconds);
-        testnet.claim = Mutex::new(Some(Claim { _lock: lock, is_temporary: options.is_temporary }));
+        testnet.claim = Mutex::new(Some(claim));
         testnet.save_state()?;
         Ok(testnet)
     }
 }
 
-/// How many nodes these routers make; `None` if there are none. Fails early on a machine without namespaces.
+/// How many nodes these routers make; `None` if there are none.
 fn nodes_for(routers: &[Router]) -> Result<Option<u8>, Error> {
-    let Some(first) = routers.first() else { return Ok(None) };
+    if routers.is_empty() {
+        return Ok(None);
+    }
     let nodes = u8::try_from(routers.len() + 1).ok().filter(|nodes| *nodes <= MAX_NODES);
     let nodes =
         nodes.ok_or_else(|| Error::bad(format!("--routers: a network has at most {} routers", MAX_NODES - 1)))?;
-    Internet::new()?.add_home(*first)?;
     Ok(Some(nodes))
 }
 
@@ -190,6 +210,7 @@ fn open_network(
     note: &mut dyn FnMut(&str),
 ) -> Result<Settings, Error> {
     let Some(mut settings) = Settings::load(layout)? else {
+        undo_first_start(layout)?;
         network::refuse_all_but_wallets(layout)?;
         // A directory with half a network would be refused next time.
         return create(layout, programs, options).inspect_err(|_| drop(delete(layout)));

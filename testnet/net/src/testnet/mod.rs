@@ -1,6 +1,7 @@
 //! A running network as one value. `launch.rs` starts it, this file supervises and stops it, and `controls.rs` has
 //! what one can do to it. `steps.rs` has the short forms for tests, which wait for their effect.
 
+mod claim;
 mod controls;
 mod launch;
 pub(crate) mod progress;
@@ -14,7 +15,6 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tally_primitives::sync::lock;
-use tally_process::files::FileLock;
 use tally_process::tally::typed;
 use tally_rpc::chain::ChainTipStatus;
 use tally_testnet_core::languages::Said;
@@ -30,6 +30,7 @@ use crate::nodes::{Notice, Supervisor, Watch, client, links, save_date, set_date
 use crate::terminal::Interrupts;
 use progress::{Starting, Wait, describe_sync, lacking};
 
+pub use claim::Claim;
 pub use controls::MINE_LIMIT;
 pub use launch::Options;
 pub use steps::{Participant, SentPayment};
@@ -64,12 +65,6 @@ pub struct Testnet {
     claim: Mutex<Option<Claim>>,
     /// Removed after the nodes have stopped.
     temporary_dir: Option<TemporaryDir>,
-}
-
-/// The right to use the directory, until the network stops.
-struct Claim {
-    _lock: FileLock,
-    is_temporary: bool,
 }
 
 #[derive(Default)]
@@ -282,6 +277,7 @@ impl Testnet {
 
     /// Also tells the wallets and the next start where the nodes are.
     fn publish(&self, upkeep: &mut Upkeep) -> Result<State, Error> {
+        self.layout.require_in_place()?;
         let state = self.save_state()?;
         let addresses: Vec<_> = state.nodes.iter().map(|node| node.addresses).collect();
         save_json(&self.layout.ports(), &addresses)?;
@@ -306,7 +302,7 @@ impl Testnet {
     }
 
     fn is_stopping(&self) -> bool {
-        self.is_stopping.load(Ordering::SeqCst)
+        self.is_stopping.load(Ordering::SeqCst) || self.layout.is_gone()
     }
 
     /// Stops all nodes, and releases the directory. Kills the nodes as soon as `hurry` is true.
@@ -317,13 +313,13 @@ impl Testnet {
         let is_temporary = claim.as_ref().is_some_and(|claim| claim.is_temporary);
 
         let end = Instant::now() + EXPORT_LIMIT;
-        for index in self.processes().own_programs.into_keys() {
+        for index in self.processes().own_programs.into_keys().filter(|_| !self.layout.is_gone()) {
             self.export_blocks(&topology::node_name(index), &mut || is_temporary || Instant::now() >= end);
         }
 
         // Nodes need not save what is deleted next.
         self.supervisor().stop(|| is_temporary || hurry());
-        if claim.is_none() {
+        if claim.is_none() || self.layout.is_gone() {
             return Ok(());
         }
 

@@ -31,6 +31,8 @@ impl Testnet {
     /// Restarts a node with the program that [`OwnProgram::offer`] left for it, or else with the usual one.
     pub fn restart(&self, name: &str) -> Result<Answer, Error> {
         let (index, _) = self.node(name)?;
+        self.layout.check()?;
+
         let own = self.layout.offered_program(name).exists().then(|| self.accept_program(index, name)).transpose()?;
         let own_program = own.is_some();
         if !own_program && self.supervisor().own_program(index).is_none() {

@@ -170,7 +170,7 @@ fn both_wallets(context: &Context, other: &Path) -> Result<[OnlineWallet; 2]> {
 
 fn offer(context: &Context, options: &OfferSwap) -> Result<String> {
     check_free(&options.state)?;
-    let mut wallets = both_wallets(context, &file_or_person(options.other_wallet.clone()))?;
+    let mut wallets = both_wallets(context, &file_or_person(&options.other_wallet)?)?;
     let [give, get] = &mut wallets;
     let (first, second) = (bare_chain(give)?, bare_chain(get)?);
     let second_lock = options.lock.unwrap_or(usual_lock(&get.wallet.params, LOCK_SECONDS, LOCK_BLOCKS));
@@ -229,7 +229,7 @@ fn accept(context: &Context, options: &AcceptSwap) -> Result<String> {
     check_free(&options.state)?;
     let offer: Offer = armour::read(OFFER, &read_text(&options.offer)?).map_err(ContractError::from)?;
     offer.check_amounts()?;
-    let mut wallets = both_wallets(context, &file_or_person(options.other_wallet.clone()))?;
+    let mut wallets = both_wallets(context, &file_or_person(&options.other_wallet)?)?;
     let [give, get] = &mut wallets;
     let mismatch = |what| Err(ContractError::Mismatch { what }.into());
     if offer.first.genesis != get.wallet.params.genesis_hash() {
@@ -522,7 +522,7 @@ impl<'a> Swap<'a> {
         let mut file: StateFile<SwapState> = StateFile::open(&options.state)?;
         let (owners, policies) = (file.state.owners()?, file.state.policies()?);
         let SwapState { give_wallet, get_wallet, .. } = &mut file.state;
-        let other = options.other_wallet.clone().map(file_or_person);
+        let other = options.other_wallet.as_deref().map(file_or_person).transpose()?;
         let find = |recorded, owner| find_wallet(context, other.as_deref(), &options.state, recorded, owner);
         let [give, get] = [find(give_wallet, owners[0])?, find(get_wallet, owners[1])?].map(OpenWallet::new);
         Ok(Swap { context, file, give, get, policies, has_agreed: options.yes })

@@ -7,6 +7,7 @@ mod source;
 mod transaction;
 mod way;
 
+use std::env;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
@@ -17,7 +18,7 @@ use tally_primitives::printable;
 use tally_primitives::units::Height;
 use tally_process::lines;
 use tally_process::tally::commands_in;
-use tally_process::testnet::FindError;
+use tally_process::testnet::{FindError, elsewhere};
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, METHOD_NOT_FOUND};
 use tally_rpc::fate::Found;
@@ -90,8 +91,15 @@ enum ShowError {
 pub fn main(args: &ShowArgs) -> ExitCode {
     let Err(error) = run(args).and_then(|shown| print(&shown, args.json)) else { return ExitCode::SUCCESS };
 
-    lines::failure(&error.to_string(), error.hint());
+    lines::failure(&error.to_string(), other_testnets(&error).as_deref().or(error.hint()));
     ExitCode::from(error.exit_code() as u8)
+}
+
+/// If no testnet runs here: the same command line for each one that runs elsewhere.
+fn other_testnets(error: &ShowError) -> Option<String> {
+    let is_not_running = matches!(error, ShowError::Testnet(error) if error.is_not_running());
+    let words = Vec::from_iter(env::args_os().skip_while(|word| word != "show"));
+    is_not_running.then(|| elsewhere::hint(|dir| Some(format!("tally {}", elsewhere::with_dir(&words, dir)))))?
 }
 
 fn run(args: &ShowArgs) -> Result<Shown> {

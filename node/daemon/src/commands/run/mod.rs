@@ -2,6 +2,7 @@
 
 mod certificate;
 pub mod in_process;
+mod local_testnet;
 mod second_store;
 mod supervise;
 

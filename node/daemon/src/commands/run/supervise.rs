@@ -31,7 +31,7 @@ use tokio::runtime::Builder;
 use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
-use super::{certificate, run_node, second_store};
+use super::{certificate, local_testnet, run_node, second_store};
 use crate::commands::Bar;
 use crate::commands::config::Config;
 use crate::commands::store::open_store_to_run;
@@ -133,6 +133,7 @@ async fn run_until_stopped(config: Config, bar: Bar) -> Result<()> {
     watch_signals(stop.clone())?;
     survive_file_limit();
     let mut store = until_stopped(open(&config, &bar, &stop_seen), &stop_seen).await?;
+    let directory = local_testnet::watch_directory(&config, &bar);
     let sockets = Arc::new(Sockets::bind(&config)?);
     let key = open_key(config.location.data_dir())?;
     let certificate = certificate::open(
@@ -161,7 +162,13 @@ async fn run_until_stopped(config: Config, bar: Bar) -> Result<()> {
     loop {
         let begun = Instant::now();
         let watch = store.watch();
-        match run_once_or_leave(&process, store, &sockets).await? {
+        let ended = run_once_or_leave(&process, store, &sockets).await;
+        if let Some(directory) = &directory {
+            // A repair would make the directory again.
+            directory.exit_if_gone();
+        }
+
+        match ended? {
             Ended::Stopped => return Ok(()),
             Ended::ReorgTooDeep { reason } => {
                 tracing::warn!(reason, "the reorganisation is too deep for this store; syncing the older blocks first");

@@ -16,7 +16,7 @@ fn down(layout: &Layout, delete: bool) {
 }
 
 fn down_with(layout: &Layout, delete: bool, yes: bool) {
-    let dir = DirArgs { dir: Some(layout.dir().to_owned()) };
+    let dir = DirArgs { dir: Some(layout.dir().to_owned()), trust_dir: false };
     run(&DownArgs { dir, delete, yes, json: true }).expect("done");
 }
 

@@ -8,7 +8,7 @@ use tally_net::files::Error;
 use tally_net::network::programs;
 use tally_net::terminal::{print_line, tell_line};
 use tally_process::lines::say;
-use tally_process::system::leave_terminal;
+use tally_process::system::{detach, leave_terminal};
 
 /// The start of a line that belongs on standard error.
 const NOTE: &str = "note: ";
@@ -21,6 +21,7 @@ pub(super) fn start() -> Result<(), Error> {
     command.args(["up", "--in-background"]).args(options);
     // With our own outputs, it would keep `$(testnet up --detach)` waiting.
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    detach(&mut command);
     let mut child = command.spawn().map_err(program.start_error())?;
 
     let lines = child.stdout.take().into_iter().flat_map(|output| BufReader::new(output).lines().map_while(Result::ok));

@@ -1,5 +1,6 @@
 //! `testnet up`: starts a [`Testnet`] with its control room, and shows it until it stops.
 
+mod again;
 mod detach;
 mod output;
 
@@ -12,7 +13,8 @@ use std::time::{Duration, Instant};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args as ClapArgs, ValueEnum};
 use tally_class::ClassPlan;
-use tally_net::files::Error;
+use tally_net::files::holder::{Holder, StopRequest};
+use tally_net::files::{Error, Layout};
 use tally_net::network::{IndexEngine, MAX_NODES, Programs, rules};
 use tally_net::routers::Router;
 use tally_net::terminal::{Interrupts, warnings};
@@ -20,6 +22,9 @@ use tally_net::testnet::{Options, Survey, Testnet};
 use tally_net::web::{CertificateArgs, THIS_MACHINE, parse_url};
 use tally_process::help::{self, Groups};
 use tally_process::listen::ListenAddress;
+use tally_process::shell;
+use tally_process::testnet::elsewhere::Record;
+use tally_process::testnet::running_above;
 use tally_room::access::{self, ControlFile};
 use tally_room::{ControlRoom, Opening};
 use tally_tls::certificate::{CertificateFiles, addresses_of};
@@ -204,17 +209,39 @@ pub fn run(args: &UpArgs) -> Result<(), Error> {
 
     let interrupts = if args.until_eof { Interrupts::catch_and_read_input()? } else { Interrupts::catch()? };
     let mut output = Output::new(args.json, args.in_background);
-    let net = Testnet::launch(Programs::find()?, args.options(), &interrupts, &mut |note| output.say(note))?;
+    let programs = Programs::find()?;
+
+    let layout = args.options().create_directory()?.trusted(args.dir.trust_dir);
+    let Some(mut claim) = again::claim(&layout, args, &interrupts)? else { return Ok(()) };
+    claim.watch(&interrupts)?;
+    // A program that starts a network for itself knows where it is.
+    let _record = if args.until_eof { None } else { Record::write(layout.dir()) };
+    if let Some(note) = note_about_network_above(&layout) {
+        output.say(&note);
+    }
+
+    let net = Testnet::launch_in(claim, programs, args.options(), &interrupts, &mut |note| output.say(note))?;
 
     let mut run = Run { room: None, net: Arc::new(net), interrupts, warnings: warnings(), output };
     let result = match run.start(args).and_then(|()| run.keep_running(args.for_seconds)) {
         Err(Error::Interrupted) => Ok(()),
         result => result,
     };
+    let result = run.net.layout.require_in_place().and(result);
 
     // After an error, only the error is shown.
     let stopped = run.stop(result.is_ok(), args.delete);
     result.and(stopped).inspect_err(|error| run.output.log_failure(error))
+}
+
+/// Commands use the nearest network, so this one hides one that runs in a parent directory.
+fn note_about_network_above(layout: &Layout) -> Option<String> {
+    Layout::open(None).ok().filter(|found| found == layout)?;
+    let other = shell::word(running_above(layout.dir())?.dir());
+    Some(format!(
+        "note: this is a second network, and commands here use it; the first one still runs: \
+         `testnet status --dir {other}`"
+    ))
 }
 
 struct Run {
@@ -241,6 +268,7 @@ impl Run {
         let survey = self.net.connect(&self.interrupts, &mut |text| self.output.progress(text))?;
         let report = self.report(&survey);
         let page = self.room.as_ref().map(ControlRoom::page);
+        Holder::save(&self.net.layout, Some(again::values_of(&self.net, args)?))?;
         self.output.ready(&self.net, &report, page.as_deref())?;
 
         self.output.class(self.room.as_ref().and_then(ControlRoom::class));
@@ -384,13 +412,17 @@ impl Run {
             self.output.notice("stopping all nodes");
         }
 
+        let request = if is_temporary { Some(StopRequest::DeleteNetwork) } else { StopRequest::load(&self.net.layout) };
+        // If this fails, an `up --detach` at this very moment takes the network for running.
+        let _ = Holder::save(&self.net.layout, None);
+
         // First the room: no control may start anything now, and an attack must end before the nodes that it attacks.
         self.net.cancel_controls();
         self.room = None;
         self.net.stop(|| self.interrupts.wait(Duration::ZERO))?;
 
         if announced {
-            self.output.finish(&self.net.layout, is_temporary);
+            self.output.finish(&self.net.layout, request.unwrap_or(StopRequest::KeepChain));
         }
         Ok(())
     }

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use tally_class::bridge::LONG_CHAIN;
+use tally_net::files::holder::StopRequest;
 use tally_net::files::{Error, Layout, PEOPLE, logs};
 use tally_net::network::wallets::balances;
 use tally_net::terminal::{Colours, Screen, Size, clock, print_line, to_json};
@@ -136,7 +137,7 @@ impl Output {
             }
             Mode::Json => drop(print_line(&to_json(report)?)),
             Mode::Detaching { json: true, summary } => *summary = vec![to_json(report)?],
-            Mode::Detaching { json: false, summary } => *summary = summarize(net, report, page),
+            Mode::Detaching { json: false, summary } => *summary = summarize(report, money(net), page),
             Mode::Detached => {}
         }
         Ok(())
@@ -234,13 +235,15 @@ impl Output {
         }
     }
 
-    pub(super) fn finish(&mut self, layout: &Layout, is_deleted: bool) {
-        if is_deleted {
-            return self.say("all nodes are stopped, and the network is deleted");
-        }
+    pub(super) fn finish(&mut self, layout: &Layout, request: StopRequest) {
         let dir = shell::word(layout.dir());
-        // `reset` and `down --delete` stop this program too, and then delete the chain.
-        self.say(&format!("all nodes are stopped; the next `up` continues the chain in {dir}, unless you delete it"));
+        self.say(&match request {
+            StopRequest::DeleteNetwork => "all nodes are stopped, and the network is deleted".to_owned(),
+            StopRequest::DeleteChain => {
+                format!("all nodes are stopped, and the chain was deleted; the next `up` starts a new one in {dir}")
+            }
+            _ => format!("all nodes are stopped; the next `up` continues the chain in {dir}"),
+        });
     }
 
     /// One line for each new common tip.
@@ -328,10 +331,10 @@ const MAX_NAMES: usize = 6;
 const NODES_TO_PART: usize = 3;
 
 /// All that `up --detach` prints.
-fn summarize(net: &Testnet, report: &Report, page: Option<&str>) -> Vec<String> {
+pub(super) fn summarize(report: &Report, money: Option<String>, page: Option<&str>) -> Vec<String> {
     let mut lines = report.state_lines();
     lines.extend(report.call_lines());
-    lines.extend(money(net));
+    lines.extend(money);
     lines.extend(report.nodes.iter().filter_map(|node| Some(format!("Stratum: {}", node.stratum.as_ref()?))));
     lines.extend(page.map(|page| format!("Control room: {page}")));
     lines.push(commands_in(&format!("`testnet down{}` stops it.", report.dir_option)).into_owned());

@@ -10,7 +10,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use tally_primitives::sync::lock;
-use tally_process::files::create_directory;
 
 use crate::files::copy::Version;
 
@@ -46,7 +45,11 @@ impl Kept {
 
     /// All of them, because a program looks for the others beside itself.
     fn copy_all(&self) -> io::Result<()> {
-        create_directory(&self.dir)?;
+        // Not the directories above: `git clean` deletes the network together with the programs.
+        if !self.dir.is_dir() {
+            fs::create_dir(&self.dir)?;
+        }
+
         for (path, mut original) in &self.originals {
             let mut copy = File::create(self.copy_of(path))?;
             original.rewind()?;

@@ -1,0 +1,7 @@
+//! The testnet as a black box: whatever happens to its directory, it can be found, started and stopped.
+//!
+//! These tests know only the command line, the files that a user sees, and the list of processes.
+//! `TALLY_PROGRAM=FILE` tests another build of `tally`.
+
+mod sequences;
+mod shell;

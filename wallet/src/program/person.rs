@@ -1,0 +1,94 @@
+//! The wallet of a testnet's person, which the program has found by a name or by default.
+//!
+//! The user has not seen its path, and somebody else may have made its directory. So it must be for that testnet, and
+//! may use only that testnet's nodes and cookies. A wallet that is given by its path keeps its settings.
+
+use std::path::{Path, PathBuf};
+
+use tally_primitives::params::Params;
+use tally_process::testnet::{self, LocalTestnet};
+
+use super::ProgramError;
+use super::context::{Config, RpcEntry, is_this_machine};
+use crate::files::network;
+use crate::files::replace::folder_of;
+use crate::files::wallet_file::Closed;
+
+/// Checks a person's wallet, and returns its settings with the addresses at which the testnet's nodes really are.
+pub(super) fn settings(wallet: &Path, typed_network: Option<&str>) -> Result<Config, ProgramError> {
+    let refuse = |problem: String| ProgramError::NotOfTestnet { wallet: wallet.to_owned(), problem };
+    let dir = folder_of(wallet);
+    let testnet = testnet::find(Some(&dir)).map_err(|error| refuse(error.to_string()))?;
+
+    let mut config = Config::load(wallet)?;
+    if let Some(problem) = other_network(wallet, &config, typed_network)? {
+        return Err(refuse(problem));
+    }
+    if let Some(key) = foreign_setting(&config, &testnet) {
+        let file = Config::path_for(wallet);
+        return Err(refuse(format!("'{key}' in {} names something outside the local testnet", file.display())));
+    }
+
+    config.network = Some(testnet::NETWORK_FILE.to_owned());
+    config.rpc = match config.rpc.is_empty() {
+        true => RpcEntry::all_of(&testnet),
+        false => config.rpc.into_iter().map(|entry| at_real_address(entry, &testnet)).collect(),
+    };
+    Ok(config)
+}
+
+/// Says why the wallet would not be on the testnet's own chain.
+fn other_network(wallet: &Path, config: &Config, typed: Option<&str>) -> Result<Option<String>, ProgramError> {
+    let dir = folder_of(wallet);
+    let local = network::resolve(testnet::NETWORK_FILE, &dir)?;
+
+    // An address names only the prefix of its network, so it would receive that network's coins.
+    let mut public = [Params::mainnet(), Params::testnet()].into_iter();
+    if let Some(public) = public.find(|public| public.address_prefix == local.address_prefix) {
+        let file = dir.join(testnet::NETWORK_FILE);
+        return Ok(Some(format!("{} has the addresses of {}", file.display(), public.name)));
+    }
+
+    let closed = Closed::read(wallet)?;
+    let mark = closed.mark();
+    let is_other = |name: &str, folder: &Path| {
+        !network::resolve(name, folder).is_ok_and(|params| params.genesis_hash() == local.genesis_hash())
+    };
+    let other = match (typed, config.network.as_deref()) {
+        _ if mark.address_prefix != local.address_prefix => Some(mark.network.as_str()),
+        (Some(name), _) => (!testnet::is_local(name) && is_other(name, Path::new("."))).then_some(name),
+        (None, Some(name)) => is_other(name, &dir).then_some(name),
+        (None, None) => (mark.network != local.name).then_some(mark.network.as_str()),
+    };
+    Ok(other.map(|name| format!("{} would use the network {name}, not the local testnet", wallet.display())))
+}
+
+/// The key of a setting that names a server or a file that is not the testnet's.
+fn foreign_setting(config: &Config, testnet: &LocalTestnet) -> Option<&'static str> {
+    let Config { network: _, names, light, seed, proxy, rpc } = config;
+
+    let is_testnet_node = |entry: &RpcEntry| {
+        let has_its_cookie = entry.cookie.as_ref().is_some_and(|cookie| testnet.owner_of_cookie(cookie).is_some());
+        let has_nothing_else = *entry == RpcEntry { cookie: entry.cookie.clone(), ..RpcEntry::at(entry.url.clone()) };
+        has_its_cookie && has_nothing_else && is_this_machine(&entry.url)
+    };
+    let is_outside = |file: &PathBuf| file.parent() != Some(testnet.dir());
+
+    let settings = [
+        ("rpc", !rpc.iter().all(is_testnet_node)),
+        ("light", !light.is_empty()),
+        ("seed", !seed.is_empty()),
+        ("proxy", proxy.is_some()),
+        ("names", names.as_ref().is_some_and(is_outside)),
+    ];
+    settings.into_iter().find_map(|(key, is_foreign)| is_foreign.then_some(key))
+}
+
+fn at_real_address(entry: RpcEntry, testnet: &LocalTestnet) -> RpcEntry {
+    match entry.running_node(testnet) {
+        Some(node) => RpcEntry::of_local(node),
+        // `up` has written this address, and the node may return to it during a wait.
+        None if testnet.is_running() => entry,
+        None => entry.unreachable(),
+    }
+}
