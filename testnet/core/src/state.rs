@@ -1,6 +1,7 @@
 //! The state of a network: whether its nodes agree, and whether blocks come. `up`, `status`, a waiting wallet and the
 //! page all show these sentences.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
 
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,9 @@ pub struct NetworkState {
     /// Nodes that run a program of the user.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub own_programs: Vec<usize>,
+    /// Nodes on which `setban` keeps all others out, each with the banned address.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub banning: BTreeMap<usize, String>,
 }
 
 /// How the chains of the nodes that answer relate to each other.
@@ -53,12 +57,15 @@ pub enum Agreement {
     },
 }
 
+/// In place of a rule: the refusers were told that the block is invalid.
+pub const INVALIDATED: &str = "invalidateblock";
+
 /// A branch, named by its block that breaks a rule of the `refusers`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefusedBranch {
     pub hash: BlockHash,
     pub height: Height,
-    /// Such as `BLK-06`.
+    /// Such as `BLK-06`, or [`INVALIDATED`].
     pub rule: String,
     pub reason: String,
     pub refusers: Vec<usize>,
@@ -129,6 +136,7 @@ impl NetworkState {
             silent: with(NodeStatus::Silent),
             cut_links,
             own_programs: Vec::new(),
+            banning: BTreeMap::new(),
         }
     }
 
@@ -149,10 +157,15 @@ impl NetworkState {
     pub fn sentences(&self) -> Vec<Sentence> {
         let mut sentences = match self.refused() {
             [] => vec![self.headline()],
-            branches => branches.iter().flat_map(|branch| [branch.verdict(), branch.outlook()]).collect(),
+            branches => branches.iter().flat_map(RefusedBranch::sentences).collect(),
         };
         sentences.extend(self.about_miners());
 
+        if let Some((first, address)) = self.banning.first_key_value() {
+            let nodes = Vec::from_iter(self.banning.keys().copied());
+            let remove = format!("rpc setban {address} remove --node {}", first + 1);
+            sentences.push(Sentence::new("condition.banning", listed(&nodes)).with_command(&remove));
+        }
         if let Some(first) = self.own_programs.first() {
             let restart = format!("restart {}", node_name(*first));
             sentences.push(Sentence::new("condition.own-program", listed(&self.own_programs)).with_command(&restart));
@@ -190,7 +203,7 @@ impl NetworkState {
             },
             Agreement::Split { sides } => {
                 let split = Sentence::new("condition.split", json!({ "sides": describe_groups(sides) }));
-                // Without a cut link, the cause is a node that is down.
+                // Without a cut link, the cause is a ban, or a node that is down.
                 if self.cut_links > 0 { split.with_command("heal") } else { split }
             }
             Agreement::Tied { branches } => {
@@ -222,9 +235,17 @@ impl NetworkState {
 }
 
 impl RefusedBranch {
+    fn sentences(&self) -> Vec<Sentence> {
+        if self.rule == INVALIDATED { vec![self.verdict()] } else { vec![self.verdict(), self.outlook()] }
+    }
+
     /// Who refuses which block, and why.
     pub fn verdict(&self) -> Sentence {
-        Sentence::new("condition.refused", self.values())
+        let Some(first) = self.refusers.first().filter(|_| self.rule == INVALIDATED) else {
+            return Sentence::new("condition.refused", self.values());
+        };
+        let reconsider = format!("rpc reconsiderblock {} --node {}", self.hash, first + 1);
+        Sentence::new("condition.invalidated", self.values()).with_command(&reconsider)
     }
 
     /// The same after a sentence about a follower: "its block".

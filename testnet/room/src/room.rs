@@ -124,7 +124,8 @@ impl ControlRoom {
         for (index, node) in processes.nodes.iter().enumerate() {
             health.push(if node.pid.is_some() { Some(self.controls.hub.health(index)?) } else { None });
         }
-        Some(Survey::new(processes.clone(), health).with_refusals(&self.controls.net.layout))
+        let layout = &self.controls.net.layout;
+        Some(Survey::new(processes.clone(), health).with_real_links(layout).with_refusals(layout))
     }
 
     pub fn show_state(&self, state: &NetworkState) {

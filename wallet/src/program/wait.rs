@@ -12,7 +12,7 @@ use tally_primitives::printable::one_line;
 use tally_primitives::units::Height;
 use tally_process::testnet::LocalTestnet;
 use tally_rpc::client::{Client, ClientError};
-use tally_rpc::fate::Rival;
+use tally_rpc::fate::{Rival, TransactionFate};
 
 use crate::files::notice;
 use crate::files::replace::read_text;
@@ -42,6 +42,10 @@ pub struct WaitArgs {
 impl WaitArgs {
     fn limit(self) -> Duration {
         self.timeout.map_or(Duration::MAX, |seconds| Duration::from_secs(seconds.into()))
+    }
+
+    pub(super) fn time_left(self, start: Instant) -> Duration {
+        self.limit().saturating_sub(start.elapsed())
     }
 
     /// How long a node may take for an answer before the wait begins.
@@ -97,22 +101,10 @@ impl fmt::Display for Confirmed {
     }
 }
 
-/// Waits for any transaction, without a wallet. With `testnet`, a note says why no block can come.
-pub fn for_transaction(
-    node: &mut Client,
-    txid: Txid,
-    args: WaitArgs,
-    testnet: Option<&LocalTestnet>,
-) -> Result<Confirmed, WaitError> {
-    poll(txid, args, testnet, |txid, time_left| {
-        node.limit_calls(call_limit(time_left, 1));
-        follow(node, txid)
-    })
-}
-
-fn follow(node: &Client, txid: Txid) -> Result<Progress, WaitError> {
-    match node.transaction_fate(&txid, None).map_err(unknown)?.lost_to {
-        None => locate(node, txid).map_err(unknown),
+/// The progress of any transaction, without a wallet.
+pub(super) fn follow(node: &Client, fate: &TransactionFate) -> Result<Progress, WaitError> {
+    match fate.lost_to {
+        None => locate(node, fate.txid).map_err(unknown),
         // The next look finds out whether the replacement was replaced too.
         Some(Rival { txid, outcome: Outcome::Replaced, .. }) => {
             Ok(locate(node, txid).unwrap_or(Progress::Unconfirmed(txid)))
@@ -138,8 +130,10 @@ pub(super) fn locate(node: &Client, txid: Txid) -> Result<Progress, ClientError>
     Ok(Progress::Confirmed(Confirmed { txid, height: block.header.height, confirmations, miner: block.miner }))
 }
 
-/// Calls `look` with the newest version of the transaction and the time that is left, until the wait is over.
+/// Calls `look` with the newest version of the transaction and the time that is left, until the wait is over. With
+/// `testnet`, a note says why no block can come.
 pub(super) fn poll(
+    start: Instant,
     mut txid: Txid,
     args: WaitArgs,
     testnet: Option<&LocalTestnet>,
@@ -148,13 +142,12 @@ pub(super) fn poll(
     let wanted = args.wait.unwrap_or(1);
     let limit = args.limit();
     let seconds = args.timeout.unwrap_or(0);
-    let start = Instant::now();
-    let mut last_answer = start;
+    let mut last_answer = Instant::now();
     let mut seemed_lost = false;
     let mut reported = Vec::new();
 
     loop {
-        let progress = look(txid, limit.saturating_sub(start.elapsed()));
+        let progress = look(txid, args.time_left(start));
         if let Ok(Progress::Unconfirmed(newest) | Progress::Confirmed(Confirmed { txid: newest, .. })) = progress {
             last_answer = Instant::now();
             if newest != txid {

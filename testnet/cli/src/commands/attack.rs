@@ -12,8 +12,10 @@ use tally_process::lines::say;
 use tally_process::shell;
 use tally_room::access::Client;
 use tally_testnet_core::attack::{Terms, formula};
+use tally_testnet_core::state::Agreement;
 
 use super::parse_hash_rate;
+use super::status::Report;
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -86,6 +88,7 @@ pub fn run(args: &AttackArgs) -> Result<(), Error> {
             let layout = Layout::open(Some(dir))?;
             layout.check()?;
             layout.require_running()?;
+            require_one_chain(&layout)?;
             let (programs, interrupts, screen) = (&programs, &interrupts, &mut screen);
             let look_after = &mut || Ok(());
             let (steps, client) = (args.steps, Client::of(&layout).ok());
@@ -96,6 +99,23 @@ pub fn run(args: &AttackArgs) -> Result<(), Error> {
         None => on_own_network(args, terms, &mut screen, &programs, &interrupts)?,
     };
     if args.json { print_json(&outcome) } else { Ok(()) }
+}
+
+/// The honest miners must work on one chain. The race waits for nodes that will agree by themselves.
+fn require_one_chain(layout: &Layout) -> Result<(), Error> {
+    let report = Report::of_running(layout)?;
+    let state = &report.state;
+    let is_divided = match state.agreement {
+        Agreement::Split { .. } => state.cut_links > 0 || !state.banning.is_empty() || !state.down.is_empty(),
+        Agreement::Refused { .. } => true,
+        _ => false,
+    };
+    if !is_divided {
+        return Ok(());
+    }
+
+    let message = "an attack needs nodes that agree on one chain".to_owned();
+    Err(Error::Refused { message, hint: Some(report.state_lines().join(" ")), code: 5 })
 }
 
 fn on_own_network(

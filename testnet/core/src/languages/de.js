@@ -1171,6 +1171,8 @@ export const de = {
     "condition.range": "{first} bis {last}",
     "condition.refused": "Knoten {numbers} {count|lehnt|lehnen} Block {height} von {names} ab: {rule}, {reason}.",
     "condition.refused-its": "Knoten {numbers} {count|lehnt|lehnen} seinen Block {height} ab: {rule}, {reason}.",
+    "condition.invalidated": "Knoten {numbers} {count|hat|haben} Block {height} als ungültig markiert.",
+    "condition.banning": "Knoten {numbers} {count|hat|haben} die anderen gesperrt.",
     "condition.alone-ahead": "{names} {count|hat|haben} mehr Arbeit und {count|bleibt|bleiben} allein.",
     "condition.alone": "{names} {count|ist|sind} auf diesem Zweig allein.",
     "condition.own-program": "Knoten {numbers} {count|läuft|laufen} mit einem eigenen Programm.",

@@ -1171,6 +1171,8 @@ export const en = {
     "condition.range": "{first} to {last}",
     "condition.refused": "{count|Node|Nodes} {numbers} {count|refuses|refuse} block {height} of {names}: {rule}, {reason}.",
     "condition.refused-its": "{count|Node|Nodes} {numbers} {count|refuses|refuse} its block {height}: {rule}, {reason}.",
+    "condition.invalidated": "{count|Node|Nodes} {numbers} {count|has|have} marked block {height} as invalid.",
+    "condition.banning": "{count|Node|Nodes} {numbers} {count|has|have} banned the others.",
     "condition.alone-ahead": "{names} {count|has|have} more work, and {count|stays|stay} alone.",
     "condition.alone": "{names} {count|is|are} alone on that branch.",
     "condition.own-program": "{count|Node|Nodes} {numbers} {count|runs|run} your program.",

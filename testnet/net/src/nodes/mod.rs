@@ -5,6 +5,7 @@ pub mod cables;
 pub mod homes;
 pub mod links;
 pub mod own_program;
+pub(crate) mod peers;
 mod plan;
 pub mod processes;
 

@@ -1,5 +1,6 @@
 //! What one can do to a running network: mine, pay, cut links, and stop nodes.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -15,6 +16,7 @@ use super::Testnet;
 use super::progress::{STALL_LIMIT, Starting, Wait};
 use crate::files::Error;
 use crate::network::{MAX_RATE, NodeState, Person, Wallet, people, saved};
+use crate::nodes::peers::Connections;
 use crate::nodes::{Cable, Wiring, change_settings, client, links, patient_client, save_date, set_date_of_all};
 
 pub const MINE_LIMIT: Duration = Duration::from_secs(120);
@@ -24,6 +26,9 @@ const MANY_BLOCKS_LIMIT: Duration = Duration::from_secs(10);
 
 /// How long two nodes may take to connect through a cable.
 const CABLE_LIMIT: Duration = Duration::from_secs(10);
+
+/// The same directly.
+const LINK_LIMIT: Duration = Duration::from_secs(2);
 
 const KILL_LIMIT: Duration = Duration::from_secs(10);
 
@@ -167,6 +172,9 @@ impl Testnet {
         });
         // The links have changed even if `status` cannot learn it.
         let _ = self.save_state();
+        if !cut {
+            self.wait_for_links(|link| changed.contains(link));
+        }
 
         let names = |link: &Link| Pair { a: nodes[link.to].name.clone(), b: nodes[link.from].name.clone() };
         let links = changed.iter().map(names).collect();
@@ -304,6 +312,19 @@ impl Testnet {
         self.wait(CABLE_LIMIT, || cable.is_in_use().then_some(()));
     }
 
+    /// Gives these links a moment to connect, so that the next command does not find the network split. A ban or a
+    /// router may prevent that, which is not an error.
+    fn wait_for_links(&self, is_awaited: impl Fn(&Link) -> bool) {
+        let mut links = self.open_links();
+        links.retain(is_awaited);
+        let ends = Vec::from_iter(BTreeSet::from_iter(links.iter().flat_map(|link| [link.from, link.to])));
+
+        self.wait(LINK_LIMIT, || {
+            let real = Connections::ask(&self.layout, &self.processes().nodes, &ends)?.links();
+            links.iter().all(|link| real.contains(link)).then_some(())
+        });
+    }
+
     /// Waits until a node answers, from another process than `before`.
     pub(super) fn wait_until_ready(&self, index: usize, name: &str, before: Option<u32>) -> Result<Answer, Error> {
         let ready = || {
@@ -331,6 +352,7 @@ impl Testnet {
                 self.wait_for_cable(&wiring.cables[&link]);
             }
         }
+        self.wait_for_links(|link| [link.from, link.to].contains(&index));
         Ok(Answer::Started { node: name.to_owned(), pid })
     }
 }

@@ -19,7 +19,7 @@ use tally_process::tally::typed;
 use tally_rpc::chain::ChainTipStatus;
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::state::{Agreement, Mining, NetworkState};
-use tally_testnet_core::topology;
+use tally_testnet_core::topology::{self, Link};
 use tally_testnet_core::words::{counted, whole};
 
 use crate::cleanup::delete_all;
@@ -28,7 +28,7 @@ use crate::network::{NodeState, Person, Programs, Settings, State, people, walle
 use crate::nodes::homes::{Traversal, calls};
 use crate::nodes::{Notice, Supervisor, Watch, client, links, save_date, set_date_of_all};
 use crate::terminal::Interrupts;
-use progress::{Starting, Wait, describe_sync, lacking};
+use progress::{STALL_LIMIT, Starting, Wait, describe_sync, lacking};
 
 pub use claim::Claim;
 pub use controls::MINE_LIMIT;
@@ -38,6 +38,9 @@ pub use survey::Survey;
 
 /// Between two looks while nodes behind routers meet, which may take seconds.
 const MEETING_PAUSE: Duration = Duration::from_millis(100);
+
+/// A start is over when the nodes have gained no header and no block for this time.
+const SYNC_LIMIT: Duration = Duration::from_secs(20);
 
 /// How long a start waits for the miners to decide a tie.
 const TIE_LIMIT: Duration = Duration::from_secs(10);
@@ -124,10 +127,12 @@ impl Testnet {
         state.nodes.iter().try_for_each(|node| self.import_blocks(&node.name).map(drop))
     }
 
-    /// The last step of [`Testnet::start_with`]: links the nodes, and waits until they have exchanged their blocks.
+    /// The last step of [`Testnet::start_with`]: links the nodes, and waits while they gain blocks. If they do not
+    /// agree then, the survey says why: only a running network can be mended.
     pub fn connect(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<Survey, Error> {
-        let mut wait = Wait::start();
         let (wiring, nodes) = self.wiring_and_nodes();
+        let limit = if wiring.homes.is_some() { STALL_LIMIT } else { SYNC_LIMIT };
+        let mut wait = Wait::start_at(lacking(&lock(&self.watch).ask(&self.layout, &nodes)), limit);
         links::make_all(&self.layout, &nodes, &wiring)
             .map_err(|error| self.layout.not_in_sync(wait.elapsed(), error.to_string()))?;
 
@@ -137,7 +142,7 @@ impl Testnet {
             let survey = Survey { calls, ..self.survey() };
             let Some(text) = self.missing(&survey, wait.elapsed()) else { return Ok(survey) };
             if wait.has_stalled(Instant::now(), || lacking(&survey.health)) {
-                return Err(self.layout.not_in_sync(wait.elapsed(), text));
+                return Ok(survey);
             }
             progress(&text);
             interrupts.pause(if survey.calls.is_empty() { wait.pause() } else { MEETING_PAUSE })?;
@@ -154,7 +159,10 @@ impl Testnet {
         let mut absent = self.supervisor().wiring().cut.clone();
         let open = survey.calls.iter().find(|call| !call.is_settled() && !absent.contains(&call.link));
         absent.extend(survey.calls.iter().filter(|call| call.reached_by.is_none()).map(|call| call.link));
-        absent.retain(|link| topology::links(survey.health.len()).contains(link));
+        let all = topology::links(survey.health.len());
+        let is_banned = |link: &&Link| survey.state.banning.keys().any(|node| [link.from, link.to].contains(node));
+        absent.extend(all.iter().filter(is_banned));
+        absent.retain(|link| all.contains(link));
         if let Some(text) = open.map(Traversal::to_string).or_else(|| links::missing_peers(&survey.health, &absent)) {
             return Some(text);
         }

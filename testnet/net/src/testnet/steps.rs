@@ -116,7 +116,7 @@ impl Testnet {
     }
 
     /// The links between running nodes, except those that are cut.
-    fn open_links(&self) -> Vec<Link> {
+    pub(super) fn open_links(&self) -> Vec<Link> {
         let supervisor = self.supervisor();
         let mut links = supervisor.links();
         links.retain(|link| !supervisor.wiring().cut.contains(link));

@@ -5,14 +5,17 @@ use std::collections::BTreeMap;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
 use tally_primitives::printable::one_line;
+use tally_primitives::units::Height;
+use tally_rpc::chain::{ChainTip, ChainTipStatus};
 use tally_rpc::client::Client;
 use tally_rpc::node_file::RefusedBlock;
-use tally_testnet_core::state::{Agreement, NetworkState, NodeStatus, RefusedBranch, Tip};
-use tally_testnet_core::topology;
+use tally_testnet_core::state::{Agreement, INVALIDATED, NetworkState, NodeStatus, RefusedBranch, Tip};
+use tally_testnet_core::topology::{self, Link};
 
 use crate::files::Layout;
 use crate::network::{NodeState, Settings, State};
 use crate::nodes::homes::{self, Traversal};
+use crate::nodes::peers::Connections;
 use crate::nodes::{Health, Watch, client};
 
 #[derive(Clone, Debug, PartialEq)]
@@ -34,20 +37,61 @@ struct Verdict {
 impl Survey {
     pub fn take(layout: &Layout, processes: State, watch: &mut Watch) -> Survey {
         let health = watch.ask(layout, &processes.nodes);
-        Survey::new(processes, health).with_refusals(layout)
+        Survey::new(processes, health).with_real_links(layout).with_refusals(layout)
     }
 
+    /// Assumes that every link works unless it is cut.
     pub fn new(processes: State, health: Vec<Option<Health>>) -> Survey {
+        let mut survey = Survey { processes, health, state: NetworkState::default(), calls: Vec::new() };
+        survey.state = survey.state_with(&survey.planned_links());
+        survey
+    }
+
+    fn state_with(&self, links: &[Link]) -> NetworkState {
+        let Survey { processes, health, .. } = self;
         let nodes: Vec<_> =
-            processes.nodes.iter().zip(&health).map(|(node, health)| status(node, health.as_ref())).collect();
+            processes.nodes.iter().zip(health).map(|(node, health)| status(node, health.as_ref())).collect();
 
-        let mut open =
-            if processes.routers.is_empty() { topology::links(nodes.len()) } else { homes::links(nodes.len()) };
-        open.retain(|link| !processes.cut.contains(link));
-
-        let mut state = NetworkState::new(&nodes, &open, processes.cut.len(), processes.mining);
+        let mut state = NetworkState::new(&nodes, links, processes.cut.len(), processes.mining);
         state.own_programs = processes.own_programs.keys().copied().collect();
-        Survey { processes, health, state, calls: Vec::new() }
+        state
+    }
+
+    /// The links between nodes that answer, except those that are cut.
+    fn planned_links(&self) -> Vec<Link> {
+        let count = self.processes.nodes.len();
+        let answers = |index: usize| self.health.get(index).is_some_and(Option::is_some);
+
+        let mut links = if self.processes.routers.is_empty() { topology::links(count) } else { homes::links(count) };
+        links.retain(|link| !self.processes.cut.contains(link) && answers(link.from) && answers(link.to));
+        links
+    }
+
+    /// Whether cut links and stopped nodes alone divide the network.
+    fn is_split_by_plan(&self) -> bool {
+        matches!(self.state_with(&self.planned_links()).agreement, Agreement::Split { .. })
+    }
+
+    /// Asks the nodes for their peers, unless their number fits the state.
+    pub fn with_real_links(mut self, layout: &Layout) -> Survey {
+        let planned = self.planned_links();
+        let fits = |(index, health): (usize, &Health)| {
+            let expected = planned.iter().filter(|link| link.from == index || link.to == index).count();
+            match self.state.agreement {
+                // Wallets and phones are peers too.
+                Agreement::InSync(_) => health.peers as usize >= expected,
+                _ => health.peers as usize == expected,
+            }
+        };
+        if self.answering().all(fits) {
+            return self;
+        }
+
+        let answering: Vec<usize> = self.answering().map(|(index, _)| index).collect();
+        if let Some(connections) = Connections::ask(layout, &self.processes.nodes, &answering) {
+            self.state = NetworkState { banning: connections.banning(), ..self.state_with(&connections.links()) };
+        }
+        self
     }
 
     /// If the nodes disagree, finds out whether some follow a block that others have refused.
@@ -69,11 +113,75 @@ impl Survey {
 
         let mut branches: Vec<_> =
             verdicts.values().filter_map(|verdict| self.find_branch(layout, verdict, &clients)).collect();
+        // A partition may last for hours, and explains the different tips by itself.
+        if !self.is_split_by_plan() {
+            branches.extend(self.find_invalidated(layout, &branches, &clients));
+        }
+
         branches.sort_by_key(|branch| branch.height);
         if !branches.is_empty() {
             self.state.agreement = Agreement::Refused { branches };
         }
         self
+    }
+
+    /// The branches that nodes have marked as invalid without a broken rule, and that keep them behind the others.
+    fn find_invalidated(
+        &self,
+        layout: &Layout,
+        refused: &[RefusedBranch],
+        clients: &BTreeMap<BlockHash, Client>,
+    ) -> Vec<RefusedBranch> {
+        let mut branches: BTreeMap<BlockHash, RefusedBranch> = BTreeMap::new();
+        for (index, own) in self.answering() {
+            let is_behind = self.answering().any(|(_, other)| other.work > own.work);
+            if !is_behind || refused.iter().any(|branch| branch.refusers.contains(&index)) {
+                continue;
+            }
+
+            let tips = client(layout, &self.processes.nodes[index]).and_then(|client| client.chain_tips().ok());
+            let mut invalid = tips.into_iter().flatten().filter(|tip| tip.status == ChainTipStatus::Invalid);
+            if let Some(branch) = invalid.find_map(|tip| self.followed_branch(&tip, own, clients)) {
+                branches.entry(branch.hash).or_insert(branch).refusers.push(index);
+            }
+        }
+        branches.into_values().collect()
+    }
+
+    /// The branch up to a tip that `refuser` calls invalid, still without refusers. `None` if no node follows it.
+    fn followed_branch(
+        &self,
+        tip: &ChainTip,
+        refuser: &Health,
+        clients: &BTreeMap<BlockHash, Client>,
+    ) -> Option<RefusedBranch> {
+        let (_, followers) = self.followers_of(&tip.hash, clients)?;
+        let follower = clients.get(&self.health[*followers.first()?].as_ref()?.tip)?;
+        let height = tip.height.checked_sub_blocks(tip.branchlen)?.next();
+
+        Some(RefusedBranch {
+            hash: follower.block_hash(height).ok()?,
+            height,
+            rule: INVALIDATED.to_owned(),
+            reason: "it is marked as invalid".to_owned(),
+            refusers: Vec::new(),
+            has_more_work: self.most_work(&followers)? > refuser.work,
+            followers,
+        })
+    }
+
+    /// The height of a block, and the nodes that have it in their active chains. `None` if no node has.
+    fn followers_of(&self, hash: &BlockHash, clients: &BTreeMap<BlockHash, Client>) -> Option<(Height, Vec<usize>)> {
+        let mut followers = Vec::new();
+        let mut height = None;
+        for (tip, client) in clients {
+            if let Some(header) = client.header(hash).ok().filter(|header| header.confirmations > 0) {
+                height = Some(header.height);
+                followers.extend(self.answering().filter(|(_, health)| health.tip == *tip).map(|(index, _)| index));
+            }
+        }
+        followers.sort_unstable();
+        Some((height?, followers))
     }
 
     /// `None` if no node follows the block, or if none refuses it any more.
@@ -84,16 +192,7 @@ impl Survey {
         clients: &BTreeMap<BlockHash, Client>,
     ) -> Option<RefusedBranch> {
         let hash = verdict.block.hash;
-        let mut followers = Vec::new();
-        let mut height = None;
-        for (tip, client) in clients {
-            if let Some(header) = client.header(&hash).ok().filter(|header| header.confirmations > 0) {
-                height = Some(header.height);
-                followers.extend(self.answering().filter(|(_, health)| health.tip == *tip).map(|(index, _)| index));
-            }
-        }
-        let height = height?;
-        followers.sort_unstable();
+        let (height, followers) = self.followers_of(&hash, clients)?;
 
         // Nodes do not relay a refused block. Those that never saw it count if they have the rules of a judge.
         let old_rules = Settings::load(layout).ok().flatten().map(|settings| settings.old_rules).unwrap_or_default();
@@ -121,7 +220,9 @@ impl Survey {
     /// Whether every node has accepted or refused each better chain that can reach it.
     pub fn has_all_verdicts(&self) -> bool {
         match &self.state.agreement {
-            Agreement::NoAnswer | Agreement::Split { .. } => true,
+            Agreement::NoAnswer => true,
+            // Otherwise the nodes are still connecting.
+            Agreement::Split { .. } => self.is_split_by_plan() || !self.state.banning.is_empty(),
             Agreement::CatchingUp { .. } => false,
             Agreement::InSync(_) | Agreement::Tied { .. } => {
                 self.answering().count() == 1 || self.answering().all(|(_, health)| health.peers > 0)
@@ -133,7 +234,7 @@ impl Survey {
                 let is_behind = |(node, own): (usize, &Health)| {
                     self.answering().any(|(other, health)| health.work > own.work && !refuses(node, other))
                 };
-                self.state.cut_links > 0 || !self.answering().any(is_behind)
+                self.state.cut_links > 0 || !self.state.banning.is_empty() || !self.answering().any(is_behind)
             }
         }
     }

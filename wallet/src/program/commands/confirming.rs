@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 use std::process;
 use std::sync::{Arc, Mutex};
+use std::time::Instant;
 
 use serde_json::{Value, json};
 use tally_primitives::hash::Txid;
@@ -99,7 +100,7 @@ fn follow(
     // News about other orders is for the owner's next command.
     online.wallet.is_background = true;
 
-    wait::poll(txid, args, context.testnet().as_ref(), |txid, time_left| {
+    wait::poll(Instant::now(), txid, args, context.testnet().as_ref(), |txid, time_left| {
         online.nodes.limit_calls(wait::call_limit(time_left, online.nodes.count()));
         look(context, online, order, txid)
     })

@@ -5,6 +5,7 @@ mod coins;
 mod raw;
 mod source;
 mod transaction;
+mod waiting;
 mod way;
 
 use std::env;
@@ -23,7 +24,7 @@ use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, METHOD_NOT_FOUND};
 use tally_rpc::fate::Found;
 
-use super::wait::{self, WaitArgs, WaitError};
+use super::wait::{WaitArgs, WaitError};
 use super::{Code, ProgramError};
 use source::{Source, SourceArgs};
 
@@ -109,7 +110,7 @@ fn run(args: &ShowArgs) -> Result<Shown> {
     };
     let source = Source::choose(&args.source)?;
     if args.waiting.wait.is_some() {
-        return wait_for(source, what, args.waiting);
+        return waiting::wait_for(source, what, args.waiting);
     }
 
     let Some(what) = what else { return blocks::overview(&source) };
@@ -129,15 +130,6 @@ fn run(args: &ShowArgs) -> Result<Shown> {
             Found::Address(address) => coins::of_address(&source, &address, args.json),
         },
     }
-}
-
-fn wait_for(mut source: Source, what: Option<&str>, waiting: WaitArgs) -> Result<Shown> {
-    source.node.limit_calls(waiting.call_limit_before());
-    let Some(Found::Transaction(txid)) = what.map(|what| search(&source, what)).transpose()? else {
-        return Err(ShowError::Usage("--wait needs a transaction: `tally show TXID --wait`".to_owned()));
-    };
-    let confirmed = wait::for_transaction(&mut source.node, txid, waiting, source.testnet.as_ref());
-    transaction::whole(&source, &confirmed.map_err(|source| ShowError::Wait { txid, source })?.txid)
 }
 
 fn search(source: &Source, text: &str) -> Result<Found> {

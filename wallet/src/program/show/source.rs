@@ -52,6 +52,8 @@ pub struct Source {
     /// Both are `None` for any other node.
     pub testnet: Option<LocalTestnet>,
     pub local: Option<LocalNode>,
+    /// Whether the user has chosen the node.
+    is_named: bool,
 }
 
 impl Source {
@@ -88,8 +90,41 @@ impl Source {
             return Err(ShowError::NoSuchNode { name: name.unwrap_or_default(), running });
         };
 
-        let node = Client::new(&local.rpc, Auth::CookieFile(local.cookie.clone())).trusting_node_in(&local.dir);
-        Ok(Source { node, names: testnet.people(), testnet: Some(testnet), local: Some(local.clone()) })
+        let local = local.clone();
+        let is_named = wanted.is_some();
+        Ok(Source {
+            node: client(&local),
+            names: testnet.people(),
+            testnet: Some(testnet),
+            local: Some(local),
+            is_named,
+        })
+    }
+
+    /// How many nodes may be asked: at least one.
+    pub fn choices(&self) -> usize {
+        self.candidates().len().max(1)
+    }
+
+    /// Changes to the next node that may be asked. That may be the same one, which has restarted on another port.
+    pub fn change_node(&mut self) {
+        let nodes = self.candidates();
+        let next = nodes.iter().position(|node| self.asks(node)).map_or(0, |index| index + 1);
+
+        if let Some(local) = nodes.get(next).or(nodes.first()) {
+            self.node = client(local);
+            self.local = Some(local.clone());
+        }
+    }
+
+    fn candidates(&self) -> Vec<LocalNode> {
+        let mut nodes = self.testnet.as_ref().and_then(|testnet| testnet.nodes().ok()).unwrap_or_default();
+        nodes.retain(|node| !self.is_named || self.asks(node));
+        nodes
+    }
+
+    fn asks(&self, node: &LocalNode) -> bool {
+        self.local.as_ref().is_some_and(|local| local.name == node.name)
     }
 
     fn other(args: &SourceArgs, params: &Params) -> Result<Source> {
@@ -105,6 +140,10 @@ impl Source {
         let endpoint = typed_endpoint(&options, params).map_err(ProgramError::from)?;
 
         let node = Client::new(endpoint.url, endpoint.auth).telling(lines::say);
-        Ok(Source { node, names: Names::default(), testnet: None, local: None })
+        Ok(Source { node, names: Names::default(), testnet: None, local: None, is_named: true })
     }
+}
+
+fn client(node: &LocalNode) -> Client {
+    Client::new(&node.rpc, Auth::CookieFile(node.cookie.clone())).trusting_node_in(&node.dir)
 }

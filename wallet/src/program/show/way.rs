@@ -1,11 +1,13 @@
 //! The way of a transaction through the local testnet: when each node heard of it, and from whom.
 
+use std::thread;
 use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::json;
 use tally_primitives::units::Height;
 use tally_process::testnet::{LocalNode, LocalTestnet};
+use tally_process::threads;
 use tally_rpc::client::{Auth, Client, Timeouts};
 use tally_rpc::fate::TransactionFate;
 use tally_rpc::network::Arrival;
@@ -38,7 +40,14 @@ struct Memory {
 pub fn trace(testnet: &LocalTestnet, fate: &TransactionFate) -> Vec<Hop> {
     let remembered =
         |node: &LocalNode| ask(node, fate).unwrap_or_else(|| Memory { name: node.name.clone(), ..Memory::default() });
-    hops(&Vec::from_iter(testnet.nodes().unwrap_or_default().iter().map(remembered)))
+    let nodes = testnet.nodes().unwrap_or_default();
+
+    // At the same time, so that several frozen nodes take no longer than one.
+    let memories: Vec<Memory> = thread::scope(|scope| {
+        let asked: Vec<_> = nodes.iter().map(|node| threads::beside(scope, move || remembered(node))).collect();
+        asked.into_iter().filter_map(|thread| thread.join().ok()).collect()
+    });
+    hops(&memories)
 }
 
 fn ask(node: &LocalNode, fate: &TransactionFate) -> Option<Memory> {

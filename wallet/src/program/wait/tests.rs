@@ -5,7 +5,7 @@ fn confirmed(confirmations: u32) -> Confirmed {
 }
 
 fn wait_for_two(timeout: Option<u32>, mut looks: Vec<Result<Progress, WaitError>>) -> Result<Confirmed, WaitError> {
-    poll(Txid::default(), WaitArgs { wait: Some(2), timeout }, None, |_, _| looks.remove(0))
+    poll(Instant::now(), Txid::default(), WaitArgs { wait: Some(2), timeout }, None, |_, _| looks.remove(0))
 }
 
 #[test]
