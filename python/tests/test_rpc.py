@@ -145,6 +145,7 @@ def test_answers_have_their_types(net: Network) -> None:
         ("help", ("stop",)),
         ("uptime", ()),
         ("getclockbehind", ()),
+        ("getclocks", ()),
         ("setclockahead", (0,)),
         ("generateblock", (address, [], False)),
         ("generatetoaddress", (1, address)),

@@ -455,6 +455,23 @@ class Arrival(TypedDict):
     node_id: str | None
 
 
+class ClockStep(TypedDict):
+    """From `height` on, a block with this `time` arrived at the machine's time `arrived`."""
+
+    height: int
+    time: int
+    arrived: int
+
+
+class Clocks(TypedDict):
+    """The machine's time, how far the node's date is ahead of it, and how far block time is behind that date."""
+
+    now: int
+    ahead_seconds: int
+    behind_seconds: int
+    steps: list[ClockStep]
+
+
 class Ban(TypedDict):
     """A banned address, or one that the node avoids because of `avoided_for`."""
 
@@ -1001,6 +1018,10 @@ class Rpc:
     def getclockbehind(self) -> int:
         """Seconds by which the times of the newest blocks are behind the date: a local testnet leaves out its pauses."""
         return self("getclockbehind")
+
+    def getclocks(self) -> Clocks:
+        """The machine's time, the node's date and block time, and when the blocks of a local testnet arrived."""
+        return self("getclocks")
 
     def uptime(self) -> int:
         """Seconds since the node started."""

@@ -47,6 +47,7 @@
 //! | [`text`] | reads text files in the encodings that editors save |
 //! | [`date`] | seconds since 1970 as a date |
 //! | [`units`] | [`units::Amount`], [`units::Height`], [`units::FeeRate`], [`units::Timestamp`] |
+//! | [`clocks`] | the machine's clock, a node's date and block time; ages |
 //! | [`encode`] | the one binary encoding, with limits |
 //! | [`fields`] | shows an encoded value field by field, up to the byte where it is wrong |
 //! | [`hash`] | block, transaction and lock hashes; SHA-256, SHA-256d, tagged hashes |
@@ -74,6 +75,7 @@
 pub mod address;
 pub mod batch;
 pub mod block;
+pub mod clocks;
 pub mod conflict;
 pub mod date;
 pub mod deployment;

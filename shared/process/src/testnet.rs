@@ -35,6 +35,10 @@ pub const SETTINGS_FILE: &str = "settings.json";
 /// In a node's directory; locked while that node runs.
 pub const NODE_LOCK_FILE: &str = ".lock";
 
+/// Gives a starting node the seconds by which its testnet's date is ahead. Unlike an option, a variable does not keep an
+/// earlier version from starting.
+pub const CLOCK_AHEAD_VARIABLE: &str = "TALLY_TESTNET_CLOCK_AHEAD";
+
 /// Why there is no local testnet to use.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]

@@ -9,6 +9,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tally_primitives::address::Address;
+use tally_primitives::clocks::Clocks;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
@@ -459,6 +460,7 @@ calls! {
     uptime() -> u64 = "uptime" [];
     /// Seconds by which the times of the newest blocks are behind the date.
     clock_behind() -> u32 = "getclockbehind" [];
+    clocks() -> Clocks = "getclocks" [];
     /// Returns the node's last text.
     stop() -> String = "stop" [];
 }

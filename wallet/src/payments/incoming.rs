@@ -6,6 +6,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::Height;
 
 use super::Wallet;
+use super::dates::Dates;
 use crate::files::notice;
 use crate::ledger::{ChangeSet, EndedPayment, NotedPayment, Record, Snapshot, saturating_sum};
 use crate::orders::{FINAL_DEPTH, Place};
@@ -56,8 +57,8 @@ impl Wallet {
             received.max(paid),
             other.unwrap_or_default()
         )));
-        let ended =
-            EndedPayment { time: old.time, received, paid, replaced_by: None, is_reorganised: true, is_dropped: false };
+        let time = Dates::ask(nodes, &self.params).of(old.height, old.time);
+        let ended = EndedPayment { time, received, paid, replaced_by: None, is_reorganised: true, is_dropped: false };
         changes.ended.insert(old.txid, Some(ended));
     }
 
@@ -85,7 +86,7 @@ impl Wallet {
             if !state.noted.contains_key(&record.txid)
                 && let Ok(transaction) = nodes.raw_transaction(&record.txid)
             {
-                changes.noted.insert(record.txid, Some(NotedPayment { time: record.time, transaction }));
+                changes.noted.insert(record.txid, Some(NotedPayment { time: UnixTime::now(), transaction }));
             }
         }
         for (txid, old) in &state.noted {

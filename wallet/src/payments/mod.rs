@@ -3,6 +3,7 @@
 
 pub mod addresses;
 mod ancestors;
+pub mod dates;
 mod excerpt;
 pub mod fees;
 mod incoming;
@@ -224,6 +225,10 @@ impl Wallet {
         }
         if scope == Scope::History {
             snapshot.history = self.ledger.history(&snapshot.waiting);
+            let dates = dates::Dates::ask(nodes, &self.params);
+            for entry in &mut snapshot.history {
+                entry.time = dates.of(entry.height, entry.time);
+            }
             self.add_absent(&mut snapshot);
         }
         // Light mode has compared its peers already.

@@ -241,16 +241,32 @@ impl Wallet {
         let absent = ended.iter().filter(|(txid, _)| !is_there.contains(txid));
         let mut absent: Vec<Entry> = absent.map(|(txid, ended)| entry(*txid, ended, review.is_planned(txid))).collect();
         absent.sort_by_key(|entry| (!entry.is_unsent, Reverse(entry.time)));
-        let mut absent = absent.into_iter().peekable();
-        for entry in std::mem::take(&mut snapshot.history) {
-            let is_before = |other: &Entry| other.is_unsent || entry.height.is_some() && other.time >= entry.time;
-            while let Some(other) = absent.next_if(is_before) {
-                snapshot.history.push(other);
-            }
-            snapshot.history.push(entry);
-        }
-        snapshot.history.extend(absent);
+        snapshot.history = merge(std::mem::take(&mut snapshot.history), absent);
     }
+}
+
+/// Merges two lists that have the newest entry first. A block's time is not exact, so a replaced transaction stays below
+/// its replacement whatever the times say.
+fn merge(present: Vec<Entry>, absent: Vec<Entry>) -> Vec<Entry> {
+    let mut unlisted: BTreeSet<Txid> = present.iter().map(|entry| entry.txid).collect();
+    let mut absent = absent.into_iter().peekable();
+    let mut merged = Vec::new();
+
+    for entry in present {
+        let is_newer = |other: &Entry| {
+            let replacement = other.ended.as_ref().and_then(|ending| ending.by);
+            let must_wait = replacement.is_some_and(|txid| unlisted.contains(&txid));
+            other.is_unsent || (entry.height.is_some() && other.time >= entry.time && !must_wait)
+        };
+        while let Some(other) = absent.next_if(is_newer) {
+            merged.push(other);
+        }
+
+        unlisted.remove(&entry.txid);
+        merged.push(entry);
+    }
+    merged.extend(absent);
+    merged
 }
 
 fn warn_of_doubt(txid: Txid) {

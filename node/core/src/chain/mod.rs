@@ -94,6 +94,8 @@ pub struct Chain {
     assumed_valid: Option<BlockHash>,
     catching_up: CatchingUp,
     clock: WallClock,
+    /// How far block time was behind the date when the tip arrived. Only a local testnet has such pauses.
+    pauses_seconds: u32,
     /// Whether moving to a better chain pauses.
     is_held: Arc<AtomicBool>,
 }
@@ -145,6 +147,7 @@ impl Chain {
             lost: BTreeSet::new(),
             assumed_valid: None,
             clock: WallClock::default(),
+            pauses_seconds: 0,
             is_held: Arc::default(),
             params,
             store,
@@ -291,6 +294,15 @@ impl Chain {
 
     pub(crate) fn set_clock(&mut self, clock: WallClock) {
         self.clock = clock;
+    }
+
+    /// The tip's median time, as a date. It moves only when a block arrives, while the clock of a machine may jump.
+    pub(crate) fn median_date(&self) -> Timestamp {
+        Timestamp::from_seconds(self.tip().median_time_past.saturating_add(self.pauses_seconds))
+    }
+
+    pub(crate) fn set_pauses(&mut self, seconds: u32) {
+        self.pauses_seconds = seconds;
     }
 
     pub fn next_bits(&self) -> CompactTarget {

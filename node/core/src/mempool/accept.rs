@@ -41,18 +41,13 @@ pub(super) struct Arrival {
 impl Arrival {
     pub(super) fn new(chain: &Chain, now: Timestamp) -> Self {
         // If the machine's clock is far behind (many start in 1970), the transaction must not expire at once.
-        let time = chain.date(now).max(time_of(chain));
+        let time = chain.date(now).max(chain.median_date());
         Self { origin: Origin::New, time, now, followed: None }
     }
 
     pub(super) fn returned(chain: &Chain, now: Timestamp) -> Self {
         Self { origin: Origin::Returned, ..Self::new(chain, now) }
     }
-}
-
-/// The time by the chain. The age of a transaction is measured with it, since the clock of a single machine may jump.
-fn time_of(chain: &Chain) -> Timestamp {
-    Timestamp::from_seconds(chain.tip().median_time_past)
 }
 
 pub(super) struct Admission {
@@ -92,7 +87,7 @@ impl Mempool {
         chain: &Chain,
         now: Timestamp,
     ) -> Result<Accepted, MempoolError> {
-        if time_of(chain).millis_since(kept.time) > self.policy.expiry_millis {
+        if chain.median_date().millis_since(kept.time) > self.policy.expiry_millis {
             return Err(MempoolError::Expired { txid: kept.transaction.txid() });
         }
         let arrival = Arrival::returned(chain, now);
@@ -323,7 +318,7 @@ impl Mempool {
     pub fn expire(&mut self, chain: &Chain) -> Vec<(Txid, RemovalReason)> {
         let mut expired = Vec::new();
         while let Some(oldest) = self.pool.oldest() {
-            if time_of(chain).millis_since(oldest.time) <= self.policy.expiry_millis {
+            if chain.median_date().millis_since(oldest.time) <= self.policy.expiry_millis {
                 break;
             }
             let family = self.pool.with_descendants([oldest.sequence]);

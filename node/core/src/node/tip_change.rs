@@ -66,6 +66,8 @@ impl Node {
             self.announce_tip();
             self.reward_senders(changes);
             self.update_network_clock();
+            // Not at the start: after a long pause, waiting transactions get a block before they expire.
+            self.chain.set_pauses(self.clock_behind_seconds());
         }
         self.report_when_settled(changes);
         self.update_mempool();

@@ -27,6 +27,7 @@
 
 pub mod arrivals;
 pub mod background;
+mod block_dates;
 pub mod onion;
 pub mod pump;
 
@@ -63,6 +64,7 @@ use crate::store::flat::Kind;
 use crate::store::index::NICENESS;
 use crate::store::{DELAY, Store, StoreWriter};
 use arrivals::Arrivals;
+use block_dates::BlockDates;
 use pump::{Refusals, describe_warning};
 
 const CALLS_WAITING: usize = 1024;
@@ -172,6 +174,7 @@ struct Loop {
     /// Directory of the saved address book, if it is saved.
     addresses_in: Option<PathBuf>,
     refusals: Refusals,
+    block_dates: Option<BlockDates>,
     calls: mpsc::Receiver<Call>,
     inbox: mpsc::Receiver<PeerEvent>,
     events: broadcast::Sender<Event>,
@@ -224,6 +227,7 @@ impl Driver {
         };
         let (writer, failure) = StoreWriter::start(store.clone(), DELAY, NICENESS)?;
         let driving = Loop {
+            block_dates: BlockDates::open(store.directory(), node.chain()),
             core: Core::new(node),
             store,
             writer,
@@ -312,6 +316,10 @@ impl Loop {
         let now = clock::now();
         self.core.node.set_wall_clock(now, clock::date_ahead_millis());
         clock::set_blocks_behind(self.core.node.clock_behind_seconds());
+        if let Some(dates) = &mut self.block_dates {
+            dates.follow(self.core.node.chain());
+        }
+
         let clock = self.core.node.chain().clock();
         self.work.send_if_modified(|work| {
             let is_set = std::mem::replace(&mut work.clock, clock) != clock;

@@ -5,11 +5,13 @@
 //! files and people. On your own network, [`set_ahead`] moves the date forward, so that a lesson about next week does
 //! not have to wait.
 
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering};
+use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tally_node_core::input::WallClock;
+use tally_primitives::clocks::{Clocks, MachineTime, Step};
+use tally_primitives::sync::lock;
 use tally_primitives::units::Timestamp;
 use tally_process::system::steady_clock;
 
@@ -22,6 +24,8 @@ static CLOCK: LazyLock<Clock> = LazyLock::new(|| Clock::start(steady_clock(), wa
 static AHEAD_MILLIS: AtomicU64 = AtomicU64::new(0);
 
 static BLOCKS_BEHIND_SECONDS: AtomicU32 = AtomicU32::new(0);
+
+static STEPS: Mutex<Vec<Step>> = Mutex::new(Vec::new());
 
 /// The current time, for timeouts.
 pub fn now() -> Timestamp {
@@ -43,9 +47,17 @@ pub fn set_ahead(seconds: u32) -> u64 {
     AHEAD_MILLIS.fetch_max(millis, Ordering::Relaxed).max(millis) / 1_000
 }
 
-/// How far the times of the newest blocks are behind the date, in seconds. A local testnet leaves out its pauses.
-pub fn blocks_behind() -> u32 {
-    BLOCKS_BEHIND_SECONDS.load(Ordering::Relaxed)
+/// All clocks at this moment, for ages and for the dates of blocks.
+pub fn clocks() -> Clocks {
+    let mut clocks = Clocks::at(MachineTime(unix_seconds()));
+    clocks.ahead_seconds = u32::try_from(AHEAD_MILLIS.load(Ordering::Relaxed) / 1_000).unwrap_or(u32::MAX);
+    clocks.behind_seconds = BLOCKS_BEHIND_SECONDS.load(Ordering::Relaxed);
+    clocks.steps.clone_from(&lock(&STEPS));
+    clocks
+}
+
+pub fn set_steps(steps: Vec<Step>) {
+    *lock(&STEPS) = steps;
 }
 
 pub fn set_blocks_behind(seconds: u32) {

@@ -8,6 +8,7 @@ use serde::Serialize;
 use serde_json::json;
 use tally_node_core::chain::store::StoreError;
 use tally_primitives::address::Address;
+use tally_primitives::clocks::{Age, BlockTime, NodeDate};
 use tally_primitives::date;
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, Txid};
@@ -330,18 +331,27 @@ pub(super) fn time(seconds: u32) -> Markup {
     html! {
         time datetime=(date::iso(seconds)) { (utc(seconds)) }
         " " span.faint { "(" (block_age(seconds)) ")" }
-        @if clock::blocks_behind() >= NOTED_SECONDS_BEHIND {
-            br; span.faint { "by the testnet's clock, which leaves out " (duration(clock::blocks_behind().into())) " of pauses" }
+        @if let Some(note) = clock::clocks().note_on_block_time() {
+            br; span.faint { (note) }
         }
     }
 }
 
-/// From this difference on, a block's time needs an explanation.
-const NOTED_SECONDS_BEHIND: u32 = 120;
+/// When a transaction was confirmed. On a local testnet, that is not the time in its block's header.
+pub(super) fn confirmation_time(height: Height, seconds: u32) -> Markup {
+    let clocks = clock::clocks();
+    let arrived = clocks.date_of_block(height, BlockTime(seconds));
+    html! {
+        time datetime=(date::iso(arrived.0)) { (utc(arrived.0)) }
+        " " span.faint { "(" (clocks.time_since(arrived)) ")" }
+    }
+}
 
-/// A table cell that shows how long ago a time is. The title has the time itself.
+/// A table cell that shows how long ago a date of this node is. The title has the time itself.
 pub(super) fn time_cell(seconds: u32) -> Markup {
-    html! { td.time title=(utc(seconds)) { (ago(seconds)) } }
+    let clocks = clock::clocks();
+    let date = NodeDate(seconds);
+    html! { td.time title=(utc(clocks.on_machine(date).0)) { (clocks.age(date)) } }
 }
 
 /// The same for the time in a block's header.
@@ -349,27 +359,8 @@ pub(super) fn block_time_cell(seconds: u32) -> Markup {
     html! { td.time title=(utc(seconds)) { (block_age(seconds)) } }
 }
 
-pub(super) fn block_age(seconds: u32) -> String {
-    // Miners with other programs use the wall clock, so their blocks need no correction.
-    let corrected = seconds.saturating_add(clock::blocks_behind());
-    ago(if corrected <= clock::date().as_seconds() { corrected } else { seconds })
-}
-
-pub(super) fn ago(seconds: u32) -> String {
-    let now = clock::date().as_seconds();
-    match now.checked_sub(seconds) {
-        Some(passed) => format!("{} ago", duration(u64::from(passed))),
-        None => format!("{} ahead", duration(u64::from(seconds - now))),
-    }
-}
-
-pub(super) fn duration(seconds: u64) -> String {
-    match seconds {
-        0..120 => format!("{seconds} s"),
-        120..7200 => format!("{} min", seconds / 60),
-        7200..172_800 => format!("{} h", seconds / 3600),
-        _ => format!("{} days", seconds / 86_400),
-    }
+pub(super) fn block_age(seconds: u32) -> Age {
+    clock::clocks().block_age(BlockTime(seconds))
 }
 
 pub(super) fn utc(seconds: u32) -> String {

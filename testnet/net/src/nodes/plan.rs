@@ -7,6 +7,7 @@ use std::sync::Arc;
 use tally_launch::NodeProcess;
 use tally_primitives::address::Address;
 use tally_process::system::CommandExt;
+use tally_process::testnet::CLOCK_AHEAD_VARIABLE;
 use tally_testnet_core::topology::{self, links};
 
 use crate::files::{Error, Layout};
@@ -123,6 +124,9 @@ impl Plan {
         let log = layout.node_log(&self.name);
         let mut command = self.program.command_in(layout.dir());
         command.args(self.arguments(layout, usual, peers));
+        if let Ok(Some(settings)) = Settings::load(layout) {
+            command.env(CLOCK_AHEAD_VARIABLE, settings.clock_ahead_seconds.to_string());
+        }
         // Ctrl-C in a terminal reaches the whole process group. We stop the nodes ourselves, in order.
         command.process_group(0);
         let start = || Ok(NodeProcess::start(command, &layout.node_dir(&self.name), &log)?);

@@ -3,5 +3,9 @@
 //! These tests know only the command line, the files that a user sees, and the list of processes.
 //! `TALLY_PROGRAM=FILE` tests another build of `tally`.
 
+mod agreement;
+mod clocks;
+mod finding;
 mod sequences;
 mod shell;
+mod trust;

@@ -24,6 +24,7 @@ use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::ledger::{CoinStatus, Entry, KnownPolicy, OwnedCoin, Record, sum};
+use crate::payments::dates::Dates;
 use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::policies::{
     AtHand, Condition, KeyNames, ME, NamedPolicy, PolicyUseError, UnixTime, Way, depends_on_tip, full_text, keys_of,
@@ -399,6 +400,12 @@ fn history(context: &Context) -> Result<Printed> {
         }));
     }
     payments.sort_by(|a, b| Entry::newest_first(&a.entry, &b.entry));
+
+    let dates = Dates::ask(&mut nodes, &wallet.params);
+    for PolicyPayment { entry, .. } in &mut payments {
+        entry.time = dates.of(entry.height, entry.time);
+    }
+
     let row = |PolicyPayment { policy, entry }: &PolicyPayment| {
         let (net, fee, height) = (entry.net.to_string(), entry.fee.to_string(), text_or(&entry.height, "-"));
         [entry.time.to_string(), policy.clone(), net, fee, height, entry.txid.to_string()]

@@ -16,6 +16,7 @@ use tally_rpc::transaction::{InputInfo, LostTransaction, OutputInfo, Transaction
 use super::{Printed, look};
 use crate::ledger::{Ending, Entry, Label, OwnedCoin, Snapshot, readable, saturating_sum};
 use crate::orders::Status;
+use crate::payments::dates::Dates;
 use crate::payments::fees::WaitingError;
 use crate::payments::{OnlineWallet, Wallet};
 use crate::policies::UnixTime;
@@ -138,6 +139,7 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         };
         outputs.push(Part { state, ..part });
     }
+    let height = place.map(|place| Height::new((snapshot.height.get() + 1).saturating_sub(place.confirmations)));
     let shown = ShownTransaction {
         txid,
         label: wallet.file.state().transaction_labels.get(&txid).cloned(),
@@ -148,8 +150,8 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         replaced_by: winner.as_ref().map(|winner| winner.txid).or(replaced_by),
         outcome: winner.map(|winner| winner.outcome),
         is_coinbase: matches!(info.vin[..], [InputInfo::Coinbase { .. }]),
-        height: place.map(|place| Height::new((snapshot.height.get() + 1).saturating_sub(place.confirmations))),
-        time: place.map(|place| UnixTime(place.time)),
+        height,
+        time: place.map(|place| Dates::ask(&mut nodes, &wallet.params).of(height, UnixTime(place.time))),
         confirmations: place.map_or(0, |place| place.confirmations),
         size: info.size,
         fee: info.fee.filter(|_| !inputs.is_empty() || status.is_some()),

@@ -2,11 +2,11 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::time::UNIX_EPOCH;
 
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
+use tally_primitives::clocks::{BlockTime, NodeDate};
 use tally_primitives::flow::{self, Parties};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::miner_name::MinerName;
@@ -32,7 +32,7 @@ pub fn overview(source: &Source) -> Result<Shown> {
     let state = source.testnet.as_ref().and_then(wait::condition).map(|condition| condition.lines).unwrap_or_default();
     let state: Vec<String> = state.iter().map(|line| line.replace("{height}", &chain.blocks.to_string())).collect();
 
-    let behind = clock_behind(source);
+    let clocks = source.clocks();
     let mut rows = Vec::new();
     let mut blocks = Vec::new();
     let mut next = Some(chain.bestblockhash);
@@ -51,7 +51,7 @@ pub fn overview(source: &Source) -> Result<Shown> {
             json!({ "height": header.height, "hash": hash, "time": header.time, "miner": miner, "nTx": header.n_tx }),
         );
         let miner = miner.map(|miner| miner.to_string()).unwrap_or_default();
-        rows.push([header.height.to_string(), block_age(header.time, behind), miner, summary]);
+        rows.push([header.height.to_string(), clocks.block_age(BlockTime(header.time)).short(), miner, summary]);
         next = header.previousblockhash;
     }
 
@@ -89,11 +89,10 @@ pub fn block(source: &Source, hash: &BlockHash) -> Result<Shown> {
         lines.push(format!("  nonce     {}, which makes the hash lower than the target", header.nonce));
         lines.push(format!("  previous  {previous}"));
     }
-    let behind = clock_behind(source);
-    lines.push(format!("  time      {} UTC, {} ago", date::utc(header.time), block_age(header.time, behind)));
-    if behind >= NOTED_SECONDS_BEHIND {
-        lines.push(format!("            by the testnet's clock, which leaves out {} of pauses", duration(behind)));
-    }
+    let clocks = source.clocks();
+    let age = clocks.block_age(BlockTime(header.time)).short();
+    lines.push(format!("  time      {} UTC, {age} ago", date::utc(header.time)));
+    lines.extend(clocks.note_on_block_time().map(|note| format!("            {note}")));
     lines.push(String::new());
 
     let tip = header.height.saturating_add(u32::try_from(header.confirmations - 1).unwrap_or(0));
@@ -124,11 +123,12 @@ pub fn mempool(source: &Source) -> Result<Shown> {
     let mut sorted = Vec::from_iter(&entries);
     sorted.sort_by_key(|(_, entry)| (Reverse(rate(entry)), entry.time));
 
+    let clocks = source.clocks();
     let mut rows = Vec::new();
     for (txid, entry) in sorted.into_iter().take(MAX_ROWS) {
         let transaction = fetch(source, "getrawtransaction", &json!(txid))?;
         let payment = transaction.map(|transaction| summary(&transaction, &source.names)).unwrap_or_default();
-        rows.push([short(txid), age(entry.time), rate(entry).to_string(), payment]);
+        rows.push([short(txid), clocks.age(NodeDate(entry.time)).short(), rate(entry).to_string(), payment]);
     }
 
     let mut lines = vec![format!("The mempool has {}.", counted(entries.len(), "unconfirmed transaction"))];
@@ -171,30 +171,4 @@ pub fn summary(transaction: &Transaction, names: &Names) -> String {
     let [payer, payee] = [payer, payee].map(|name| name.map_or_else(|| "?".to_owned(), ToString::to_string));
     let arrow = if signs::shown("►").is_ascii() { "->" } else { "→" };
     format!("{payer} {arrow} {payee} {amount}")
-}
-
-/// From this difference on, a block's time needs an explanation.
-const NOTED_SECONDS_BEHIND: u32 = 120;
-
-/// How far the times of new blocks are behind the date. Nodes that lack the method use the date.
-fn clock_behind(source: &Source) -> u32 {
-    source.node.clock_behind().unwrap_or(0)
-}
-
-fn block_age(time: u32, behind: u32) -> String {
-    age(time.saturating_add(behind))
-}
-
-fn age(time: u32) -> String {
-    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
-    duration(u32::try_from(now).unwrap_or(u32::MAX).saturating_sub(time))
-}
-
-fn duration(seconds: u32) -> String {
-    match seconds {
-        seconds @ ..120 => format!("{seconds} s"),
-        seconds @ 120..7200 => format!("{} min", seconds / 60),
-        seconds @ 7200..172_800 => format!("{} h", seconds / 3600),
-        seconds => format!("{} days", seconds / 86_400),
-    }
 }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use tally_primitives::clocks::{Clocks, MachineTime};
 use tally_primitives::names::Names;
 use tally_primitives::params::Params;
 use tally_process::lines;
@@ -11,6 +12,7 @@ use tally_rpc::client::{Auth, Client};
 
 use super::{Result, ShowError};
 use crate::files::{network, notice};
+use crate::policies::UnixTime;
 use crate::program::ProgramError;
 use crate::program::args::Global;
 use crate::program::context::{has_own_node, typed_endpoint};
@@ -98,6 +100,15 @@ impl Source {
             testnet: Some(testnet),
             local: Some(local),
             is_named,
+        })
+    }
+
+    /// An earlier version reports only how far its blocks are behind, or nothing.
+    pub fn clocks(&self) -> Clocks {
+        self.node.clocks().unwrap_or_else(|_| {
+            let mut clocks = Clocks::at(MachineTime(UnixTime::now().0));
+            clocks.behind_seconds = self.node.clock_behind().unwrap_or(0);
+            clocks
         })
     }
 

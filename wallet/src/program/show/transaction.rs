@@ -2,6 +2,7 @@
 
 use serde_json::json;
 use tally_primitives::address::Address;
+use tally_primitives::clocks::BlockTime;
 use tally_primitives::conflict::Outcome;
 use tally_primitives::date;
 use tally_primitives::flow::{CoinState, Role};
@@ -22,7 +23,7 @@ pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
     let picture = Picture { fate: &fate, names: &source.names };
     let headline = fate.headline(&source.names);
 
-    let mut lines = vec![headline.clone(), standing(fate.place)];
+    let mut lines = vec![headline.clone(), standing(source, fate.place)];
     lines.extend(fate.lost_to.as_ref().map(|winner| sentence(winner, Outcome::about_loser)));
     lines.extend(fate.won_against.as_ref().map(|loser| sentence(loser, Outcome::about_winner)));
     let memo = readable(&fate.transaction.memo).filter(|memo| !memo.is_empty() && !fate.transaction.is_coinbase());
@@ -59,7 +60,7 @@ pub fn coin(source: &Source, coin: OutPoint) -> Result<Shown> {
     let lines = vec![
         format!("{} {} TALLY{owner}, {status}", signs::shown(&sign), output.value.short()),
         format!("  made by  {}  {}", short(&coin.txid), fate.headline(&source.names)),
-        format!("           {}", standing(fate.place)),
+        format!("           {}", standing(source, fate.place)),
         format!("  address  {address}"),
         format!("\nCoin {coin}"),
     ];
@@ -73,11 +74,12 @@ pub fn coin(source: &Source, coin: OutPoint) -> Result<Shown> {
     Ok(Shown { lines, json })
 }
 
-fn standing(place: Status) -> String {
+fn standing(source: &Source, place: Status) -> String {
     match place {
         Status::Waiting { .. } => "Unconfirmed: in the mempool".to_owned(),
         Status::Confirmed { height, time, confirmations, .. } => {
-            format!("{}: in block {height} ({} UTC)", counted(confirmations as usize, "confirmation"), date::utc(time))
+            let date = date::utc(source.clocks().date_of_block(height, BlockTime(time)).0);
+            format!("{}: in block {height} ({date} UTC)", counted(confirmations as usize, "confirmation"))
         }
         Status::Replaced { .. } => "In no block, and no longer in the mempool".to_owned(),
         Status::Stale { height, .. } => format!("Its block {height} is not in the active chain"),

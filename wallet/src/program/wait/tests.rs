@@ -1,3 +1,5 @@
+use std::time::Instant;
+
 use super::{Confirmed, Height, Progress, Txid, WaitArgs, WaitError, poll};
 
 fn confirmed(confirmations: u32) -> Confirmed {

@@ -118,3 +118,14 @@ fn the_clock_runs_on_a_chain_with_a_pause() {
     miner.mine(30, 3);
     assert_eq!(miner.node.chain().tip().time, miner.date);
 }
+
+#[test]
+fn the_mempool_counts_a_pause_from_the_next_block() {
+    let mut miner = Miner::after_a_night(LOCAL_TESTNET_MESSAGE);
+    let lag = |miner: &Miner| miner.date - miner.node.chain().median_date().as_seconds();
+    assert_eq!(lag(&miner), NIGHT + 15);
+
+    // The median of eleven blocks is five blocks old, as on every network.
+    miner.mine(11, 3);
+    assert_eq!(lag(&miner), 15);
+}

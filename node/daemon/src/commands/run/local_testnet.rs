@@ -1,16 +1,28 @@
 //! What a node does only as a part of a local testnet.
 
+use std::env;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tally_process::files::WatchedFile;
+use tally_process::testnet::CLOCK_AHEAD_VARIABLE;
+use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
 use tokio::time::sleep;
 
 use crate::commands::Bar;
 use crate::commands::config::Config;
+use crate::machine::clock;
 use crate::store::directory::LOCK_FILE;
 
 const WATCH_PAUSE: Duration = Duration::from_secs(1);
+
+/// Takes the network's date before the chain is opened, whose blocks would otherwise be in the future.
+pub(super) fn set_date(config: &Config) {
+    let seconds = env::var(CLOCK_AHEAD_VARIABLE).ok().and_then(|text| text.parse::<u32>().ok());
+    if let Some(seconds) = seconds.filter(|_| config.location.params.is_local_testnet()) {
+        clock::set_ahead(seconds.min(MAX_CLOCK_AHEAD_SECONDS));
+    }
+}
 
 /// The data directory of a running node.
 pub(super) struct WatchedDirectory {

@@ -51,6 +51,7 @@ pub fn run(args: &RunArgs) -> Result<()> {
     let bar = Bar::never_waiting(config.log.json);
     start_logging(&config.log, &bar)?;
     log_plan(&config);
+    local_testnet::set_date(&config);
     let outcome = supervise::supervise(config, bar.clone());
     bar.log.finish();
     outcome

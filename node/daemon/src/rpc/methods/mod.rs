@@ -86,6 +86,7 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "help" => network::help(a),
         "setclockahead" => network::setclockahead(c, a).await,
         "stop" => network::stop(c),
+        "getclocks" => json_of(&c.node.call(|_, _| crate::machine::clock::clocks()).await?),
         "getclockbehind" => json_of(&c.node.call(|core, _| core.node.clock_behind_seconds()).await?),
         "uptime" => json_of(&c.started.elapsed().as_secs()),
         "subscribe" | "unsubscribe" => {

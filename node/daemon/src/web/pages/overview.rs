@@ -8,6 +8,7 @@ use tally_node_core::chain::Chain;
 use tally_node_core::node::peers::peer::PeerInfo;
 use tally_primitives::address::Address;
 use tally_primitives::block::Block;
+use tally_primitives::clocks::duration;
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::miner_name::MinerName;
@@ -235,7 +236,7 @@ impl TipPage {
                         dt { "Synchronised" } dd { @if state.in_step { span.good { "yes" } } @else { span.warn { "no" } } }
                         dt { "Peers" } dd { (state.peers_in) " inbound, " (state.peers_out) " outbound" }
                         dt { "Coins" } dd { (parts::grouped(self.coins)) ", " (parts::amount(self.coin_value)) }
-                        dt { "Uptime" } dd { (parts::duration(self.uptime_seconds)) }
+                        dt { "Uptime" } dd { (duration(self.uptime_seconds)) }
                     }
                 }
                 @if !self.deployments.is_empty() {

@@ -199,7 +199,7 @@ impl TransactionPage {
                 Status::Confirmed { block, height, time, confirmations, .. } => {
                     p {
                         span.good { (parts::count(usize::try_from(*confirmations).unwrap_or(0), "confirmation")) }
-                        ": in block " (parts::block_at(*height)) " (" (parts::block(block)) "), " (parts::time(*time))
+                        ": in block " (parts::block_at(*height)) " (" (parts::block(block)) "), " (parts::confirmation_time(*height, *time))
                     }
                 }
                 Status::Stale { block, height, by: Some(_), .. } => {

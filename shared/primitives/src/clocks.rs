@@ -1,0 +1,175 @@
+//! The three clocks of a node, and the one place that compares them. All count seconds since 1970.
+//!
+//! | clock | dates | on a local testnet |
+//! |---|---|---|
+//! | [`MachineTime`] | orders in a wallet, and everything in the user's day | |
+//! | [`NodeDate`] | mempool entries and peers | ahead of the machine, by one spacing for each block on demand |
+//! | [`BlockTime`] | headers | behind the node's date, by the pauses in which nobody mined |
+//!
+//! On a public network they agree.
+//!
+//! ```
+//! use tally_primitives::clocks::{BlockTime, Clocks, MachineTime, NodeDate};
+//!
+//! let mut clocks = Clocks::at(MachineTime(10_000));
+//! clocks.ahead_seconds = 300;
+//! clocks.behind_seconds = 4_000;
+//!
+//! assert_eq!(clocks.age(NodeDate(10_295)).to_string(), "5 s ago");
+//! assert_eq!(clocks.block_age(BlockTime(6_295)).to_string(), "5 s ago");
+//! ```
+
+use core::fmt::{self, Display, Formatter};
+
+use serde::{Deserialize, Serialize};
+
+use crate::units::Height;
+
+/// How far [`Clocks::date_of_block`] may be off. Miners' times are never exact, and not every block can have a step.
+const TOLERANCE_SECONDS: u32 = 30;
+
+const MAX_STEPS: usize = 500;
+
+/// From this difference on, a block's time needs an explanation.
+const NOTED_SECONDS_BEHIND: u32 = 120;
+
+/// A time by the machine's wall clock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct MachineTime(pub u32);
+
+/// A time by a node's date, which `setclockahead` moves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct NodeDate(pub u32);
+
+/// The time in a block's header.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct BlockTime(pub u32);
+
+/// A node's clocks at one moment, as `getclocks` returns them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Clocks {
+    /// That moment.
+    pub now: MachineTime,
+    /// How far the node's date is ahead of the machine's clock.
+    pub ahead_seconds: u32,
+    /// How far the times of the newest blocks are behind the node's date.
+    pub behind_seconds: u32,
+    /// Where block time and the machine's clock have moved apart, by height. Below the first step they agree.
+    pub steps: Vec<Step>,
+}
+
+/// From `height` on, a block with this `time` arrived at the machine's time `arrived`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the sentence above names the fields")]
+pub struct Step {
+    pub height: Height,
+    pub time: BlockTime,
+    pub arrived: MachineTime,
+}
+
+/// How long ago something was, as text: `5 s ago` or `2 min ahead`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Age {
+    seconds: i64,
+}
+
+impl Clocks {
+    /// Three clocks that agree.
+    pub const fn at(now: MachineTime) -> Clocks {
+        Clocks { now, ahead_seconds: 0, behind_seconds: 0, steps: Vec::new() }
+    }
+
+    fn date(&self) -> NodeDate {
+        NodeDate(self.now.0.saturating_add(self.ahead_seconds))
+    }
+
+    /// The age of something that the node has dated.
+    pub fn age(&self, date: NodeDate) -> Age {
+        Age { seconds: i64::from(self.date().0) - i64::from(date.0) }
+    }
+
+    /// The time that has really passed. A block's date may be a little too late, so this is never ahead.
+    pub fn time_since(&self, time: MachineTime) -> Age {
+        Age { seconds: self.now.0.saturating_sub(time.0).into() }
+    }
+
+    /// The age of a block, without the pauses between it and the tip.
+    pub fn block_age(&self, time: BlockTime) -> Age {
+        // Miners with other programs use the wall clock, so their blocks need no correction.
+        let corrected = NodeDate(time.0.saturating_add(self.behind_seconds));
+        self.age(if corrected <= self.date() { corrected } else { NodeDate(time.0) })
+    }
+
+    /// A remark to print after a block's time, if that is far from the date.
+    pub fn note_on_block_time(&self) -> Option<String> {
+        let pauses = duration(self.behind_seconds.into());
+        (self.behind_seconds >= NOTED_SECONDS_BEHIND)
+            .then(|| format!("by the testnet's clock, which leaves out {pauses} of pauses"))
+    }
+
+    /// A node's date on the machine's clock. It is too early if the date was moved ahead since then.
+    pub fn on_machine(&self, date: NodeDate) -> MachineTime {
+        MachineTime(date.0.saturating_sub(self.ahead_seconds))
+    }
+
+    /// When a block arrived, by the machine's clock. This is the date of its payments.
+    pub fn date_of_block(&self, height: Height, time: BlockTime) -> MachineTime {
+        let (below, above) = self.steps.split_at(self.steps.partition_point(|step| step.height <= height));
+        let seconds = i64::from(time.0) + below.last().map_or(0, Step::offset);
+
+        let date = MachineTime(u32::try_from(seconds).unwrap_or(time.0));
+        above.first().map_or(date, |next| date.min(next.arrived))
+    }
+
+    /// Notes the arrival of a new tip. Returns whether the steps have changed.
+    pub fn add_arrival(&mut self, arrival: Step) -> bool {
+        // Higher steps are those of a branch that was left.
+        let count = self.steps.len();
+        self.steps.retain(|step| step.height < arrival.height);
+        if self.date_of_block(arrival.height, arrival.time).0.abs_diff(arrival.arrived.0) <= TOLERANCE_SECONDS {
+            return self.steps.len() < count;
+        }
+
+        if self.steps.len() >= MAX_STEPS {
+            let change = |index: &usize| self.steps[*index].offset().abs_diff(self.steps[index - 1].offset());
+            let smallest = (1..self.steps.len()).min_by_key(change).unwrap_or_default();
+            self.steps.remove(smallest);
+        }
+        self.steps.push(arrival);
+        true
+    }
+}
+
+impl Step {
+    fn offset(&self) -> i64 {
+        i64::from(self.arrived.0) - i64::from(self.time.0)
+    }
+}
+
+impl Age {
+    /// For a column of ages: without `ago`, and `0 s` for a time ahead.
+    pub fn short(self) -> String {
+        duration(self.seconds.max(0).unsigned_abs())
+    }
+}
+
+impl Display for Age {
+    fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
+        let direction = if self.seconds < 0 { "ahead" } else { "ago" };
+        write!(formatter, "{} {direction}", duration(self.seconds.unsigned_abs()))
+    }
+}
+
+/// `119 s`, `2 min`, `47 h` or `2 days`.
+pub fn duration(seconds: u64) -> String {
+    match seconds {
+        0..120 => format!("{seconds} s"),
+        120..7200 => format!("{} min", seconds / 60),
+        7200..172_800 => format!("{} h", seconds / 3600),
+        _ => format!("{} days", seconds / 86_400),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,65 @@
+//! Dates and ages while the machine's clock, the nodes' date and block time are hours apart.
+
+use std::fs;
+
+use serde_json::Value;
+use tally_benches::aged::{self, NIGHT_SECONDS};
+use tally_net::network::now_seconds;
+use tally_primitives::date::utc;
+
+use super::shell::{Shell, eventually};
+
+/// Far less than the clocks differ, and far more than a test takes.
+const MINUTES: u32 = 1_200;
+
+fn time_of(entry: &Value) -> u32 {
+    entry["time"].as_u64().unwrap().try_into().unwrap()
+}
+
+#[track_caller]
+fn assert_age(entry: &Value, seconds: u32) {
+    assert!(time_of(entry).abs_diff(now_seconds() - seconds) < MINUTES, "{entry}");
+}
+
+#[test]
+fn a_payment_has_one_date_after_a_night() {
+    let shell = Shell::new();
+    aged::make(&shell.program, &shell.data(), 30).unwrap();
+    shell.must("testnet up -d");
+
+    let first = shell.json("wallet send bob 1 --yes")["txid"].clone();
+    let second = shell.json(&format!("wallet bump {} --yes", first.as_str().unwrap()))["txid"].clone();
+    shell.must("testnet mine");
+    shell.must("testnet restart 1");
+
+    let history = shell.json("wallet history");
+    assert_eq!([&history[0]["txid"], &history[1]["txid"]], [&second, &first]);
+    assert_age(&history[0], 0);
+    assert_age(&history[1], 0);
+    assert_age(&history[2], NIGHT_SECONDS);
+
+    let date = utc(time_of(&history[0]));
+    let txid = second.as_str().unwrap();
+    for line in [&format!("show {txid}"), &format!("wallet transaction {txid}"), "wallet -w bob history"] {
+        shell.run(line).expect(0, &date);
+    }
+}
+
+#[test]
+fn blocks_on_demand_mislead_nobody() {
+    let shell = Shell::new();
+    shell.must("testnet up -d --nodes 1 --hashrate 0 --made-for 1 --spacing 600");
+    shell.must("testnet mine --blocks 30");
+    shell.must("wallet send bob 1 --yes");
+    assert_age(&shell.json("wallet history")[0], 0);
+    for line in ["show tip", "show", "show mempool"] {
+        eventually("ages grow", || !shell.must(line).text.contains(" 0 s"));
+    }
+
+    shell.must("testnet restart 1");
+    let log = fs::read_to_string(shell.data().join("node-1/node.log")).unwrap();
+    assert!(!(shell.must("testnet status").text + &log).contains("no block can be mined"));
+
+    shell.must("testnet mine");
+    assert_age(&shell.json("wallet history")[0], 0);
+}

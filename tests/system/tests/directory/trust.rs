@@ -1,0 +1,87 @@
+//! A directory from somebody else.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::process::Command;
+
+use super::shell::{Shell, UP};
+
+fn stopped() -> Shell {
+    let shell = Shell::new();
+    shell.must(UP);
+    shell.must("testnet down");
+    shell
+}
+
+#[test]
+fn the_permission_lasts_for_one_run() {
+    let shell = stopped();
+    let disk = shell.root.join("other-disk");
+    fs::rename(shell.data().join("node-1/blocks"), &disk).unwrap();
+    symlink(&disk, shell.data().join("node-1/blocks")).unwrap();
+    for line in [UP, "testnet logs", "testnet save x", "testnet reset", "testnet down --delete --yes"] {
+        shell.run(line).expect(1, "node-1/blocks is a link").expect(1, "add --trust-dir");
+    }
+
+    shell.must(&format!("{UP} --trust-dir"));
+    for line in ["wallet send bob 1 --yes", "testnet restart 1", "testnet mine", "show 1", "node rpc uptime"] {
+        shell.must(line);
+    }
+    Command::new("cp").arg("-a").arg(shell.data()).arg(&shell.home).status().unwrap();
+    shell.run_in(&shell.home, UP).expect(1, "--trust-dir");
+
+    shell.must("testnet down");
+    shell.run(UP).expect(1, "--trust-dir");
+    shell.must("testnet down --delete --yes --trust-dir");
+    assert!(!shell.data().exists() && fs::read_dir(disk).unwrap().next().is_some());
+}
+
+#[test]
+fn a_network_that_becomes_untrusted_can_be_stopped() {
+    let shell = Shell::new();
+    fs::create_dir(shell.root.join("real")).unwrap();
+    symlink("../real", shell.data()).unwrap();
+    shell.must(UP);
+
+    fs::write(shell.data().join("node-1/node.toml"), "log = 'debug'").unwrap();
+    shell.must("testnet restart 1");
+
+    fs::write(shell.data().join("node-1/node.toml"), "stratum-listen = '192.0.2.1:0'").unwrap();
+    shell.run("testnet restart 1").expect(1, "node.toml sets 'stratum-listen'");
+    shell.run("testnet down").expect(0, "stopped 2 nodes");
+    shell.expect_no_process();
+}
+
+#[test]
+fn a_link_cannot_leave_with_its_checkpoint() {
+    let shell = stopped();
+    let notes = shell.project.join("names.toml");
+    fs::write(&notes, "mine").unwrap();
+
+    // It stays inside until it is moved up by one directory.
+    fs::create_dir(shell.data().join("node-1/checkpoint")).unwrap();
+    symlink("../../names.toml", shell.data().join("node-1/checkpoint/node.log")).unwrap();
+
+    shell.run(UP).expect(1, "node.log is a link");
+    assert_eq!(fs::read_to_string(notes).unwrap(), "mine");
+}
+
+#[test]
+fn a_mainnet_wallet_needs_its_path() {
+    let shell = stopped();
+    fs::remove_file(shell.data().join("alice.wallet")).unwrap();
+    fs::remove_file(shell.data().join("alice.wallet.toml")).unwrap();
+    shell.must("wallet -w testnet-data/alice.wallet create --no-passphrase --network mainnet");
+
+    for line in ["wallet xpub", "wallet -w alice xpub"] {
+        let refused = shell.run(line).expect(2, "would use the network mainnet");
+        assert_eq!(refused.advice(), "wallet --wallet testnet-data/alice.wallet xpub");
+        shell.must(refused.advice());
+    }
+
+    // The testnet's own rules can claim mainnet's addresses, too.
+    let file = shell.data().join("network.toml");
+    let rules = fs::read_to_string(&file).unwrap();
+    fs::write(&file, rules.split("[[").next().unwrap().replace("\"dtally\"", "\"tally\"")).unwrap();
+    shell.run("wallet xpub").expect(2, "has the addresses of mainnet");
+}
