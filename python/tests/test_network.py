@@ -160,6 +160,13 @@ def test_node_far_behind_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
         assert repr(net).startswith("… 6 earlier blocks  ← node-2\n6  ")
 
 
+def test_copy_of_a_running_network_is_stopped(network: Network, tmp_path: Path) -> None:
+    for name in ("network.toml", "settings.json", "state.json", "control.json", "up.lock"):
+        (tmp_path / name).write_bytes((network.directory / name).read_bytes())
+    with pytest.raises(NotRunning, match="no network runs in"):
+        Network.attach(tmp_path)
+
+
 def test_attached_network_goes_on(network: Network) -> None:
     with Network.attach(network.directory) as same:
         same.mine()

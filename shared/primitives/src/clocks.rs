@@ -31,7 +31,7 @@ const TOLERANCE_SECONDS: u32 = 30;
 const MAX_STEPS: usize = 500;
 
 /// From this difference on, a block's time needs an explanation.
-const NOTED_SECONDS_BEHIND: u32 = 120;
+const NOTED_SECONDS: u32 = 120;
 
 /// A time by the machine's wall clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -101,11 +101,16 @@ impl Clocks {
         self.age(if corrected <= self.date() { corrected } else { NodeDate(time.0) })
     }
 
-    /// A remark to print after a block's time, if that is far from the date.
+    /// A remark to print after a block's time, if that is far from the machine's clock.
     pub fn note_on_block_time(&self) -> Option<String> {
-        let pauses = duration(self.behind_seconds.into());
-        (self.behind_seconds >= NOTED_SECONDS_BEHIND)
-            .then(|| format!("by the testnet's clock, which leaves out {pauses} of pauses"))
+        let reason = if self.behind_seconds >= NOTED_SECONDS {
+            format!("leaves out {} of pauses", duration(self.behind_seconds.into()))
+        } else if self.ahead_seconds >= NOTED_SECONDS {
+            format!("was moved {} forward", duration(self.ahead_seconds.into()))
+        } else {
+            return None;
+        };
+        Some(format!("by the testnet's clock, which {reason}"))
     }
 
     /// A node's date on the machine's clock. It is too early if the date was moved ahead since then.

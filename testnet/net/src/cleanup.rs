@@ -10,7 +10,7 @@ use tally_process::testnet::NODE_LOCK_FILE;
 
 use crate::files::holder::{Holder, StopRequest};
 use crate::files::{self, Error, FIRST_OWNERS, Layout};
-use crate::network::leftovers::{DELETING, is_leftover};
+use crate::network::leftovers::{DELETING, is_leftover, is_unmistakable};
 use crate::network::people::Added;
 use crate::network::{self, people, rules, wallets};
 use crate::nodes::{end_attackers, end_ours, remove_traces, signal};
@@ -68,29 +68,28 @@ pub fn take_over_to(layout: &Layout, request: StopRequest) -> Result<FileLock, E
             outcome => return outcome,
         };
 
-        match asked {
-            _ if Instant::now() < end => asked = asked.or_else(|| ask_to_stop(layout, request, pid)),
-            Some(pid) => return Err(Error::DoesNotStop { dir, pid }),
-            None => return Err(Error::InUse { dir, pid }),
+        if Instant::now() >= end {
+            return Err(asked.map_or(Error::InUse { dir: dir.clone(), pid }, |pid| Error::DoesNotStop { dir, pid }));
+        }
+
+        // Another `up` may take the directory as soon as the first has stopped.
+        let holder =
+            Holder::load(layout).map(|holder| holder.pid).filter(|holder| pid.is_none_or(|pid| pid == *holder));
+        let Some(process) = holder.or(pid).filter(|process| Some(*process) != asked) else { continue };
+        // Without a holder, a later process is a command that has waited like this one, and ends by itself.
+        if holder.is_none() && asked.is_some() {
+            continue;
+        }
+        asked = Some(process);
+
+        if holder.is_some() && request.save(layout).is_ok() {
+            resume(process);
+        } else if pid.is_some() {
+            // An earlier version reads no request, and a full disk takes none. The process that wrote its id into the
+            // lock file still runs, so the id cannot be another's.
+            signal(process, End::Ask);
         }
     }
-}
-
-/// Returns the process that was asked. `locker` is the id in the lock file, where that can be read.
-fn ask_to_stop(layout: &Layout, request: StopRequest, locker: Option<u32>) -> Option<u32> {
-    let holder = Holder::load(layout).filter(|holder| locker.is_none_or(|pid| pid == holder.pid));
-    if let Some(holder) = holder
-        && request.save(layout).is_ok()
-    {
-        resume(holder.pid);
-        return Some(holder.pid);
-    }
-
-    // An earlier version reads no request, and a full disk takes none. The process that wrote its id into the lock file
-    // still runs, so the id cannot be another's.
-    locker.inspect(|pid| {
-        signal(*pid, End::Ask);
-    })
 }
 
 /// Stops the nodes of a network and of its attacker, and touches no file. The directory may be deleted or untrusted.
@@ -145,13 +144,13 @@ fn node_names(layout: &Layout) -> Result<Vec<String>, Error> {
 /// Removes the chain, which is every node's directory, and the payment channels on it.
 pub fn delete_nodes(layout: &Layout) -> Result<(), Error> {
     let nodes = node_names(layout)?.into_iter().map(|name| layout.node_dir(&name));
-    let doomed = layout.dir().join(DELETING);
-    files::remove_all(&doomed)?;
+    let renamed = layout.dir().join(DELETING);
+    files::remove_all(&renamed)?;
 
     for dir in nodes.chain([layout.channels()]).filter(|dir| dir.is_dir()) {
         // A node refuses to start from half a directory.
-        fs::rename(&dir, &doomed).map_err(Error::file("remove", &dir))?;
-        files::remove_all(&doomed)?;
+        fs::rename(&dir, &renamed).map_err(Error::file("remove", &dir))?;
+        files::remove_all(&renamed)?;
     }
     Ok(())
 }
@@ -159,6 +158,9 @@ pub fn delete_nodes(layout: &Layout) -> Result<(), Error> {
 /// Removes the files that `up` made, by their names. Other files stay, and then the directory stays too.
 pub fn delete(layout: &Layout) -> Result<(), Error> {
     layout.require_in_place()?;
+    let was_network = layout.network_file().exists() || layout.settings().exists();
+    let is_temporary = if was_network { is_leftover } else { is_unmistakable };
+
     // First, so that an interruption leaves no network that seems complete.
     if rules::is_made_by_up(layout) {
         files::remove_if_there(&layout.settings())?;
@@ -173,7 +175,7 @@ pub fn delete(layout: &Layout) -> Result<(), Error> {
         }
     }
 
-    for name in layout.names()?.iter().filter(|name| is_leftover(layout, name)) {
+    for name in layout.names()?.iter().filter(|name| is_temporary(layout, name)) {
         files::remove_all(&layout.dir().join(name))?;
     }
     for path in layout.own_files().into_iter().chain([layout.lock_file()]) {

@@ -163,11 +163,12 @@ pub fn other_testnets(error: &ProgramError, words: &[OsString]) -> Option<String
     };
 
     elsewhere::hint(|dir| {
-        // A path would skip the check of another user's settings.
         let testnet = LocalTestnet::at(dir).filter(|_| is_own(dir))?;
         let knows_recipient = recipient.as_ref().is_none_or(|name| testnet.address_of(name).is_some());
+
+        // With its path, the wallet would not be checked any more.
         let wallet = dir.join(format!("{person}.wallet"));
-        (knows_recipient && wallet.is_file()).then(|| with_file(&wallet, words))
+        (knows_recipient && person::settings(&wallet, None).is_ok()).then(|| with_file(&wallet, words))
     })
 }
 
@@ -229,6 +230,11 @@ fn without_wallet(words: &[OsString]) -> String {
     let mut words = words.to_vec();
     take_option(&mut words, "--wallet");
     take_option(&mut words, "-w");
+    // As in `-wbob`.
+    let mut options = words.iter().take_while(|word| *word != "--");
+    if let Some(index) = options.position(|word| word.to_string_lossy().starts_with("-w")) {
+        words.remove(index);
+    }
 
     let rest: Vec<String> = words.iter().skip(1).map(shell::word).collect();
     if rest.is_empty() { "balance".to_owned() } else { rest.join(" ") }

@@ -98,7 +98,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 fn fail(error: &ProgramError, command: &str, words: &[OsString]) -> ExitCode {
     let hint = error.hint().map(|hint| for_wallet(&hint, command));
     let hints =
-        Vec::from_iter(local::hint(error, words).or(hint).into_iter().chain(local::other_testnets(error, words)));
+        Vec::from_iter(local::other_testnets(error, words).into_iter().chain(local::hint(error, words).or(hint)));
     lines::failure(&error.to_string(), Some(hints.join("\n  ")).filter(|hint| !hint.is_empty()).as_deref());
     ExitCode::from(error.exit_code() as u8)
 }

@@ -51,14 +51,18 @@ fn other_network(wallet: &Path, config: &Config, typed: Option<&str>) -> Result<
 
     let closed = Closed::read(wallet)?;
     let mark = closed.mark();
+    // `testnet person` also adds people who bring the wallet of another private network.
+    let is_added = wallet.with_extension("person.json").is_file() && config.network.is_some();
+    if mark.address_prefix != local.address_prefix || (mark.network != local.name && !is_added) {
+        return Ok(Some(format!("{} was made for {}, not for the local testnet", wallet.display(), mark.network)));
+    }
+
     let is_other = |name: &str, folder: &Path| {
         !network::resolve(name, folder).is_ok_and(|params| params.genesis_hash() == local.genesis_hash())
     };
-    let other = match (typed, config.network.as_deref()) {
-        _ if mark.address_prefix != local.address_prefix => Some(mark.network.as_str()),
-        (Some(name), _) => (!testnet::is_local(name) && is_other(name, Path::new("."))).then_some(name),
-        (None, Some(name)) => is_other(name, &dir).then_some(name),
-        (None, None) => (mark.network != local.name).then_some(mark.network.as_str()),
+    let other = match typed {
+        Some(name) => (!testnet::is_local(name) && is_other(name, Path::new("."))).then_some(name),
+        None => config.network.as_deref().filter(|name| is_other(name, &dir)),
     };
     Ok(other.map(|name| format!("{} would use the network {name}, not the local testnet", wallet.display())))
 }

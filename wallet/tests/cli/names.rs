@@ -83,9 +83,14 @@ fn a_file_comes_before_a_testnets_wallet() {
     let [_, carol] = ["alice", "carol"].map(|name| home.create(&format!("testnet-data/{name}.wallet"), &node));
     let own = alice(&home, &["balance", "--json"]);
     assert_eq!((&own.json()["confirmed"], own.stderr.as_str()), (&json!(21 * TALLY), ""));
+
+    // The name finds the file, but there is no testnet that it could belong to.
     let found = home.run(&["--wallet", "carol", "address"]);
-    assert_eq!(found.stdout.trim(), carol);
-    assert_eq!(found.stderr, "note: carol is testnet-data/carol.wallet, of the local testnet\n");
+    assert_eq!(found.code, 2);
+    assert!(found.stderr.starts_with("note: carol is testnet-data/carol.wallet, of the local testnet\n"));
+    assert!(found.stderr.contains("`wallet --wallet testnet-data/carol.wallet address`"), "{}", found.stderr);
+    assert_eq!(home.run(&["--wallet", "testnet-data/carol.wallet", "address"]).stdout.trim(), carol);
+
     home.create("carol", &node);
     assert!(home.path("carol").exists());
 }

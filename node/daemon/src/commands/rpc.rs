@@ -1,6 +1,6 @@
 //! `node rpc` and `node peers`: one call to a running node.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -8,10 +8,11 @@ use serde::Deserialize;
 use serde_json::Value;
 use tally_primitives::params::Params;
 use tally_primitives::printable;
+use tally_process::files::is_held;
 use tally_process::lines;
 use tally_process::server::rpc_url;
 use tally_process::shell;
-use tally_process::testnet::{self, FindError, LocalNode, elsewhere};
+use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet, elsewhere};
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::node_file::NodeFile;
 
@@ -135,6 +136,9 @@ fn client_for(args: &NodeArgs) -> Result<Client> {
     let (location, own) = Location::resolve_with_rpc(local.as_ref().unwrap_or(&args.location))?;
 
     let file = NodeFile::read(location.data_dir());
+    if args.url.is_none() && file.is_some() {
+        refuse_stopped_testnet(location.data_dir())?;
+    }
     let url = match (&args.url, &file) {
         (Some(url), _) => rpc_url(url, location.params.rpc_port),
         (None, Some(file)) => file.rpc_url(),
@@ -150,6 +154,15 @@ fn client_for(args: &NodeArgs) -> Result<Client> {
     };
     let timeouts = Timeouts { call: CALL_LIMIT, ..Timeouts::default() };
     Ok(Client::with_timeouts(url, auth, timeouts).trusting_node_in(location.data_dir()).telling(lines::say))
+}
+
+/// In the copy of a running testnet, a node's files would open the original's node.
+fn refuse_stopped_testnet(data_dir: &Path) -> Result<()> {
+    let parent = data_dir.canonicalize().ok().and_then(|dir| LocalTestnet::at(dir.parent()?));
+    match parent.filter(|testnet| !testnet.is_running() && !is_held(&data_dir.join(testnet::NODE_LOCK_FILE))) {
+        Some(testnet) => Err(CommandError::new(exit_code::UNREACHABLE, &FindError::Stopped(testnet.dir().to_owned()))),
+        None => Ok(()),
+    }
 }
 
 /// JSON stays JSON, everything else is text. A long word of digits is text too: it is a hash or hex, not a number.

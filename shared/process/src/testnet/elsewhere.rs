@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use super::{LOCK_FILE, is_same_directory, named_by_variable, read_text, search};
+use super::{LOCK_FILE, NODE_LOCK_FILE, is_same_directory, named_by_variable, read_text, search};
 use crate::files::{create_directory, is_held, list_directory};
 use crate::home::TESTNET_VARIABLE;
 use crate::system::is_own;
@@ -60,8 +60,11 @@ fn records() -> impl Iterator<Item = (PathBuf, PathBuf)> {
     })
 }
 
+/// The nodes of a killed `up` count too: they must be found to be stopped.
 fn is_running(dir: &Path) -> bool {
-    is_held(&dir.join(LOCK_FILE))
+    let has_node =
+        || list_directory(dir).into_iter().flatten().any(|entry| is_held(&entry.path().join(NODE_LOCK_FILE)));
+    is_held(&dir.join(LOCK_FILE)) || has_node()
 }
 
 /// The directories of other users that the search has passed over.
@@ -95,7 +98,11 @@ pub fn hint(command_for: impl Fn(&Path) -> Option<String>) -> Option<String> {
         lines.push(describe_skipped(&dir) + &advice.unwrap_or_default());
     }
     for dir in running {
-        lines.extend(command_for(&dir).map(|command| format!("a testnet runs in {}: `{command}`", dir.display())));
+        let place = dir.display();
+        lines.extend(match is_held(&dir.join(LOCK_FILE)) {
+            true => command_for(&dir).map(|command| format!("a testnet runs in {place}: `{command}`")),
+            false => Some(format!("nodes of a killed testnet still run: `testnet down --dir {}`", shell::word(&dir))),
+        });
     }
     (!lines.is_empty()).then(|| lines.join("\n  "))
 }

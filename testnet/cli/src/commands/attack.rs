@@ -86,7 +86,7 @@ pub fn run(args: &AttackArgs) -> Result<(), Error> {
     let outcome = match &args.dir {
         Some(dir) => {
             let layout = Layout::open(Some(dir))?;
-            layout.check()?;
+            layout.check().map_err(|error| error.with_hint("remove it, or start the network with --trust-dir"))?;
             layout.require_running()?;
             require_one_chain(&layout)?;
             let (programs, interrupts, screen) = (&programs, &interrupts, &mut screen);

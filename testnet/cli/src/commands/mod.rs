@@ -80,7 +80,7 @@ fn hint(error: &Error, arguments: &[OsString]) -> Option<String> {
     }
     let command_for = |dir: &Path| (dir != here).then(|| format!("testnet {}", elsewhere::with_dir(&words, dir)));
 
-    let lines: Vec<String> = error.hint().into_iter().chain(elsewhere::hint(command_for)).collect();
+    let lines: Vec<String> = elsewhere::hint(command_for).into_iter().chain(error.hint()).collect();
     Some(lines.join("\n  "))
 }
 

@@ -5,7 +5,7 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_class::bridge;
 use tally_net::cleanup::{clean_up, delete_nodes, take_over_to};
-use tally_net::files::holder::StopRequest;
+use tally_net::files::holder::{Holder, StopRequest};
 use tally_net::files::{self, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
 use tally_net::network::people::{self, Added, parse_name};
 use tally_net::network::{self, Programs, Settings, State, Wallet, rules, wallets};
@@ -179,6 +179,8 @@ pub fn reset(args: &ResetArgs) -> Result<(), Error> {
     people::added(&layout)?;
     bridge::check_saved(&layout)?;
     let programs = Programs::find()?;
+    refuse_temporary(&layout)?;
+
     let lock = take_over_to(&layout, StopRequest::DeleteChain)?;
     clean_up(&layout)?;
     let params = rules::again(old, settings.made_for_hashrate, args.spacing)?;
@@ -204,4 +206,14 @@ pub fn reset(args: &ResetArgs) -> Result<(), Error> {
         "the chain in {dir} is deleted; the next `{} up` starts a new one for {names}",
         typed("testnet")
     ))
+}
+
+/// A reset keeps the wallets, but `up --delete` deletes them as soon as it stops.
+fn refuse_temporary(layout: &Layout) -> Result<(), Error> {
+    let options = Holder::load(layout).and_then(|holder| holder.options).unwrap_or_default();
+    if options.contains_key("--delete") && layout.is_locked()? {
+        let error = Error::other("this network runs with --delete, so stopping it would also delete its wallets");
+        return Err(error.with_hint("`testnet save FILE` keeps it, and `testnet down` deletes it"));
+    }
+    Ok(())
 }

@@ -40,12 +40,7 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
     }
 
     if args.json { print_json(&report) } else { print_text(&report) }?;
-
-    if report.state.agreement == Agreement::NoAnswer {
-        let hint = format!("`testnet restart node-1{}` starts one", report.dir_option);
-        return Err(Error::Refused { message: "no node answers".to_owned(), hint: Some(hint), code: 5 });
-    }
-    Ok(())
+    report.require_answer()
 }
 
 /// What runs. `state.json` may be missing, or older than the latest crash, so processes and their own files come first.
@@ -157,6 +152,14 @@ impl Report {
             state: survey.state.clone(),
             dir_option: if is_found { String::new() } else { format!(" --dir {}", shell::word(layout.dir())) },
         }
+    }
+
+    pub fn require_answer(&self) -> Result<(), Error> {
+        if self.state.agreement == Agreement::NoAnswer {
+            let hint = format!("`testnet restart node-1{}` starts one", self.dir_option);
+            return Err(Error::Refused { message: "no node answers".to_owned(), hint: Some(hint), code: 5 });
+        }
+        Ok(())
     }
 
     pub fn state_lines(&self) -> Vec<String> {

@@ -131,7 +131,8 @@ impl Layout {
             return Ok(());
         }
         testnet::check(&self.dir).map_err(|untrusted| {
-            Error::other(untrusted).with_hint(match is_held(&self.lock_file()) {
+            let is_running = self.watched_lock.is_none() && is_held(&self.lock_file());
+            Error::other(untrusted).with_hint(match is_running {
                 true => "remove it; if you meant it, stop the network and start it with --trust-dir",
                 false => "remove it; if you meant it, add --trust-dir",
             })
@@ -151,10 +152,11 @@ impl Layout {
     }
 
     pub fn require_in_place(&self) -> Result<(), Error> {
-        match self.is_gone() {
-            true => Err(Error::other(format!("{} was deleted or moved, so its network stops", self.dir.display()))),
-            false => Ok(()),
+        if !self.is_gone() {
+            return Ok(());
         }
+        let what = if self.dir.exists() { self.lock_file() } else { self.dir.clone() };
+        Err(Error::other(format!("{} was deleted or moved, so its network stops", what.display())))
     }
 
     pub fn dir(&self) -> &Path {

@@ -18,37 +18,39 @@ pub(crate) const BESIDE_LOCK: [&str; 3] = [HOLDER_FILE, STOP_FILE, TRUST_FILE];
 pub(crate) const DELETING: &str = "old-chain.deleting";
 
 pub(crate) fn is_leftover(layout: &Layout, name: &str) -> bool {
+    is_unmistakable(layout, name) || (is_named_after_own_file(layout, name) && !layout.dir().join(name).is_dir())
+}
+
+/// Whether only our programs choose such a name. Other leftovers are deleted only together with a network.
+pub(crate) fn is_unmistakable(layout: &Layout, name: &str) -> bool {
     if layout.dir().join(name).is_dir() {
         return [UNPACKING, DELETING].contains(&name);
     }
-    BESIDE_LOCK.contains(&name) || is_unfinished(layout, name) || is_of_wallet_command(layout, name)
+    if let Some(name) = final_name(name) {
+        return wallets::owner_of(name).is_some() || layout.dir().join(name) == layout.saved();
+    }
+
+    let awaited = name.split_once(".wallet.wait-").and_then(|(_, rest)| rest.strip_suffix(".lock"));
+    awaited.is_some_and(is_order) || BESIDE_LOCK.contains(&name.strip_suffix(".new").unwrap_or(name))
 }
 
-/// A file is written under another name first.
-fn is_unfinished(layout: &Layout, name: &str) -> bool {
+fn is_named_after_own_file(layout: &Layout, name: &str) -> bool {
+    let is_person = |owner: &str| FIRST_OWNERS.contains(&owner) || people::file_of(layout, owner).exists();
+
+    // A file is written under another name first.
     if let Some(name) = name.strip_suffix(".new") {
-        let is_of_person = people::name_in(name).is_some() || name.ends_with(".wallet.toml");
-        let path = layout.dir().join(name);
-        return is_of_person || BESIDE_LOCK.contains(&name) || layout.own_files().contains(&path);
+        let is_of_person = people::name_in(name).is_some() || name.strip_suffix(".wallet.toml").is_some_and(is_person);
+        return is_of_person || layout.own_files().contains(&layout.dir().join(name));
+    }
+    // The wallet of the first release had no random digits there.
+    if let Some(name) = name.strip_suffix(".tmp") {
+        return wallets::owner_of(name).is_some_and(|owner| FIRST_OWNERS.contains(&owner));
     }
 
-    // The first release had no random digits there.
-    let name = final_name(name).or_else(|| name.strip_suffix(".tmp"));
-    name.is_some_and(|name| wallets::owner_of(name).is_some() || layout.dir().join(name) == layout.saved())
-}
-
-fn is_of_wallet_command(layout: &Layout, name: &str) -> bool {
-    let Some((owner, ending)) = name.split_once(".wallet") else { return false };
-
-    if let Some(order) = ending.strip_prefix(".wait-").and_then(|rest| rest.strip_suffix(".lock")) {
-        return is_order(order);
-    }
-    if let Some(owner) = owner.strip_suffix(wallets::FRESH) {
-        let is_person = FIRST_OWNERS.contains(&owner) || people::file_of(layout, owner).exists();
-        return is_person && wallets::ENDINGS.contains(&ending);
-    }
-    // A command that outlives its wallet makes these again.
-    FIRST_OWNERS.contains(&owner) && [".lock", ".cache"].contains(&ending)
+    let Some(owner) = wallets::owner_of(name) else { return false };
+    // A command that outlives its wallet makes these two again.
+    let is_made_again = FIRST_OWNERS.contains(&owner) && (name.ends_with(".lock") || name.ends_with(".cache"));
+    is_made_again || owner.strip_suffix(wallets::FRESH).is_some_and(is_person)
 }
 
 /// `7-3fa9`, or `7` up to wallet format 6.

@@ -46,12 +46,13 @@ impl Claim {
 
         let was_moved = Holder::load(&layout).is_some_and(|holder| holder.dir != layout.dir());
         let lock = layout.lock(if was_moved { MOVED_LIMIT } else { Duration::ZERO })?;
+        let layout = layout.watched()?;
+
         // The first check passes a directory without a network, and one that another `up` trusts.
         layout.check()?;
         remove_files_beside_lock(&layout)?;
 
         let permission = layout.is_trusted().then(|| share_permission(&layout)).transpose()?;
-        let layout = layout.watched()?;
         Ok(Claim { layout, is_temporary: options.is_temporary, watcher: None, _permission: permission, _lock: lock })
     }
 

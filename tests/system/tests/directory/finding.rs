@@ -26,6 +26,10 @@ fn a_second_start_changes_nothing() {
         shell.run(&format!("testnet up {options}")).expect(1, "testnet down");
     }
     assert_eq!(shell.json("testnet status"), before);
+
+    shell.must("testnet kill 1");
+    shell.must("testnet kill 2");
+    shell.run(UP).expect(5, "no node answers");
 }
 
 #[test]
@@ -54,9 +58,13 @@ fn the_record_only_improves_errors() {
     assert!(!at_home("wallet passphrase").text.contains("alice"));
     shell.must("testnet status");
 
+    shell.signal("--in-background", Signal::KILL);
+    eventually("only the nodes are left", || shell.processes("--in-background").is_empty());
+    at_home("testnet down").expect(0, "nodes of a killed testnet still run");
+
     shell.signal("", Signal::KILL);
     shell.expect_no_process();
-    assert!(!at_home("show").text.contains("a testnet runs"));
+    assert!(!at_home("show").text.contains("testnet-data"));
 
     // Not even root can write below a file.
     fs::remove_dir_all(&shell.home).unwrap();
@@ -98,6 +106,7 @@ fn a_late_stop_spares_the_next_network() {
     let shell = Shell::new();
     let mut old = shell.start(&format!("{FOREGROUND} --delete"));
     old.wait_for_text(READY);
+    shell.run("testnet reset").expect(1, "runs with --delete");
 
     shell.signal("--no-web", Signal::STOP);
     fs::rename(shell.data(), shell.root.join("moved")).unwrap();

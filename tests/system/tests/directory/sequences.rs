@@ -236,6 +236,11 @@ impl World {
         let victim = self.pick(&[SUPERVISOR, "node-1", ""]);
         println!("kill -9 {victim:?}");
         self.shell.signal(victim, Signal::KILL);
+
+        // `up` starts a crashed node again.
+        eventually("the node is back", || {
+            self.shell.processes(SUPERVISOR).is_empty() || self.shell.run("testnet rpc uptime --node 1").code == Some(0)
+        });
     }
 
     fn kill_wait(&mut self) {
@@ -279,6 +284,7 @@ impl World {
         for line in [
             "testnet status",
             "testnet pay 1",
+            "node rpc --data-dir testnet-data/node-1 stop",
             "wallet send bob 2 --yes --new-order",
             "wallet -w testnet-data/bob.wallet send alice 2 --yes --new-order",
         ] {
@@ -373,7 +379,7 @@ impl World {
 
     fn pay_from_home(&mut self) {
         self.up();
-        let line = self.pick(&["wallet send bob 3 --yes --new-order", "wallet -w bob balance", "testnet mine", "show"]);
+        let line = self.pick(&["wallet send bob 3 --yes --new-order", "wallet -wbob balance", "testnet mine", "show"]);
 
         let lost = self.shell.run_in(&self.shell.home, line);
         assert!(lost.code != Some(0), "a command has chosen a network by itself");

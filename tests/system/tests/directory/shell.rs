@@ -162,10 +162,11 @@ impl Finished {
         self
     }
 
-    /// The last command that it has printed, without `tally`.
+    /// The first command of its hint, without `tally`.
     #[track_caller]
     pub fn advice(&self) -> &str {
-        let (_, rest) = self.text.rsplit_once("`tally ").unwrap_or_else(|| panic!("no advice: {}", self.text));
+        let command = self.text.split_once("hint: ").and_then(|(_, hint)| hint.split_once("`tally "));
+        let (_, rest) = command.unwrap_or_else(|| panic!("no advice: {}", self.text));
         rest.split('`').next().unwrap()
     }
 }

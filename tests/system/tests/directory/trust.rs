@@ -74,7 +74,7 @@ fn a_mainnet_wallet_needs_its_path() {
     shell.must("wallet -w testnet-data/alice.wallet create --no-passphrase --network mainnet");
 
     for line in ["wallet xpub", "wallet -w alice xpub"] {
-        let refused = shell.run(line).expect(2, "would use the network mainnet");
+        let refused = shell.run(line).expect(2, "was made for mainnet");
         assert_eq!(refused.advice(), "wallet --wallet testnet-data/alice.wallet xpub");
         shell.must(refused.advice());
     }
@@ -84,4 +84,15 @@ fn a_mainnet_wallet_needs_its_path() {
     let rules = fs::read_to_string(&file).unwrap();
     fs::write(&file, rules.split("[[").next().unwrap().replace("\"dtally\"", "\"tally\"")).unwrap();
     shell.run("wallet xpub").expect(2, "has the addresses of mainnet");
+}
+
+#[test]
+fn a_wallet_of_another_testnet_needs_its_path() {
+    let shell = stopped();
+    fs::copy(stopped().data().join("alice.wallet"), shell.data().join("alice.wallet")).unwrap();
+    shell.must(UP);
+
+    shell.run("wallet xpub").expect(2, "was made for local-");
+    shell.run("wallet -w bob --network devnet xpub").expect(2, "would use the network devnet");
+    assert!(!shell.run_in(&shell.home, "wallet xpub").text.contains("alice.wallet"), "advice must not skip the check");
 }

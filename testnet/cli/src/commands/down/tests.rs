@@ -121,3 +121,15 @@ fn a_directory_without_a_network_is_left_alone() {
     }
     assert!(layout.attackers_dir().exists() && layout.network_file().exists());
 }
+
+#[test]
+fn without_a_network_only_unmistakable_leftovers_go() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let layout = Layout::create(Some(dir.path())).expect("a layout");
+    for name in ["settings.json.new", "alice.wallet.wait-1.lock"] {
+        fs::write(dir.path().join(name), "").expect("written");
+    }
+
+    down_with(&layout, true, true);
+    assert_eq!(layout.names().expect("it stays"), ["settings.json.new"]);
+}

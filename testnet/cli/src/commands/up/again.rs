@@ -71,6 +71,7 @@ fn ending_option(values: &Values) -> Option<&'static str> {
 
 fn summarize(layout: &Layout, args: &UpArgs) -> Result<(), Error> {
     let report = Report::of_running(layout)?;
+    report.require_answer()?;
     let page = ControlFile::load(layout)?.map(|file| file.page());
 
     detach::note("the network already runs");
@@ -94,6 +95,7 @@ pub(super) fn values_of(net: &Testnet, args: &UpArgs) -> Result<Values, Error> {
         spacing: args.spacing.or(Some(rules::load(&net.layout)?.spacing_seconds)),
         old_rules: args.old_rules.or(settings.old_rules.len().try_into().ok()),
         index_engine: settings.index_engine.or(Some(IndexEngine::Fjall)),
+        log: args.log.clone().or_else(|| Some("info".to_owned())),
         ..args.clone()
     }))
 }

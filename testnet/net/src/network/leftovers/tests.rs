@@ -30,6 +30,8 @@ fn only_our_own_temporary_files_are_leftovers() {
         "alice.wallet.backup.tmp",
         "alice.wallet.receipts",
         "alice.wallet.wait-for-me.lock",
+        "my.wallet.tmp",
+        "my.wallet.toml.new",
         "my.fresh.wallet",
         "state.json",
     ] {
