@@ -53,8 +53,14 @@ impl Controls {
     /// Carries out a control. Those for nodes work on the phones of a class too, by their nicknames.
     pub fn run(&self, action: &Action) -> Result<Answer, Error> {
         self.hub.note_use();
+        let were_cut = self.net.supervisor().wiring().cut.clone();
         let answer = self.dispatch(action);
         self.show_network();
+
+        // Only afterwards, so that the page shows the healed links before the reorg.
+        if matches!(action, Action::Heal { .. }) {
+            self.net.wait_for_links(|link| were_cut.contains(link));
+        }
         answer
     }
 

@@ -172,9 +172,6 @@ impl Testnet {
         });
         // The links have changed even if `status` cannot learn it.
         let _ = self.save_state();
-        if !cut {
-            self.wait_for_links(|link| changed.contains(link));
-        }
 
         let names = |link: &Link| Pair { a: nodes[link.to].name.clone(), b: nodes[link.from].name.clone() };
         let links = changed.iter().map(names).collect();
@@ -314,7 +311,7 @@ impl Testnet {
 
     /// Gives these links a moment to connect, so that the next command does not find the network split. A ban or a
     /// router may prevent that, which is not an error.
-    fn wait_for_links(&self, is_awaited: impl Fn(&Link) -> bool) {
+    pub fn wait_for_links(&self, is_awaited: impl Fn(&Link) -> bool) {
         let mut links = self.open_links();
         links.retain(is_awaited);
         let ends = Vec::from_iter(BTreeSet::from_iter(links.iter().flat_map(|link| [link.from, link.to])));
