@@ -155,6 +155,14 @@ impl<'a> Facts<'a> {
         longest
     }
 
+    /// Whether the best chain has another block at the height of this one. A block can also be missing there because
+    /// it was read before any node reported it as its tip.
+    fn has_rival(&self, hash: &BlockHash) -> bool {
+        let tree = &self.room.tree;
+        let height = tree.chain(hash).next().map(|block| block.view.height);
+        tree.best_chain().any(|other| Some(other.view.height) == height && other.view.hash != *hash)
+    }
+
     /// The verdict on the last attack.
     fn verdict(&self) -> Option<&'a Verdict> {
         let attack = self.room.attack.as_ref()?;
@@ -253,7 +261,7 @@ impl Memory {
         for payment in facts.payments().filter(|payment| !payment.blocks.is_empty()) {
             match payment.height {
                 Some(height) if self.lost.remove(&payment.txid).is_some() => self.found = Some(height.get()),
-                None if facts.is_agreed => {
+                None if facts.is_agreed && payment.blocks.iter().all(|hash| facts.has_rival(hash)) => {
                     self.lost.entry(payment.txid).or_insert(facts.room.tree.height());
                 }
                 _ => {}

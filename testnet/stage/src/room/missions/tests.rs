@@ -1,6 +1,8 @@
 use std::collections::BTreeSet;
 
 use serde_json::json;
+use tally_primitives::hash::Txid;
+use tally_primitives::units::Amount;
 use tally_testnet_core::languages::Language;
 
 use super::super::tests::{START_MS, described, room, spread};
@@ -69,4 +71,19 @@ fn those_who_watch_have_no_missions() {
     room.drain(START_MS + 1);
     let snapshot = serde_json::to_value(room.snapshot(START_MS)).expect("JSON");
     assert!(snapshot.get("missions").is_none());
+}
+
+#[test]
+fn a_block_that_is_read_early_loses_no_payment() {
+    let mut room = room();
+    let txid = Txid::from_bytes([7; 32]);
+    room.accepted(0, txid, Amount::ZERO, 200, START_MS + 1000);
+    let mut first = described(1, Some(0), 1, Some(0));
+    first.txids.push(txid);
+
+    room.block(&first, START_MS + 2000);
+    room.drain(START_MS + 2000);
+    spread(&mut room, &first, &[0, 1, 2, 3], START_MS + 3000);
+    room.drain(START_MS + 3000);
+    assert_eq!(room.missions.memory.found, None);
 }
