@@ -30,13 +30,13 @@ pub const NAMES_FILE: &str = "names.toml";
 pub const LOCK_FILE: &str = "up.lock";
 /// Locked while the network runs with `--trust-dir`. The file alone permits nothing.
 pub const TRUST_FILE: &str = "up.lock.trust";
-/// What the network was made with.
+/// The settings that the network was made with.
 pub const SETTINGS_FILE: &str = "settings.json";
 /// In a node's directory; locked while that node runs.
 pub const NODE_LOCK_FILE: &str = ".lock";
 
-/// Gives a starting node the seconds by which its testnet's date is ahead. Unlike an option, a variable does not keep an
-/// earlier version from starting.
+/// Gives a starting node the seconds by which its testnet's date is ahead. Unlike an option, a variable does not keep
+/// an earlier version from starting.
 pub const CLOCK_AHEAD_VARIABLE: &str = "TALLY_TESTNET_CLOCK_AHEAD";
 
 /// Why there is no local testnet to use.

@@ -245,8 +245,8 @@ impl Wallet {
     }
 }
 
-/// Merges two lists that have the newest entry first. A block's time is not exact, so a replaced transaction stays below
-/// its replacement whatever the times say.
+/// Merges two lists that have the newest entry first. A block's time is not exact, so a replaced transaction stays
+/// below its replacement whatever the times say.
 fn merge(present: Vec<Entry>, absent: Vec<Entry>) -> Vec<Entry> {
     let mut unlisted: BTreeSet<Txid> = present.iter().map(|entry| entry.txid).collect();
     let mut absent = absent.into_iter().peekable();

@@ -145,8 +145,9 @@ impl Error {
         let text = String::from_utf8_lossy(stderr);
         let find = |start: &str| text.lines().find_map(|line| line.strip_prefix(start)).map(str::to_owned);
         let message = find("error: ").or_else(|| text.lines().next().map(str::to_owned));
+        let silence = if code.is_some() { "it failed without a message" } else { "interrupted by a signal" };
         Error::Refused {
-            message: message.unwrap_or_else(|| "it failed without a message".to_owned()),
+            message: message.unwrap_or_else(|| silence.to_owned()),
             hint: find("hint: "),
             code: code.and_then(|code| u8::try_from(code).ok()).unwrap_or(1),
         }

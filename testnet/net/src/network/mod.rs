@@ -123,12 +123,12 @@ pub fn with_money(
 /// `state.json`, and a user who types the wrong directory must not lose files. Two files tell that there is a network,
 /// so one of them may be damaged.
 pub fn refuse_strangers(layout: &Layout) -> Result<(), Error> {
-    if is_network(layout)? { Ok(()) } else { refuse_other_files(layout, |_| false) }
+    unless_network(layout, refuse_other_files(layout, |_| false))
 }
 
 /// The same for a directory in which a network will start: there may be wallets, which `up` does not change.
 pub fn refuse_strangers_beside_wallets(layout: &Layout) -> Result<(), Error> {
-    if is_network(layout)? { Ok(()) } else { refuse_all_but_wallets(layout) }
+    unless_network(layout, refuse_all_but_wallets(layout))
 }
 
 /// Fails if the directory contains anything but the lock and wallets, or if a wallet has a name that `up` needs.
@@ -136,6 +136,11 @@ pub fn refuse_all_but_wallets(layout: &Layout) -> Result<(), Error> {
     refuse_other_files(layout, |name| {
         people::name_in(name).is_some() || wallets::owner_of(name).is_some_and(|owner| !people::is_reserved(owner))
     })
+}
+
+/// The files are listed first, because another `up` may begin to make a network at any moment.
+fn unless_network(layout: &Layout, refusal: Result<(), Error>) -> Result<(), Error> {
+    if is_network(layout)? { Ok(()) } else { refusal }
 }
 
 fn is_network(layout: &Layout) -> Result<bool, Error> {

@@ -18,7 +18,7 @@ use crate::commands::status::Report;
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// How often to find the directory locked without a [`Holder`]. An `up` writes that just after it has taken the lock.
-const MAX_UNKNOWN: u32 = 10;
+const MAX_UNKNOWN: u32 = 30;
 
 /// A network with one of these options ends by itself, so a later command cannot rely on it.
 const ENDING: [&str; 3] = ["--for", "--delete", "--until-eof"];
