@@ -15,9 +15,11 @@ use tally_net::terminal::{Colours, Size, aligned, print_json, print_line};
 use tally_net::testnet::Survey;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
+use tally_process::files::is_held;
 use tally_process::lines::say;
 use tally_process::shell;
 use tally_process::tally::commands_in;
+use tally_process::testnet::NODE_LOCK_FILE;
 use tally_room::access::ControlFile;
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::state::{Agreement, NetworkState, Sentence};
@@ -30,12 +32,12 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
     let layout = args.dir.open()?;
     let report = Report::of_running(&layout)?;
 
-    let is_held = layout.is_locked()?;
-    if !is_held {
+    let is_up = layout.is_locked()?;
+    if !is_up {
         let dir = shell::word(layout.dir());
         say(&format!("note: `testnet up` was killed, but its nodes still run; `testnet down --dir {dir}` stops them"));
     }
-    if is_held && attack_waits(&layout) {
+    if is_up && attack_waits(&layout) {
         say(ATTACK_WAITS);
     }
 
@@ -57,8 +59,12 @@ fn find_processes(layout: &Layout) -> Result<State, Error> {
         state.nodes = nodes::names(layout)?.into_iter().map(unknown).collect();
     }
     for node in &mut state.nodes {
-        node.pid = alive.iter().find(|process| process.node == node.name).map(|process| process.pid);
-        let file = node.pid.and_then(|pid| NodeFile::read(&layout.node_dir(&node.name)).filter(|file| file.pid == pid));
+        let dir = layout.node_dir(&node.name);
+        let file = is_held(&dir.join(NODE_LOCK_FILE)).then(|| NodeFile::read(&dir)).flatten();
+
+        // Not every system lists the processes, and a starting node has no file yet.
+        let listed = alive.iter().find(|process| process.node == node.name).map(|process| process.pid);
+        node.pid = listed.or(file.as_ref().map(|file| file.pid));
         node.addresses = file.map(Into::into).or(node.addresses);
     }
     Ok(state)
