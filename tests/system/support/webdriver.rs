@@ -170,7 +170,14 @@ impl Browser {
     /// The value of a JavaScript expression.
     #[track_caller]
     pub fn eval(&self, expression: &str) -> Value {
-        self.post(&self.path("execute/sync"), &json!({ "script": format!("return {expression};"), "args": [] }))
+        match self.try_eval(expression) {
+            Ok(value) => value,
+            Err(error) => panic!("{expression}: {error}"),
+        }
+    }
+
+    fn try_eval(&self, expression: &str) -> Result<Value, String> {
+        self.try_post(&self.path("execute/sync"), &json!({ "script": format!("return {expression};"), "args": [] }))
     }
 
     /// The texts of all elements that a CSS selector finds.
@@ -258,8 +265,21 @@ const LISTEN_FOR_COMPLAINTS: &str = "(() => {
     document.addEventListener('securitypolicyviolation', (event) => complaints.push(event.violatedDirective));
 })()";
 
+/// The page's text, and the blocks that the stage draws.
+const WHAT_IS_SHOWN: &str = "({
+    text: document.body.innerText.slice(0, 3000),
+    blocks: [...document.querySelectorAll('[data-block]')].map(({ dataset }) => `${dataset.height} ${dataset.tone}`),
+})";
+
 impl Drop for Browser {
     fn drop(&mut self) {
+        // A rare failure must be understood from the test's output alone.
+        if std::thread::panicking()
+            && let Ok(shown) = self.try_eval(WHAT_IS_SHOWN)
+        {
+            eprintln!("the page at the failure: {shown}");
+        }
+
         if !self.session.is_empty() {
             let url = format!("http://127.0.0.1:{}/session/{}", self.driver.port, self.session);
             // If this fails, the end of the driver also ends the browser.
