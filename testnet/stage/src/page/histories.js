@@ -53,7 +53,7 @@ export function histories(room) {
     });
     const tones = new Map();
     for (const branch of branches) for (const node of branch.nodes) tones.set(node, branch.tone);
-    placeLost(room, places);
+    placeLost(room, places, branches);
     const height = Math.max(0, ...branches.filter((branch) => !branch.secret).map((branch) => branch.height));
     return { picture: { branches, height, places, tones, groups: groupsOf(room) }, colours };
 }
@@ -142,8 +142,20 @@ function rootOf(room, leaf, common) {
 /** The running nodes at each tip. @returns {Map<string, number[]>} */
 export function followers(room) {
     const tips = new Map();
-    for (const node of room.running) if (room.blocks.has(node.tip)) push(tips, node.tip, node.index);
+    for (const node of room.running) {
+        const tip = room.knownTip(node);
+        if (tip) push(tips, tip, node.index);
+    }
     return tips;
+}
+
+/**
+ * Whether a block builds on the tip of a history. It is not lost then: the nodes report their new tips a moment later.
+ * @param {{ prev: string }} block
+ * @param {Branch[]} branches
+ */
+export function extendsTip(block, branches) {
+    return branches.some(({ tip }) => tip === block.prev);
 }
 
 /**
@@ -247,10 +259,12 @@ function workSince(room, leaf, fork) {
 const number = (hex) => BigInt(`0x${hex}`);
 
 /** Places the branches that no node follows where there is space. The others are not drawn. */
-function placeLost(room, places) {
+function placeLost(room, places, branches) {
     const taken = Array.from({ length: LANES }, () => []);
     for (const [hash, { lane }] of places) taken[lane].push(room.blocks.get(hash).height);
     for (const run of sideBranches(room, places)) {
+        if (extendsTip(run.at(-1), branches)) continue;
+
         const [from, to] = [run.at(-1).height - 1, run[0].height + 1];
         const lane = taken.findIndex(
             (heights, index) => index > 0 && heights.every((height) => height < from || height > to),

@@ -136,7 +136,7 @@ export class Moments {
             );
             if (this.fork.parted || this.isFork) {
                 const own = [...this.fork.places].filter(
-                    ([hash, { tone }]) => tone !== "plain" && open[0].blocks.has(hash),
+                    ([hash, { tone }]) => tone !== "plain" && tone !== "lost" && open[0].blocks.has(hash),
                 );
                 const tints = new Map(own.map(([hash, { tone }]) => [hash, tone]));
                 this.joined = {

@@ -1,6 +1,7 @@
 // Writes people, amounts, and the state of a payment as short texts.
 
 import { mark } from "./dom.js";
+import { extendsTip } from "./histories.js";
 import { language, say } from "./words.js";
 
 /** Notches in a TALLY. A notch is the smallest unit. */
@@ -79,7 +80,8 @@ export function whereIs(payment, room, picture) {
             height: block.height,
         };
     }
-    return underWay(payment, room, blocks, payment.height ?? null);
+    const dropped = blocks.filter((one) => !extendsTip(one, living));
+    return underWay(payment, room, dropped, payment.height ?? null);
 }
 
 /**

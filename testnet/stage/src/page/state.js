@@ -67,6 +67,8 @@ export class Room {
         this.network = snapshot.network ?? null;
         this.version = snapshot.version ?? "";
         this.nodes = new Map((snapshot.nodes ?? []).map((node) => [node.index, node]));
+        /** By node: its last tip whose block was known. @type {Map<number, string | undefined>} */
+        this.earlierTips = new Map();
         this.links = new Map((snapshot.links ?? []).map((link) => [linkKey(link), link]));
         this.blocks = new Map((snapshot.blocks ?? []).map((block) => [block.hash, block]));
         this.payments = new Map();
@@ -180,6 +182,19 @@ export class Room {
         return this.running.filter((node) => !node.phone);
     }
 
+    /**
+     * A node may report its tip before the block is known here. Until then it stays at its earlier tip, or else its
+     * history would seem to have lost. A phone's block may never become known.
+     * @param {{ index: number, tip: string, height: number, phone?: any }} node
+     * @returns {string | undefined}
+     */
+    knownTip(node) {
+        if (this.blocks.has(node.tip)) return node.tip;
+
+        const earlier = this.blocks.get(this.earlierTips.get(node.index));
+        return !node.phone && earlier?.height < node.height ? earlier.hash : undefined;
+    }
+
     /** The links as the stage draws them. */
     get linksShown() {
         return [...this.links.values()].map((link) => (this.hidesCuts ? { ...link, state: "up" } : link));
@@ -290,6 +305,7 @@ export class Room {
 
     setNode(node) {
         const before = this.nodes.get(node.index);
+        if (before) this.earlierTips.set(node.index, this.knownTip(before));
         this.nodes.set(node.index, node);
         this.touch("nodes");
         if (!before) this.touch("shape");
@@ -329,9 +345,7 @@ export class Room {
     setTip({ node: index, hash, height, reorg_depth: depth }) {
         const node = this.nodes.get(index);
         if (!node) return;
-        this.nodes.set(index, { ...node, tip: hash, height });
-        this.touch("nodes");
-        this.touch("blocks");
+        this.setNode({ ...node, tip: hash, height });
         if (depth > 0) this.tellReorganisation(index, hash, depth);
     }
 
