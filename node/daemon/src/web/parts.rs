@@ -359,6 +359,13 @@ pub(super) fn block_time_cell(seconds: u32) -> Markup {
     html! { td.time title=(utc(seconds)) { (block_age(seconds)) } }
 }
 
+/// The same for the confirmation of a transaction.
+pub(super) fn confirmation_time_cell(height: Height, seconds: u32) -> Markup {
+    let clocks = clock::clocks();
+    let arrived = clocks.date_of_block(height, BlockTime(seconds));
+    html! { td.time title=(utc(arrived.0)) { (clocks.time_since(arrived)) } }
+}
+
 pub(super) fn block_age(seconds: u32) -> Age {
     clock::clocks().block_age(BlockTime(seconds))
 }

@@ -27,7 +27,8 @@ fn a_payment_has_one_date_after_a_night() {
     aged::make(&shell.program, &shell.data(), 30).unwrap();
     shell.must("testnet up -d");
 
-    let first = shell.json("wallet send bob 1 --yes")["txid"].clone();
+    let address = shell.json("wallet -w bob address")["address"].as_str().unwrap().to_owned();
+    let first = shell.json(&format!("wallet send {address} 1 --yes"))["txid"].clone();
     let second = shell.json(&format!("wallet bump {} --yes", first.as_str().unwrap()))["txid"].clone();
     shell.must("testnet mine");
     shell.must("testnet restart 1");
@@ -42,6 +43,13 @@ fn a_payment_has_one_date_after_a_night() {
     let txid = second.as_str().unwrap();
     for line in [&format!("show {txid}"), &format!("wallet transaction {txid}"), "wallet -w bob history"] {
         shell.run(line).expect(0, &date);
+    }
+
+    let status = shell.json("testnet status");
+    let explorer = status["nodes"][0]["web"].as_str().unwrap();
+    for path in [format!("tx/{txid}"), format!("address/{address}")] {
+        let page = || ureq::get(format!("{explorer}/{path}")).call().ok()?.body_mut().read_to_string().ok();
+        eventually(&format!("{path} has the date {date}"), || page().is_some_and(|page| page.contains(&date)));
     }
 }
 

@@ -304,7 +304,10 @@ fn table(rows: &[HistoryRow]) -> Markup {
             tr {
                 td { (parts::transaction(&row.txid, None)) }
                 td.number { @match &row.height { Some(height) => { (parts::block_at(*height)) } None => { span.warn { "unconfirmed" } } } }
-                @if row.height.is_some() { (parts::block_time_cell(row.time)) } @else { (parts::time_cell(row.time)) }
+                @match row.height {
+                    Some(height) => { (parts::confirmation_time_cell(height, row.time)) }
+                    None => { (parts::time_cell(row.time)) }
+                }
                 td.number { @if row.received > Amount::ZERO { span.good { "+" (row.received) } } }
                 td.number { @if row.spent > Amount::ZERO { span.bad { "−" (row.spent) } } }
             }
