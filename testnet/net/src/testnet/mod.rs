@@ -28,7 +28,7 @@ use crate::network::{NodeState, Person, Programs, Settings, State, people, walle
 use crate::nodes::homes::{Traversal, calls};
 use crate::nodes::{Notice, Supervisor, Watch, client, links, save_date, set_date_of_all};
 use crate::terminal::Interrupts;
-use progress::{STALL_LIMIT, Starting, Wait, describe_sync, lacking};
+use progress::{LastAnswers, STALL_LIMIT, Starting, Wait, describe_sync};
 
 pub use claim::Claim;
 pub use controls::MINE_LIMIT;
@@ -39,7 +39,8 @@ pub use survey::Survey;
 /// Between two looks while nodes behind routers meet, which may take seconds.
 const MEETING_PAUSE: Duration = Duration::from_millis(100);
 
-/// A start is over when the nodes have gained no header and no block for this time.
+/// A start is over when the nodes have gained no header and no block for this time. Nodes that are silent, far behind
+/// or behind routers get [`STALL_LIMIT`].
 const SYNC_LIMIT: Duration = Duration::from_secs(20);
 
 /// How long a start waits for the miners to decide a tie.
@@ -131,8 +132,8 @@ impl Testnet {
     /// agree then, the survey says why: only a running network can be mended.
     pub fn connect(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<Survey, Error> {
         let (wiring, nodes) = self.wiring_and_nodes();
-        let limit = if wiring.homes.is_some() { STALL_LIMIT } else { SYNC_LIMIT };
-        let mut wait = Wait::start_at(lacking(&lock(&self.watch).ask(&self.layout, &nodes)), limit);
+        let mut answers = LastAnswers::new(lock(&self.watch).ask(&self.layout, &nodes));
+        let mut wait = Wait::start_at(answers.progress(), SYNC_LIMIT);
         links::make_all(&self.layout, &nodes, &wiring)
             .map_err(|error| self.layout.not_in_sync(wait.elapsed(), error.to_string()))?;
 
@@ -141,9 +142,14 @@ impl Testnet {
             let calls = calls(&self.layout, &self.processes());
             let survey = Survey { calls, ..self.survey() };
             let Some(text) = self.missing(&survey, wait.elapsed()) else { return Ok(survey) };
-            if wait.has_stalled(Instant::now(), || lacking(&survey.health)) {
+
+            let is_busy = !survey.state.silent.is_empty() || describe_sync(&survey.health).is_some();
+            wait.set_limit(if is_busy || wiring.homes.is_some() { STALL_LIMIT } else { SYNC_LIMIT });
+            answers.update(&survey.health);
+            if wait.has_stalled(Instant::now(), || answers.progress()) {
                 return Ok(survey);
             }
+
             progress(&text);
             interrupts.pause(if survey.calls.is_empty() { wait.pause() } else { MEETING_PAUSE })?;
         }

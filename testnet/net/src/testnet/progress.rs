@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
+use tally_primitives::units::Height;
 use tally_process::system::processor_seconds;
 use tally_testnet_core::topology::node_name;
 
@@ -29,6 +30,10 @@ impl<T: Ord> Wait<T> {
     /// A wait with its own limit, whose progress at the start is known.
     pub fn start_at(progress: T, limit: Duration) -> Wait<T> {
         Wait { limit, best: Some(progress), ..Wait::start() }
+    }
+
+    pub fn set_limit(&mut self, limit: Duration) {
+        self.limit = limit;
     }
 
     pub fn has_stalled(&mut self, now: Instant, measure: impl FnOnce() -> T) -> bool {
@@ -70,12 +75,41 @@ impl Starting {
     }
 }
 
-/// The headers and blocks that all nodes together still lack. Heights alone would not do as a measure: they also grow
-/// on two branches that never meet.
-pub fn lacking(health: &[Option<Health>]) -> Reverse<u64> {
-    let best = health.iter().flatten().map(|node| u64::from(node.headers.get())).max().unwrap_or(u32::MAX.into());
-    let has = |node: &Health| u64::from(node.headers.get()) + u64::from(node.height.get());
-    Reverse(health.iter().map(|node| (2 * best).saturating_sub(node.as_ref().map_or(0, has))).sum())
+/// The last answer of each node. A busy node may miss a question, and has lost no block by that.
+#[derive(Debug)]
+pub struct LastAnswers(Vec<Option<Health>>);
+
+/// How far the nodes' sync is.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Syncing {
+    /// It counts first, because a node's first answer may show that the others lack more than it seemed.
+    answered: usize,
+    /// The headers and blocks that these nodes together still lack. Heights alone would not do as a measure: they also
+    /// grow on two branches that never meet.
+    lacking: Reverse<u64>,
+}
+
+impl LastAnswers {
+    pub fn new(health: Vec<Option<Health>>) -> LastAnswers {
+        LastAnswers(health)
+    }
+
+    pub fn update(&mut self, health: &[Option<Health>]) {
+        for (last, answer) in self.0.iter_mut().zip(health) {
+            if answer.is_some() {
+                last.clone_from(answer);
+            }
+        }
+    }
+
+    pub fn progress(&self) -> Syncing {
+        let nodes = || self.0.iter().flatten();
+        let best = nodes().map(|node| node.headers.get()).max().unwrap_or(0);
+        let lacks = |height: Height| u64::from(best.saturating_sub(height.get()));
+
+        let lacking = nodes().map(|node| lacks(node.headers) + lacks(node.height)).sum();
+        Syncing { answered: nodes().count(), lacking: Reverse(lacking) }
+    }
 }
 
 /// How far the slowest node is, unless it is only a few blocks behind.

@@ -13,7 +13,7 @@ use tally_process::files::{NewFile, Readers};
 use tally_testnet_core::answer::Answer;
 
 use super::Testnet;
-use super::progress::{Wait, lacking};
+use super::progress::{LastAnswers, Wait};
 use crate::files::{Error, remove_if_there};
 use crate::nodes::own_program::OwnProgram;
 use crate::nodes::{client, raw_block};
@@ -148,9 +148,15 @@ impl Testnet {
 
     /// Waits until each node has accepted or refused the chains of the others.
     pub(super) fn wait_for_verdicts(&self) {
-        let mut wait = Wait::start_at(lacking(&self.survey().health), VERDICT_LIMIT);
-        while !self.is_stopping() && !wait.has_stalled(Instant::now(), || lacking(&self.survey().health)) {
-            if self.wait(MEND_EVERY, || self.survey().has_all_verdicts().then_some(())).is_some() {
+        let mut answers = LastAnswers::new(self.survey().health);
+        let mut wait = Wait::start_at(answers.progress(), VERDICT_LIMIT);
+        while !self.is_stopping() && !wait.has_stalled(Instant::now(), || answers.progress()) {
+            let all_verdicts = || {
+                let survey = self.survey();
+                answers.update(&survey.health);
+                survey.has_all_verdicts().then_some(())
+            };
+            if self.wait(MEND_EVERY, all_verdicts).is_some() {
                 return;
             }
 

@@ -1,6 +1,5 @@
 use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
-use tally_primitives::units::Height;
 
 use super::*;
 
@@ -20,9 +19,11 @@ fn node(headers: u32, height: u32) -> Option<Health> {
 fn stalls_at(second: impl Fn(u32) -> Option<Health>) -> Option<u32> {
     let mut wait = Wait::start();
     let started = wait.started;
+    let mut answers = LastAnswers::new(vec![None, None]);
     (0..100).find(|minute| {
         let tip = 100_000 + 20 * minute;
-        wait.has_stalled(started + STALL_LIMIT * *minute, || lacking(&[node(tip, tip), second(*minute)]))
+        answers.update(&[node(tip, tip), second(*minute)]);
+        wait.has_stalled(started + STALL_LIMIT * *minute, || answers.progress())
     })
 }
 
@@ -37,6 +38,26 @@ fn a_wait_ends_when_the_progress_does() {
     assert_eq!(stalls_at(|minute| node(100_000, 100 * minute.min(7))), Some(8));
     assert_eq!(stalls_at(|_| None), Some(2));
     assert_eq!(stalls_at(|minute| node(20 * minute, 20 * minute)), Some(2), "it mines another branch");
+}
+
+#[test]
+fn a_missed_question_undoes_no_progress() {
+    let mut answers = LastAnswers::new(vec![node(900, 900), node(900, 100)]);
+    let before = answers.progress();
+
+    answers.update(&[None, node(900, 500)]);
+    answers.update(&[node(900, 900), None]);
+    assert_eq!(answers.progress(), Syncing { answered: 2, lacking: Reverse(400) });
+    assert!(answers.progress() > before);
+}
+
+#[test]
+fn a_late_first_answer_is_progress() {
+    let mut answers = LastAnswers::new(vec![None, node(0, 0)]);
+    let before = answers.progress();
+
+    answers.update(&[node(900, 900), node(900, 100)]);
+    assert!(answers.progress() > before);
 }
 
 #[test]
