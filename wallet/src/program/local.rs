@@ -116,7 +116,8 @@ fn is_missing(path: &Path) -> bool {
 pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
     match error {
         ProgramError::NotOfTestnet { wallet, .. } => {
-            Some(format!("if you trust this wallet and its settings, give its path: `{}`", with_file(wallet, words)))
+            let command = with_other_file(wallet, words).unwrap_or_else(|| with_file(wallet, words));
+            Some(format!("if you trust this wallet and its settings, give its path: `{command}`"))
         }
         ProgramError::Wallet(WalletError::File(FileError::Missing { path })) => for_missing_wallet(path),
         ProgramError::Wallet(WalletError::Policy(PolicyUseError::Unknown { .. })) => for_payer(words),
@@ -224,6 +225,21 @@ fn as_person(person: &str, words: &[OsString]) -> String {
 
 fn with_file(wallet: &Path, words: &[OsString]) -> String {
     format!("wallet --wallet {} {}", shell::word(wallet), without_wallet(words))
+}
+
+/// The same command line with the path of a swap's second wallet. `None` unless `--other-wallet` names its person.
+fn with_other_file(wallet: &Path, words: &[OsString]) -> Option<String> {
+    let mut words = words.to_vec();
+    let person = take_option(&mut words, "--other-wallet")?;
+    if testnet::wallet_of(&person)? != wallet {
+        return None;
+    }
+
+    let end_of_options = words.iter().position(|word| word == "--").unwrap_or(words.len());
+    words.splice(end_of_options..end_of_options, ["--other-wallet".into(), wallet.into()]);
+
+    let rest: Vec<String> = words.iter().skip(1).map(shell::word).collect();
+    Some(format!("wallet {}", rest.join(" ")))
 }
 
 fn without_wallet(words: &[OsString]) -> String {

@@ -96,3 +96,24 @@ fn a_wallet_of_another_testnet_needs_its_path() {
     shell.run("wallet -w bob --network devnet xpub").expect(2, "would use the network devnet");
     assert!(!shell.run_in(&shell.home, "wallet xpub").text.contains("alice.wallet"), "advice must not skip the check");
 }
+
+#[test]
+fn the_advice_for_a_swap_keeps_its_direction() {
+    let shell = stopped();
+    fs::write(shell.data().join("bob.wallet.toml"), "names = '../names.toml'").unwrap();
+
+    let offer = "swap offer --give 1 --get 2";
+    let bob = "testnet-data/bob.wallet";
+    let cases = [
+        (format!("-w mine {offer} --other-wallet bob deal"), format!("-w mine {offer} deal --other-wallet {bob}")),
+        (format!("{offer} --other-wallet=Bob -- deal"), format!("{offer} --other-wallet {bob} -- deal")),
+        (
+            format!("-w bob {offer} deal --other-wallet alice"),
+            format!("--wallet {bob} {offer} deal --other-wallet alice"),
+        ),
+    ];
+    for (typed, advised) in cases {
+        let refused = shell.run(&format!("wallet {typed}")).expect(2, "outside the local testnet");
+        assert_eq!(refused.advice(), format!("wallet {advised}"));
+    }
+}
