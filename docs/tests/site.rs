@@ -27,7 +27,7 @@ fn quoted(folder: &str, extension: &str, before: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_book_shows_every_scene() {
-    let scenes = ["\n    id: \"", "= { id: \""].map(|before| quoted("testnet/stage/src/page", "js", before));
+    let scenes = ["\n    id: \"", "= { id: \""].map(|before| quoted("testnet/ui/src/page", "js", before));
     let scenes = &scenes[0] | &scenes[1];
     assert!(scenes.contains("fork"), "{scenes:?}");
     let scenes: BTreeSet<String> = scenes.iter().map(|scene| format!("#scene={scene}")).collect();

@@ -223,7 +223,7 @@ const PURE_FOLDERS: [&str; 14] = [
     "shared/stratum/src",
     "node/core/src",
     "testnet/sim/src",
-    "testnet/stage/src",
+    "testnet/ui/src",
     "testnet/browser/src",
     "testnet/core/src",
     "testnet/labs/src/simulated",
