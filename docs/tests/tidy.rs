@@ -193,7 +193,7 @@ const PROGRAM_FOLDERS: [&str; 10] = [
     "wallet/src",
     "miner/app/src",
     "testnet/net/src",
-    "testnet/room/src",
+    "testnet/control-room/src",
     "testnet/labs/src",
     "testnet/class/src",
     "testnet/cli/src",
