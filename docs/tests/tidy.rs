@@ -194,8 +194,8 @@ const PROGRAM_FOLDERS: [&str; 10] = [
     "miner/app/src",
     "testnet/net/src",
     "testnet/control-room/src",
-    "testnet/labs/src",
-    "testnet/class/src",
+    "testnet/course/labs/src",
+    "testnet/course/class/src",
     "testnet/cli/src",
     "tally/src",
 ];
@@ -224,11 +224,11 @@ const PURE_FOLDERS: [&str; 14] = [
     "node/core/src",
     "testnet/sim/src",
     "testnet/ui/src",
-    "testnet/browser/src",
+    "testnet/course/playground/src",
     "testnet/core/src",
-    "testnet/labs/src/simulated",
-    "testnet/class/core/src",
-    "testnet/class/phone/src",
+    "testnet/course/labs/src/simulated",
+    "testnet/course/class/core/src",
+    "testnet/course/class/phone/src",
 ];
 const IMPURE_WORDS: [&str; 14] = [
     "HashMap",
@@ -251,7 +251,7 @@ const IMPURE_WORDS: [&str; 14] = [
 const PURE_NEVERTHELESS: [(&str, &str, &str); 2] = [
     ("node/core/src/chain/ids.rs", "HashMap", "its hasher is the same in every run, unless a program sets a key"),
     (
-        "testnet/class/phone/src/exports.rs",
+        "testnet/course/class/phone/src/exports.rs",
         "getrandom",
         "the browser gives random bytes, and there is no other source in a module",
     ),
@@ -263,10 +263,10 @@ const UNSAFE_FOLDERS: [&str; 2] = ["miner/kernels/", "shared/lanes/"];
 /// Files outside of them with the word `unsafe`, each with the reason.
 const UNSAFE_NEVERTHELESS: [(&str, &str); 2] = [
     (
-        "testnet/browser/src/exports.rs",
+        "testnet/course/playground/src/exports.rs",
         "JavaScript finds functions by their names, and the attribute that keeps a name counts as unsafe",
     ),
-    ("testnet/class/phone/src/exports.rs", "the same, and JavaScript fills memory with random bytes"),
+    ("testnet/course/class/phone/src/exports.rs", "the same, and JavaScript fills memory with random bytes"),
 ];
 
 /// The wallet's program. The rest of the crate is a library that does not know it, and these words would tie the two together.

@@ -13,7 +13,7 @@
 //! 6. Give people a way to it: a button, as for each node in `testnet/ui/src/page/nodes.js`, or a subcommand in
 //!    `testnet/cli/src/commands/mod.rs`. Python has it already, as `net.control(…)`.
 //!
-//! Names and fields are promises. `testnet/browser/tests/released.rs` has those of released versions, and
+//! Names and fields are promises. `testnet/course/playground/tests/released.rs` has those of released versions, and
 //! `docs/src/metrics.md` lists them for users.
 
 use serde::{Deserialize, Serialize};

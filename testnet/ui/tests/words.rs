@@ -34,7 +34,7 @@ fn sources() -> Vec<(String, String)> {
 /// if no part of it is computed. Only missions compute theirs.
 #[test]
 fn texts_and_their_uses_agree() {
-    let lines = FILES[0].1.lines().chain(include_str!("../../class/page/en.js").lines());
+    let lines = FILES[0].1.lines().chain(include_str!("../../course/class/page/en.js").lines());
     let texts: BTreeSet<&str> = lines.filter_map(|line| line.trim().strip_prefix('"')?.split('"').next()).collect();
     let groups: BTreeSet<&str> = texts.iter().filter_map(|key| key.split('.').next()).collect();
     let about = ["task", "hint", "missing", "done"];
@@ -116,7 +116,7 @@ fn strings(script: &str) -> Vec<String> {
 
 /// The phones' scripts pass classes as arguments.
 fn are_classes_of_phones(string: &str) -> bool {
-    let styles = include_str!("../../class/page/join.css");
+    let styles = include_str!("../../course/class/page/join.css");
     string.split(' ').all(|word| styles.contains(&format!(".{word}")))
 }
 

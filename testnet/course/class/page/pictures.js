@@ -336,7 +336,7 @@ function slip(x, degrees, isKept, from, to, sign) {
     return at(x, 96, {}, turned(degrees, paper, ...names, sign, verdict(62, -62, isKept)));
 }
 
-/** What the node has refused: see `Fraud` in testnet/class/phone/src/view.rs. */
+/** What the node has refused: see `Fraud` in testnet/course/class/phone/src/view.rs. */
 export function refusing(name, { fraud, payer, kept, refused }) {
     const same = () => at(0, 40, {}, ring(15, "coin"));
     const scrawl = svg("path", {

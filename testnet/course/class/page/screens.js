@@ -315,7 +315,7 @@ function whom({ view, neighbours }) {
 }
 
 /**
- * Why the wallet has not paid: see `NotPaid` in testnet/class/phone/src/phone.rs.
+ * Why the wallet has not paid: see `NotPaid` in testnet/course/class/phone/src/phone.rs.
  * @param {Record<string, any>} view
  * @param {Record<string, any>} page
  */

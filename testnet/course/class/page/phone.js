@@ -57,7 +57,7 @@ export class Phone {
         this.mining = { rate: 0, taps: false };
         /** The miner's last rounds, the oldest first. */
         this.rounds = [];
-        /** See `View` in testnet/class/phone/src/view.rs. */
+        /** See `View` in testnet/course/class/phone/src/view.rs. */
         this.view = null;
         this.tipAt = -Infinity;
         /** The screen that the owner has chosen. @type {Record<string, any>} */
@@ -66,7 +66,7 @@ export class Phone {
         this.moments = new Map();
     }
 
-    /** The class said something: see `ToPhone` in testnet/class/core/src/words.rs. */
+    /** The class said something: see `ToPhone` in testnet/course/class/core/src/words.rs. */
     hear(said, now) {
         if (said.say === "welcome") {
             Object.assign(this, { name: said.name, link: "up", refusal: "", isLocked: false, neighbours: [] });

@@ -8,7 +8,7 @@ import { draw } from "./screens.js";
 import { Connection, findSeat, keepSeat } from "./seat.js";
 import { choose, language, say } from "./words.js";
 
-/** As in testnet/class/core/src/words.rs. */
+/** As in testnet/course/class/core/src/words.rs. */
 const VERSION = 1;
 const WAITING_MS = 1000;
 /** Moments end by themselves, so the page looks this often. */
