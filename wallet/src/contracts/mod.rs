@@ -5,7 +5,7 @@
 //! 1. Add a file here, with its terms, its state, and a `next_step` that decides from a [`ContractView`] alone. The state implements
 //!    [`ContractState`](crate::files::state_file::ContractState), which keeps it on disk.
 //! 2. Add its command as `program/commands/mod.rs` says. It implements `Contract` (`program/commands/contract.rs`), which carries the steps out.
-//! 3. Describe every case in `README.md` beside this file, and what users must know in the book. Let `wallet/trials/src/deal` play it against the real node.
+//! 3. Describe every case in `README.md` beside this file, and what users must know in the book. Let `tests/wallet-trials/src/deal` play it against the real node.
 
 pub mod channel;
 pub mod swap;
