@@ -29,6 +29,15 @@ def test_text_aligns_amounts_and_shortens_hashes() -> None:
     ]
 
 
+def test_text_measures_cells_as_a_terminal_does() -> None:
+    labels = ["五月房租", "cafe\u0301"]
+    assert repr(Table([Row(label, Decimal(1), 9) for label in labels])).splitlines() == [
+        "txid      fee  size",
+        "五月房租    1     9",
+        "cafe\u0301        1     9",
+    ]
+
+
 def test_html_escapes_text_and_keeps_the_whole_hash() -> None:
     html = Table([Row("<b>", Decimal(1), 1), *TABLE])._repr_html_()
     assert "<b>" not in html and "&lt;b&gt;" in html

@@ -116,6 +116,30 @@ fn help_shows_commands_that_can_be_typed() {
 }
 
 #[test]
+fn all_programs_read_hash_rates_alike() {
+    let directory = tempfile::tempdir().unwrap();
+    let options = [
+        "node --mine-limit",
+        "miner run --limit",
+        "miner bench --limit",
+        "testnet up --hashrate",
+        "testnet attack --hashrate",
+    ];
+
+    for option in options {
+        // The value is read before `--help` ends the program, so nothing starts.
+        let run = |rate: &str| tally(directory.path(), &Vec::from_iter(option.split(' ').chain([rate, "--help"])));
+        for rate in ["400000", "400k", "400kH/s", "0.4 MH/s"] {
+            let (is_accepted, _, error) = run(rate);
+            assert!(is_accepted, "{option} {rate}: {error}");
+        }
+
+        let (is_accepted, _, error) = run("fast");
+        assert!(!is_accepted && error.contains("such as 400000, 400k or 1.5MH/s"), "{option}: {error}");
+    }
+}
+
+#[test]
 fn packages_get_manual_pages_and_completions() {
     let directory = tempfile::tempdir().expect("a directory");
     let generate = |what: &str| {

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
+import unicodedata
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import fields, is_dataclass
 from datetime import datetime, timezone
@@ -50,10 +51,10 @@ class Table(list[T]):
         if not self:
             return "(no rows)"
         columns = [[name, *cells] for name, cells in self._columns(shorten)]
-        widths = [max(map(len, column)) for column in columns]
+        widths = [max(map(text_width, column)) for column in columns]
         numeric = self._numeric()
         lines = [
-            "  ".join(cell.rjust(width) if right else cell.ljust(width) for cell, width, right in zip(row, widths, numeric, strict=True)).rstrip()
+            "  ".join(padded(cell, width, right) for cell, width, right in zip(row, widths, numeric, strict=True)).rstrip()
             for row in zip(*columns, strict=True)
         ]
         if self._left_out:
@@ -137,6 +138,17 @@ def number_text(number: Real | Decimal, places: int) -> str:
 
 def is_number(value: object) -> bool:
     return isinstance(value, Real | Decimal) and not isinstance(value, bool)
+
+
+def text_width(text: str) -> int:
+    """How many columns of a terminal a text takes: two for a Chinese character, and none for an accent."""
+    visible = (letter for letter in text if unicodedata.category(letter) not in ("Mn", "Me", "Cf"))
+    return sum(2 if unicodedata.east_asian_width(letter) in ("W", "F") else 1 for letter in visible)
+
+
+def padded(cell: str, width: int, is_right_aligned: bool) -> str:
+    spaces = " " * (width - text_width(cell))
+    return spaces + cell if is_right_aligned else cell + spaces
 
 
 def decimal_places(number: Real | Decimal) -> int:

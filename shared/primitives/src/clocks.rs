@@ -23,6 +23,7 @@ use core::fmt::{self, Display, Formatter};
 
 use serde::{Deserialize, Serialize};
 
+use crate::human::duration;
 use crate::units::Height;
 
 /// How far [`Clocks::date_of_block`] may be off. Miners' times are never exact, and not every block can have a step.
@@ -163,16 +164,6 @@ impl Display for Age {
     fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
         let direction = if self.seconds < 0 { "ahead" } else { "ago" };
         write!(formatter, "{} {direction}", duration(self.seconds.unsigned_abs()))
-    }
-}
-
-/// `119 s`, `2 min`, `47 h` or `2 days`.
-pub fn duration(seconds: u64) -> String {
-    match seconds {
-        0..120 => format!("{seconds} s"),
-        120..7200 => format!("{} min", seconds / 60),
-        7200..172_800 => format!("{} h", seconds / 3600),
-        _ => format!("{} days", seconds / 86_400),
     }
 }
 

@@ -47,6 +47,7 @@
 //! | [`text`] | reads text files in the encodings that editors save |
 //! | [`date`] | seconds since 1970 as a date |
 //! | [`units`] | [`units::Amount`], [`units::Height`], [`units::FeeRate`], [`units::Timestamp`] |
+//! | [`human`] | hash rates, durations and shortened ids, as people read and type them |
 //! | [`clocks`] | the machine's clock, a node's date and block time; ages |
 //! | [`encode`] | the one binary encoding, with limits |
 //! | [`fields`] | shows an encoded value field by field, up to the byte where it is wrong |
@@ -85,6 +86,7 @@ pub mod filter;
 pub mod filter_commitment;
 pub mod flow;
 pub mod hash;
+pub mod human;
 pub mod keys;
 pub mod lattice_hash;
 pub mod merkle;

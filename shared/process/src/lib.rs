@@ -15,6 +15,7 @@
 //! | [`files`] | replaces files in one step, and locks them |
 //! | [`disks`] | remembers which directories are on another disk, and notices when that is missing |
 //! | [`tally`] | the program that contains all others, and how it shows commands |
+//! | [`table`] | aligned columns of text |
 //! | [`help`] | the layout of `-h` and `--help` |
 //! | [`arguments`] | the command line and the environment |
 //! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
@@ -49,6 +50,7 @@ pub mod signals;
 pub mod signs;
 pub mod system;
 pub mod system_manager;
+pub mod table;
 pub mod tally;
 pub mod testnet;
 pub mod threads;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::human::ShortId;
 use tally_primitives::units::Height;
 use tally_stage::model::{Event, PaymentView};
 use tally_testnet_core::topology::node_name;
@@ -76,13 +77,13 @@ impl Journal {
 }
 
 fn describe_payment(payment: &PaymentView) -> String {
-    let txid = payment.txid.to_string();
-    let Some(amount) = payment.amount else { return format!("{txid:.8}  a transaction") };
+    let txid = ShortId::TYPED.of(payment.txid);
+    let Some(amount) = payment.amount else { return format!("{txid}  a transaction") };
 
     let from = payment.from.as_deref().unwrap_or("somebody");
     let to = payment.to.as_deref().unwrap_or("somebody");
     let more = if payment.more > 0 { format!(" and {} more,", payment.more) } else { String::new() };
-    format!("{txid:.8}  {from} → {to}{more} {}", amount.short())
+    format!("{txid}  {from} → {to}{more} {}", amount.short())
 }
 
 #[cfg(test)]

@@ -19,12 +19,12 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tally_primitives::hash::BlockHash;
+use tally_primitives::human::ShortId;
 use tally_primitives::units::Amount;
 
 use crate::answer::{Answer, Obstacles};
 use crate::languages::Said;
 use crate::refusal::Refusal;
-use crate::words::short;
 
 /// A control. `Who` stands for a node, a phone or a person: a name such as `node-1` or `alice`, or in a simulated
 /// network a number, counted from 0.
@@ -206,7 +206,7 @@ impl Action {
                 ("done.unknown", Value::Null)
             }
             Action::Pay { from, to, amount, .. } => {
-                ("done.pay", json!({ "from": from, "to": short(to.trim()), "amount": in_tally(amount) }))
+                ("done.pay", json!({ "from": from, "to": ShortId::ADDRESS.of(to.trim()), "amount": in_tally(amount) }))
             }
             Action::Limit { node, rate } if *rate > 0.0 => {
                 ("done.limit", json!({ "node": node, "rate": figure(*rate) }))

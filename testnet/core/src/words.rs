@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use tally_primitives::human::ShortId;
+
 /// "1 node", "3 nodes".
 pub fn counted(count: impl Display, noun: &str) -> String {
     let count = count.to_string();
@@ -11,10 +13,7 @@ pub fn counted(count: impl Display, noun: &str) -> String {
 
 /// A short form of a hash. The zeros at its start show the work, and its end distinguishes it from others.
 pub fn short(hash: &str) -> String {
-    match (hash.get(..10), hash.get(hash.len().saturating_sub(8)..)) {
-        (Some(start), Some(end)) if hash.len() > 20 => format!("{start}…{end}"),
-        _ => hash.to_owned(),
-    }
+    ShortId::WIDE.of(hash)
 }
 
 /// A number without its fraction.

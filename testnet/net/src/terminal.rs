@@ -12,6 +12,7 @@ use serde::Serialize;
 use tally_primitives::printable;
 use tally_process::lines::{self, is_capable};
 use tally_process::log::{Log, dropped_lines};
+use tally_process::table::{self, Table};
 use tally_process::tally::commands_in;
 use tally_process::{arguments, signals};
 use terminal_size::{Height, Width, terminal_size_of};
@@ -103,16 +104,9 @@ pub fn written(result: io::Result<()>) -> Result<(), Error> {
 }
 
 /// The lines of a table, with two spaces between the columns. Some are aligned to the right, as numbers are.
+#[deprecated(note = "use `tally_process::table::Table`")]
 pub fn aligned<R: AsRef<[String]>>(table: &[R], is_right: fn(usize) -> bool) -> Vec<String> {
-    let cells = |column: usize| table.iter().filter_map(move |row| row.as_ref().get(column));
-    let line = |row: &R| {
-        let cells = row.as_ref().iter().enumerate().map(|(column, cell)| {
-            let width = cells(column).map(|cell| cell.chars().count()).max().unwrap_or(0);
-            if is_right(column) { format!("{cell:>width$}") } else { format!("{cell:<width$}") }
-        });
-        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
-    };
-    table.iter().map(line).collect()
+    Table::new(table).align_right(is_right).lines()
 }
 
 /// Minutes and seconds, such as `1:05`.
@@ -244,10 +238,12 @@ impl<W: Write> Screen<W> {
     }
 }
 
-/// Cuts a line to this many characters. Escape sequences do not count, and a style that was cut off is ended.
+/// Cuts a line to this many columns. Escape sequences do not count, and a style that was cut off is ended.
 fn fit(line: &str, columns: usize) -> String {
     let mut fitted = String::with_capacity(line.len());
-    let (mut seen, mut styled) = (0, false);
+    let mut seen = 0;
+    let mut styled = false;
+
     let mut chars = line.chars();
     while let Some(c) = chars.next() {
         if c == '\x1b' {
@@ -261,14 +257,15 @@ fn fit(line: &str, columns: usize) -> String {
             }
             continue;
         }
-        if seen == columns {
+
+        seen += table::width(c.encode_utf8(&mut [0; 4]));
+        if seen > columns {
             if styled {
                 fitted.push_str("\x1b[0m");
             }
             break;
         }
         fitted.push(c);
-        seen += 1;
     }
     fitted
 }

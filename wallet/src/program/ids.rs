@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::str::FromStr;
 
 use tally_primitives::hash::Txid;
+use tally_primitives::human::ShortId;
 use tally_primitives::transaction::OutPoint;
 
 use super::{Context, Result};
@@ -12,7 +13,6 @@ use crate::sources::Scope;
 
 /// Fewer digits could be the number of an order.
 const MIN_DIGITS: usize = 4;
-const SHOWN_DIGITS: usize = 8;
 const ALL_DIGITS: usize = 64;
 
 #[derive(Debug, thiserror::Error)]
@@ -41,9 +41,9 @@ pub struct TypedCoin {
 
 /// Shortens `TXID` or `TXID:INDEX`.
 pub fn shorten(id: &str) -> String {
-    match (id.get(..SHOWN_DIGITS), id.get(ALL_DIGITS..)) {
-        (Some(start), Some(index)) => format!("{start}…{index}"),
-        _ => id.to_owned(),
+    match id.split_at_checked(ALL_DIGITS) {
+        Some((txid, index)) => ShortId::START.of(txid) + index,
+        None => id.to_owned(),
     }
 }
 

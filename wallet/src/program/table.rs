@@ -2,23 +2,25 @@
 
 use std::io;
 
+use tally_process::table::{self, Table};
 use terminal_size::{Width, terminal_size_of};
 
 use super::ids;
 
-const GAP: &str = "  ";
+const INDENT: &str = "  ";
 
 /// The table's lines, with the heading first. `>` before a title aligns its column to the right.
 pub fn render<const N: usize>(heading: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
-    let table = Table::new(heading, rows);
+    let table = Columns::new(heading, rows);
     match terminal_size_of(io::stdout()) {
         Some((Width(width), _)) => table.fitted_to(width.into()),
-        None => table.lines(),
+        None => table.layout().lines(),
     }
     .join("\n")
 }
 
-struct Table {
+/// A table by its columns, which can be shortened or taken out one by one.
+struct Columns {
     columns: Vec<Column>,
 }
 
@@ -28,8 +30,8 @@ struct Column {
     cells: Vec<String>,
 }
 
-impl Table {
-    fn new<const N: usize>(heading: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> Table {
+impl Columns {
+    fn new<const N: usize>(heading: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> Columns {
         let mut columns = heading.map(|title| Column {
             title: title.trim_start_matches('>').to_owned(),
             is_right_aligned: title.starts_with('>'),
@@ -40,40 +42,32 @@ impl Table {
                 column.cells.push(cell);
             }
         }
-        Table { columns: columns.into() }
+        Columns { columns: columns.into() }
     }
 
-    fn width(&self) -> usize {
-        self.columns.iter().map(|column| column.width() + GAP.len()).sum::<usize>().saturating_sub(GAP.len())
+    fn layout(&self) -> Table {
+        let heading: Vec<String> = self.columns.iter().map(|column| column.title.clone()).collect();
+        let row_count = self.columns.first().map_or(0, |column| column.cells.len());
+        let row = |index: usize| self.columns.iter().map(|column| column.cells[index].clone()).collect();
+
+        let rows = [heading].into_iter().chain((0..row_count).map(row));
+        Table::new(rows).align_right(|index| self.columns[index].is_right_aligned)
     }
 
-    fn lines(&self) -> Vec<String> {
-        let mut lines = vec![String::new(); 1 + self.columns.first().map_or(0, |column| column.cells.len())];
-        for column in &self.columns {
-            let width = column.width();
-            for (line, cell) in lines.iter_mut().zip([&column.title].into_iter().chain(&column.cells)) {
-                line.push_str(&match column.is_right_aligned {
-                    true => format!("{cell:>width$}{GAP}"),
-                    false => format!("{cell:<width$}{GAP}"),
-                });
-            }
-        }
-        lines.iter().map(|line| line.trim_end().to_owned()).collect()
-    }
-
-    /// Shortens ids and times. Columns that still do not fit move below their row, so no amount, address or label is ever cut.
+    /// Shortens ids and times. Columns that still do not fit move below their row, so no amount, address or label is
+    /// ever cut.
     fn fitted_to(mut self, width: usize) -> Vec<String> {
-        self.columns.retain(|column| column.width() > 0);
-        if self.width() > width {
+        self.columns.retain(|column| !column.is_empty());
+        if self.layout().width() > width {
             self.columns.iter_mut().for_each(Column::shorten);
         }
 
         let mut moved = Vec::new();
-        while self.width() > width && self.columns.len() > 1 {
+        while self.layout().width() > width && self.columns.len() > 1 {
             moved.extend(self.columns.pop());
         }
 
-        let mut rows = self.lines().into_iter();
+        let mut rows = self.layout().lines().into_iter();
         let mut lines = Vec::from_iter(rows.next());
         for (index, row) in rows.enumerate() {
             let filled = moved.iter().rev().filter(|column| !column.cells[index].is_empty());
@@ -86,8 +80,8 @@ impl Table {
 }
 
 impl Column {
-    fn width(&self) -> usize {
-        self.cells.iter().chain([&self.title]).map(|cell| cell.chars().count()).max().unwrap_or(0)
+    fn is_empty(&self) -> bool {
+        self.title.is_empty() && self.cells.iter().all(String::is_empty)
     }
 
     fn shorten(&mut self) {
@@ -109,9 +103,9 @@ impl Column {
 fn wrap_indented(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_whitespace() {
-        match lines.last_mut().filter(|line| line.chars().count() + word.chars().count() < width) {
+        match lines.last_mut().filter(|line| table::width(line) + table::width(word) < width) {
             Some(line) => line.extend([" ", word]),
-            None => lines.push(format!("{GAP}{word}")),
+            None => lines.push(format!("{INDENT}{word}")),
         }
     }
     lines

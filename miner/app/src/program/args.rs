@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
 use tally_kernels::{BIP_320_MASK, Kernel, kernel};
+use tally_primitives::human::HashRate;
 use tally_process::help::{self, Groups};
 
 const EXAMPLES: &str = "\
@@ -201,17 +202,12 @@ fn kernel_parser() -> impl TypedValueParser<Value = &'static dyn Kernel> {
         .map(|name| kernel::by_name(&name).unwrap_or_else(kernel::best))
 }
 
-/// Reads a hash rate: a number, and perhaps k, M or G for a thousand, a million or a billion.
+/// With a limit of 0, the miner would wait forever.
 fn parse_rate(text: &str) -> Result<f64, String> {
-    let (number, unit) = match text.char_indices().next_back() {
-        Some((at, 'k' | 'K')) => (&text[..at], 1e3),
-        Some((at, 'M')) => (&text[..at], 1e6),
-        Some((at, 'G')) => (&text[..at], 1e9),
-        _ => (text, 1.0),
-    };
-    match number.parse::<f64>() {
-        Ok(rate) if rate.is_finite() && rate > 0.0 => Ok(rate * unit),
-        _ => Err("expected a positive number of hashes per second, such as 1000, 25k or 1.5M".to_owned()),
+    match text.parse::<HashRate>().map(HashRate::per_second) {
+        Ok(rate) if rate > 0.0 => Ok(rate),
+        Ok(_) => Err("expected a hash rate above 0".to_owned()),
+        Err(error) => Err(error.to_string()),
     }
 }
 

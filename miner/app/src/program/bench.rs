@@ -7,13 +7,14 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tally_kernels::{BIP_320_MASK, CoinbaseWork, Engine, EngineConfig, Job, Kernel, Report, kernel};
+use tally_primitives::human::HashRate;
 use tally_process::system::process_cpu_seconds;
+use tally_process::table::Table;
 use tally_process::{lines, signs};
 
 use super::args::BenchArgs;
 use super::print;
 use crate::error::MinerError;
-use crate::report::rate;
 
 pub(super) fn bench(args: &BenchArgs) -> Result<(), MinerError> {
     let is_watched = lines::is_capable(&io::stderr());
@@ -288,7 +289,8 @@ fn report(run: &Run, limit: Option<f64>) -> String {
     lines.extend(table(run, &rows));
     lines.push(String::new());
     for (row, limit) in rows.iter().filter_map(|row| Some((row, limit?))) {
-        let (rate, over) = (rate(row.mhs() * 1e6), 100.0 * row.over_limit(limit));
+        let rate = HashRate::new(row.mhs() * 1e6);
+        let over = 100.0 * row.over_limit(limit);
         lines.push(format!("{} on {} under the limit: {rate}, {over:+.2} %", row.kernel, threads(row.threads)));
     }
     lines.push(format!("Clock: {:.2} GHz, by a chain of dependent operations\n", run.clock / 1e9));
@@ -335,19 +337,19 @@ fn table(run: &Run, rows: &[&Measured]) -> Vec<String> {
         column(["", "hashes"], &|row| Some(row.hashes.to_string())),
         column(["", "seconds"], &|row| digits(Some(row.seconds), 2)),
     ];
-    let line = |name: &str, index: usize| {
-        let cell = |cells: &Vec<String>| {
-            let width = cells.iter().map(|cell| cell.chars().count()).max().unwrap_or(0);
-            format!(" {:>width$}", cells[index])
-        };
-        format!("  {name:<7}{}", columns.iter().flatten().map(cell).collect::<String>()).trim_end().to_owned()
-    };
-    let mut lines = vec![line("", 0), line("", 1)];
-    for (index, row) in rows.iter().enumerate() {
-        if index == 0 || rows[index - 1].threads != row.threads {
-            lines.push(threads(row.threads));
-        }
-        lines.push(line(row.kernel, index + 2));
+
+    // The two lines of the heading come first. Kernels get the same room as in the bars.
+    let kernels = ["", ""].into_iter().chain(rows.iter().map(|row| row.kernel));
+    let cells = kernels.enumerate().map(|(index, kernel)| {
+        let values = columns.iter().flatten().map(|cells| cells[index].clone());
+        [format!("  {kernel:<7}")].into_iter().chain(values).collect::<Vec<_>>()
+    });
+    let mut body = Table::new(cells).align_right(|column| column > 0).with_gap(1).lines().into_iter();
+
+    let mut lines: Vec<String> = body.by_ref().take(2).collect();
+    for same_threads in rows.chunk_by(|one, next| one.threads == next.threads) {
+        lines.push(threads(same_threads[0].threads));
+        lines.extend(body.by_ref().take(same_threads.len()));
     }
     lines
 }

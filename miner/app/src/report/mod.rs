@@ -12,6 +12,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tally_kernels::chance;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::human::{self, HashRate};
 use tally_primitives::printable::{self, one_line};
 use tally_primitives::units::Height;
 
@@ -307,7 +308,7 @@ pub(super) fn event_text(event: &ReportEvent, shares: bool) -> Option<String> {
         // The status line shows height or difficulty. A line for each job would fill the log.
         ReportEvent::Work { .. } => return None,
         ReportEvent::Started { payee, threads, kernel, limit } => {
-            let limit = limit.map_or_else(String::new, |limit| format!(", at most {}", rate(limit)));
+            let limit = limit.map_or_else(String::new, |limit| format!(", at most {}", HashRate::new(limit)));
             let plural = if *threads == 1 { "" } else { "s" };
             let payee = match payee {
                 Payee::Address(address) => format!("for {address}"),
@@ -346,11 +347,11 @@ pub(super) fn status_text(numbers: &Numbers, height: Option<Height>, room: usize
     let Numbers { accepted, rejected, expected, .. } = numbers;
     let height = height.map_or_else(|| "no work yet".to_owned(), |height| format!("height {height}"));
     let parts = [
-        (4, rate(numbers.hashes_per_second)),
+        (4, HashRate::new(numbers.hashes_per_second).to_string()),
         (1, height),
         (3, format!("found {accepted} (expected {expected:.1})")),
         (2, format!("rejected {rejected}")),
-        (0, duration(numbers.seconds)),
+        (0, elapsed(numbers)),
     ];
     fit(parts.into(), room)
 }
@@ -361,13 +362,13 @@ pub(super) fn share_status_text(numbers: &Numbers, room: usize) -> String {
         numbers.difficulty.map_or_else(|| "no work yet".to_owned(), |it| format!("difficulty {}", difficulty(it)));
     let dropped = (*dropped > 0).then(|| (4, format!("dropped {dropped}")));
     let begin = [
-        (7, rate(numbers.hashes_per_second)),
+        (7, HashRate::new(numbers.hashes_per_second).to_string()),
         (1, work),
         (6, format!("accepted {accepted}")),
         (5, format!("rejected {rejected}")),
         (3, format!("stale {stale}")),
     ];
-    let end = [(0, luck_words(numbers)), (2, duration(numbers.seconds))];
+    let end = [(0, luck_words(numbers)), (2, elapsed(numbers))];
     fit(begin.into_iter().chain(dropped).chain(end).collect(), room)
 }
 
@@ -384,7 +385,8 @@ fn fit(mut parts: Vec<(u8, String)>, room: usize) -> String {
 }
 
 fn ended(numbers: &Numbers) -> String {
-    let (speed, age) = (average(numbers), duration(numbers.seconds));
+    let speed = average(numbers);
+    let age = elapsed(numbers);
     let Numbers { accepted, rejected, hashes, expected, .. } = numbers;
     format!(
         "stopped after {age}: {accepted} blocks accepted, {rejected} refused, {expected:.1} expected for {hashes} hashes ({speed})"
@@ -392,7 +394,8 @@ fn ended(numbers: &Numbers) -> String {
 }
 
 fn shares_ended(numbers: &Numbers) -> String {
-    let (speed, age) = (average(numbers), duration(numbers.seconds));
+    let speed = average(numbers);
+    let age = elapsed(numbers);
     let Numbers { accepted, rejected, stale, dropped, unanswered, hashes, blocks, .. } = numbers;
     let blocks = if *blocks == 0 { String::new() } else { format!(" ({blocks} of them blocks)") };
     let more = |count: u64, word: &str| if count == 0 { String::new() } else { format!(", {count} {word}") };
@@ -403,8 +406,8 @@ fn shares_ended(numbers: &Numbers) -> String {
     )
 }
 
-fn average(numbers: &Numbers) -> String {
-    rate(numbers.hashes as f64 / numbers.seconds.max(1e-9))
+fn average(numbers: &Numbers) -> HashRate {
+    HashRate::new(numbers.hashes as f64 / numbers.seconds.max(1e-9))
 }
 
 /// `found 121 (expected 116.3: 104 %, mild)`.
@@ -428,24 +431,8 @@ pub(super) fn difficulty(value: f64) -> String {
     }
 }
 
-/// A hash rate with at least three significant digits: `6.91 MH/s`.
-pub(crate) fn rate(hashes_per_second: f64) -> String {
-    let (scaled, unit) = match hashes_per_second {
-        rate if rate >= 1e9 => (rate / 1e9, "GH/s"),
-        rate if rate >= 1e6 => (rate / 1e6, "MH/s"),
-        rate if rate >= 1e3 => (rate / 1e3, "kH/s"),
-        rate => return format!("{rate:.0} H/s"),
-    };
-    format!("{scaled:.2} {unit}")
-}
-
-pub(super) fn duration(seconds: f64) -> String {
-    let whole = Duration::from_secs_f64(seconds.max(0.0)).as_secs();
-    match whole {
-        0..60 => format!("{seconds:.1} s"),
-        60..3600 => format!("{}m {:02}s", whole / 60, whole % 60),
-        _ => format!("{}h {:02}m", whole / 3600, whole % 3600 / 60),
-    }
+fn elapsed(numbers: &Numbers) -> String {
+    human::duration(Duration::from_secs_f64(numbers.seconds.max(0.0)).as_secs())
 }
 
 pub(super) fn event_json(event: &ReportEvent) -> Value {

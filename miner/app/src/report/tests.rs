@@ -8,8 +8,7 @@ use tally_primitives::units::{Amount, Height};
 
 use super::output::write_within;
 use super::{
-    Luck, Numbers, Payee, Report, ReportEvent, difficulty, duration, event_json, rate, share_status_text, status_text,
-    temperature,
+    Luck, Numbers, Payee, Report, ReportEvent, difficulty, event_json, share_status_text, status_text, temperature,
 };
 use crate::source::{Purpose, Submission};
 
@@ -93,7 +92,7 @@ fn the_status_line_stays_below_the_others() {
     report.status(&numbers(), Duration::from_secs(75)).unwrap();
     assert!(!terminal.text(&report).is_empty());
     report.say(&block(None)).unwrap();
-    let line = "2.00 kH/s · no work yet · found 2 (expected 2.2) · rejected 1 · 1m 15s";
+    let line = "2.00 kH/s · no work yet · found 2 (expected 2.2) · rejected 1 · 75 s";
     assert_eq!(terminal.text(&report), format!("\r\x1b[2K{line}\r\x1b[2K"), "written, then cleared for the block");
     assert_eq!(out.text(&report), format!("block 7 accepted: {} pays 1.00000000 TALLY\n", BlockHash::ZERO));
 }
@@ -123,12 +122,9 @@ fn a_status_is_due_in_its_time() {
 }
 
 #[test]
-fn rates_and_times_read_well() {
-    let rates = [0.0, 999.0, 1000.0, 25_000.0, 6.913e6, 1.5e9].map(rate);
-    assert_eq!(rates, ["0 H/s", "999 H/s", "1.00 kH/s", "25.00 kH/s", "6.91 MH/s", "1.50 GH/s"]);
+fn difficulties_have_four_digits() {
     let numbers = [65536.0, 1234.5678, 1.0, 0.000_599_044, 0.001, 4.656_542e-10, 1e20].map(difficulty);
     assert_eq!(numbers, ["65536", "1235", "1", "0.000599", "0.001", "4.657e-10", "1.000e20"]);
-    assert_eq!([1.25, 61.0, 3700.0].map(duration), ["1.2 s", "1m 01s", "1h 01m"]);
 }
 
 #[test]
@@ -139,7 +135,7 @@ fn the_status_of_shares_has_difficulty_and_luck() {
     report.status(&share_numbers(), Duration::from_secs(75)).unwrap();
     let line =
         "2.00 kH/s · difficulty 0.001 · accepted 120 · rejected 1 · stale 1 · found 121 (expected 100.0: 121 %, hot)";
-    assert_eq!(terminal.text(&report), format!("\r\x1b[2K\r\x1b[2K{line} · 1m 15s"));
+    assert_eq!(terminal.text(&report), format!("\r\x1b[2K\r\x1b[2K{line} · 75 s"));
     report.say(&share(false, None)).unwrap();
     let begin = "mining as me: 2 threads, kernel sha2\n";
     assert_eq!(out.text(&report), begin, "an accepted share has no line");
@@ -154,12 +150,12 @@ fn the_summary_counts_shares_without_any_work() {
     report.say(&started()).unwrap();
     let (seconds, unanswered) = (2.0, 3);
     report.say(&ReportEvent::Ended(Numbers { seconds, unanswered, ..Numbers::default() })).unwrap();
-    let end = "stopped after 2.0 s: 0 shares accepted, 0 refused, 0 stale, 3 unanswered; found 0 (expected 0.0) for 0 hashes (0 H/s)";
+    let end = "stopped after 2 s: 0 shares accepted, 0 refused, 0 stale, 3 unanswered; found 0 (expected 0.0) for 0 hashes (0 H/s)";
     assert_eq!(out.text(&report).lines().nth(1), Some(end));
     report.say(&ReportEvent::Ended(Numbers { blocks: 1, dropped: 2, ..share_numbers() })).unwrap();
     let luck = "found 121 (expected 100.0: 121 %, hot) for 150000 hashes (2.00 kH/s)";
     let end =
-        format!("stopped after 1m 15s: 120 shares accepted (1 of them blocks), 1 refused, 1 stale, 2 dropped; {luck}");
+        format!("stopped after 75 s: 120 shares accepted (1 of them blocks), 1 refused, 1 stale, 2 dropped; {luck}");
     assert_eq!(out.text(&report).lines().nth(2), Some(end.as_str()));
 }
 
@@ -200,7 +196,7 @@ fn a_status_line_never_wraps() {
     let mut report = Report::text(Box::new(io::sink()), Some(Box::new(terminal.clone())));
     report.say(&started()).unwrap();
     report.status(&share_numbers(), Duration::from_secs(75)).unwrap();
-    let line = "2.00 kH/s · difficulty 0.001 · accepted 120 · rejected 1 · stale 1 · 1m 15s";
+    let line = "2.00 kH/s · difficulty 0.001 · accepted 120 · rejected 1 · stale 1 · 75 s";
     assert_eq!(
         terminal.text(&report),
         format!("\r\x1b[2K\r\x1b[2K{line}"),

@@ -6,12 +6,14 @@ use std::time::Duration;
 use clap::Args;
 use serde::Deserialize;
 use serde_json::Value;
+use tally_primitives::human::ShortId;
 use tally_primitives::params::Params;
 use tally_primitives::printable;
 use tally_process::files::is_held;
 use tally_process::lines;
 use tally_process::server::rpc_url;
 use tally_process::shell;
+use tally_process::table::Table;
 use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet, elsewhere};
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::node_file::NodeFile;
@@ -72,22 +74,25 @@ pub fn run(args: &RpcArgs) -> Result<()> {
 pub fn peers(args: &NodeArgs) -> Result<()> {
     let client = client_for(args)?;
     let network = call(&client, "getnetworkinfo", Vec::new())?;
-    let mut text = network["node_id"].as_str().map(|id| format!("this node is {id}\n")).unwrap_or_default();
     let peers = call(&client, "getpeerinfo", Vec::new())?;
-    let peers = peers.as_array().map_or(&[][..], Vec::as_slice);
-    let field = |peer: &Value, name: &str| peer[name].as_str().unwrap_or("-").to_owned();
-    let width = peers.iter().map(|peer| field(peer, "addr").len()).fold("address".len(), usize::max);
-    text += &match peers {
-        [] => "no peers are connected\n".to_owned(),
-        _ => format!("{:width$}  identity  direction  connection\n", "address"),
-    };
-    for peer in peers {
-        let (address, id) = (field(peer, "addr"), field(peer, "node_id"));
-        let direction = if peer["inbound"] == true { "inbound" } else { "outbound" };
-        let route = Route::deserialize(peer).unwrap_or_default();
-        text += &format!("{address:width$}  {id:8.8}  {direction:9}  {route}\n");
+
+    let mut lines = Vec::from_iter(network["node_id"].as_str().map(|id| format!("this node is {id}")));
+    match peers.as_array().map_or(&[][..], Vec::as_slice) {
+        [] => lines.push("no peers are connected".to_owned()),
+        peers => {
+            let heading = ["address", "identity", "direction", "connection"].map(str::to_owned);
+            lines.extend(Table::new([heading].into_iter().chain(peers.iter().map(peer_row))).lines());
+        }
     }
-    print(printable::lines(&text).as_bytes())
+
+    print(printable::lines(&(lines.join("\n") + "\n")).as_bytes())
+}
+
+fn peer_row(peer: &Value) -> [String; 4] {
+    let field = |name: &str| peer[name].as_str().unwrap_or("-");
+    let direction = if peer["inbound"] == true { "inbound" } else { "outbound" };
+    let route = Route::deserialize(peer).unwrap_or_default();
+    [field("addr").to_owned(), ShortId::TYPED.of(field("node_id")), direction.to_owned(), route.to_string()]
 }
 
 fn call(client: &Client, method: &str, params: Vec<Value>) -> Result<Value> {

@@ -12,6 +12,7 @@ use tally_primitives::clocks::{Age, BlockTime, NodeDate};
 use tally_primitives::date;
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::human::ShortId;
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::printable::is_misleading;
 use tally_primitives::transaction::{COINBASE_HEIGHT_SIZE, OutPoint, Transaction};
@@ -189,37 +190,22 @@ pub(super) fn table(headings: &Markup, rows: &Markup) -> Markup {
     html! { div.table { table { thead { tr { (headings) } } tbody { (rows) } } } }
 }
 
-/// Number of letters at the beginning and the end of a shortened hash.
-const HASH_BEGINNING: usize = 10;
-
-const HASH_END: usize = 6;
-
-/// The same for an address, which begins with the name of its network.
-const ADDRESS_BEGINNING: usize = 14;
-
-fn shortened(text: &str, beginning: usize) -> String {
-    match (text.get(..beginning), text.get(text.len().saturating_sub(HASH_END)..)) {
-        (Some(beginning), Some(end)) if text.len() > beginning.len() + HASH_END => format!("{beginning}…{end}"),
-        _ => text.to_owned(),
-    }
-}
-
 pub(super) fn short_id(txid: &Txid) -> String {
-    shortened(&txid.to_string(), HASH_BEGINNING)
+    ShortId::WIDE.of(txid)
 }
 
 pub(super) fn short_address(address: &Address) -> String {
-    shortened(&address.to_string(), ADDRESS_BEGINNING)
+    ShortId::ADDRESS.of(address)
 }
 
 /// A link with a shortened hash. The title has the whole hash.
-fn short_link(href: &str, text: &str, beginning: usize) -> Markup {
-    html! { a.hash href=(href) title=(text) { (shortened(text, beginning)) } }
+fn short_link(href: &str, text: &str, form: ShortId) -> Markup {
+    html! { a.hash href=(href) title=(text) { (form.of(text)) } }
 }
 
 pub(super) fn block(hash: &BlockHash) -> Markup {
     let hash = hash.to_string();
-    short_link(&format!("/block/{hash}"), &hash, HASH_BEGINNING)
+    short_link(&format!("/block/{hash}"), &hash, ShortId::WIDE)
 }
 
 pub(super) fn block_at(height: Height) -> Markup {
@@ -248,12 +234,12 @@ pub(super) fn coin(coin: &OutPoint) -> Markup {
 }
 
 pub(super) fn transaction(txid: &Txid, block: Option<&BlockHash>) -> Markup {
-    short_link(&transaction_path(txid, block), &txid.to_string(), HASH_BEGINNING)
+    short_link(&transaction_path(txid, block), &txid.to_string(), ShortId::WIDE)
 }
 
 pub(super) fn address(address: &Address) -> Markup {
     let text = address.to_string();
-    short_link(&format!("/address/{text}"), &text, ADDRESS_BEGINNING)
+    short_link(&format!("/address/{text}"), &text, ShortId::ADDRESS)
 }
 
 pub(super) fn amount(amount: Amount) -> Markup {

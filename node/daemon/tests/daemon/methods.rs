@@ -483,6 +483,7 @@ fn the_miners_limit_changes_at_run_time() {
         assert!(node.try_call("setmininglimit", &[refused]).is_err());
     }
     assert_eq!(node.client.mining_info().unwrap().miner.unwrap().limit, Some(0.0), "a refused limit changes nothing");
+    assert_eq!(node.call("setmininglimit", &[json!("0.3kH/s")])["limit"], 300.0);
     assert_eq!(node.client.set_mining_limit(None).unwrap().limit, None);
     let height = node.height();
     wait_for("it mines again", || (node.height() > height).then_some(()));

@@ -8,8 +8,9 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tally_net::files::{Error, Layout};
-use tally_net::terminal::{Colours, aligned, print_json, print_line};
+use tally_net::terminal::{Colours, print_json, print_line};
 use tally_process::arguments;
+use tally_process::table::Table;
 use tally_room::access;
 use tally_stage::model::MissionView;
 use tally_stage::room::missions::{MISSIONS, Mission, find};
@@ -142,7 +143,7 @@ fn list(layout: &Layout, language: &Language, as_json: bool) -> Result<(), Error
         [format!(" {sign}"), report.name.to_owned(), report.task.clone()]
     };
     let colours = Colours::of_stdout();
-    for (line, report) in aligned(&reports.iter().map(row).collect::<Vec<_>>(), |_| false).iter().zip(&reports) {
+    for (line, report) in Table::new(reports.iter().map(row)).lines().iter().zip(&reports) {
         print_line(&if report.simulated { colours.faint(line) } else { line.clone() })?;
     }
     let done = reports.iter().filter(|report| report.done).count();

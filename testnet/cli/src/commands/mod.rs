@@ -34,6 +34,7 @@ use tally_labs::worksheet::{self, WorksheetArgs};
 use tally_net::files::{Error, Layout};
 use tally_net::network::MAX_RATE;
 use tally_net::terminal::written;
+use tally_primitives::human::HashRate;
 use tally_primitives::names::Name;
 use tally_process::help::{self, Groups};
 use tally_process::testnet::elsewhere;
@@ -397,19 +398,12 @@ impl DirArgs {
     }
 }
 
-/// Reads `400000`, `400k`, `1.5M`, `2G`, with `H/s` behind it or not.
 pub fn parse_hash_rate(text: &str) -> Result<u64, String> {
-    let bare = text.strip_suffix("H/s").unwrap_or(text).trim_end();
-    let (number, factor) = match bare.chars().last() {
-        Some('k' | 'K') => (&bare[..bare.len() - 1], 1e3),
-        Some('M') => (&bare[..bare.len() - 1], 1e6),
-        Some('G') => (&bare[..bare.len() - 1], 1e9),
-        _ => (bare, 1.0),
-    };
-    let rate = number.trim().parse::<f64>().map_or(f64::NAN, |number| number * factor);
-    if !(0.0..=MAX_RATE).contains(&rate) {
-        return Err("expected hashes a second, such as 400000, 400k or 2M".to_owned());
+    let rate = text.parse::<HashRate>().map_err(|error| error.to_string())?.per_second();
+    if rate > MAX_RATE {
+        return Err(format!("expected at most {}", HashRate::new(MAX_RATE)));
     }
+
     // A fraction of a hash does not matter.
     Ok(whole(rate) as u64)
 }

@@ -11,19 +11,20 @@ use tally_net::files::{Error, Layout, PEOPLE};
 use tally_net::network::{NodeState, State, people};
 use tally_net::nodes::homes::{Traversal, calls};
 use tally_net::nodes::{Health, Watch, our_processes};
-use tally_net::terminal::{Colours, Size, aligned, print_json, print_line};
+use tally_net::terminal::{Colours, Size, print_json, print_line};
 use tally_net::testnet::Survey;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::human::ShortId;
 use tally_primitives::units::Height;
 use tally_process::files::is_held;
 use tally_process::lines::say;
 use tally_process::shell;
+use tally_process::table::Table;
 use tally_process::tally::commands_in;
 use tally_process::testnet::NODE_LOCK_FILE;
 use tally_room::access::ControlFile;
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::state::{Agreement, NetworkState, Sentence};
-use tally_testnet_core::words::short;
 
 use super::control::ATTACK_WAITS;
 use super::{CommonArgs, nodes};
@@ -222,6 +223,8 @@ fn node_report(layout: &Layout, node: &NodeState, health: Option<&Health>) -> No
 const TIP: usize = 3;
 const RPC: usize = 5;
 
+const INDENT: &str = "  ";
+
 /// Whether a column is aligned to the right, as numbers are.
 const RIGHT: [bool; 7] = [false, true, true, false, true, false, true];
 
@@ -236,15 +239,15 @@ pub fn table(report: &Report, colours: Colours) -> Vec<String> {
 pub fn table_within(report: &Report, colours: Colours, columns: usize) -> Vec<String> {
     let headings = ["node", "peers", "height", "tip", "mempool", "RPC", "pid"].map(str::to_owned);
     let mut rows: Vec<[String; 7]> = std::iter::once(headings).chain(report.nodes.iter().map(cells)).collect();
-    let lines =
-        |rows: &[[String; 7]]| aligned(rows, |column| RIGHT[column]).into_iter().map(|line| format!("  {line}"));
+    let layout = |rows: &[[String; 7]]| Table::new(rows).align_right(|column| RIGHT[column]);
     for shorten in [without_scheme as fn(&mut [String; 7]), with_short_tip, without_machine] {
-        if lines(&rows).all(|line| line.chars().count() <= columns) {
+        if INDENT.len() + layout(&rows).width() <= columns {
             break;
         }
         rows.iter_mut().for_each(shorten);
     }
-    let mut lines = lines(&rows);
+
+    let mut lines = layout(&rows).lines().into_iter().map(|line| format!("{INDENT}{line}"));
     let mut table: Vec<String> = lines.next().map(|headings| colours.faint(&headings)).into_iter().collect();
     let common = common_tip(report);
     for (text, node) in lines.zip(&report.nodes) {
@@ -254,6 +257,7 @@ pub fn table_within(report: &Report, colours: Colours, columns: usize) -> Vec<St
             _ => text,
         });
     }
+
     let miners =
         report.nodes.iter().filter_map(|node| Some(format!("  miners: {} ({})", node.stratum.as_ref()?, node.name)));
     table.extend(miners);
@@ -290,7 +294,7 @@ fn cells(node: &NodeReport) -> [String; 7] {
     let tip = match (node.pid, node.tip) {
         (None, _) => "does not run".to_owned(),
         (Some(_), None) => "does not answer".to_owned(),
-        (Some(_), Some(tip)) => short(&tip.to_string()),
+        (Some(_), Some(tip)) => ShortId::WIDE.of(tip),
     };
     [
         node.name.clone(),

@@ -14,7 +14,7 @@ fn hash_rates() {
     for (text, rate) in good {
         assert_eq!(parse_hash_rate(text), Ok(rate), "{text}");
     }
-    for text in ["", "k", "-1", "1T", "NaN", "inf", "1e13", "fast"] {
+    for text in ["", "k", "-1", "2T", "NaN", "inf", "1e13", "fast"] {
         assert!(parse_hash_rate(text).is_err(), "{text}");
     }
 }

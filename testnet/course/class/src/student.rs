@@ -20,10 +20,10 @@ use tally_class_core::words::{JoinError, Phone, SeatState, ToPhone, VERSION};
 use tally_net::files::{Error, Layout};
 use tally_net::terminal::Interrupts;
 use tally_primitives::hash::LockHash;
+use tally_primitives::human::ShortId;
 use tally_primitives::printable::one_line;
 use tally_process::arguments;
 use tally_process::log::Log;
-use tally_testnet_core::words::short;
 use tally_web::site::SiteUrl;
 use tokio::net::lookup_host;
 use tokio::time::{MissedTickBehavior, interval, timeout};
@@ -275,7 +275,7 @@ impl Visit<'_> {
         state.from = self.state.from;
         if state.tip != self.state.tip {
             state.from = self.cables.sender_of_tip(&peers).filter(|_| !self.computer.has_mined(&state.tip));
-            self.log.line(&format!("height {}  {}", state.height, short(&state.tip.to_string())));
+            self.log.line(&format!("height {}  {}", state.height, ShortId::WIDE.of(state.tip)));
         }
         if state != self.state {
             say(&mut self.socket, &Phone::State(state.clone())).await?;

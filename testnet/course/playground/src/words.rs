@@ -5,13 +5,11 @@ use std::fmt::Display;
 
 use serde_json::{Value, json};
 use tally_primitives::hash::{Txid, Wtxid};
+use tally_primitives::human::ShortId;
 use tally_primitives::printable::one_line;
 use tally_primitives::transaction::Transaction;
 use tally_testnet_core::languages::Said;
 use tally_wire::{InventoryItem, Message};
-
-/// Digits of a hash that are shown at both ends, as on the rest of the page.
-const DIGITS: usize = 6;
 
 /// The ids of payments by the hashes with which nodes announce them. People know a payment by its id.
 #[derive(Clone, Debug, Default)]
@@ -45,11 +43,7 @@ impl Names {
 }
 
 fn short(hash: &impl Display) -> String {
-    let text = hash.to_string();
-    match text.len().checked_sub(DIGITS) {
-        Some(end) if end > DIGITS => format!("{}…{}", &text[..DIGITS], &text[end..]),
-        _ => text,
-    }
+    ShortId::NARROW.of(hash)
 }
 
 /// What the sender of a message says.

@@ -82,3 +82,9 @@ fn typed_lines_are_replaced_too() {
     });
     assert_eq!(text, "one\ntwo\n\r\x1b[3A\x1b[Jthree\n");
 }
+
+#[test]
+fn a_wide_character_is_not_cut_in_half() {
+    assert_eq!(fit("房租 rent", 3), "房");
+    assert_eq!(fit("房租 rent", 6), "房租 r");
+}

@@ -16,6 +16,7 @@ use core::str::FromStr;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tally_primitives::human::ShortId;
 use tally_primitives::keys::PublicKey;
 use tally_primitives::spending::{MAX_CHILDREN, MAX_DEPTH, MAX_NODES, SpendingPolicy};
 use tally_primitives::units::Height;
@@ -315,7 +316,7 @@ pub(super) fn short_key(key: &PublicKey, names: &KeyNames) -> String {
 }
 
 pub fn short_hex(value: &dyn Display) -> String {
-    format!("{:.8}…", value.to_string())
+    ShortId::START.of(value)
 }
 
 fn text(policy: &SpendingPolicy, is_joined: bool, key_text: &mut dyn FnMut(&PublicKey) -> String) -> String {

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::date;
 use tally_primitives::encode::encoded_size;
 use tally_primitives::hash::{PreimageHash, Txid};
+use tally_primitives::human::{YEAR_SECONDS, approximate_duration};
 use tally_primitives::keys::{PublicKey, Signature};
 use tally_primitives::params::Params;
 use tally_primitives::spending::{Preimage, SpendingPolicy, Witness};
@@ -308,11 +309,8 @@ impl fmt::Display for UnixTime {
     }
 }
 
-const DAY: u64 = 24 * 60 * 60;
-const YEAR: u64 = 31_556_952;
-
 /// A longer lock is usually a mistake.
-const LONG_SECONDS: u64 = 2 * YEAR;
+const LONG_SECONDS: u64 = 2 * YEAR_SECONDS;
 /// The same for networks where blocks have no fixed pace: two years of blocks every ten minutes.
 const LONG_BLOCKS: u32 = 105_190;
 
@@ -330,17 +328,12 @@ pub fn describe(blocks: u32, params: &Params, now: UnixTime) -> String {
     if seconds == 0 {
         return format!("{blocks} blocks");
     }
+
+    let duration = approximate_duration(seconds);
     let end = u64::from(now.0) + seconds;
-    let rounded = |unit: u64| (seconds + unit / 2) / unit;
-    let duration = match (rounded(YEAR), rounded(DAY), rounded(3600)) {
-        (years @ 2.., ..) => format!("about {years} years"),
-        (_, days @ 2.., _) => format!("about {days} days"),
-        (.., hours @ 2..) => format!("about {hours} hours"),
-        _ => format!("about {} minutes", (seconds / 60).max(2)),
-    };
     match u32::try_from(end) {
         Ok(end) => format!("{duration}, until {:.10}", UnixTime(end).to_string()),
-        Err(_) => format!("{duration}, until the year {}", 1970 + end / YEAR),
+        Err(_) => format!("{duration}, until the year {}", 1970 + end / YEAR_SECONDS),
     }
 }
 

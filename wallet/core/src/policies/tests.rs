@@ -277,7 +277,7 @@ fn a_lock_has_a_duration_and_a_date() {
     assert_eq!(shown(144, 600), "about 24 hours, until 2026-12-21");
     assert_eq!(shown(157_680, 600), "about 3 years, until 2029-12-19");
     assert_eq!(shown(1_798_761_480, 600), "about 34200 years, until the year 36227");
-    assert_eq!(shown(3, 10), "about 2 minutes, until 2026-12-20");
+    assert_eq!(shown(3, 10), "about 30 seconds, until 2026-12-20");
     assert_eq!(shown(1000, 0), "1000 blocks");
 }
 

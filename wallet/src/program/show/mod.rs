@@ -15,6 +15,7 @@ use std::process::ExitCode;
 use clap::Parser;
 use serde_json::Value;
 use tally_primitives::hash::Txid;
+use tally_primitives::human::ShortId;
 use tally_primitives::printable;
 use tally_primitives::units::Height;
 use tally_process::lines;
@@ -151,7 +152,7 @@ fn search(source: &Source, text: &str) -> Result<Found> {
 
 /// The search accepts an id in this form.
 fn short(txid: &Txid) -> String {
-    format!("{:.8}", txid.to_string())
+    ShortId::TYPED.of(txid)
 }
 
 /// In a longer chain, the node may find an old transaction only by the end of its id.
@@ -159,8 +160,7 @@ const LONG_CHAIN: Height = Height::new(5_000);
 
 /// A short id that the search also finds in a chain of this length.
 fn findable(txid: &Txid, tip: Height) -> String {
-    let id = txid.to_string();
-    if tip > LONG_CHAIN { format!("{id:.8}..{}", &id[id.len() - 4..]) } else { short(txid) }
+    if tip > LONG_CHAIN { ShortId::TYPED_WITH_END.of(txid) } else { short(txid) }
 }
 
 fn left_out(rows: usize) -> Option<String> {

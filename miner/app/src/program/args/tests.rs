@@ -11,10 +11,10 @@ fn the_command_line_is_consistent() {
 
 #[test]
 fn rates_may_have_units() {
-    for (text, rate) in [("1000", 1e3), ("0.5", 0.5), ("25k", 25e3), ("1.5M", 1.5e6), ("2G", 2e9), ("3K", 3e3)] {
+    for (text, rate) in [("1000", 1e3), ("0.5", 0.5), ("25k", 25e3), ("1.5M", 1.5e6), ("2G", 2e9), ("3 kH/s", 3e3)] {
         assert_eq!(parse_rate(text), Ok(rate), "{text}");
     }
-    for text in ["", "k", "0", "-1", "nan", "inf", "1 k", "1kk", "ten", "1µ"] {
+    for text in ["", "k", "0", "-1", "nan", "inf", "1kk", "ten", "1µ"] {
         assert!(parse_rate(text).is_err(), "{text}");
     }
 }

@@ -124,7 +124,7 @@ const FORMS: [(&str, &str, &str); 53] = [
     ("trickle", "a number of milliseconds", "2000"),
     ("mine", "an address of this network", "'ADDRESS'"),
     ("mine-threads", "a number from 1", "2"),
-    ("mine-limit", "a number of hashes a second", "25000"),
+    ("mine-limit", "a hash rate in H/s", "'25k'"),
     ("mine-name", "up to 64 bytes without a slash", "'cellar'"),
     ("no-signal", "true or false", "true"),
 ];

@@ -23,6 +23,7 @@ use tally_node_core::node::limits::{
     PRIVATE_TRICKLE_INBOUND_MEAN_MS, PRIVATE_TRICKLE_MEAN_MS,
 };
 use tally_primitives::address::Address;
+use tally_primitives::human::HashRate;
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
@@ -387,10 +388,8 @@ fn mine(given: &Given<'_>, params: &Params) -> Result<Option<MineConfig>> {
     if !(1..=MAX_THREADS).contains(&threads) {
         return Err(given.wrong("mine-threads", format!("must be a number from 1 to {MAX_THREADS}")));
     }
-    let limit = given.settings.mine_limit;
-    if limit.is_some_and(|limit| !limit.is_finite() || limit < 0.0) {
-        return Err(given.wrong("mine-limit", "must be a hash rate in H/s, or 0"));
-    }
+
+    let limit = given.settings.mine_limit.map(HashRate::per_second);
     Ok(Some(MineConfig { address, threads, limit }))
 }
 

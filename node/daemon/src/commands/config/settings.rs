@@ -17,6 +17,7 @@ use serde::de::value::Error as ValueError;
 use serde::de::{DeserializeOwned, IntoDeserializer};
 use tally_node_core::node::discovery::buckets::AddressGroups;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::human::HashRate;
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::Work;
 use tally_process::help::{self, Groups};
@@ -170,9 +171,10 @@ pub struct Settings {
     /// Number of mining threads [default: 1]
     #[arg(long, value_name = "N", env = "TALLY_MINE_THREADS")]
     pub mine_threads: Option<usize>,
-    /// Maximum hash rate in H/s; 0 pauses mining until `setmininglimit` changes it [default: no limit]
+    /// Maximum hash rate in H/s, such as 25k or 1.5M; 0 pauses mining until `setmininglimit` changes it [default: no
+    /// limit]
     #[arg(long, value_name = "HASHES_PER_S", env = "TALLY_MINE_LIMIT")]
-    pub mine_limit: Option<f64>,
+    pub mine_limit: Option<HashRate>,
     /// A name in the coinbase of every block that this node makes, so that everybody can see who mined it [default:
     /// none]
     #[arg(long, value_name = "NAME", env = "TALLY_MINE_NAME")]

@@ -16,6 +16,7 @@ use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::encode::{self, DecodeError};
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
+use tally_primitives::human::HashRate;
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::Target;
 use tally_primitives::transaction::Transaction;
@@ -105,7 +106,7 @@ pub(super) fn getstratuminfo(context: &Context) -> Result<Value> {
 }
 
 pub(super) fn setmininglimit(context: &Context, arguments: &Arguments) -> Result<Value> {
-    let limit: Option<f64> = arguments.optional("hashespersec")?;
+    let limit = arguments.optional("hashespersec")?.map(HashRate::per_second);
     let none = || RpcError::new(MISC_ERROR, "this node has no miner of its own: start it with --mine ADDRESS");
     let miner = context.miner.as_ref().ok_or_else(none)?;
     miner.set_limit(limit).map_err(|error| RpcError::invalid_parameter(error.to_string()))?;

@@ -8,9 +8,9 @@ use tally_node_core::chain::Chain;
 use tally_node_core::node::peers::peer::PeerInfo;
 use tally_primitives::address::Address;
 use tally_primitives::block::Block;
-use tally_primitives::clocks::duration;
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::human::{HashRate, duration};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
@@ -218,7 +218,7 @@ impl TipPage {
                         dt { "Tip" } dd { (parts::whole_block(&state.hash)) }
                         dt { "Time" } dd { (parts::time(state.time)) }
                         dt { "Difficulty" } dd { (format!("{:.3}", state.difficulty)) }
-                        dt { "Hash rate" } dd { (parts::scaled(state.network_hashes_per_second)) "H/s, estimated from the last blocks" }
+                        dt { "Hash rate" } dd { (HashRate::new(state.network_hashes_per_second)) ", estimated from the last blocks" }
                         dt { "Work" } dd { (parts::scaled(state.chainwork.to_f64())) "hashes" }
                     }
                 }

@@ -8,7 +8,6 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_testnet_core::state::NetworkState;
-use tally_testnet_core::words::short;
 
 use super::{NodeReport, Report, table, table_within};
 
@@ -101,12 +100,12 @@ fn report() -> Report {
 #[test]
 fn columns_are_aligned() {
     let expected = "
-  node     peers  height  tip                  mempool  RPC                       pid
-  node-1       2    1234  ababababab…abababab        0  http://127.0.0.1:40001  40001
-  node-2       2    1234  cdcdcdcdcd…cdcdcdcd        0  http://127.0.0.1:40002  40002
-  node-3       -       -  does not run               -  -                           -
-  node-10      -       -  does not answer            -  http://127.0.0.1:40004  40004
-  node-11      2    1234  ababababab…abababab        0  http://127.0.0.1:5          5";
+  node     peers  height  tip                mempool  RPC                       pid
+  node-1       2    1234  ababababab…ababab        0  http://127.0.0.1:40001  40001
+  node-2       2    1234  cdcdcdcdcd…cdcdcd        0  http://127.0.0.1:40002  40002
+  node-3       -       -  does not run             -  -                           -
+  node-10      -       -  does not answer          -  http://127.0.0.1:40004  40004
+  node-11      2    1234  ababababab…ababab        0  http://127.0.0.1:5          5";
     assert_eq!(format!("\n{}", table(&report(), Colours::new(false)).join("\n")), expected);
 }
 
@@ -115,8 +114,8 @@ fn narrow_terminals_keep_every_number() {
     let mut report = report();
     report.nodes[0].pid = Some(4_194_303);
     let all = table(&report, Colours::new(false));
-    assert!(all.iter().any(|line| line.chars().count() > 80));
-    for (columns, address) in [(80, " 127.0.0.1:40001 "), (76, " 127.0.0.1:40001 "), (67, " :40001 ")] {
+    assert!(all.iter().any(|line| line.chars().count() > 78));
+    for (columns, address) in [(78, " 127.0.0.1:40001 "), (74, " 127.0.0.1:40001 "), (63, " :40001 ")] {
         let table = table_within(&report, Colours::new(false), columns);
         assert!(table.iter().all(|line| line.chars().count() <= columns), "{table:#?}");
         assert!(table[1].contains(address) && table[1].ends_with("  4194303"), "{table:#?}");
@@ -150,10 +149,4 @@ fn a_warning_of_several_nodes_is_one_line() {
     // `up` shows it again only if its key changes.
     report.nodes[0].warnings = vec![clock(1)];
     assert!(report.warnings().keys().eq(warnings.keys()));
-}
-
-#[test]
-fn short_hashes() {
-    assert_eq!(short("0123456789"), "0123456789");
-    assert_eq!(short(&"00112233".repeat(8)), "0011223300…00112233");
 }

@@ -8,7 +8,8 @@ use clap::Args as ClapArgs;
 use rayon::iter::{FromParallelIterator, IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
 use tally_net::files::{self, Error};
-use tally_net::terminal::{aligned, pass_or_fail, print_json, print_line, progress_bar};
+use tally_net::terminal::{pass_or_fail, print_json, print_line, progress_bar};
+use tally_process::table::Table;
 
 use super::plot;
 use crate::lab::{Drawing, Effort, Lab, LabReport, Measurement, Row, whole};
@@ -172,7 +173,7 @@ fn print_report(report: &LabReport, notes: &[String]) -> Result<(), Error> {
         ];
         table.push(cells.to_vec());
     }
-    aligned(&table, |_| true).iter().try_for_each(|line| print_line(line))?;
+    Table::new(&table).align_right(|_| true).lines().iter().try_for_each(|line| print_line(line))?;
     print_further_figures(report)?;
     report.figures.iter().try_for_each(|(name, value)| print_line(&format!("{name}: {}", number(*value))))?;
     notes.iter().try_for_each(|note| print_line(note))?;
@@ -196,7 +197,7 @@ fn print_further_figures(report: &LabReport) -> Result<(), Error> {
         table = transposed(&table);
     }
     print_line("")?;
-    aligned(&table, |_| true).iter().try_for_each(|line| print_line(line))?;
+    Table::new(&table).align_right(|_| true).lines().iter().try_for_each(|line| print_line(line))?;
     print_line("")
 }
 

@@ -14,9 +14,10 @@ use tally_examiner::chain::Chain;
 use tally_examiner::peer::{Peer, Silence};
 use tally_net::files::{Error, TemporaryDir};
 use tally_net::network::Programs;
-use tally_net::terminal::{Colours, aligned, print_json, print_line};
+use tally_net::terminal::{Colours, print_json, print_line};
 use tally_primitives::hash::{SigHash, sha256d};
 use tally_primitives::params::Params;
+use tally_process::table::Table;
 use tally_sim::{Random, testing};
 use tally_testnet_core::words::whole;
 
@@ -220,7 +221,8 @@ fn print(all: &[Timing]) -> Result<(), Error> {
             if *measured { "█" } else { "░" }.repeat(marks),
         ]);
     }
-    aligned(&table, |column| column == 1 || column == 2).iter().try_for_each(|line| print_line(line))?;
+    let table = Table::new(&table).align_right(|column| column == 1 || column == 2);
+    table.lines().iter().try_for_each(|line| print_line(line))?;
     print_line(&Colours::of_stdout().faint("█ measured on this machine   ░ a figure to know"))
 }
 

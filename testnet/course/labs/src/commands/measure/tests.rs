@@ -1,4 +1,4 @@
-use super::{aligned, number, to_json, transposed};
+use super::{number, to_json, transposed};
 use crate::lab::{Drawing, LabReport, Row};
 
 fn report(passes: &[bool]) -> LabReport {
@@ -54,12 +54,6 @@ fn numbers_have_four_significant_digits() {
     for (value, text) in cases {
         assert_eq!(number(value), text);
     }
-}
-
-#[test]
-fn columns_are_aligned_to_the_right() {
-    let table = [vec!["a".to_owned(), "bcd".to_owned()], vec!["12".to_owned(), "…".to_owned()]];
-    assert_eq!(aligned(&table, |_| true), [" a  bcd", "12    …"]);
 }
 
 #[test]
