@@ -1,5 +1,7 @@
 //! What a crate's `Cargo.toml` says.
 
+use std::collections::BTreeSet;
+
 use toml::{Table, Value};
 
 use crate::workspace;
@@ -61,6 +63,25 @@ impl Manifest {
 
     pub fn is_published(&self) -> bool {
         self.table["package"].get("publish").and_then(Value::as_bool) != Some(false)
+    }
+
+    /// The file that has the library's front page, from the repository's root. `None` if the crate has no library.
+    pub fn library(&self) -> Option<String> {
+        let path = self.table.get("lib").and_then(|library| library.get("path")?.as_str());
+        let path = format!("{}/{}", self.folder, path.unwrap_or("src/lib.rs"));
+        workspace::root().join(&path).exists().then_some(path)
+    }
+
+    /// This crate's name, and those of the workspace's crates that it imports directly or through others.
+    pub fn closure(&self, all: &[Manifest]) -> BTreeSet<String> {
+        let mut found = BTreeSet::new();
+        let mut open = vec![self.name.clone()];
+        while let Some(name) = open.pop() {
+            if found.insert(name.clone()) {
+                open.extend(all.iter().filter(|it| it.name == name).flat_map(|it| it.edges("dependencies")));
+            }
+        }
+        found
     }
 
     /// Whether the lints are the workspace's.

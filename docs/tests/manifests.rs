@@ -1,10 +1,15 @@
 //! What every crate's manifest must say.
 
+use std::collections::BTreeSet;
+
 use tally_docs::manifest::Manifest;
 use tally_docs::{rust, workspace};
 
 /// Crates with lints of their own. They repeat the workspace's, except those about unsafe code.
 const OWN_LINTS: [&str; 4] = ["tally-kernels", "tally-lanes", "tally-phone", "tally-playground"];
+
+/// The libraries outside `shared/` whose public items stay in later versions.
+const STABLE: [&str; 5] = ["tally-node-core", "tally-wallet-core", "tally-kernels", "tally-net", "tally-sim"];
 
 /// Fails with every complaint on its own line.
 fn assert_none(what: &str, complaints: &[String]) {
@@ -45,6 +50,47 @@ fn crates_can_be_packaged() {
         }
     }
     assert_none("crates that cannot be packaged", &complaints);
+}
+
+/// One crate that is missing is compiled whole after each edit of a rule. One too many lengthens the first build.
+#[test]
+fn crates_that_import_the_rules_are_incremental() {
+    let all = Manifest::all();
+    let program = Manifest::of("tally").closure(&all);
+    let importers = all.iter().filter(|it| program.contains(&it.name) && it.closure(&all).contains("tally-consensus"));
+    let importers: BTreeSet<&String> = importers.map(|it| &it.name).collect();
+
+    let root: toml::Table = workspace::read("Cargo.toml").parse().expect("Cargo.toml is TOML");
+    let profiles = root["profile"]["dev"]["package"].as_table().expect("a table");
+    let is_incremental = |name: &&String| profiles[*name].get("incremental") == Some(&true.into());
+    let incremental: BTreeSet<&String> = profiles.keys().filter(is_incremental).collect();
+
+    assert_eq!(incremental, importers, "the list under [profile.dev.package], and the dependency graph");
+}
+
+#[test]
+fn a_library_is_stable_or_says_otherwise() {
+    let mut complaints = Vec::new();
+    for manifest in Manifest::all() {
+        let Some(library) = manifest.library() else { continue };
+        let is_stable = manifest.folder.starts_with("shared/") || STABLE.contains(&manifest.name.as_str());
+        let warns = rust::opening_comment(&workspace::read(&library)).contains("Its API may change in any version.");
+        if warns == is_stable {
+            complaints.push(format!("{library}: only the front page of an unstable crate says that it may change"));
+        }
+    }
+    assert_none("front pages that promise the wrong thing", &complaints);
+}
+
+#[test]
+fn stable_libraries_are_offered_and_compared() {
+    let page = workspace::read("docs/src/rust.md");
+    let (_, promise) = page.split_once("## What stays stable").expect("the page has the promise");
+
+    for name in STABLE {
+        assert!(promise.contains(&format!("`{name}`")), "rust.md does not promise {name}");
+    }
+    assert!(workspace::read(".ci/run").contains(&STABLE.join(" ")), "the step `semver` compares other crates");
 }
 
 #[test]

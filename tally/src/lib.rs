@@ -1,6 +1,8 @@
 //! `tally` contains the node, the wallet, the miner and the testnet in one program: `tally wallet send` is `wallet send`.
 //! A link to it with the name of one of these programs starts that program.
 //!
+//! This crate is the inside of a program. Its API may change in any version.
+//!
 //! Only this crate may import all four. It **forbids** itself to do any of their work: it chooses one and passes the
 //! command line on.
 //!

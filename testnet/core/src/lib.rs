@@ -1,6 +1,8 @@
 //! What a network of real processes and a simulated one share: its shape, its controls, the decisions of the 51 %
 //! attack, and the sentences about them.
 //!
+//! This crate is the inside of a program. Its API may change in any version.
+//!
 //! **Forbids** to know where the network is, or who shows it: sockets, processes, files, clocks and pages.
 //!
 //! A module imports only from those above it in this table:

@@ -1,5 +1,7 @@
 //! Sequences of wallet commands against the real node, in one process: what is true for single commands must be true for all of them together.
 //!
+//! This crate is the inside of the tests. Its API may change in any version.
+//!
 //! **Forbids** being imported: it is the only crate that may know the inside of both the node and the wallet.
 //!
 //! # Map
