@@ -156,7 +156,7 @@ impl Store {
 
 /// Reports that the driver has not taken yet.
 #[derive(Debug, Default)]
-pub struct News {
+pub struct DamageReports {
     records: Vec<(Kind, BlockHash)>,
     suspicion: Option<String>,
 }
@@ -165,17 +165,17 @@ impl Store {
     /// Reports a contradiction in the index. The driver then checks the whole index, and has it rebuilt if it is
     /// damaged.
     pub fn suspect(&self, what: &str) {
-        lock(&self.inner.news).suspicion.get_or_insert_with(|| what.to_owned());
+        lock(&self.inner.damage_reports).suspicion.get_or_insert_with(|| what.to_owned());
     }
 
     /// The first report of a contradiction in the index since the last call.
     pub fn take_suspicion(&self) -> Option<String> {
-        lock(&self.inner.news).suspicion.take()
+        lock(&self.inner.damage_reports).suspicion.take()
     }
 
     /// Records of the flat files that were found damaged since the last call.
     pub fn take_damaged(&self) -> Vec<(Kind, BlockHash)> {
-        std::mem::take(&mut lock(&self.inner.news).records)
+        std::mem::take(&mut lock(&self.inner.damage_reports).records)
     }
 
     /// Reads every record of the flat files, and removes the damaged ones from the index. The next start finds them
@@ -250,7 +250,7 @@ impl StoreWatch {
 impl Inner {
     pub fn found_damaged(&self, kind: Kind, hash: &BlockHash) {
         if lock(&self.damaged).insert((kind, *hash)) {
-            lock(&self.news).records.push((kind, *hash));
+            lock(&self.damage_reports).records.push((kind, *hash));
         }
     }
 

@@ -42,7 +42,7 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
 
-use damage::News;
+use damage::DamageReports;
 use filters::Filters;
 use flat::{FlatError, FlatFiles, Kind, MAX_PAYLOAD_SIZE, Place};
 use index::{IndexStore, Range, Table, end_of};
@@ -76,7 +76,7 @@ struct Inner {
     /// Blocks and undo data that were found damaged. They count as missing, and are appended again when they come back.
     damaged: Mutex<BTreeSet<(Kind, BlockHash)>>,
     /// Damage that the driver has not repaired yet.
-    news: Mutex<News>,
+    damage_reports: Mutex<DamageReports>,
     buffers: Mutex<Buffers>,
     /// Maximum memory of `buffers`, in bytes.
     cache_bytes: usize,

@@ -394,7 +394,7 @@ impl Store {
             meta: RwLock::new(meta),
             recent: Default::default(),
             damaged: Default::default(),
-            news: Default::default(),
+            damage_reports: Default::default(),
             buffers: Default::default(),
             cache_bytes: usize::try_from(config.cache_bytes).unwrap_or(usize::MAX),
             index_bytes: Default::default(),
