@@ -13,8 +13,8 @@
 //!    that returned or are overdue, and asks again for those that came too early.
 //! 5. **Events** for subscribers: each block that left, each that joined, then `tip_changed` with the reorg depth. They
 //!    wait for the end of the turn, when the changes go to the store.
-//! 6. **Miners.** The driver sees the event and tells them to ask for work again (`publish` in
-//!    `node/daemon/src/driver/pump.rs`). [`Node::template`] always builds on the tip.
+//! 6. **Miners.** The driver sees the event and tells them to ask for work again (`publish_event` in
+//!    `node/daemon/src/driver/publisher.rs`). [`Node::template`] always builds on the tip.
 //! 7. **Wallets** are not notified. Each looks at the chain when its owner runs a command (`wallet/src/sources/scan.rs`).
 //!
 //! A long reorganisation takes several ticks, and pauses at tips that are worse than the old one. The mempool waits for

@@ -244,15 +244,15 @@ pub async fn restore(node: &NodeHandle, transactions: Vec<KeptTransaction>) -> R
 }
 
 async fn restore_page(node: &NodeHandle, mut page: Vec<KeptTransaction>) -> Result<usize, Stopped> {
-    let mut glances = node.glances();
+    let mut status = node.watch_chain_status();
     loop {
-        glances.mark_unchanged();
+        status.mark_unchanged();
         match node.call(move |core, now| restore_now(&mut core.node, now, page)).await? {
             Ok(taken) => return Ok(taken),
             Err(same) => page = same,
         }
         // The tip moves when the stored blocks are connected. If the node stops, the next call fails.
-        let _ = timeout(ASK_AGAIN, glances.changed()).await;
+        let _ = timeout(ASK_AGAIN, status.changed()).await;
     }
 }
 
@@ -452,19 +452,19 @@ pub fn start_filters(store: &Store, node: &NodeHandle, tasks: &mut JoinSet<()>) 
 /// Makes compact filters for light wallets, so that no block has to wait for its filter. After the initial sync it makes
 /// the filters of all blocks, and from then on each filter a moment after its block.
 async fn follow(store: Store, node: NodeHandle) {
-    let mut glances = node.glances();
+    let mut status = node.watch_chain_status();
     loop {
         // An error means that the node has ended.
-        if glances.wait_for(|glance| !glance.initial_sync).await.is_err() {
+        if status.wait_for(|chain| !chain.initial_sync).await.is_err() {
             return;
         }
         // Blocks that are on their way go first, but they may never come.
-        let _ = timeout(ASK_AGAIN, glances.wait_for(|glance| glance.tip.height >= glance.headers)).await;
+        let _ = timeout(ASK_AGAIN, status.wait_for(|chain| chain.tip.height >= chain.headers)).await;
         if let Err(error) = make_filters(&store, &node).await {
             tracing::warn!(%error, "cannot make compact filters any more");
             return;
         }
-        if glances.changed().await.is_err() {
+        if status.changed().await.is_err() {
             return;
         }
     }

@@ -1,13 +1,11 @@
 //! The driver on a real store: calls are answered once their effects are stored, and damage stops it with a mark.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tally_node_core::chain::store::ChainStore;
 use tally_node_core::event::Event;
 use tally_node_core::mempool::KeptTransaction;
-use tally_node_core::node::peers::connection::DisconnectReason;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_node_core::testing::{
     self, BlockBuilder, allocations, lock_of, mine_template, outputs_of, pay_on, rich_key, split,
@@ -18,25 +16,10 @@ use tokio::runtime::Handle;
 use tokio::time::{sleep, timeout};
 
 use super::background::restore;
-use super::pump::{MAX_LOGGED, Refusals};
-use super::{Driver, DriverError, Kept, NodeHandle};
+use super::{Driver, DriverError, NodeHandle, VolatileState};
 use crate::machine::clock;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
 use crate::store::{Store, StoreConfig};
-
-#[test]
-fn each_address_is_named_once() {
-    let mut refusals = Refusals::default();
-    let ip = |number: u32| IpAddr::from(number.to_be_bytes());
-    assert!(refusals.is_first_refusal(ip(1), &DisconnectReason::Banned));
-    assert!(!refusals.is_first_refusal(ip(1), &DisconnectReason::Discouraged));
-    assert!(refusals.is_first_refusal(ip(2), &DisconnectReason::Discouraged));
-    assert!(!refusals.is_first_refusal(ip(3), &DisconnectReason::ByHand), "not a refusal");
-    for number in 0..5_000 {
-        refusals.is_first_refusal(ip(number), &DisconnectReason::Banned);
-        assert!(refusals.logged.len() <= MAX_LOGGED);
-    }
-}
 
 fn open(directory: &TempDir) -> Store {
     let config = StoreConfig::new(directory.path(), testing::params().genesis_hash());
@@ -125,7 +108,7 @@ async fn a_damaged_store_stops_the_node_for_repair() {
     });
     assert!(!outcome.await.unwrap_or(false));
     match join(driver).await {
-        Err(DriverError::Halted { kept: Some(_), .. }) => {}
+        Err(DriverError::Halted { state: Some(_), .. }) => {}
         other => panic!("{other:?}"),
     }
     drop((handle, store));
@@ -150,7 +133,7 @@ async fn a_full_disk_stops_the_node_without_loss() {
     std::fs::rename(&blocks, &away).unwrap();
     assert!(!extend(&handle).await, "what is not stored is not acknowledged");
     match join(driver).await {
-        Err(DriverError::Halted { kept: None, reason, .. }) => assert!(reason.contains("blocks-"), "{reason}"),
+        Err(DriverError::Halted { state: None, reason, .. }) => assert!(reason.contains("blocks-"), "{reason}"),
         other => panic!("{other:?}"),
     }
     assert!(!handle.stop().await, "a node that has failed does not report its blocks as stored");
@@ -191,7 +174,7 @@ async fn restored_payments_keep_their_age() {
     };
     let kept: Vec<KeptTransaction> = [vec![parent], children].concat().into_iter().map(keep).collect();
     assert_eq!(restore(&handle, kept.clone()).await, Ok(61));
-    let again = handle.call(|core, _| Kept::of(&core.node)).await.unwrap();
+    let again = handle.call(|core, _| VolatileState::of(&core.node)).await.unwrap();
     assert_eq!(again.transactions, kept);
     handle.stop().await;
     join(driver).await.unwrap();

@@ -114,7 +114,9 @@ async fn metrics(State(context): State<Arc<Context>>, headers: HeaderMap) -> Res
 }
 
 fn write_chain(to: &mut Exposition, core: &Core) {
-    let (chain, progress, counts) = (core.node.chain(), core.node.sync_progress(), core.counts());
+    let chain = core.node.chain();
+    let progress = core.node.sync_progress();
+    let counts = &core.counters;
     let tip = chain.tip();
     let is_synchronised = progress.headers == progress.blocks;
     to.gauge("tally_chain_height", "Height of the tip.", progress.blocks);
@@ -131,20 +133,21 @@ fn write_chain(to: &mut Exposition, core: &Core) {
 }
 
 fn write_network(to: &mut Exposition, core: &Core, now: Timestamp) {
-    let (mempool, counts) = (core.node.mempool(), core.counts());
+    let mempool = core.node.mempool();
     to.gauge("tally_mempool_transactions", "Transactions in the mempool.", mempool.len());
     to.gauge("tally_mempool_bytes", "Encoded size of the mempool's transactions.", mempool.bytes());
     to.gauge("tally_mempool_memory_bytes", "Approximate memory of the mempool.", mempool.memory_usage());
     let fees = mempool.total_fees().to_notches();
     to.gauge("tally_mempool_fees_notches", "Sum of the fees in the mempool.", fees);
-    let accepted = counts.transactions_accepted;
+    let accepted = core.counters.transactions_accepted;
     to.counter("tally_transactions_accepted", "Transactions that entered the mempool.", accepted);
     let (inbound, outbound) = count_peers(core, now);
     let peers: [(&str, &dyn Display); 2] =
         [("{direction=\"inbound\"}", &inbound), ("{direction=\"outbound\"}", &outbound)];
     to.family(MetricKind::Gauge, "tally_peers", "Connected peers, by direction.", &peers);
-    to.counter("tally_peer_received_bytes", "Bytes received from peers.", counts.bytes_received);
-    to.counter("tally_peer_sent_bytes", "Bytes sent to peers.", counts.bytes_sent);
+    let traffic = core.connections.total_traffic();
+    to.counter("tally_peer_received_bytes", "Bytes received from peers.", traffic.bytes_received);
+    to.counter("tally_peer_sent_bytes", "Bytes sent to peers.", traffic.bytes_sent);
 }
 
 fn write_process(to: &mut Exposition, context: &Context) {

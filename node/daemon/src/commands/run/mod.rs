@@ -34,7 +34,7 @@ use super::store::REFUSED;
 use super::{Bar, start_logging};
 use crate::driver::background::{self, Keeper, restore};
 use crate::driver::onion::{self, OnionConfig};
-use crate::driver::{Driver, DriverError, Kept, NodeHandle};
+use crate::driver::{Driver, DriverError, NodeHandle, VolatileState};
 use crate::machine::task::{blocking, boxed, until_set};
 use crate::machine::{CommandError, LastRun, Replaceable, Result, clock, random_bytes};
 use crate::mining::{Miner, MinerStatus, Stratum};
@@ -113,7 +113,7 @@ async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) ->
             second_store::fail_if_snapshot_was_wrong(process.config.location.data_dir())?;
             Ok(Ended::Stopped)
         }
-        Err(DriverError::Halted { kept: Some(node), reason, cause }) => {
+        Err(DriverError::Halted { state: Some(node), reason, cause }) => {
             let miner_limit = miner.map(|miner| miner.read().limit);
             *lock(&process.survivors) = Survivors { node, miner_limit };
             Ok(if cause == HaltCause::ReorgTooDeep {
@@ -309,7 +309,7 @@ fn forward_stop(process: &Process, stop: watch::Sender<bool>) {
 }
 
 /// After the index was rebuilt.
-fn restore_mempool(Kept { transactions, .. }: Kept, handle: &NodeHandle) {
+fn restore_mempool(VolatileState { transactions, .. }: VolatileState, handle: &NodeHandle) {
     if transactions.is_empty() {
         return;
     }
@@ -434,10 +434,10 @@ async fn log_failure(server: &str, serving: impl Future<Output = std::io::Result
 }
 
 async fn show_progress(node: NodeHandle, bar: Bar) {
-    let mut glances = node.glances();
+    let mut status = node.watch_chain_status();
     let mut is_shown = false;
     loop {
-        if !is_shown && glances.wait_for(|glance| glance.initial_sync).await.is_err() {
+        if !is_shown && status.wait_for(|chain| chain.initial_sync).await.is_err() {
             return;
         }
 

@@ -35,7 +35,7 @@ use super::{certificate, local_testnet, run_node, second_store};
 use crate::commands::Bar;
 use crate::commands::config::Config;
 use crate::commands::store::open_store_to_run;
-use crate::driver::Kept;
+use crate::driver::VolatileState;
 use crate::machine::task::{ThreadEnded, blocking, boxed, start_checking_threads, start_runtime};
 use crate::machine::{self, CommandError, PrivateFile, Result};
 use crate::network::connection::open_key;
@@ -65,7 +65,7 @@ pub(super) struct Process {
 
 #[derive(Default)]
 pub(super) struct Survivors {
-    pub(super) node: Kept,
+    pub(super) node: VolatileState,
     pub(super) miner_limit: Option<Option<f64>>,
 }
 

@@ -27,7 +27,7 @@ use tally_rpc::transaction::TransactionInfo;
 
 use super::transactions::{Details, transaction_info};
 use super::{Answer, json_of};
-use crate::driver::{Core, Glance};
+use crate::driver::{ChainStatus, Core};
 use crate::machine::task::blocking;
 use crate::rpc::{Context, Result, chain_error, reports_damage, store_error, unknown_block};
 use crate::store::Store;
@@ -50,7 +50,7 @@ pub(super) async fn getblockchaininfo(context: &Context) -> Result<Value> {
         context.read(move |store| (store.bytes_on_disk(), store.meta(), store.is_pruned())).await?;
     let prune_target_size = context.store.prune_target();
     let verified = context.store.is_snapshot_verified();
-    let Glance { tip, headers, initial_sync, genesis, .. } = context.node.glance()?;
+    let ChainStatus { tip, headers, initial_sync, genesis, .. } = context.node.chain_status()?;
     let params = &context.params;
     let snapshot = meta.snapshot.as_ref().map(|base| snapshot_warning(base, verified));
     let warnings = snapshot.into_iter().chain(context.node.warnings()).collect();
@@ -345,7 +345,7 @@ pub(super) async fn verifychain(context: &Context, arguments: &Arguments) -> Res
 
 async fn verify(context: &Context, level: u8, blocks: u32) -> Result<()> {
     // Pruned blocks cannot be checked.
-    let tip = context.node.glance()?.tip.height;
+    let tip = context.node.chain_status()?.tip.height;
     let blocks = blocks.min((tip.get() + 1).saturating_sub(context.store.blocks_from().get()));
     if blocks > 0 {
         context.read(move |store| read(store, level, blocks)).await?.map_err(store_error)?;

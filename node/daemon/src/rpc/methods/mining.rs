@@ -32,7 +32,7 @@ use tokio::time::Instant;
 use super::chain::difficulty;
 use super::transactions::decode_transaction;
 use super::{json_of, refusals};
-use crate::driver::pump::describe_warning;
+use crate::driver::warnings::describe_warning;
 use crate::driver::{Stopped, WorkStamp};
 use crate::machine::task::blocking;
 use crate::rpc::{Context, Result, chain_error, undecodable};

@@ -68,7 +68,7 @@ pub(crate) struct ConnectedPeer {
 }
 
 pub(crate) fn describe(core: &Core, peer: &CorePeer) -> ConnectedPeer {
-    let traffic = core.traffic(peer.id);
+    let traffic = core.connections.traffic(peer.id);
     let count = |counter: fn(&crate::network::Traffic) -> &std::sync::atomic::AtomicU64| {
         traffic.map_or(0, |traffic| counter(traffic).load(Ordering::Relaxed))
     };

@@ -102,7 +102,9 @@ pub(crate) async fn find_all(context: &Context, text: &str) -> Result<Vec<Found>
     let short: String = text.chars().take(MAX_LETTERS).collect();
     let dots = if short.len() < text.len() { "…" } else { "" };
     Err(RpcError::not_found(match height {
-        Some(height) => format!("The chain has no block {height}: its tip is {}.", context.node.glance()?.tip.height),
+        Some(height) => {
+            format!("The chain has no block {height}: its tip is {}.", context.node.chain_status()?.tip.height)
+        }
         None if text.parse::<Txid>().is_ok() => format!("This node knows no block and no transaction {text}."),
         None if coin.is_some() => format!("This node knows no coin {short}{dots}. Outputs are numbered from 0."),
         None => format!("Nothing found for “{short}{dots}”. {advice}"),
@@ -150,7 +152,7 @@ async fn find_shortened(context: &Context, short: ShortId) -> Result<Vec<Found>>
     let mut bodies = read_some(context, hashes.iter().copied().take(LAST_BODIES).collect()).await?;
     bodies.extend(read_some(context, context.ask(stale_blocks).await?).await?);
 
-    let is_index_long = context.node.glance()?.tip.height.get() > LAST_BLOCKS;
+    let is_index_long = context.node.chain_status()?.tip.height.get() > LAST_BLOCKS;
     let found = context.read(move |store| {
         txids.extend(removed.iter().map(|transaction| transaction.txid()));
         txids.extend(bodies.iter().flat_map(|block| &block.transactions).map(Transaction::txid));
