@@ -25,7 +25,7 @@ use tokio_socks::tcp::Socks5Stream;
 use crate::listen::from_setting;
 use crate::server::ServerAddress;
 
-/// How long the proxy may take for a peer with a name. Tor needs up to two minutes to find a hidden service, and then
+/// How long the proxy may take for a peer with a name. Tor needs up to two minutes to find an onion service, and then
 /// says why it did not.
 pub const PATIENCE: Duration = Duration::from_secs(125);
 

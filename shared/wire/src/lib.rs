@@ -14,7 +14,7 @@
 //! | [`stand_in`] | the key in an address book for peers that only a proxy finds |
 //! | [`groups`] | which addresses one owner gets easily, and which are valid only nearby |
 //! | [`address`] | [`AddressRecord`]: where another node listens |
-//! | [`onion`] | the same for hidden services of Tor |
+//! | [`onion`] | the same for Tor onion services |
 //! | [`compact`] | [`CompactBlock`]: a block for peers that have most of its transactions; short ids |
 //! | [`message`] | the table of all messages: [`Message`] and [`MessageKind`]; add a new one there |
 //! | [`frame`] | magic, length, checksum: [`encode_frame`], [`FrameError`] |

@@ -1,4 +1,4 @@
-//! Where nodes listen as hidden services of Tor (version 3). Such a node has a name and no IP address.
+//! Where nodes listen as Tor onion services (version 3). Such a node has a name and no IP address.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::version::Services;
 
-/// The name of a hidden service, such as `2gzyxa5ihm7nsggfxnu52rck2vv4rvmdlkiu3zzui5du4xyclen53wid.onion`. It is the
+/// The name of an onion service, such as `2gzyxa5ihm7nsggfxnu52rck2vv4rvmdlkiu3zzui5du4xyclen53wid.onion`. It is the
 /// service's public key, so a name that works cannot belong to anybody else.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct OnionAddress {
@@ -24,13 +24,13 @@ pub struct OnionRecord {
     pub last_seen: u32,
     /// What the node offers, as far as the sender knows.
     pub services: Services,
-    /// The node's hidden service.
+    /// The node's onion service.
     pub address: OnionAddress,
     /// The port of that service.
     pub port: u16,
 }
 
-/// A text is not the name of a hidden service.
+/// A text is not the name of an onion service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the name of an onion service has 56 letters and digits before .onion")]
 pub struct OnionAddressError;

@@ -251,12 +251,12 @@ impl Node {
         &self.net.discovery.book
     }
 
-    /// The hidden service that leads to this node, with its port.
+    /// The onion service that leads to this node, with its port.
     pub fn onion(&self) -> Option<(OnionAddress, u16)> {
         self.net.discovery.onion()
     }
 
-    /// The driver has a hidden service, which leads to this node.
+    /// The driver has an onion service, which leads to this node.
     pub fn set_onion(&mut self, now: Timestamp, address: OnionAddress, port: u16) {
         self.turn(now, |node| {
             let outputs = node.net.discovery.set_onion(address, port, now);

@@ -181,9 +181,9 @@ fn our_address_is_told_once_a_day() {
     assert_eq!(told(&mut bench, inbound), []);
 }
 
-/// A node without a proxy keeps hidden services and passes them on. It never calls them.
+/// A node without a proxy keeps onion services and passes them on. It never calls them.
 #[test]
-fn hidden_services_are_passed_on() {
+fn onion_services_are_passed_on() {
     let hidden = |bench: &Bench, number: u8| OnionRecord {
         last_seen: bench.now.as_seconds(),
         services: Services::FULL_CHAIN,

@@ -247,7 +247,7 @@ fn everything_else() {
         ("an inventory of things unknown", vec![Message::Inventory(everything.to_vec())], Tolerated),
         ("a request for things unknown", vec![Message::GetData(everything.to_vec())], Tolerated),
         ("nothing found of what nobody asked for", vec![Message::NotFound(everything.to_vec())], Tolerated),
-        ("hidden services that cannot be", vec![Message::OnionAddresses(vec![onion; 1_000])], Tolerated),
+        ("onion services that cannot be", vec![Message::OnionAddresses(vec![onion; 1_000])], Tolerated),
         ("addresses asked for twice", vec![Message::GetAddresses, Message::GetAddresses], Tolerated),
     ];
     for (name, messages, expected) in cases {

@@ -1,4 +1,4 @@
-//! A hidden service of Tor, which leads to this node (`--onion`).
+//! A Tor onion service that leads to this node (`--onion`).
 //!
 //! The node asks Tor for it at the control port ([`control`]). The service lasts as long as that connection. Its key is
 //! kept in the data directory, so the node has the same address after a restart.
@@ -70,7 +70,7 @@ pub struct OnionConfig {
     pub listen: SocketAddr,
 }
 
-/// Keeps the hidden service open until the node ends. Tor may start later than the node, or start again. The log names
+/// Keeps the onion service open until the node ends. Tor may start later than the node, or start again. The log names
 /// each state once.
 pub async fn keep_open(config: OnionConfig, node: NodeHandle) {
     let (control, port) = (&config.control.address, config.port);

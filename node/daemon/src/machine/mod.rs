@@ -33,7 +33,7 @@ pub use tally_rpc::node_file::{NODE_FILE, NodeFile};
 /// The file of the private key: 64 hexadecimal digits, and a checksum in the next line.
 pub const KEY_FILE: &str = "node.key";
 
-/// The key of the hidden service.
+/// The key of the onion service.
 pub const ONION_KEY_FILE: &str = "onion.key";
 
 pub const MEMPOOL_FILE: &str = "mempool.dat";

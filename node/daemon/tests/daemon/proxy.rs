@@ -95,7 +95,7 @@ fn proxies_with_accounts_and_without_users() {
 /// The example in the specification of Tor (rend-spec-v3).
 const ONION: &str = "pg6mmjiyjmcrsslvykfwnntlaru7p5svn6y2ymmju6nubxndf4pscryd";
 
-/// What a node needs of Tor's control port. The receiver gets each request for a hidden service.
+/// What a node needs of Tor's control port. The receiver gets each request for an onion service.
 fn tor_control(cookie: PathBuf) -> (String, mpsc::Receiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let (address, (sender, requests)) = (listener.local_addr().unwrap().to_string(), mpsc::channel());
@@ -125,7 +125,7 @@ fn tor_control(cookie: PathBuf) -> (String, mpsc::Receiver<String>) {
 
 /// The node in the middle has no proxy, and cannot use what it passes on.
 #[test]
-fn nodes_hear_of_hidden_services_and_call_them() {
+fn nodes_hear_of_onion_services_and_call_them() {
     let place = Place::new(&params());
     let (control, requests) = tor_control(place.directory.path().join("cookie"));
     let middle = place.start("middle", &[]);
@@ -144,7 +144,7 @@ fn nodes_hear_of_hidden_services_and_call_them() {
     let proxy = SocksServer::start(&[(&name, hidden.file.listen)]).unwrap();
     let arguments = ["--proxy", &proxy.address.to_string(), "--seed", &middle.listen(), "--max-outbound", "8"];
     let caller = place.start("caller", &arguments);
-    wait_for("the hidden service is called", || {
+    wait_for("the onion service is called", || {
         let peers = caller.client.peer_info().unwrap();
         peers.iter().any(|peer| peer.addr == format!("{name}:{port}")).then_some(())
     });

@@ -46,7 +46,7 @@ pub struct AddressBook {
     /// A source of its own, whose numbers never leave the node: nobody can predict its choices.
     random: Random,
     entries: BTreeMap<SocketAddr, AddressEntry>,
-    /// The hidden services among the entries, by their stand-ins.
+    /// The onion services among the entries, by their stand-ins.
     onions: BTreeMap<SocketAddr, OnionAddress>,
     /// The same for seeds that a proxy looks up. They are neither saved nor told.
     seeds: BTreeMap<SocketAddr, Target>,
@@ -137,7 +137,7 @@ impl AddressBook {
         self.own.contains(&canonical(address))
     }
 
-    /// The hidden service that a stand-in stands for.
+    /// The onion service that a stand-in stands for.
     pub fn onion(&self, address: SocketAddr) -> Option<OnionAddress> {
         self.onions.get(&address).copied()
     }
@@ -158,7 +158,7 @@ impl AddressBook {
         Some(key)
     }
 
-    /// Notes the name of a hidden service. Returns the record by which the book knows it.
+    /// Notes the name of an onion service. Returns the record by which the book knows it.
     pub(crate) fn name_onion(&mut self, record: &OnionRecord) -> AddressRecord {
         let OnionRecord { last_seen, services, address: onion, port } = *record;
         let address = stand_in(&onion.to_string(), port);
@@ -673,7 +673,7 @@ pub struct SavedBook {
     onions: Vec<(SocketAddr, OnionAddress)>,
 }
 
-/// The whole file in [`PLAIN_FORMAT`], if there are no hidden services.
+/// The whole file in [`PLAIN_FORMAT`], if there are no onion services.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct PlainBook {
     format: u32,
@@ -704,7 +704,7 @@ impl SavedBook {
         }
     }
 
-    /// Earlier versions can read a book without hidden services.
+    /// Earlier versions can read a book without onion services.
     pub fn encode(&self) -> Vec<u8> {
         if self.plain.format == PLAIN_FORMAT { encode_saved(&self.plain) } else { encode_saved(self) }
     }

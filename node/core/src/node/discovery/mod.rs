@@ -50,7 +50,7 @@ pub(crate) struct Discovery {
     genesis: BlockHash,
     /// What this node offers.
     services: Services,
-    /// The hidden service that leads to this node, with its port.
+    /// The onion service that leads to this node, with its port.
     onion: Option<(OnionAddress, u16)>,
     pub book: AddressBook,
     save_book_at: Option<Timestamp>,
@@ -175,7 +175,7 @@ impl Discovery {
         self.tell_addresses(id, records)
     }
 
-    /// A stand-in means nothing to others: they hear the name of the hidden service, or nothing if it is another name.
+    /// A stand-in means nothing to others: they hear the name of the onion service, or nothing if it is another name.
     fn tell_addresses(&self, peer: PeerId, records: Vec<AddressRecord>) -> Vec<Output> {
         let (names, records): (Vec<_>, Vec<_>) =
             records.into_iter().partition(|record| is_stand_in(record.address.ip()));

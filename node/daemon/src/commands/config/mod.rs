@@ -61,7 +61,7 @@ pub struct Config {
     pub listen: SocketAddr,
     pub connect: Vec<PeerAddress>,
     pub proxy: Option<Arc<Proxy>>,
-    /// Tor's control port, if the node wants a hidden service.
+    /// Tor's control port, if the node wants an onion service.
     pub onion: Option<TorControl>,
     pub discover_lan: bool,
     pub encrypt_peers: bool,

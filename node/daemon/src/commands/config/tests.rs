@@ -150,7 +150,7 @@ fn a_proxy_hides_the_node() {
 }
 
 #[test]
-fn hidden_services_need_a_proxy() {
+fn onion_services_need_a_proxy() {
     let directory = TempDir::new().unwrap();
     let onion = format!("{}.onion", "a".repeat(56));
     for arguments in [["--connect", &onion], ["--seed", &onion]] {

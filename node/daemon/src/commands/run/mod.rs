@@ -244,7 +244,7 @@ async fn serve(
 
     tokio::spawn(boxed(listen(transport.clone(), peers)));
     connect_to_peers(process, handle, &transport);
-    open_hidden_service(config, handle, listen_address);
+    open_onion_service(config, handle, listen_address);
     let _lan = discover_lan(config, &process.key, listen_address, &transport);
     let miner = start_miner(config, survivors.miner_limit, handle, tasks)?;
     let start_stratum = |socket| start_stratum(config, open_socket(socket)?, handle, &stop, tasks);
@@ -341,8 +341,8 @@ fn connect_to_peers(process: &Process, handle: &NodeHandle, transport: &Transpor
     }
 }
 
-/// Asks Tor for a hidden service, if the configuration asks for that.
-fn open_hidden_service(config: &Config, handle: &NodeHandle, listen: SocketAddr) {
+/// Asks Tor for an onion service, if the configuration asks for that.
+fn open_onion_service(config: &Config, handle: &NodeHandle, listen: SocketAddr) {
     let Some(control) = config.onion.clone() else {
         return;
     };

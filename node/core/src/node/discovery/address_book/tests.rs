@@ -381,7 +381,7 @@ fn books_of_earlier_versions_open() {
 }
 
 #[test]
-fn hidden_services_are_saved_with_their_names() {
+fn onion_services_are_saved_with_their_names() {
     let mut book = book(EclipseDefences::ALL);
     let onion = OnionAddress { key: [7; 32], checksum: [1, 2] };
     let record =
