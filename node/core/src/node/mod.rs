@@ -233,7 +233,7 @@ impl Node {
     }
 
     /// Hands out connected blocks that are not stored yet, before somebody sees them who must not see them vanish.
-    pub fn hand_over(&mut self, now: Timestamp) {
+    pub fn commit_pending(&mut self, now: Timestamp) {
         if self.chain.has_unflushed() {
             self.turn(now, |node| node.chain.flush());
         }
@@ -362,6 +362,13 @@ impl Node {
             };
             self.output(Output::Halt { reason: error.to_string(), cause });
         }
+    }
+}
+
+impl Node {
+    #[deprecated(note = "renamed to `commit_pending`")]
+    pub fn hand_over(&mut self, now: Timestamp) {
+        self.commit_pending(now);
     }
 }
 

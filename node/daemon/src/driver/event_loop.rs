@@ -101,7 +101,7 @@ impl EventLoop {
         } else {
             // The initial sync collects blocks before it commits them. A reply must not name a block that a kill could
             // undo.
-            self.core.node.hand_over(now);
+            self.core.node.commit_pending(now);
             self.pump()?;
             reply();
         }
@@ -122,7 +122,7 @@ impl EventLoop {
 
         // Readers see only committed blocks, so the initial sync commits early from time to time to show its progress.
         while self.publisher.is_status_overdue(self.core.node.chain()) {
-            self.core.node.hand_over(clock::now());
+            self.core.node.commit_pending(clock::now());
             self.drain_outputs()?;
         }
         self.publisher.publish_status(self.core.node.chain());
