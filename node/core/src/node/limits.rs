@@ -1,5 +1,7 @@
 //! Every limit and time-out of the peer protocol, with its reason. Times are in milliseconds.
 
+use tally_wire::peer_address::Target;
+
 pub use tally_wire::version::PROTOCOL_VERSION;
 
 // Connections.
@@ -232,6 +234,11 @@ pub const MIN_REDIAL_MS: u64 = 250;
 pub const MAX_REDIAL_MS: u64 = 60_000;
 /// After a connection that lasted this long, the pause is short again.
 pub const STABLE_CONNECTION_MS: u64 = 30_000;
+
+/// How long the driver may take to dial.
+pub(crate) fn dial_timeout_ms(target: &Target) -> u64 {
+    if target.ip().is_some() { DIAL_TIMEOUT_MS } else { NAMED_DIAL_TIMEOUT_MS }
+}
 
 // Seeds and the address book.
 

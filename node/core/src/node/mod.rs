@@ -9,29 +9,55 @@
 //! # Reading this
 //!
 //! Each call is a *turn*: `turn` notes the time, runs what the call is about, and then does what has to follow every
-//! call. What the call is about is in the file of its subject, as methods of `Node`. Begin with `messages`, which shows
-//! the method for each message of a peer, or with `tip_change`, which tells what happens when the tip moves.
+//! call. Begin with `messages`, which shows the method for each message of a peer. To follow a block, read
+//! `handlers/compact.rs`, `handlers/blocks.rs` and `tip_change.rs`.
 //!
-//! Everything that needs only its own state (discovery, pings, bans, announced transactions …) is a type without access
-//! to the node. It returns what is to be done, and the node does it.
+//! # Map
+//!
+//! The modules, lowest first. Each imports only from those before it, and `docs/tests/node.rs` checks that.
+//!
+//! These are the *parts* of the node. Each owns its state, also that for each peer, and has no access to [`Node`]. It
+//! returns what is to be done, and the node does it.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`limits`] | every limit and time-out |
+//! | [`peers`] | who is connected, who is banned, and which peers the operator added |
+//! | [`output`] | what the node tells its driver |
+//! | [`discovery`] | the addresses of other nodes, and which of them to dial |
+//! | `inbound` | which inbound peers get a connection slot |
+//! | `sync` | which headers and blocks to request, and from which peers |
+//! | `relay` | which transactions to request, and which peers hear of a transaction or block |
+//! | `serve` | when the requests of peers are answered |
+//!
+//! These add methods to [`Node`]. They combine the parts with each other, with the chain and with the mempool.
+//!
+//! | module | what |
+//! |---|---|
+//! | `handlers` | what happens to a connection, a header, a block, a transaction or a request |
+//! | [`witness_checks`] | signatures that the driver checks on other threads |
+//! | `tip_change` | what happens when the tip moves |
+//! | `messages` | which method handles which message |
+//! | `tick` | what happens when time has passed |
 
 pub mod discovery;
+mod handlers;
+mod inbound;
 pub mod limits;
 mod messages;
 pub mod output;
 pub mod peers;
-pub(crate) mod relay;
-pub(crate) mod serve;
-pub(crate) mod sync;
+mod relay;
+mod serve;
+mod sync;
 mod tick;
 mod tip_change;
 pub mod witness_checks;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use tally_consensus::error::RuleError;
 use tally_consensus::header::VERSION_TOP_BITS;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
@@ -40,12 +66,12 @@ use tally_primitives::units::{Height, Timestamp};
 use tally_rpc::events::Event;
 use tally_wire::onion::OnionAddress;
 use tally_wire::peer_address::Target;
-use tally_wire::{CompactBlock, Message, Services};
+use tally_wire::{InventoryItem, Message, Services};
 
 use crate::chain::signatures::Verification;
 use crate::chain::store::{ChainStore, StoreError};
 use crate::chain::{Chain, ChainError};
-use crate::input::{Random, Recent, WallClock};
+use crate::input::{Random, WallClock};
 use crate::mempool::estimate::SavedEstimates;
 use crate::mempool::{Mempool, RelayPolicy};
 use crate::mining::BlockTemplate;
@@ -54,31 +80,46 @@ use crate::node::discovery::Discovery;
 use crate::node::discovery::address_book::AddressBook;
 use crate::node::discovery::buckets::Secret;
 use crate::node::discovery::outbound::FindingConfig;
+use crate::node::inbound::InboundPeers;
 use crate::node::limits::{
-    DEFAULT_TRICKLE_MEAN_MS, HOUSEKEEPING_MS, MAX_BLOCK_SOURCES, MAX_INBOUND_PEERS, MAX_USER_AGENT_KEPT,
-    PING_INTERVAL_MS, REFUSALS_REMEMBERED,
+    DEFAULT_TRICKLE_MEAN_MS, HOUSEKEEPING_MS, MAX_INBOUND_PEERS, MAX_USER_AGENT_KEPT, PING_INTERVAL_MS,
 };
-use crate::node::output::{Delivered, Delivery, Outbox};
+use crate::node::output::{Asks, Delivered, Delivery, Outbox};
+use crate::node::peers::PeerTable;
 use crate::node::peers::bans::{Ban, BanList};
+use crate::node::peers::clock_skew::ClockSkew;
 use crate::node::peers::operator::Redial;
 use crate::node::peers::peer::PeerId;
-use crate::node::peers::state::Peers;
-use crate::node::peers::{Callers, ClockSkew};
-use crate::node::relay::RelayMemory;
-use crate::node::relay::announce::{HighBandwidth, TipHeaders, Trickle};
-use crate::node::serve::{Turns, Upload};
-use crate::node::sync::compact::CompactFetches;
-use crate::node::sync::download::Sender;
+use crate::node::relay::TransactionRelay;
+use crate::node::relay::blocks::BlockRelay;
+use crate::node::serve::RequestQueues;
+use crate::node::sync::ChainSync;
 
 pub use crate::node::output::{HaltCause, Output};
 
 pub struct Node {
-    pub(crate) config: NodeConfig,
-    pub(crate) chain: Chain,
-    pub(crate) mempool: Mempool,
-    pub(crate) net: Net,
+    config: NodeConfig,
+    chain: Chain,
+    mempool: Mempool,
+
+    peers: PeerTable,
+    bans: BanList,
+    redial: Redial,
+    clock_skew: ClockSkew,
+    discovery: Discovery,
+    inbound: InboundPeers,
+    sync: ChainSync,
+    block_relay: BlockRelay,
+    transaction_relay: TransactionRelay,
+    request_queues: RequestQueues,
+
+    /// All parts draw from this one generator, so the order of their draws decides what a seed leads to.
+    random: Random,
+    secret: Secret,
     /// The time of this turn, or of the last one.
-    pub(crate) now: Timestamp,
+    now: Timestamp,
+    /// A peer has left in this turn: others may have to take over.
+    peer_left: bool,
     outbox: Outbox,
     /// `None` unless the driver wants them.
     deliveries: Option<Vec<Delivery>>,
@@ -122,6 +163,7 @@ impl Node {
         now: Timestamp,
     ) -> Result<Node, ChainError> {
         config.user_agent.truncate(MAX_USER_AGENT_KEPT);
+
         let mut chain = Chain::open_with(params, store, config.verification)?;
         if let Some(hash) = config.assume_valid {
             chain.assume_valid(hash);
@@ -129,18 +171,41 @@ impl Node {
         if config.rechecks_new_rules {
             chain.recheck_new_rules()?;
         }
+
         let mut mempool = Mempool::new(config.relay.clone(), chain.tip().hash);
         if let Some(saved) = config.estimates.take() {
             mempool.restore_estimates(&saved);
         }
+
         let saved = config.finding.saved.take();
         let finding = FindingConfig { saved, ..config.finding.clone() };
         let discovery = Discovery::new(finding, config.services(), chain.params(), chain.genesis_hash(), seed, now);
+        let secret = *discovery.book().secret();
+
+        let mut redial = Redial::default();
+        for address in &config.connect {
+            // An address that is named twice is dialled once.
+            let _ = redial.add(Target::Ip(*address), now, false);
+        }
+
+        let trickle_inbound_mean_ms = config.trickle_inbound_mean_ms.unwrap_or(config.trickle_mean_ms);
         let mut node = Node {
-            mempool,
             chain,
-            net: Net::new(&config, discovery, seed, now),
+            mempool,
+            peers: PeerTable::default(),
+            bans: BanList::restore(config.bans.clone()),
+            redial,
+            clock_skew: ClockSkew::default(),
+            discovery,
+            inbound: InboundPeers::new(config.max_inbound, &config.finding, secret),
+            sync: ChainSync::new(config.minimum_chain_work, secret),
+            block_relay: BlockRelay::new(secret),
+            transaction_relay: TransactionRelay::new(config.trickle_mean_ms, trickle_inbound_mean_ms),
+            request_queues: RequestQueues::new(config.max_upload_per_day, now),
+            random: Random::new(seed),
+            secret,
             now,
+            peer_left: false,
             outbox: Outbox::default(),
             deliveries: None,
             housekeeping_at: now.saturating_add_millis(HOUSEKEEPING_MS),
@@ -157,24 +222,22 @@ impl Node {
 
     /// Says how far the driver's wall clock is ahead of `now`: at the start, and whenever somebody has set it.
     pub fn set_wall_clock(&mut self, now: Timestamp, ahead_millis: i64) {
-        let (old, new) = (self.chain.clock(), WallClock::ahead_by(ahead_millis));
+        let old = self.chain.clock();
+        let new = WallClock::ahead_by(ahead_millis);
         if new == old {
             return;
         }
         self.turn(now, |node| {
             node.chain.set_clock(new);
-            node.net.bans.set_clock(new);
-            node.net.discovery.book.set_clock(new);
-            node.net.clock_skew.set_forward(old.millis_to(new));
-            for peer in node.net.peers.values_mut() {
-                // What was too early may be acceptable now.
-                peer.headers.retry_at = peer.headers.retry_at.map(|_| now);
-            }
+            node.bans.set_clock(new);
+            node.discovery.set_clock(new);
+            node.clock_skew.set_forward(old.millis_to(new));
+            node.sync.retry_now(now);
         });
     }
 
     /// Runs one call of the driver: `act` is what the call is about.
-    pub(crate) fn turn<T>(&mut self, now: Timestamp, act: impl FnOnce(&mut Node) -> T) -> T {
+    fn turn<T>(&mut self, now: Timestamp, act: impl FnOnce(&mut Node) -> T) -> T {
         self.now = now;
         if self.outbox.take_all_stored() {
             self.chain.changes_applied();
@@ -185,21 +248,26 @@ impl Node {
     }
 
     fn end_turn(&mut self) {
-        self.send_due_announcements();
-        self.drop_slow_readers();
-        if std::mem::take(&mut self.net.peer_left) {
+        let announcements = self.transaction_relay.send_due_announcements(&self.mempool, self.now, &mut self.random);
+        self.carry_out(announcements);
+        for (id, reason) in self.request_queues.take_slow_readers() {
+            self.disconnect(id, reason);
+        }
+
+        if std::mem::take(&mut self.peer_left) {
             // Others may have to take over what it was asked for.
             self.schedule_downloads();
             self.sync_headers();
         }
         if !self.chain.lost_bodies().is_empty() {
-            self.schedule_lost();
+            let requests = self.sync.request_lost_blocks(&self.chain, self.now);
+            self.carry_out(requests);
         }
+
         while let Some(changes) = self.chain.take_changes() {
             self.outbox.commit(changes);
         }
         self.outbox.release_events();
-        self.net.peers.update_due_times();
         self.timeout = self.find_timeout();
     }
 
@@ -212,7 +280,7 @@ impl Node {
         self.deliveries.replace(Vec::new()).unwrap_or_default()
     }
 
-    pub(crate) fn note_delivery(&mut self, item: Delivered, sender: Option<PeerId>) {
+    fn note_delivery(&mut self, item: Delivered, sender: Option<PeerId>) {
         if let Some(deliveries) = &mut self.deliveries {
             deliveries.push(Delivery { item, sender });
         }
@@ -227,7 +295,7 @@ impl Node {
     pub fn flush(&mut self, now: Timestamp) {
         self.turn(now, |node| {
             node.chain.flush();
-            let outputs = node.net.discovery.save_book();
+            let outputs = node.discovery.save_book();
             node.carry_out(outputs);
         });
     }
@@ -248,30 +316,30 @@ impl Node {
     }
 
     pub fn address_book(&self) -> &AddressBook {
-        &self.net.discovery.book
+        self.discovery.book()
     }
 
     /// The onion service that leads to this node, with its port.
     pub fn onion(&self) -> Option<(OnionAddress, u16)> {
-        self.net.discovery.onion()
+        self.discovery.onion()
     }
 
     /// The driver has an onion service, which leads to this node.
     pub fn set_onion(&mut self, now: Timestamp, address: OnionAddress, port: u16) {
         self.turn(now, |node| {
-            let outputs = node.net.discovery.set_onion(address, port, now);
+            let outputs = node.discovery.set_onion(address, port, now);
             node.carry_out(outputs);
         });
     }
 
     /// The driver has looked up a seed's name, or tried to. The ports are those of the name, or the network's.
     pub fn handle_seed(&mut self, now: Timestamp, name: &str, addresses: &[SocketAddr]) {
-        self.turn(now, |node| node.net.discovery.on_seed(name, addresses, now, &mut node.net.random));
+        self.turn(now, |node| node.discovery.on_seed(name, addresses, now, &mut node.random));
     }
 
     /// A node of this network was met on the LAN: it is worth a call.
     pub fn handle_neighbour(&mut self, now: Timestamp, address: SocketAddr) {
-        self.turn(now, |node| node.net.discovery.on_neighbour(address, now));
+        self.turn(now, |node| node.discovery.on_neighbour(address, now));
     }
 
     pub fn template(&self, now: Timestamp) -> BlockTemplate {
@@ -310,26 +378,41 @@ impl Node {
             best_header: best.hash,
             blocks: self.chain.tip().height,
             initial_sync: self.chain.is_syncing(),
-            blocks_in_flight: self.net.blocks_in_flight.len(),
-            peers: self.net.peers.ready().count(),
+            blocks_in_flight: self.sync.blocks_in_flight(),
+            peers: self.peers.ready().count(),
         }
     }
 
-    pub(crate) fn send(&mut self, id: PeerId, message: Message) {
-        if !self.net.peers.contains_key(&id) {
+    fn send(&mut self, id: PeerId, message: Message) {
+        if !self.peers.contains(id) {
             return;
         }
+
         // Small messages are not worth measuring: the driver's count includes them.
         if message.is_bulk() {
-            let size = message.payload_size();
-            self.net.upload.add(size);
-            self.net.peers.note_sent(&id, size);
+            self.request_queues.note_sent(id, message.payload_size());
         }
         self.output(Output::Send { peer: id, message });
     }
 
+    /// Sends each peer one `GetData`.
+    fn ask_for(&mut self, asks: Asks) {
+        // Most calls have nothing to ask for.
+        if asks.is_empty() {
+            return;
+        }
+
+        let mut by_peer: BTreeMap<PeerId, Vec<InventoryItem>> = BTreeMap::new();
+        for (peer, item) in asks {
+            by_peer.entry(peer).or_default().push(item);
+        }
+        for (peer, items) in by_peer {
+            self.send(peer, Message::GetData(items));
+        }
+    }
+
     /// Does what a part of the node has returned.
-    pub(crate) fn carry_out(&mut self, outputs: impl IntoIterator<Item = Output>) {
+    fn carry_out(&mut self, outputs: impl IntoIterator<Item = Output>) {
         for output in outputs {
             match output {
                 Output::Send { peer, message } => self.send(peer, message),
@@ -338,22 +421,22 @@ impl Node {
         }
     }
 
-    pub(crate) fn output(&mut self, output: Output) {
+    fn output(&mut self, output: Output) {
         self.outbox.push(output);
     }
 
-    pub(crate) fn emit(&mut self, event: Event) {
+    fn emit(&mut self, event: Event) {
         self.outbox.emit(event);
     }
 
     /// Stops the node if this error means that the chain cannot go on, rather than that it refuses what it was given.
-    pub(crate) fn halt_if_fatal(&mut self, error: &ChainError) {
+    fn halt_if_fatal(&mut self, error: &ChainError) {
         if error.is_fatal() {
             self.halt(error);
         }
     }
 
-    pub(crate) fn halt(&mut self, error: &ChainError) {
+    fn halt(&mut self, error: &ChainError) {
         if !std::mem::replace(&mut self.halted, true) {
             let cause = match error {
                 ChainError::Inconsistent { .. } | ChainError::Store(StoreError::Damaged { .. }) => HaltCause::Damaged,
@@ -410,7 +493,7 @@ pub struct NodeConfig {
 }
 
 impl NodeConfig {
-    pub(crate) fn services(&self) -> Services {
+    fn services(&self) -> Services {
         let blocks = if self.lacks_history { Services::RECENT_BLOCKS } else { Services::FULL_CHAIN };
         let blocks = blocks.with(self.transport_services);
         if self.block_filters { blocks.with(Services::BLOCK_FILTERS) } else { blocks }
@@ -440,82 +523,6 @@ impl Default for NodeConfig {
             rechecks_new_rules: true,
             signals: true,
             transport_services: Services::NONE,
-        }
-    }
-}
-
-/// Each part sees only its own state.
-#[derive(Debug)]
-pub(crate) struct Net {
-    pub peers: Peers,
-    pub random: Random,
-    pub secret: Secret,
-    /// A peer has left in this turn: others may have to take over.
-    pub peer_left: bool,
-
-    pub bans: BanList,
-    pub callers: Callers,
-    pub clock_skew: ClockSkew,
-    pub redial: Redial,
-
-    /// Which peer is responsible for which block that was asked for.
-    pub blocks_in_flight: BTreeMap<BlockHash, PeerId>,
-    /// Which peers were asked for which block that our store has lost. Forgotten once a minute.
-    pub lost_asked: BTreeMap<BlockHash, BTreeSet<PeerId>>,
-    /// Who answers for blocks that are stored and not connected, or gets the credit.
-    pub senders: Recent<BlockHash, MAX_BLOCK_SOURCES, Sender>,
-    /// Why blocks were refused on connecting, for the miners that submitted them.
-    pub refusals: Recent<BlockHash, REFUSALS_REMEMBERED, RuleError>,
-    pub compact: CompactFetches,
-    /// No peer claims more work than this.
-    pub highest_claim: Work,
-
-    pub relay: RelayMemory,
-    pub trickle: Trickle,
-    pub high_bandwidth: HighBandwidth,
-    /// The compact form that was made last: several peers get the same.
-    pub made_compact: Recent<BlockHash, 1, Arc<CompactBlock>>,
-    pub tip_headers: TipHeaders,
-
-    pub upload: Upload,
-    pub turns: Turns,
-
-    pub discovery: Discovery,
-}
-
-impl Net {
-    pub fn new(config: &NodeConfig, discovery: Discovery, seed: u64, now: Timestamp) -> Net {
-        let mut redial = Redial::default();
-        for address in &config.connect {
-            // An address that is named twice is called once.
-            let _ = redial.add(Target::Ip(*address), now, false);
-        }
-        Net {
-            peers: Peers::default(),
-            random: Random::new(seed),
-            secret: *discovery.book.secret(),
-            peer_left: false,
-            bans: BanList::restore(config.bans.clone()),
-            callers: Callers::default(),
-            clock_skew: ClockSkew::default(),
-            redial,
-            blocks_in_flight: BTreeMap::new(),
-            lost_asked: BTreeMap::new(),
-            senders: Recent::default(),
-            refusals: Recent::default(),
-            compact: CompactFetches::default(),
-            highest_claim: Work::ZERO,
-            relay: RelayMemory::default(),
-            trickle: Trickle::new(
-                config.trickle_mean_ms,
-                config.trickle_inbound_mean_ms.unwrap_or(config.trickle_mean_ms),
-            ),
-            high_bandwidth: HighBandwidth::default(),
-            made_compact: Recent::default(),
-            tip_headers: TipHeaders::default(),
-            upload: Upload::new(config.max_upload_per_day, now),
-            turns: Turns::new(now),
-            discovery,
         }
     }
 }

@@ -6,8 +6,8 @@ use std::net::SocketAddr;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Height;
 use tally_rpc::events::Event;
-use tally_wire::Message;
 use tally_wire::peer_address::Target;
+use tally_wire::{InventoryItem, Message};
 
 use crate::chain::deployments::UnknownChange;
 use crate::chain::store::ChangeSet;
@@ -59,6 +59,9 @@ pub enum HaltCause {
     /// The store is sound, but does not keep a block that must be disconnected.
     ReorgTooDeep,
 }
+
+/// What to request from which peer. The node sends each peer one `GetData`.
+pub(crate) type Asks = Vec<(PeerId, InventoryItem)>;
 
 /// A transaction or a block that the node has just accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,19 +7,22 @@ use tally_rpc::events::Event;
 use crate::node::discovery::outbound::Wanted;
 use crate::node::limits::{HOUSEKEEPING_MS, SYNC_PATIENCE_MS};
 use crate::node::output::Warning;
-use crate::node::{BlockWait, Net, Node};
+use crate::node::sync::download::first_unlinked;
+use crate::node::{BlockWait, Node};
 
 impl Node {
     pub fn tick(&mut self, now: Timestamp) {
         self.turn(now, |node| {
             node.continue_activation();
-            node.tick_peers();
-            node.tick_compact();
+            node.tick_connections();
+            node.tick_sync();
+            node.send_due_gossip();
+            node.tick_compact_blocks();
             node.serve_next_in_turn();
-            node.ask_others_for_transactions();
-            node.retry_orphans();
+            node.tick_transactions();
             node.find_peers();
             node.dial_added_nodes();
+
             if node.housekeeping_at <= now {
                 node.housekeeping_at = now.saturating_add_millis(HOUSEKEEPING_MS);
                 node.watch_arrivals();
@@ -28,55 +31,83 @@ impl Node {
         });
     }
 
-    fn tick_peers(&mut self) {
-        let due = self.net.peers.due_by(self.now);
-        if !due.is_empty() {
-            self.end_late_handshakes(&due);
-            self.send_pings(&due);
-            self.tick_headers(&due);
-            self.tick_downloads(&due);
-            self.send_fee_filters(&due);
+    /// Asks other peers for headers and blocks that have not come in time.
+    fn tick_sync(&mut self) {
+        let due = self.sync.due_by(self.now);
+        for &id in &due {
+            self.tick_headers(id);
         }
-        let outputs = self.net.discovery.send_due_addresses(self.now);
-        self.carry_out(outputs);
+
+        let mut is_anybody_late = false;
+        for id in due {
+            is_anybody_late |= self.sync.expire_downloads(id, &self.chain, self.now);
+        }
+        if is_anybody_late {
+            self.schedule_downloads();
+        }
+    }
+
+    fn send_due_gossip(&mut self) {
+        let fee_filters = self.transaction_relay.send_due_fee_filters(&self.mempool, self.now, &mut self.random);
+        self.carry_out(fee_filters);
+
+        let addresses = self.discovery.send_due_addresses(self.now);
+        self.carry_out(addresses);
+    }
+
+    fn tick_compact_blocks(&mut self) {
+        if self.sync.has_late_reconstructions(self.now) {
+            let requests = self.sync.expire_reconstructions(self.chain.index(), self.now);
+            self.carry_out(requests);
+            self.schedule_downloads();
+        }
+    }
+
+    fn tick_transactions(&mut self) {
+        let asks = self.transaction_relay.expire_requests(self.now);
+        self.ask_for(asks);
+        self.retry_orphans();
     }
 
     fn find_peers(&mut self) {
         if !self.config.finding.is_on() {
             return;
         }
-        self.net.discovery.watch_tip(self.chain.tip().hash, self.now);
+        self.discovery.watch_tip(self.chain.tip().hash, self.now);
         self.drop_extra_peer();
-        let Net { discovery, bans, redial, random, .. } = &mut self.net;
-        let wanted = Wanted { bans, added: redial.keys().collect(), old_blocks: self.chain.is_far_behind() };
-        let outputs = discovery.find_peers(&wanted, self.now, random);
+
+        let added = self.redial.keys().collect();
+        let wanted = Wanted { bans: &self.bans, added, old_blocks: self.chain.is_far_behind() };
+        let outputs = self.discovery.find_peers(&wanted, self.now, &mut self.random);
         self.carry_out(outputs);
     }
 
-    pub(super) fn find_timeout(&self) -> Option<Timestamp> {
+    pub(super) fn find_timeout(&mut self) -> Option<Timestamp> {
+        // The parts update their due times when they are asked, so they are asked in every turn.
+        let due = [
+            self.is_anything_expiring().then_some(self.housekeeping_at),
+            self.peers.next_timeout(),
+            self.redial.next_timeout(),
+            self.discovery.next_timeout(),
+            self.sync.next_timeout(),
+            self.transaction_relay.next_timeout(),
+            self.request_queues.next_timeout(),
+        ];
         if self.halted {
             return None;
         }
+
         let is_moving = self.chain.activation_pending() || !self.mempool.is_in_step(&self.chain);
-        if is_moving || self.net.relay.has_ready_orphans() {
+        if is_moving || self.transaction_relay.has_ready_orphans() {
             return Some(self.now);
         }
-        let due = [
-            self.is_anything_expiring().then_some(self.housekeeping_at),
-            self.net.peers.next_due,
-            self.net.redial.next_timeout,
-            self.net.relay.requests.next_timeout(),
-            self.net.compact.next_timeout(),
-            self.net.turns.next_timeout(),
-            self.net.discovery.next_timeout(),
-        ];
         due.into_iter().flatten().min()
     }
 
     fn is_anything_expiring(&self) -> bool {
         !self.mempool.is_at_rest()
-            || self.net.relay.orphans.len() > 0
-            || !self.net.bans.is_empty()
+            || self.transaction_relay.orphan_count() > 0
+            || !self.bans.is_empty()
             || self.chain.has_unflushed()
             || self.chain.is_syncing()
             || !self.chain.lost_bodies().is_empty()
@@ -85,7 +116,7 @@ impl Node {
     /// Headers whose blocks do not come must not keep this node from its work, unless it has no peers.
     fn watch_arrivals(&mut self) {
         let is_moving = self.chain.take_step() || self.chain.activation_pending();
-        let has_peers = self.net.peers.ready().next().is_some();
+        let has_peers = self.peers.ready().next().is_some();
         let is_waiting = self.chain.is_syncing() && !is_moving;
         let earlier = self.block_wait.filter(|wait| wait.has_peers == has_peers);
         self.block_wait = is_waiting.then(|| earlier.unwrap_or(BlockWait { has_peers, since: self.now }));
@@ -103,18 +134,18 @@ impl Node {
         for (txid, reason) in self.mempool.expire(&self.chain) {
             self.emit(Event::TransactionRemoved { txid, reason });
         }
-        self.hurry_fee_filters();
-        self.net.relay.orphans.expire(self.now);
-        self.net.bans.expire(self.now);
-        self.net.lost_asked.clear();
+        self.transaction_relay.hurry_fee_filters(&self.mempool, self.now, &mut self.random);
+        self.transaction_relay.expire_orphans(self.now);
+        self.bans.expire(self.now);
+        self.sync.forget_lost_requests();
         self.chain.flush();
     }
 
     pub fn warnings(&self, now: Timestamp) -> Vec<Warning> {
-        let peers = self.net.peers.ready().count();
-        let needs_history = self.needs_deleted_blocks();
+        let peers = self.peers.ready().count();
+        let needs_history = self.sync.needs_deleted_blocks(&self.chain);
         let all = [
-            self.net.clock_skew.warning().map(|ahead_millis| Warning::ClockDiffers { ahead_millis }),
+            self.clock_skew.warning().map(|ahead_millis| Warning::ClockDiffers { ahead_millis }),
             self.chain_ahead(now),
             self.headers_ahead(peers),
             self.blocks_missing(now).filter(|_| !needs_history),
@@ -131,7 +162,7 @@ impl Node {
         }
         let index = self.chain.index();
         let best = index.best_header();
-        let first = index.ancestor(best, Height::new(self.first_unlinked(best)?))?;
+        let first = index.ancestor(best, Height::new(first_unlinked(index, best)?))?;
         Some(Warning::BlocksMissing { best: index.get(best).height, first: index.get(first).hash, is_alone })
     }
 
@@ -145,7 +176,7 @@ impl Node {
 
     /// Only if most peers have such headers: a single one may be wrong, or lie.
     fn headers_ahead(&self, of: usize) -> Option<Warning> {
-        let peers = self.net.peers.ready().filter(|peer| peer.headers.too_early).count();
+        let peers = self.sync.peers_with_early_headers();
         (2 * peers > of).then_some(Warning::HeadersAhead { peers, of })
     }
 }

@@ -30,9 +30,10 @@ use tally_rpc::events::Event;
 use crate::chain::{Activation, ChainError, Position, Rejection, TipChange};
 use crate::node::Node;
 use crate::node::limits::VERIFY_AHEAD_INPUTS;
+use crate::node::peers::Peer;
 use crate::node::peers::connection::Violation;
 use crate::node::peers::peer::PeerId;
-use crate::node::sync::download::Sender;
+use crate::node::sync::Sender;
 
 impl Node {
     /// Moves to the stored chain with the most work, as far as that goes in one turn. The rest follows with ticks.
@@ -90,8 +91,8 @@ impl Node {
     fn punish_senders(&mut self, rejected: &[Rejection]) {
         for Rejection { hash, error } in rejected {
             self.emit(Event::BlockRejected { hash: *hash, reason: error.to_string() });
-            self.net.refusals.put(*hash, error.clone());
-            if let Some(Sender { peer, answers_for_it: true }) = self.net.senders.get(hash).copied() {
+            self.sync.note_refusal(*hash, error.clone());
+            if let Some(Sender { peer, answers_for_it: true }) = self.sync.sender_of(hash) {
                 self.punish(peer, Violation::Block { hash: *hash, error: error.clone() });
             }
         }
@@ -99,15 +100,16 @@ impl Node {
 
     /// The peer that brought the new tip is worth keeping, and is asked to push the next blocks too.
     fn reward_senders(&mut self, changes: &TipChange) {
-        let newest = changes.connected.last().and_then(|position| self.net.senders.get(&position.hash)).copied();
-        if let Some(Sender { peer, .. }) = newest {
-            if let Some(peer) = self.net.peers.get_mut_untimed(&peer) {
-                peer.last_block_at = Some(self.now);
+        if let Some(Sender { peer, .. }) = changes.connected.last().and_then(|tip| self.sync.sender_of(&tip.hash)) {
+            self.peers.note_new_block(peer, self.now);
+            if !self.chain.is_syncing() {
+                let outputs = self.block_relay.ask_to_push(peer);
+                self.carry_out(outputs);
             }
-            self.ask_to_push(peer);
         }
+
         for position in &changes.connected {
-            self.net.senders.remove(&position.hash);
+            self.sync.forget_sender(&position.hash);
         }
     }
 
@@ -151,32 +153,39 @@ impl Node {
 
     /// Transactions outside the mempool follow the chain too, and peers hear of those that returned.
     fn update_relay(&mut self, changes: &TipChange, returned: &[Txid]) {
-        self.net.relay.tip_moved(!changes.disconnected.is_empty());
+        self.transaction_relay.tip_moved(!changes.disconnected.is_empty());
         if self.chain.is_syncing() {
             return;
         }
-        let asks = self.net.relay.requests.resume(self.now);
+
+        let asks = self.transaction_relay.resume_requests(self.now);
         self.ask_for(asks);
         for position in &changes.connected {
-            let Ok(Some(block)) = self.chain.block(&position.hash) else {
-                continue;
-            };
-            let ids = self.chain.block_ids(&position.hash, &block);
-            for (transaction, (txid, wtxid)) in block.transactions.iter().zip(ids.txids.iter().zip(&ids.wtxids)) {
-                let asks = self.net.relay.confirm(transaction, *txid, *wtxid, self.now);
-                self.ask_for(asks);
-            }
-            self.rebroadcast_after_block(block.encoded_size());
+            self.confirm_transactions(&position.hash);
         }
-        for txid in returned {
-            if let Some(wtxid) = self.mempool.get(txid).map(|entry| entry.wtxid) {
-                self.net.relay.returned.insert(wtxid);
-                self.announce_transaction(wtxid);
-            }
+
+        for entry in returned.iter().filter_map(|txid| self.mempool.get(txid)) {
+            self.transaction_relay.announce_returned(entry.wtxid, &self.mempool, self.now, &mut self.random);
         }
-        self.announce_backlogs();
-        self.ask_for_early_transactions();
+        self.transaction_relay.announce_backlogs(&self.mempool, self.now, &mut self.random);
+
+        let asks = self.transaction_relay.request_early(&self.chain, &self.mempool, self.now);
+        self.ask_for(asks);
         self.retry_orphans();
+    }
+
+    /// The transactions of a connected block are not awaited any more, and those that it left out may be overdue.
+    fn confirm_transactions(&mut self, hash: &BlockHash) {
+        let Ok(Some(block)) = self.chain.block(hash) else {
+            return;
+        };
+
+        let ids = self.chain.block_ids(hash, &block);
+        for (transaction, (txid, wtxid)) in block.transactions.iter().zip(ids.txids.iter().zip(&ids.wtxids)) {
+            let asks = self.transaction_relay.confirm(transaction, *txid, *wtxid, self.now);
+            self.ask_for(asks);
+        }
+        self.transaction_relay.rebroadcast(block.encoded_size(), &self.mempool, self.now, &mut self.random);
     }
 
     /// Treats a block as invalid, whatever the rules say, and moves to the best chain without it.
@@ -200,7 +209,7 @@ impl Node {
             Ok(activation) => {
                 self.follow_activation(activation);
                 // Headers that were refused before may be good now, and another chain may be the best.
-                let peers: Vec<PeerId> = self.net.peers.ready().map(|peer| peer.id).collect();
+                let peers: Vec<PeerId> = self.peers.ready().map(Peer::id).collect();
                 peers.into_iter().for_each(|peer| self.request_headers(peer));
             }
             Err(error) => self.halt_if_fatal(error),

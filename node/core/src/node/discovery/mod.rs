@@ -29,7 +29,7 @@ use tally_wire::peer_address::{PeerAddress, Target};
 use tally_wire::stand_in::{is_stand_in, stand_in};
 use tally_wire::{AddressRecord, Message, Services};
 
-use crate::input::{Random, RateLimit, Recent, first_u64};
+use crate::input::{Random, RateLimit, Recent, WallClock, first_u64};
 use crate::node::discovery::address_book::{AddressBook, AddressSource};
 use crate::node::discovery::buckets::{Purpose, Scope, Secret, address_bytes, canonical, is_dialable, scope};
 use crate::node::discovery::outbound::{Calls, FindingConfig, TipAge};
@@ -39,6 +39,7 @@ use crate::node::limits::{
     MAX_SEED_PAUSE_MS, MAX_SEEDS, MIN_ADDRESS_ANSWER, OWN_ADDRESS_MS, SEED_PATIENCE_MS,
 };
 use crate::node::output::Output;
+use crate::node::peers::Peer;
 use crate::node::peers::peer::{PeerId, Role};
 
 const DAY_SECONDS: u32 = 24 * 60 * 60;
@@ -52,7 +53,7 @@ pub(crate) struct Discovery {
     services: Services,
     /// The onion service that leads to this node, with its port.
     onion: Option<(OnionAddress, u16)>,
-    pub book: AddressBook,
+    book: AddressBook,
     save_book_at: Option<Timestamp>,
     /// Boxed: a tree keeps room for entries that it does not have.
     peers: BTreeMap<PeerId, Box<GossipPeer>>,
@@ -76,6 +77,20 @@ pub(crate) struct Contact {
     pub connected_at: Timestamp,
     pub is_ready: bool,
     pub relays: bool,
+}
+
+impl Contact {
+    pub fn of(peer: &Peer) -> Contact {
+        Contact {
+            address: peer.address(),
+            listen_address: peer.listen_address(),
+            role: peer.role(),
+            services: peer.services().of_node(),
+            connected_at: peer.connected_at(),
+            is_ready: peer.is_ready(),
+            relays: peer.relays(),
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -127,6 +142,24 @@ impl Discovery {
             .into_iter()
             .flatten()
             .min()
+    }
+
+    pub fn book(&self) -> &AddressBook {
+        &self.book
+    }
+
+    pub fn set_clock(&mut self, clock: WallClock) {
+        self.book.set_clock(clock);
+    }
+
+    /// A node of another network has answered at this address.
+    pub fn forget_address(&mut self, address: SocketAddr) {
+        self.book.forget(address);
+    }
+
+    /// This node itself has answered at this address.
+    pub fn note_own_address(&mut self, address: SocketAddr) {
+        self.book.forget_own(address);
     }
 
     /// A peer has connected, or its handshake has made a step.

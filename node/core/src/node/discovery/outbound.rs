@@ -19,9 +19,9 @@ use crate::node::discovery::Discovery;
 use crate::node::discovery::address_book::SavedBook;
 use crate::node::discovery::buckets::{AddressGroups, EclipseDefences, Group, Secret, canonical};
 use crate::node::limits::{
-    BLOCK_ONLY_PEERS, CALL_PACE_MS, DIAL_TIMEOUT_MS, FEELER_MEAN_MS, MAX_ANCHORS, MAX_INBOUND_PER_GROUP,
-    MAX_SEARCH_PAUSE_MS, MIN_SEARCH_PAUSE_MS, MIN_STALE_TIP_MS, NAMED_DIAL_TIMEOUT_MS, OUTBOUND_PEERS, SAVE_ANCHORS_MS,
-    SAVE_BOOK_MS, STALE_TIP_SPACINGS,
+    BLOCK_ONLY_PEERS, CALL_PACE_MS, FEELER_MEAN_MS, MAX_ANCHORS, MAX_INBOUND_PER_GROUP, MAX_SEARCH_PAUSE_MS,
+    MIN_SEARCH_PAUSE_MS, MIN_STALE_TIP_MS, OUTBOUND_PEERS, SAVE_ANCHORS_MS, SAVE_BOOK_MS, STALE_TIP_SPACINGS,
+    dial_timeout_ms,
 };
 use crate::node::output::Output;
 use crate::node::peers::bans::BanList;
@@ -253,11 +253,6 @@ impl Discovery {
         anchors.truncate(MAX_ANCHORS);
         Some(Output::KeepAddresses { book: self.book.save(self.genesis, anchors).encode() })
     }
-}
-
-/// How long the driver may take for a call.
-pub(crate) fn dial_timeout_ms(target: &Target) -> u64 {
-    if target.ip().is_some() { DIAL_TIMEOUT_MS } else { NAMED_DIAL_TIMEOUT_MS }
 }
 
 /// Calls to peers that we have chosen: which ones are under way, and when to make the next.

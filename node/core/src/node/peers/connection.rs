@@ -100,7 +100,7 @@ impl DisconnectReason {
         }
     }
 
-    pub(super) fn to_goodbye(&self) -> Message {
+    pub(crate) fn to_goodbye(&self) -> Message {
         let rule = self.rule().map(|rule| rule.code().to_owned()).unwrap_or_default();
         let mut reason = self.to_string();
         reason.truncate(reason.floor_char_boundary(MAX_GOODBYE_TEXT_BYTES - rule.len()));

@@ -1,339 +1,336 @@
-//! Who is connected, and who may stay.
+//! The peer table: who is connected, and what each peer has said about itself.
 //!
-//! A node cannot trust a single peer, and peers come and go. A connection begins with `handle_peer_connected`, which
-//! finds a slot for it (`admit`). Both sides exchange `Version` and `VersionAck` (`handshake`). Then `Ping` and `Pong`
-//! show that the peer is still there. After `disconnect` or `handle_peer_gone`, whatever the peer was asked for is asked
-//! of others.
+//! A node cannot trust a single peer, and peers come and go. Both sides of a new connection exchange `Version` and
+//! `VersionAck`. Then the peer is *ready*, and `Ping` and `Pong` show that it is still there.
 //!
-//! If all slots are taken, who has to leave for a newcomer? If nobody had to, an attacker could take every slot and keep
-//! honest newcomers out. So the newcomer takes the place of a peer that is of less use than the others. An attacker must
-//! not be able to buy protection cheaply either: some peers stay because of groups that only we rank, some for short
-//! round trips, some for news that they brought, and half of the rest for having been here longest (as in Bitcoin Core).
+//! The table knows nothing of blocks, transactions or requests. The modules for those keep their own state for each
+//! peer.
 
 pub mod bans;
+pub(crate) mod clock_skew;
 pub mod connection;
-mod handshake;
+pub(crate) mod map;
 pub mod operator;
 pub mod peer;
-pub(crate) mod state;
+pub(crate) mod ping;
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, VecDeque};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
+use tally_primitives::hash::BlockHash;
+use tally_primitives::printable::one_line;
 use tally_primitives::units::Timestamp;
-use tally_wire::Message;
+use tally_wire::peer_address::Target;
+use tally_wire::{MessageKind, Services, Version};
 
-use crate::input::RateLimit;
-use crate::node::Node;
-use crate::node::discovery::buckets::{Group, Purpose, address_bytes, machine};
-use crate::node::limits::{
-    CALL_REFILL_MS, CALLS_AT_ONCE, EXTRA_PEER_TRIAL_MS, MAX_CALLERS, MAX_CLOCK_OFFSET_MS, MAX_CLOCK_SAMPLES,
-    MIN_CLOCK_SAMPLES, PONG_TIMEOUT_MS, PROTECTED_BY_BLOCK, PROTECTED_BY_GROUP, PROTECTED_BY_PING,
-    PROTECTED_BY_TRANSACTION,
-};
-use crate::node::peers::connection::DisconnectReason;
-use crate::node::peers::peer::{PeerId, Role};
-use crate::node::peers::state::Peer;
-
-impl Node {
-    /// Why a peer is refused even if slots are free: the operator has banned it.
-    fn ban_of(&self, peer: &Peer) -> Option<DisconnectReason> {
-        let (ip, port) = peer.identity();
-        self.net.bans.is_banned(self.now, ip, port).then_some(DisconnectReason::Banned)
-    }
-
-    /// Finds a slot for a new connection. If all are taken, another peer has to leave.
-    fn admit(&mut self, peer: &Peer) -> Result<(), DisconnectReason> {
-        if peer.role != Role::Inbound {
-            return Ok(());
-        }
-        self.check_group(peer)?;
-        if self.net.peers.with_role(Role::Inbound) < self.config.max_inbound {
-            return Ok(());
-        }
-        let is_avoided = |peer: &Peer| self.net.bans.is_avoided_caller(self.now, peer.address.ip().to_canonical());
-        let (mut avoided, mut others) = (Vec::new(), Vec::new());
-        for other in self.net.peers.values().filter(|other| other.role == Role::Inbound) {
-            let list = if is_avoided(other) { &mut avoided } else { &mut others };
-            list.push(self.eviction_candidate(other));
-        }
-        let is_newcomer_avoided = is_avoided(peer);
-        match find_victim_for(is_newcomer_avoided, avoided, others) {
-            Some(id) => {
-                self.disconnect(id, DisconnectReason::Evicted);
-                Ok(())
-            }
-            None if is_newcomer_avoided => Err(DisconnectReason::Discouraged),
-            None => Err(DisconnectReason::Full { max: self.config.max_inbound }),
-        }
-    }
-
-    /// One address may not call too often, and one network may not take too many slots.
-    fn check_group(&mut self, peer: &Peer) -> Result<(), DisconnectReason> {
-        let groups = self.config.finding.groups;
-        if !groups.limits(peer.address.ip()) {
-            return Ok(());
-        }
-        if self.net.callers.is_too_often(peer.address.ip(), self.now) {
-            return Err(DisconnectReason::TooOften);
-        }
-        let (group, max) = (groups.group(peer.address), self.config.finding.max_inbound_per_group);
-        let inbound = self.net.peers.values().filter(|other| other.role == Role::Inbound);
-        if inbound.filter(|other| groups.group(other.address) == group).count() >= max {
-            return Err(DisconnectReason::GroupFull { max });
-        }
-        Ok(())
-    }
-
-    fn eviction_candidate(&self, peer: &Peer) -> EvictionCandidate {
-        let group = self.config.finding.groups.group(peer.address);
-        let rank = |bytes: &[u8]| self.net.secret.hash(Purpose::Protection, &[bytes]);
-        let group_rank = match group {
-            Group::V4(bytes) => rank(&bytes),
-            Group::V6(bytes) => rank(&bytes),
-            // Peers of one machine have one rank, whatever their ports.
-            Group::Single(_) | Group::Seed(_) => rank(&address_bytes(peer.address)[..16]),
-        };
-        EvictionCandidate {
-            id: peer.id,
-            group,
-            group_rank,
-            min_ping: peer.ping.min_millis,
-            last_transaction_at: peer.last_transaction_at,
-            last_block_at: peer.last_block_at,
-            connected_at: peer.connected_at,
-        }
-    }
-}
+use crate::input::{RateLimit, WallClock};
+use crate::node::limits::MAX_UNKNOWN_FRAMES_PER_MINUTE;
+use crate::node::peers::bans::BanTarget;
+use crate::node::peers::connection::{DisconnectReason, Violation};
+use crate::node::peers::map::{PeerMap, Timed};
+use crate::node::peers::peer::{Direction, PeerId, Role};
+use crate::node::peers::ping::{PeerPing, PingStep};
 
 #[derive(Debug, Default)]
-pub(crate) struct Callers {
-    by_address: BTreeMap<IpAddr, RateLimit>,
+pub(crate) struct PeerTable {
+    peers: PeerMap<Peer>,
 }
 
-impl Callers {
-    pub fn is_too_often(&mut self, ip: IpAddr, now: Timestamp) -> bool {
-        let ip = machine(ip);
-        if self.by_address.len() >= MAX_CALLERS && !self.by_address.contains_key(&ip) {
-            self.make_room(now);
-        }
-        let full = || RateLimit::new(CALLS_AT_ONCE, CALL_REFILL_MS);
-        self.by_address.entry(ip).or_insert_with(full).take(1, now) == 0
+impl PeerTable {
+    pub fn insert(&mut self, peer: Peer) {
+        self.peers.insert(peer.id, peer);
     }
 
-    /// Forgets the addresses that have their whole allowance again, or at least the one that has most.
-    fn make_room(&mut self, now: Timestamp) {
-        self.by_address.retain(|_, caller| caller.left(now) < CALLS_AT_ONCE);
-        let calmest = self.by_address.iter().max_by_key(|(_, caller)| caller.left(now)).map(|(ip, _)| *ip);
-        if self.by_address.len() >= MAX_CALLERS
-            && let Some(ip) = calmest
-        {
-            self.by_address.remove(&ip);
-        }
+    pub fn remove(&mut self, id: PeerId) -> Option<Peer> {
+        self.peers.remove(id)
     }
-}
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct EvictionCandidate {
-    pub id: PeerId,
-    pub group: Group,
-    /// A number that only we can compute from the group.
-    pub group_rank: u64,
-    pub min_ping: Option<u64>,
-    pub last_transaction_at: Option<Timestamp>,
-    pub last_block_at: Option<Timestamp>,
-    pub connected_at: Timestamp,
-}
-
-/// Who has to leave for a newcomer. Callers from avoided addresses go before all others. A newcomer from an avoided
-/// address drives out only its own kind.
-fn find_victim_for(
-    is_avoided: bool,
-    avoided: Vec<EvictionCandidate>,
-    others: Vec<EvictionCandidate>,
-) -> Option<PeerId> {
-    let youngest = avoided.iter().max_by_key(|peer| (peer.connected_at, peer.id)).map(|peer| peer.id);
-    let least_useful = find_victim(avoided);
-    if is_avoided {
-        return least_useful;
+    pub fn contains(&self, id: PeerId) -> bool {
+        self.peers.contains(id)
     }
-    least_useful.or(youngest).or_else(|| find_victim(others))
-}
 
-/// Who has to leave; nobody, if all are protected.
-fn find_victim(mut candidates: Vec<EvictionCandidate>) -> Option<PeerId> {
-    protect(&mut candidates, PROTECTED_BY_GROUP, |peer| peer.group_rank);
-    protect(&mut candidates, PROTECTED_BY_PING, |peer| peer.min_ping.unwrap_or(u64::MAX));
-    protect(&mut candidates, PROTECTED_BY_TRANSACTION, |peer| Reverse(peer.last_transaction_at));
-    protect(&mut candidates, PROTECTED_BY_BLOCK, |peer| Reverse(peer.last_block_at));
-    let half = candidates.len() / 2;
-    protect(&mut candidates, half, |peer| peer.connected_at);
-    let mut groups: BTreeMap<Group, Vec<&EvictionCandidate>> = BTreeMap::new();
-    for candidate in &candidates {
-        groups.entry(candidate.group).or_default().push(candidate);
+    pub fn get(&self, id: PeerId) -> Option<&Peer> {
+        self.peers.get(id)
     }
-    // The group with the most peers loses its youngest. Of equal groups, it is the one with the youngest peer.
-    let youngest = |peers: &[&EvictionCandidate]| peers.iter().map(|peer| (peer.connected_at, peer.id)).max();
-    let largest = groups.into_values().max_by_key(|peers| (peers.len(), youngest(peers)))?;
-    youngest(&largest).map(|(_, id)| id)
-}
 
-/// Takes the first `count` candidates, in the order of `key`, off the list.
-fn protect<K: Ord>(candidates: &mut Vec<EvictionCandidate>, count: usize, key: impl Fn(&EvictionCandidate) -> K) {
-    candidates.sort_by_key(|candidate| (key(candidate), candidate.id));
-    candidates.drain(..count.min(candidates.len()));
-}
+    pub fn get_mut(&mut self, id: PeerId) -> Option<&mut Peer> {
+        self.peers.get_mut(id)
+    }
 
-impl Node {
-    pub(crate) fn end_late_handshakes(&mut self, due: &[PeerId]) {
-        for id in due {
-            let Some(peer) = self.net.peers.get(id).filter(|peer| !peer.is_ready()) else {
-                continue;
-            };
-            let millis = peer.handshake_limit_ms;
-            if self.now.millis_since(peer.connected_at) >= millis {
-                self.disconnect(*id, DisconnectReason::HandshakeTimeout { millis });
-            }
+    /// All peers, in the order of their ids.
+    pub fn iter(&self) -> impl Iterator<Item = &Peer> {
+        self.peers.values()
+    }
+
+    pub fn ready(&self) -> impl Iterator<Item = &Peer> {
+        self.iter().filter(|peer| peer.is_ready())
+    }
+
+    pub fn with_role(&self, role: Role) -> impl Iterator<Item = &Peer> {
+        self.iter().filter(move |peer| peer.role == role)
+    }
+
+    pub fn outbound_to(&self, target: &Target) -> Option<&Peer> {
+        self.iter().find(|peer| peer.dialled.as_ref() == Some(target))
+    }
+
+    /// If this peer's `Version` has one of our own nonces, we have connected to ourselves. Returns the other end.
+    pub fn other_end_of(&self, id: PeerId, nonce: u64) -> Option<PeerId> {
+        let direction = self.get(id)?.direction();
+
+        // The other end has not finished its handshake either, and sees the connection from the other side.
+        let is_other_end = |peer: &&Peer| peer.our_nonce == nonce && peer.direction() != direction && !peer.is_ready();
+        self.iter().find(is_other_end).map(Peer::id)
+    }
+
+    /// The peer brought the block that became the tip.
+    pub fn note_new_block(&mut self, id: PeerId, now: Timestamp) {
+        if let Some(peer) = self.peers.get_mut_untimed(id) {
+            peer.last_block_at = Some(now);
         }
     }
 
-    /// While the tip was stale there is one peer more than slots. After a while the least useful one goes.
-    pub(crate) fn drop_extra_peer(&mut self) {
-        let full = || self.net.peers.ready().filter(|peer| peer.role == Role::Full);
-        let is_on_trial = |peer: &Peer| self.now.millis_since(peer.connected_at) < EXTRA_PEER_TRIAL_MS;
-        if self.net.peers.with_role(Role::Full) <= self.config.finding.full_peers || full().any(is_on_trial) {
-            return;
-        }
-        let least_useful = full()
-            .filter(|peer| peer.download.in_flight.is_empty())
-            .min_by_key(|peer| (peer.last_block_at, Reverse(peer.connected_at)));
-        if let Some(id) = least_useful.map(|peer| peer.id) {
-            self.net.discovery.extra_peer_dropped();
-            self.disconnect(id, DisconnectReason::ExtraPeer);
+    /// The peer brought a transaction that entered the mempool.
+    pub fn note_new_transaction(&mut self, id: PeerId, now: Timestamp) {
+        if let Some(peer) = self.peers.get_mut_untimed(id) {
+            peer.last_transaction_at = Some(now);
         }
     }
 
-    pub(crate) fn send_pings(&mut self, due: &[PeerId]) {
-        let (now, secret) = (self.now, self.net.secret);
-        for id in due {
-            let Some(peer) = self.net.peers.ready_mut(id) else {
-                continue;
-            };
-            match peer.ping.tick(now, self.config.ping_interval_ms, || secret.nonce(*id, now)) {
-                Some(PingStep::Send { nonce }) => self.send(*id, Message::Ping { nonce }),
-                Some(PingStep::GiveUp) => {
-                    self.disconnect(*id, DisconnectReason::PingTimeout { millis: PONG_TIMEOUT_MS })
-                }
-                None => {}
-            }
-        }
+    /// The peers whose handshake is late, or whose ping or pong is due.
+    pub fn due_by(&mut self, now: Timestamp) -> Vec<PeerId> {
+        self.peers.due_by(now)
+    }
+
+    pub fn next_timeout(&mut self) -> Option<Timestamp> {
+        self.peers.next_due()
     }
 }
 
-/// Is the peer still there, and how far away is it?
-///
-/// We send a `Ping` with a number that only this peer learns, and the peer repeats it in a `Pong`. The time between the
-/// two is the round trip. A peer that does not answer is gone, even if its connection still looks open.
 #[derive(Debug)]
-pub(crate) struct PeerPing {
-    /// The ping that waits for its pong: its number, and when it was sent.
-    waiting: Option<(u64, Timestamp)>,
-    next_at: Timestamp,
-    pub last_millis: Option<u64>,
-    /// The shortest round trip: the one that load and queues delayed least.
-    pub min_millis: Option<u64>,
+pub(crate) struct Peer {
+    id: PeerId,
+    address: SocketAddr,
+    dialled: Option<Target>,
+    role: Role,
+    connected_at: Timestamp,
+    handshake: Handshake,
+    handshake_limit_ms: u64,
+    our_nonce: u64,
+    /// The tip that our `Version` named.
+    told_tip: BlockHash,
+    version: Option<Version>,
+    ping: PeerPing,
+    last_block_at: Option<Timestamp>,
+    last_transaction_at: Option<Timestamp>,
+    /// Messages of unknown kinds: a newer version of the protocol may send a few.
+    unknown_frames: RateLimit,
+    /// Why the peer is about to disconnect, in its own words.
+    goodbye: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PingStep {
-    Send { nonce: u64 },
-    GiveUp,
+enum Handshake {
+    AwaitsVersion,
+    /// The peer's `Version` came and we acknowledged it. The peer has not acknowledged ours.
+    AwaitsAck,
+    Done,
 }
 
-impl PeerPing {
-    /// The first ping is due as soon as the handshake is done.
-    pub fn new(now: Timestamp) -> PeerPing {
-        PeerPing { waiting: None, next_at: now, last_millis: None, min_millis: None }
-    }
-
-    pub fn due(&self) -> Timestamp {
-        match self.waiting {
-            Some((_, since)) => since.saturating_add_millis(PONG_TIMEOUT_MS),
-            None => self.next_at,
-        }
-    }
-
-    /// Time has passed. `nonce` makes the number of the next ping.
-    pub fn tick(&mut self, now: Timestamp, interval_ms: u64, nonce: impl FnOnce() -> u64) -> Option<PingStep> {
-        if now < self.due() {
-            return None;
-        }
-        if self.waiting.is_some() {
-            return Some(PingStep::GiveUp);
-        }
-        let nonce = nonce();
-        self.waiting = Some((nonce, now));
-        self.next_at = now.saturating_add_millis(interval_ms);
-        Some(PingStep::Send { nonce })
-    }
-
-    /// A pong came. One with another number proves nothing, so it is ignored.
-    pub fn pong(&mut self, nonce: u64, now: Timestamp) {
-        if let Some((expected, since)) = self.waiting
-            && expected == nonce
-        {
-            let millis = now.millis_since(since);
-            self.waiting = None;
-            self.last_millis = Some(millis);
-            self.min_millis = Some(self.min_millis.map_or(millis, |min| min.min(millis)));
-        }
-    }
-
-    pub fn wait_millis(&self, now: Timestamp) -> Option<u64> {
-        self.waiting.map(|(_, since)| now.millis_since(since))
+impl Timed for Peer {
+    fn due(&self) -> Option<Timestamp> {
+        let handshake_deadline = self.connected_at.saturating_add_millis(self.handshake_limit_ms);
+        Some(if self.is_ready() { self.ping.due() } else { handshake_deadline })
     }
 }
 
-/// Do our peers' clocks differ from ours?
-///
-/// Our own clock decides what we accept. If the peers that we chose agree on another time, the operator is warned and
-/// nothing more happens: a node that set its clock by its peers could be misled by them.
-#[derive(Debug, Default)]
-pub(crate) struct ClockSkew {
-    /// How far the clocks of the last outbound peers were ahead of ours, in milliseconds.
-    samples: VecDeque<i64>,
+/// The steps of a connection.
+impl Peer {
+    /// `our_nonce` goes into our `Version`. If it comes back to us, we have connected to ourselves.
+    pub fn new(
+        id: PeerId,
+        address: SocketAddr,
+        role: Role,
+        dialled: Option<Target>,
+        our_nonce: u64,
+        handshake_limit_ms: u64,
+        now: Timestamp,
+    ) -> Peer {
+        Peer {
+            id,
+            address,
+            dialled,
+            role,
+            connected_at: now,
+            handshake: Handshake::AwaitsVersion,
+            handshake_limit_ms,
+            our_nonce,
+            told_tip: BlockHash::ZERO,
+            version: None,
+            ping: PeerPing::new(now),
+            last_block_at: None,
+            last_transaction_at: None,
+            unknown_frames: RateLimit::new(MAX_UNKNOWN_FRAMES_PER_MINUTE, 60_000 / MAX_UNKNOWN_FRAMES_PER_MINUTE),
+            goodbye: None,
+        }
+    }
+
+    pub fn note_version_sent(&mut self, tip: BlockHash) {
+        self.told_tip = tip;
+    }
+
+    pub fn on_version(&mut self, version: Version) -> Result<(), Box<Violation>> {
+        if !self.awaits_version() {
+            return Err(Box::new(Violation::HandshakeOrder { kind: MessageKind::Version }));
+        }
+        self.version = Some(version);
+        Ok(())
+    }
+
+    pub fn accept_version(&mut self) {
+        self.handshake = Handshake::AwaitsAck;
+    }
+
+    /// True if the peer becomes ready. A repeated `VersionAck` is harmless.
+    pub fn on_version_ack(&mut self) -> Result<bool, Box<Violation>> {
+        if self.awaits_version() {
+            return Err(Box::new(Violation::HandshakeOrder { kind: MessageKind::VersionAck }));
+        }
+        Ok(std::mem::replace(&mut self.handshake, Handshake::Done) != Handshake::Done)
+    }
+
+    /// The reason to disconnect, if the handshake has taken too long.
+    pub fn handshake_timeout(&self, now: Timestamp) -> Option<DisconnectReason> {
+        let millis = self.handshake_limit_ms;
+        let is_late = !self.is_ready() && now.millis_since(self.connected_at) >= millis;
+        is_late.then_some(DisconnectReason::HandshakeTimeout { millis })
+    }
+
+    /// `nonce` makes the number of the next ping.
+    pub fn tick_ping(&mut self, now: Timestamp, interval_ms: u64, nonce: impl FnOnce() -> u64) -> Option<PingStep> {
+        if self.is_ready() { self.ping.tick(now, interval_ms, nonce) } else { None }
+    }
+
+    pub fn on_pong(&mut self, nonce: u64, now: Timestamp) {
+        self.ping.pong(nonce, now);
+    }
+
+    /// Counts a message of an unknown kind. False if the peer has sent too many.
+    pub fn tolerate_unknown_frame(&mut self, now: Timestamp) -> bool {
+        self.unknown_frames.take(1, now) > 0
+    }
+
+    pub fn on_goodbye(&mut self, reason: &str) {
+        self.goodbye = Some(one_line(reason));
+    }
 }
 
-impl ClockSkew {
-    pub fn add(&mut self, offset_millis: i64) {
-        if self.samples.len() >= MAX_CLOCK_SAMPLES {
-            self.samples.pop_front();
-        }
-        self.samples.push_back(offset_millis);
+/// What other modules may know about a peer.
+impl Peer {
+    pub fn id(&self) -> PeerId {
+        self.id
     }
 
-    /// Our clock was set forward (back, if negative), so the others are less ahead by the same time.
-    pub fn set_forward(&mut self, millis: i64) {
-        for sample in &mut self.samples {
-            *sample = sample.saturating_sub(millis);
+    /// The address that is used for bans and network groups.
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// See [`PeerInfo::dialled`](peer::PeerInfo::dialled).
+    pub fn dialled(&self) -> Option<&Target> {
+        self.dialled.as_ref()
+    }
+
+    pub fn role(&self) -> Role {
+        self.role
+    }
+
+    pub fn direction(&self) -> Direction {
+        self.role.direction()
+    }
+
+    pub fn connected_at(&self) -> Timestamp {
+        self.connected_at
+    }
+
+    pub fn awaits_version(&self) -> bool {
+        self.handshake == Handshake::AwaitsVersion
+    }
+
+    pub fn is_ready(&self) -> bool {
+        self.handshake == Handshake::Done
+    }
+
+    pub fn our_nonce(&self) -> u64 {
+        self.our_nonce
+    }
+
+    pub fn told_tip(&self) -> BlockHash {
+        self.told_tip
+    }
+
+    pub fn version(&self) -> Option<&Version> {
+        self.version.as_ref()
+    }
+
+    pub fn ping(&self) -> &PeerPing {
+        &self.ping
+    }
+
+    pub fn last_block_at(&self) -> Option<Timestamp> {
+        self.last_block_at
+    }
+
+    pub fn last_transaction_at(&self) -> Option<Timestamp> {
+        self.last_transaction_at
+    }
+
+    pub fn goodbye(&self) -> Option<&str> {
+        self.goodbye.as_deref()
+    }
+
+    /// Whether transactions and addresses pass over this connection.
+    pub fn relays(&self) -> bool {
+        let wants_blocks_only = self.services().contains(Services::BLOCKS_ONLY);
+        !wants_blocks_only && !matches!(self.role, Role::BlockOnly | Role::Feeler)
+    }
+
+    pub fn services(&self) -> Services {
+        self.version.as_ref().map_or(Services::NONE, |version| version.services)
+    }
+
+    /// How far its clock was ahead of ours at the handshake, in milliseconds, if ours had been set then as it is now.
+    pub fn clock_offset(&self, ours: WallClock) -> i64 {
+        let millis = |time: Timestamp| i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
+        let offset = |version: &Version| millis(version.time).saturating_sub(millis(ours.date(self.connected_at)));
+        self.version.as_ref().map_or(0, offset)
+    }
+
+    /// Where others can call the peer, as far as we know.
+    pub fn listen_address(&self) -> Option<SocketAddr> {
+        match &self.dialled {
+            // A peer that was found by its identity may be behind NAT, and must not enter the address book.
+            Some(dialled) => dialled.key(),
+            None => {
+                let port = self.version.as_ref().map(|version| version.listen_port).filter(|port| *port != 0);
+                port.map(|port| SocketAddr::new(self.address.ip(), port))
+            }
         }
     }
 
-    /// How far the peers' clocks are ahead, if that is so much that somebody should look at this machine's clock.
-    pub fn warning(&self) -> Option<i64> {
-        self.median().filter(|median| median.saturating_abs() > MAX_CLOCK_OFFSET_MS)
+    /// What bans are compared with: the address, and the port. A caller that names another's port only harms itself.
+    pub fn identity(&self) -> (IpAddr, Option<u16>) {
+        let address = if self.dialled.is_some() { Some(self.address) } else { self.listen_address() };
+        let port = address.map(|address| address.port());
+        (self.address.ip().to_canonical(), port)
     }
 
-    fn median(&self) -> Option<i64> {
-        if self.samples.len() < MIN_CLOCK_SAMPLES {
-            return None;
+    /// What to avoid if the peer breaks a rule: never the port that a caller names, which may be another node's.
+    /// Callers on this machine all have one address, which says nothing.
+    pub fn blamed(&self) -> Option<BanTarget> {
+        let ip = self.address.ip().to_canonical();
+        match self.role.direction() {
+            Direction::Outbound => Some(BanTarget { ip, port: Some(self.address.port()) }),
+            Direction::Inbound => (!ip.is_loopback()).then_some(BanTarget { ip, port: None }),
         }
-        let mut sorted: Vec<i64> = self.samples.iter().copied().collect();
-        sorted.sort_unstable();
-        sorted.get(sorted.len() / 2).copied()
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -1,4 +1,4 @@
-//! What the operator can do about peers: add and remove them, end connections, ban addresses.
+//! The peers that the operator added, and when to dial them again.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -7,112 +7,7 @@ use tally_primitives::units::Timestamp;
 use tally_wire::peer_address::Target;
 
 use crate::input::Random;
-use crate::node::Node;
-use crate::node::discovery::outbound::dial_timeout_ms;
-use crate::node::limits::{MAX_MANUAL_PEERS, MAX_REDIAL_MS, MIN_REDIAL_MS, STABLE_CONNECTION_MS};
-use crate::node::output::Output;
-use crate::node::peers::bans::{Ban, BanError, BanTarget};
-use crate::node::peers::connection::DisconnectReason;
-use crate::node::peers::peer::PeerId;
-use crate::node::peers::state::Peer;
-
-impl Node {
-    /// Dials a peer, and dials it again whenever the connection is lost.
-    pub fn add_node(&mut self, now: Timestamp, target: impl Into<Target>) -> Result<(), ManualPeerError> {
-        let target = target.into();
-        self.turn(now, |node| {
-            if target.key().is_some_and(|key| node.net.discovery.book.is_own(key)) {
-                return Err(ManualPeerError::Own { target });
-            }
-            let connected = node.outbound_to(&target).is_some_and(Peer::is_ready);
-            node.net.redial.add(target, now, connected)?;
-            if !connected {
-                node.dial_added_nodes();
-            }
-            Ok(())
-        })
-    }
-
-    /// Undoes [`Node::add_node`], and ends the connection. A name can also be given by the address that it led to.
-    pub fn remove_node(&mut self, now: Timestamp, target: impl Into<Target>) -> Result<(), ManualPeerError> {
-        let target = target.into();
-        self.turn(now, |node| {
-            let resolved = node.net.redial.remove(&target)?;
-            if let Some(id) = node.outbound_to(&resolved).map(|peer| peer.id) {
-                node.disconnect(id, DisconnectReason::ByHand);
-            }
-            Ok(())
-        })
-    }
-
-    /// Dials a peer once.
-    pub fn try_node(&mut self, now: Timestamp, target: Target) {
-        self.turn(now, |node| {
-            if node.outbound_to(&target).is_none() {
-                node.output(Output::Dial { target });
-            }
-        });
-    }
-
-    /// The peers that [`Node::add_node`] was called for.
-    pub fn added_nodes(&self) -> impl Iterator<Item = &Target> {
-        self.net.redial.added.keys()
-    }
-
-    pub(crate) fn dial_added_nodes(&mut self) {
-        for target in self.net.redial.due(self.now, &mut self.net.random) {
-            self.output(Output::Dial { target });
-        }
-    }
-
-    /// Ends a connection. False if there is none with this number.
-    pub fn disconnect_peer(&mut self, now: Timestamp, id: PeerId) -> bool {
-        self.disconnect_all(now, DisconnectReason::ByHand, |peer| peer.id == id)
-    }
-
-    /// Ends the connections to an address, to the peer that listens there, or to the one that was dialled in this way.
-    /// False if there are none.
-    pub fn disconnect_address(&mut self, now: Timestamp, target: impl Into<Target>) -> bool {
-        let target = target.into();
-        let resolved = self.net.redial.added.get(&target).map_or(target, |peer| peer.resolved.clone());
-        self.disconnect_all(now, DisconnectReason::ByHand, |peer| {
-            let is_there = |address| peer.address == address || peer.listen_address() == Some(address);
-            peer.dialled.as_ref() == Some(&resolved) || resolved.ip().is_some_and(is_there)
-        })
-    }
-
-    fn disconnect_all(&mut self, now: Timestamp, reason: DisconnectReason, which: impl Fn(&Peer) -> bool) -> bool {
-        self.turn(now, |node| {
-            let ids: Vec<PeerId> = node.net.peers.values().filter(|peer| which(peer)).map(|peer| peer.id).collect();
-            for id in &ids {
-                node.disconnect(*id, reason.clone());
-            }
-            !ids.is_empty()
-        })
-    }
-
-    /// Bans an address, or one node on it, until a given date, and ends its connections.
-    pub fn ban(&mut self, now: Timestamp, target: BanTarget, until: Timestamp) -> Result<(), BanError> {
-        self.net.bans.ban(now, target, until)?;
-        self.disconnect_all(now, DisconnectReason::Banned, |peer| {
-            let (ip, port) = peer.identity();
-            ip == target.ip && (target.port.is_none() || port == target.port)
-        });
-        Ok(())
-    }
-
-    pub fn unban(&mut self, target: BanTarget) -> Result<(), BanError> {
-        self.net.bans.unban(target)
-    }
-
-    pub fn clear_bans(&mut self) {
-        self.net.bans.clear();
-    }
-
-    pub fn bans(&self, now: Timestamp) -> impl Iterator<Item = &Ban> {
-        self.net.bans.iter(now)
-    }
-}
+use crate::node::limits::{MAX_MANUAL_PEERS, MAX_REDIAL_MS, MIN_REDIAL_MS, STABLE_CONNECTION_MS, dial_timeout_ms};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ManualPeerError {
@@ -133,7 +28,7 @@ pub enum ManualPeerError {
 pub struct Redial {
     added: BTreeMap<Target, AddedPeer>,
     /// When something is due: computed once, since it is asked for after every message.
-    pub(crate) next_timeout: Option<Timestamp>,
+    next_timeout: Option<Timestamp>,
 }
 
 #[derive(Debug)]
@@ -177,6 +72,19 @@ impl Redial {
 
     pub fn contains(&self, target: &Target) -> bool {
         self.added.contains_key(target)
+    }
+
+    pub(crate) fn targets(&self) -> impl Iterator<Item = &Target> {
+        self.added.keys()
+    }
+
+    /// The IP address that an added name led to last. Any other target stays as it is.
+    pub(crate) fn resolve(&self, target: Target) -> Target {
+        self.added.get(&target).map_or(target, |peer| peer.resolved.clone())
+    }
+
+    pub(crate) fn next_timeout(&self) -> Option<Timestamp> {
+        self.next_timeout
     }
 
     /// The added peers as the address book knows them.

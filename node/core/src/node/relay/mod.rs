@@ -8,12 +8,17 @@
 //!
 //! **A new block** is pushed in compact form (`CompactBlock`, BIP 152) to peers that asked for that, before we have
 //! connected it. The others get its header (`Headers`) once it is our tip.
+//!
+//! [`TransactionRelay`] has the state for transactions, and [`blocks::BlockRelay`] that for blocks. Both only read the
+//! chain and the mempool, and return what is to be sent.
 
-pub(crate) mod announce;
-pub(crate) mod orphans;
-mod package;
+mod announce;
+pub(crate) mod blocks;
+mod fee_filter;
+mod orphans;
+pub(crate) mod package;
 mod rebroadcast;
-pub(crate) mod requests;
+mod requests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -21,249 +26,124 @@ use std::sync::Arc;
 use tally_primitives::hash::{Txid, Wtxid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Timestamp;
-use tally_rpc::events::{Event, RemovalReason};
 use tally_wire::InventoryItem;
 
+use crate::chain::Chain;
 use crate::input::Recent;
-use crate::mempool::{Accepted, KeptTransaction, MempoolError};
-use crate::node::Node;
-use crate::node::limits::{CONFIRMED_TRANSACTIONS, MAX_EARLY_TRANSACTIONS, ORPHANS_PER_TURN, REJECTED_TRANSACTIONS};
-use crate::node::output::Delivered;
-use crate::node::peers::connection::Violation;
-use crate::node::peers::peer::PeerId;
+use crate::mempool::Mempool;
+use crate::node::limits::{CONFIRMED_TRANSACTIONS, MAX_EARLY_TRANSACTIONS, REJECTED_TRANSACTIONS};
+use crate::node::output::Asks;
+use crate::node::peers::Peer;
+use crate::node::peers::map::{PeerMap, Timed};
+use crate::node::peers::peer::{Direction, PeerId};
+use crate::node::relay::announce::{Announcer, Trickle};
+use crate::node::relay::fee_filter::PeerFeeFilter;
 use crate::node::relay::orphans::OrphanPool;
 use crate::node::relay::package::CheapParents;
-use crate::node::relay::requests::{Asks, TransactionRequests};
+use crate::node::relay::requests::TransactionRequests;
 
-impl Node {
-    pub(crate) fn on_transaction(&mut self, id: PeerId, transaction: Arc<Transaction>) {
-        // Over a connection for blocks only, nothing else is accepted.
-        let Some(peer) = self.net.peers.get_mut_untimed(&id).filter(|peer| peer.relays()) else {
-            return;
-        };
-        let (txid, wtxid) = (transaction.txid(), transaction.wtxid());
-        peer.announcer.note_known(&wtxid);
-        let announcers = self.net.relay.requests.announcers(&InventoryItem::Transaction(wtxid));
-        let asks = self.net.relay.arrived(txid, wtxid, self.now);
-        self.ask_for(asks);
-        if self.chain.is_syncing() {
-            return self.net.relay.came_early(&[id], wtxid);
-        }
-        if self.net.relay.orphans.contains(&wtxid) {
-            // One more peer has sent it: it counts for that one's share too.
-            self.share_orphan(id, &wtxid);
-            self.net.relay.keep_orphan(&[id], wtxid, &transaction, self.now);
-        } else if !self.knows_transaction(&wtxid) || self.net.relay.reconsiders(&txid, &wtxid) {
-            let is_news = self.take_transaction(&[id], wtxid, transaction);
-            if let Some(peer) = self.net.peers.get_mut_untimed(&id).filter(|_| is_news) {
-                peer.last_transaction_at = Some(self.now);
-            }
-            for announcer in announcers {
-                self.share_orphan(announcer, &wtxid);
-            }
-            self.retry_orphans();
-        }
-    }
-
-    /// If this is an orphan, one more peer has it. That peer can send the parents if the others leave or stay silent.
-    pub(crate) fn share_orphan(&mut self, id: PeerId, wtxid: &Wtxid) {
-        if self.net.peers.contains_key(&id)
-            && let Some(orphan) = self.net.relay.orphans.share(self.now, id, wtxid)
-        {
-            let spent = orphan.inputs.iter().map(|input| input.outpoint);
-            let missing: Vec<OutPoint> = spent.filter(|spent| matches!(self.chain.coin(spent), Ok(None))).collect();
-            self.ask_for_parents(&[id], &missing);
-        }
-    }
-
-    /// Once the node has caught up, it asks again for the transactions that came too early.
-    pub(crate) fn ask_for_early_transactions(&mut self) {
-        if self.chain.tip().height < self.chain.best_header().height {
-            return;
-        }
-
-        let mut asks = Vec::new();
-        for (wtxid, sender) in std::mem::take(&mut self.net.relay.early) {
-            if self.net.peers.contains_key(&sender) && !self.knows_transaction(&wtxid) {
-                asks.extend(self.net.relay.requests.announced(self.now, sender, InventoryItem::Transaction(wtxid)));
-            }
-        }
-        self.ask_for(asks);
-    }
-
-    /// Whether a transaction need not be asked for: it is here, was refused or was confirmed.
-    pub(crate) fn knows_transaction(&self, wtxid: &Wtxid) -> bool {
-        self.mempool.contains_wtxid(wtxid) || self.net.relay.knows(wtxid)
-    }
-
-    /// Offers a transaction that these peers sent to the mempool; true if that accepts it.
-    fn take_transaction(&mut self, senders: &[PeerId], wtxid: Wtxid, transaction: Arc<Transaction>) -> bool {
-        match self.mempool.accept(transaction.clone(), &self.chain, self.now) {
-            Ok(accepted) => {
-                self.note_delivery(Delivered::Transaction(accepted.txid), senders.first().copied());
-                self.transaction_accepted(&accepted);
-                return true;
-            }
-            Err(MempoolError::MissingInputs { missing }) => return self.take_orphan(senders, &transaction, &missing),
-            Err(MempoolError::ReorgUnderway) => {
-                self.net.relay.keep_orphan(senders, wtxid, &transaction, self.now);
-                self.net.relay.postponed = true;
-            }
-            Err(MempoolError::Chain(error)) if error.is_fatal() => self.halt(&error),
-            Err(error) => {
-                self.reject_transaction(senders, wtxid, &error);
-                if error.is_low_fee_rate() {
-                    self.net.relay.keep_cheap_parent(senders, transaction);
-                }
-            }
-        }
-        false
-    }
-
-    fn reject_transaction(&mut self, senders: &[PeerId], wtxid: Wtxid, error: &MempoolError) {
-        self.net.relay.rejected.insert(wtxid);
-        if matches!(error, MempoolError::NotFinal { .. }) {
-            self.net.relay.came_early(senders, wtxid);
-        }
-        if let MempoolError::Rule(error) = error {
-            for sender in senders {
-                self.punish(*sender, Violation::Transaction { wtxid, error: error.clone() });
-            }
-        }
-    }
-
-    fn wait_for_parents(&mut self, senders: &[PeerId], orphan: &Arc<Transaction>, missing: &[OutPoint]) {
-        self.net.relay.keep_orphan(senders, orphan.wtxid(), orphan, self.now);
-        self.ask_for_parents(senders, missing);
-    }
-
-    /// A peer that has the child should have the parents.
-    fn ask_for_parents(&mut self, senders: &[PeerId], missing: &[OutPoint]) {
-        let parents: BTreeSet<Txid> = missing.iter().map(|outpoint| outpoint.txid).collect();
-        let mut asks = Vec::new();
-        for parent in parents.into_iter().filter(|parent| !self.mempool.contains(parent)) {
-            for sender in senders.iter().filter(|sender| self.net.peers.contains_key(sender)) {
-                asks.extend(self.net.relay.requests.announced(self.now, *sender, InventoryItem::Parent(parent)));
-            }
-        }
-        self.ask_for(asks);
-    }
-
-    fn transaction_accepted(&mut self, accepted: &Accepted) {
-        self.emit_accepted(&accepted.txid);
-        self.emit_removed(&accepted.replaced, RemovalReason::Replaced);
-        self.emit_removed(&accepted.evicted, RemovalReason::Evicted);
-        self.announce_transaction(accepted.wtxid);
-        self.net.relay.parent_came(&accepted.txid);
-    }
-
-    pub(crate) fn emit_accepted(&mut self, txid: &Txid) {
-        if let Some(entry) = self.mempool.get(txid) {
-            let size = u32::try_from(entry.size).unwrap_or(u32::MAX);
-            let event = Event::TransactionAccepted { txid: *txid, wtxid: entry.wtxid, fee: entry.fee, size };
-            self.emit(event);
-        }
-    }
-
-    fn emit_removed(&mut self, txids: &[Txid], reason: RemovalReason) {
-        for txid in txids {
-            self.emit(Event::TransactionRemoved { txid: *txid, reason });
-        }
-    }
-
-    /// Judges some of the orphans again whose parents have come: a thousand orphans must not hold up a block.
-    pub(crate) fn retry_orphans(&mut self) {
-        if !self.mempool.is_in_step(&self.chain) {
-            return;
-        }
-        for _ in 0..ORPHANS_PER_TURN {
-            let Some(wtxid) = self.net.relay.next_ready() else {
-                return;
-            };
-            if let Some((transaction, senders)) = self.net.relay.orphans.take(&wtxid) {
-                self.take_transaction(&senders, wtxid, transaction);
-            }
-        }
-    }
-
-    pub(crate) fn ask_others_for_transactions(&mut self) {
-        let asks = self.net.relay.requests.expire(self.now);
-        self.ask_for(asks);
-    }
-
-    pub fn orphan_count(&self) -> usize {
-        self.net.relay.orphans.len()
-    }
-
-    /// Accepts a transaction from a wallet or from the operator, and passes it on. A known one is announced again.
-    pub fn submit_transaction(
-        &mut self,
-        now: Timestamp,
-        transaction: Arc<Transaction>,
-    ) -> Result<Accepted, MempoolError> {
-        self.turn(now, |node| {
-            let result = node.mempool.accept(transaction, &node.chain, now);
-            if let Ok(accepted) = &result {
-                node.note_delivery(Delivered::Transaction(accepted.txid), None);
-            }
-            if let Err(MempoolError::AlreadyInMempool { txid }) = &result
-                && let Some(wtxid) = node.mempool.get(txid).map(|entry| entry.wtxid)
-            {
-                node.announce_again(wtxid);
-            }
-            node.follow_submission(result)
-        })
-    }
-
-    /// Accepts a transaction that the mempool held when the node was stopped, and passes it on.
-    pub fn restore_transaction(&mut self, now: Timestamp, kept: KeptTransaction) -> Result<Accepted, MempoolError> {
-        self.turn(now, |node| {
-            let result = node.mempool.accept_again(kept, &node.chain, now);
-            node.follow_submission(result)
-        })
-    }
-
-    fn follow_submission(&mut self, result: Result<Accepted, MempoolError>) -> Result<Accepted, MempoolError> {
-        match &result {
-            Ok(accepted) => {
-                self.transaction_accepted(accepted);
-                self.retry_orphans();
-            }
-            Err(MempoolError::Chain(error)) => self.halt_if_fatal(error),
-            Err(_) => {}
-        }
-        result
-    }
-}
-
-/// Transactions that are not in the mempool: announced, waiting for their parents, refused, or confirmed.
-#[derive(Debug, Default)]
-pub(crate) struct RelayMemory {
-    pub requests: TransactionRequests,
-    pub orphans: OrphanPool,
+/// What each peer has heard of, and the transactions that are not in the mempool: announced, waiting for their parents,
+/// refused, or confirmed.
+#[derive(Debug)]
+pub(crate) struct TransactionRelay {
+    /// The peers whose handshake is done.
+    peers: PeerMap<RelayPeer>,
+    trickle: Trickle,
+    requests: TransactionRequests,
+    orphans: OrphanPool,
     cheap_parents: CheapParents,
     /// Orphans one of whose parents has come: they are judged again.
     ready: VecDeque<Wtxid>,
-    /// Orphans came during a long reorganisation. They may not lack a parent at all, and are judged again when it is over.
+    /// Orphans came during a long reorganisation. They may not lack a parent at all, and are judged again at its end.
     postponed: bool,
     rejected: Recent<Wtxid, REJECTED_TRANSACTIONS>,
     confirmed: Recent<Wtxid, CONFIRMED_TRANSACTIONS>,
     /// Back in the mempool after a reorganisation. They were in a block, so they are no secret.
-    pub returned: Recent<Wtxid, CONFIRMED_TRANSACTIONS>,
+    returned: Recent<Wtxid, CONFIRMED_TRANSACTIONS>,
     /// Not final on our tip, with a sender whose chain may be longer.
     early: BTreeMap<Wtxid, PeerId>,
     rebroadcasts: rebroadcast::Schedule,
 }
 
-impl RelayMemory {
-    fn came_early(&mut self, senders: &[PeerId], wtxid: Wtxid) {
-        if let Some(sender) = senders.first().filter(|_| self.early.len() < MAX_EARLY_TRANSACTIONS) {
-            self.early.insert(wtxid, *sender);
+#[derive(Debug)]
+struct RelayPeer {
+    direction: Direction,
+    /// False for a connection for blocks only.
+    relays: bool,
+    announcer: Announcer,
+    fee_filter: PeerFeeFilter,
+}
+
+impl Timed for RelayPeer {
+    fn due(&self) -> Option<Timestamp> {
+        self.announcer.due().into_iter().chain(self.fee_filter.due()).min()
+    }
+}
+
+impl TransactionRelay {
+    /// The arguments are the mean delays before a transaction is announced.
+    pub fn new(outbound_mean_ms: u64, inbound_mean_ms: u64) -> TransactionRelay {
+        TransactionRelay {
+            peers: PeerMap::default(),
+            trickle: Trickle::new(outbound_mean_ms, inbound_mean_ms),
+            requests: TransactionRequests::default(),
+            orphans: OrphanPool::default(),
+            cheap_parents: CheapParents::default(),
+            ready: VecDeque::new(),
+            postponed: false,
+            rejected: Recent::default(),
+            confirmed: Recent::default(),
+            returned: Recent::default(),
+            early: BTreeMap::new(),
+            rebroadcasts: rebroadcast::Schedule::default(),
         }
     }
 
+    pub fn add_peer(&mut self, peer: &Peer) {
+        let state = RelayPeer {
+            direction: peer.direction(),
+            relays: peer.relays(),
+            announcer: Announcer::default(),
+            fee_filter: PeerFeeFilter::default(),
+        };
+        self.peers.insert(peer.id(), state);
+    }
+
+    /// Forgets a peer. Returns what to ask others for instead.
+    pub fn remove_peer(&mut self, id: PeerId, now: Timestamp) -> Asks {
+        self.peers.remove(id);
+        self.orphans.peer_gone(id);
+        self.requests.peer_gone(now, id)
+    }
+
+    /// Whether transactions pass over this connection.
+    pub fn relays(&self, id: PeerId) -> bool {
+        self.peers.get(id).is_some_and(|peer| peer.relays)
+    }
+
+    pub fn next_timeout(&mut self) -> Option<Timestamp> {
+        self.peers.next_due().into_iter().chain(self.requests.next_timeout()).min()
+    }
+}
+
+/// Requesting transactions.
+impl TransactionRelay {
+    /// A peer has announced a transaction. Returns the request for it, if we lack it and nobody else is asked.
+    pub fn request(&mut self, id: PeerId, wtxid: Wtxid, mempool: &Mempool, now: Timestamp) -> Asks {
+        if mempool.contains_wtxid(&wtxid) || self.knows(&wtxid) {
+            return Vec::new();
+        }
+        self.requests.announced(now, id, InventoryItem::Transaction(wtxid))
+    }
+
+    /// Whether a transaction outside the mempool need not be asked for: it is an orphan, refused or confirmed.
     pub fn knows(&self, wtxid: &Wtxid) -> bool {
         self.orphans.contains(wtxid) || self.rejected.contains(wtxid) || self.confirmed.contains(wtxid)
+    }
+
+    /// The peers that have announced a transaction that has not come yet.
+    pub fn announcers(&self, wtxid: Wtxid) -> Vec<PeerId> {
+        self.requests.announcers(&InventoryItem::Transaction(wtxid))
     }
 
     /// A transaction came, from a peer or in a block. Returns what to ask for now that it is not awaited any more.
@@ -273,20 +153,118 @@ impl RelayMemory {
         asks
     }
 
+    pub fn not_found(&mut self, id: PeerId, item: InventoryItem, now: Timestamp) -> Asks {
+        self.requests.not_found(now, id, item)
+    }
+
+    /// Asks other announcers for what has not come in time.
+    pub fn expire_requests(&mut self, now: Timestamp) -> Asks {
+        self.requests.expire(now)
+    }
+
+    /// While the node downloads the chain it cannot judge transactions, so announcements are only noted.
+    pub fn pause_requests(&mut self) {
+        self.requests.pause();
+    }
+
+    pub fn resume_requests(&mut self, now: Timestamp) -> Asks {
+        self.requests.resume(now)
+    }
+
+    pub fn requests_in_flight(&self, id: PeerId) -> usize {
+        self.requests.in_flight(id)
+    }
+
+    /// The transaction is not asked for again until the tip moves.
+    pub fn note_rejected(&mut self, wtxid: Wtxid) {
+        self.rejected.insert(wtxid);
+    }
+
+    /// The transaction may be valid on a later tip.
+    pub fn note_early(&mut self, senders: &[PeerId], wtxid: Wtxid) {
+        if let Some(sender) = senders.first().filter(|_| self.early.len() < MAX_EARLY_TRANSACTIONS) {
+            self.early.insert(wtxid, *sender);
+        }
+    }
+
+    /// Once the node has caught up, it asks again for the transactions that came too early.
+    pub fn request_early(&mut self, chain: &Chain, mempool: &Mempool, now: Timestamp) -> Asks {
+        let mut asks = Vec::new();
+        if chain.tip().height < chain.best_header().height {
+            return asks;
+        }
+
+        for (wtxid, sender) in std::mem::take(&mut self.early) {
+            if self.peers.contains(sender) {
+                asks.extend(self.request(sender, wtxid, mempool, now));
+            }
+        }
+        asks
+    }
+}
+
+/// Orphans.
+impl TransactionRelay {
     pub fn keep_orphan(&mut self, senders: &[PeerId], wtxid: Wtxid, transaction: &Arc<Transaction>, now: Timestamp) {
         for sender in senders {
             self.orphans.insert(now, *sender, wtxid, Arc::clone(transaction));
         }
     }
 
-    pub fn has_ready_orphans(&self) -> bool {
-        self.postponed || !self.ready.is_empty()
+    /// Keeps a transaction that cannot be judged before the end of a reorganisation.
+    pub fn postpone(&mut self, senders: &[PeerId], wtxid: Wtxid, transaction: &Arc<Transaction>, now: Timestamp) {
+        self.keep_orphan(senders, wtxid, transaction, now);
+        self.postponed = true;
+    }
+
+    /// If this is an orphan, one more peer has it. That peer can send the parents if the others leave or stay silent.
+    pub fn share_orphan(
+        &mut self,
+        id: PeerId,
+        wtxid: &Wtxid,
+        chain: &Chain,
+        mempool: &Mempool,
+        now: Timestamp,
+    ) -> Asks {
+        if !self.orphans.contains(wtxid) || !self.peers.contains(id) {
+            return Vec::new();
+        }
+        let Some(orphan) = self.orphans.share(now, id, wtxid) else {
+            return Vec::new();
+        };
+
+        let spent = orphan.inputs.iter().map(|input| input.outpoint);
+        let missing: Vec<OutPoint> = spent.filter(|spent| matches!(chain.coin(spent), Ok(None))).collect();
+        self.request_parents(&[id], &missing, mempool, now)
+    }
+
+    /// A peer that has the child should have the parents.
+    pub fn request_parents(
+        &mut self,
+        senders: &[PeerId],
+        missing: &[OutPoint],
+        mempool: &Mempool,
+        now: Timestamp,
+    ) -> Asks {
+        let parents: BTreeSet<Txid> = missing.iter().map(|outpoint| outpoint.txid).collect();
+        let mut asks = Vec::new();
+        for parent in parents.into_iter().filter(|parent| !mempool.contains(parent)) {
+            for sender in senders.iter().filter(|sender| self.peers.contains(**sender)) {
+                asks.extend(self.requests.announced(now, *sender, InventoryItem::Parent(parent)));
+            }
+        }
+        asks
     }
 
     pub fn parent_came(&mut self, parent: &Txid) {
         self.ready.extend(self.orphans.children(parent));
     }
 
+    pub fn has_ready_orphans(&self) -> bool {
+        self.postponed || !self.ready.is_empty()
+    }
+
+    /// The next orphan to judge again. It may have left the pool in the meantime.
     pub fn next_ready(&mut self) -> Option<Wtxid> {
         if std::mem::take(&mut self.postponed) {
             self.ready = self.orphans.iter().map(|(wtxid, _)| *wtxid).collect();
@@ -294,6 +272,30 @@ impl RelayMemory {
         self.ready.pop_front()
     }
 
+    /// Takes an orphan out of the pool, and returns it with its senders.
+    pub fn remove_orphan(&mut self, wtxid: &Wtxid) -> Option<(Arc<Transaction>, Vec<PeerId>)> {
+        self.orphans.take(wtxid)
+    }
+
+    pub fn expire_orphans(&mut self, now: Timestamp) {
+        self.orphans.expire(now);
+    }
+
+    pub fn is_orphan(&self, wtxid: &Wtxid) -> bool {
+        self.orphans.contains(wtxid)
+    }
+
+    pub fn orphans(&self) -> impl Iterator<Item = (&Wtxid, &Arc<Transaction>)> {
+        self.orphans.iter()
+    }
+
+    pub fn orphan_count(&self) -> usize {
+        self.orphans.len()
+    }
+}
+
+/// Following the chain.
+impl TransactionRelay {
     /// What was refused may be acceptable on the new tip, and after a reorganisation unconfirmed again.
     pub fn tip_moved(&mut self, is_reorg: bool) {
         self.rejected.clear();

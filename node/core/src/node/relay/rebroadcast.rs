@@ -1,8 +1,9 @@
 //! Announcing again what miners seem to lack.
 //!
 //! A peer can miss a transaction in many ways: it was on another branch, its mempool was full, a request timed out. The
-//! sender sees none of them, but it sees the result: blocks have room and leave the transaction out. Such a block begins
-//! a *round*, in which overdue transactions are announced again. Only blocks begin rounds, so no peer gets one for free.
+//! sender sees none of them, but it sees the result: blocks have room and leave the transaction out. Such a block
+//! begins a *round*, in which overdue transactions are announced again. Only blocks begin rounds, so no peer gets one
+//! for free.
 
 use std::collections::BTreeMap;
 
@@ -10,26 +11,26 @@ use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_primitives::hash::Wtxid;
 use tally_primitives::units::Timestamp;
 
+use crate::input::Random;
 use crate::mempool::Mempool;
-use crate::node::Node;
 use crate::node::limits::{MAX_REBROADCAST_GAP, MAX_REBROADCASTS, REBROADCAST_ROUND_MS};
+use crate::node::relay::TransactionRelay;
 
 /// A round lasts at least as long as a transaction may take for this many hops.
 const HOPS_PER_ROUND: u64 = 3;
 
-impl Node {
+impl TransactionRelay {
     /// Begins a round if a new block of this size had room, and the last round is over.
-    pub(crate) fn rebroadcast_after_block(&mut self, block_bytes: usize) {
+    pub fn rebroadcast(&mut self, block_bytes: usize, mempool: &Mempool, now: Timestamp, random: &mut Random) {
         let has_room = block_bytes * 10 <= MAX_BLOCK_SIZE * 9;
-        let schedule = &mut self.net.relay.rebroadcasts;
-        if !has_room || schedule.round_ends.is_some_and(|end| self.now < end) {
+        if !has_room || self.rebroadcasts.round_ends.is_some_and(|end| now < end) {
             return;
         }
 
-        let millis = self.net.trickle.longest_ms().saturating_mul(HOPS_PER_ROUND).max(REBROADCAST_ROUND_MS);
-        schedule.round_ends = Some(self.now.saturating_add_millis(millis));
-        for wtxid in schedule.next_round(&self.mempool) {
-            self.announce_again(wtxid);
+        let millis = self.trickle.longest_ms().saturating_mul(HOPS_PER_ROUND).max(REBROADCAST_ROUND_MS);
+        self.rebroadcasts.round_ends = Some(now.saturating_add_millis(millis));
+        for wtxid in self.rebroadcasts.next_round(mempool) {
+            self.announce_again(wtxid, mempool, now, random);
         }
     }
 }

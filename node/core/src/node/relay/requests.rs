@@ -11,6 +11,7 @@ use tally_wire::InventoryItem;
 use crate::node::limits::{
     MAX_ANNOUNCED_TRANSACTIONS, MAX_TRANSACTIONS_IN_FLIGHT, MAX_WANTED_TRANSACTIONS, TRANSACTION_TIMEOUT_MS,
 };
+use crate::node::output::Asks;
 use crate::node::peers::peer::PeerId;
 
 #[derive(Debug, Default)]
@@ -37,8 +38,6 @@ struct PeerRequests {
     announced: BTreeMap<u64, InventoryItem>,
     in_flight: BTreeSet<InventoryItem>,
 }
-
-pub(crate) type Asks = Vec<(PeerId, InventoryItem)>;
 
 impl TransactionRequests {
     /// A peer says that it has `item`. Returns what to ask now.

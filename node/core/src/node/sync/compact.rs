@@ -14,164 +14,100 @@ use tally_primitives::units::Timestamp;
 use tally_wire::{CompactBlock, Message, ShortIdKey};
 
 use crate::chain::ids::{BlockIds, HashedTransaction};
+use crate::chain::index::BlockIndex;
 use crate::input::Recent;
-use crate::node::Node;
+use crate::mempool::Mempool;
 use crate::node::limits::{
-    COMPACT_BLOCKS_REMEMBERED, COMPACT_HEDGE_MS, COMPACT_TIMEOUT_MS, MAX_COMPACT_AHEAD_BLOCKS, MAX_RECONSTRUCTIONS,
-    MAX_RECONSTRUCTIONS_PER_BLOCK,
+    COMPACT_BLOCKS_REMEMBERED, COMPACT_HEDGE_MS, COMPACT_TIMEOUT_MS, MAX_RECONSTRUCTIONS, MAX_RECONSTRUCTIONS_PER_BLOCK,
 };
+use crate::node::output::Output;
 use crate::node::peers::peer::PeerId;
-use crate::node::sync::download::Sender;
+use crate::node::sync::ChainSync;
 
-impl Node {
-    pub(crate) fn on_compact_block(&mut self, id: PeerId, compact: &CompactBlock) {
-        let known = self.chain.index().find_without_hashing(&compact.header);
-        let hash = known.map_or_else(|| compact.hash(), |known| self.chain.index().get(known).hash);
-        if self.is_news_near_tip(id, compact, &hash) {
-            // If we had asked for it, the answer has come. From here on we fetch the block on our own account.
-            self.block_not_delivered(id, &hash);
-            self.begin_reconstruction(id, hash, compact);
+impl ChainSync {
+    /// `None` if this peer's copy was tried before, or cannot be put together.
+    pub fn begin_reconstruction(
+        &mut self,
+        id: PeerId,
+        hash: BlockHash,
+        compact: &CompactBlock,
+    ) -> Option<Reconstruction> {
+        if !self.compact.tried.insert((hash, id)) {
+            return None;
         }
-        if self.net.peers.contains_key(&id) {
-            self.schedule_downloads();
+
+        let reconstruction = Reconstruction::begin(compact);
+        if reconstruction.is_none() {
+            self.compact.whole.insert(hash);
         }
+        reconstruction
     }
 
-    /// Judges the header. True if the block is new and near the tip, where our mempool is likely to have most of it.
-    fn is_news_near_tip(&mut self, id: PeerId, compact: &CompactBlock, hash: &BlockHash) -> bool {
-        let header = &compact.header;
-        let requested = self.net.peers.get(&id).is_some_and(|peer| peer.download.expects(hash));
-        if !requested && !self.admit_unrequested(id, header) {
-            return false;
-        }
-        let height = match self.watch_best_header(|node| node.chain.accept_header(header, node.now)) {
-            Ok(outcome) => outcome.height,
-            Err(error) => {
-                self.header_refused(id, header, error);
-                return false;
-            }
-        };
-        self.note_has_block(id, hash);
-        if self.chain.has_body(hash) {
-            self.block_arrived(id, hash);
-            return false;
-        }
-        let highest = self.chain.tip().height.get().saturating_add(MAX_COMPACT_AHEAD_BLOCKS);
-        height.get() <= highest && !self.chain.is_syncing()
+    /// Keeps a reconstruction that lacks transactions, and asks for them unless another peer is asked for the block.
+    pub fn fetch_missing(
+        &mut self,
+        id: PeerId,
+        hash: BlockHash,
+        reconstruction: Reconstruction,
+        now: Timestamp,
+    ) -> Option<Output> {
+        let is_first = !self.is_anybody_asked(&hash);
+        let is_kept = self.compact.stand_by(hash, id, reconstruction, now);
+        if is_first && is_kept { self.ask_for_missing(id, hash, now) } else { None }
     }
 
-    fn begin_reconstruction(&mut self, id: PeerId, hash: BlockHash, compact: &CompactBlock) {
-        if !self.net.compact.tried.insert((hash, id)) {
-            return;
-        }
-        let Some(mut reconstruction) = Reconstruction::begin(compact) else {
-            self.net.compact.whole.insert(hash);
-            return;
-        };
-        self.offer_transactions(&mut reconstruction);
-        if reconstruction.missing().is_empty() {
-            self.push_unchecked(&hash, |nonce| reconstruction.compact_form(compact, nonce));
-            return self.finish_reconstruction(id, hash, reconstruction);
-        }
-        let is_anybody_asked =
-            self.net.blocks_in_flight.contains_key(&hash) || self.net.compact.is_anybody_asked(&hash);
-        if self.net.compact.stand_by(hash, id, reconstruction, self.now) && !is_anybody_asked {
-            self.ask_for_missing(id, hash);
-        }
+    /// Whether the peer was asked for transactions of this block. It may answer with the whole block.
+    pub fn expects_transactions(&self, id: PeerId, hash: &BlockHash) -> bool {
+        self.compact.is_asked(hash, id)
     }
 
-    /// Offers all transactions that might belong to a block: of the mempool, lately removed, and orphans.
-    fn offer_transactions(&self, reconstruction: &mut Reconstruction) {
-        for wtxid in self.mempool.wtxids() {
-            let known = || {
-                let entry = self.mempool.get_by_wtxid(wtxid)?;
-                Some(HashedTransaction { txid: entry.txid, wtxid: entry.wtxid, transaction: entry.transaction.clone() })
-            };
-            if !reconstruction.offer(wtxid, known) {
-                return;
-            }
-        }
-        for (wtxid, transaction) in self.mempool.removed().chain(self.net.relay.orphans.iter()) {
-            if !reconstruction.offer(wtxid, || Some(HashedTransaction::new(transaction.clone()))) {
-                return;
-            }
-        }
-    }
-
-    fn ask_for_missing(&mut self, id: PeerId, block: BlockHash) {
-        if let Some(indexes) = self.net.compact.ask(&block, id, self.now) {
-            self.send(id, Message::GetBlockTransactions { block, indexes });
-        }
-    }
-
-    fn finish_reconstruction(&mut self, id: PeerId, hash: BlockHash, reconstruction: Reconstruction) {
-        match reconstruction.into_block() {
-            Some((block, ids)) => {
-                let sender = Sender { peer: id, answers_for_it: false };
-                self.take_block(sender, Arc::new(block), Arc::new(ids), hash);
-            }
-            None => self.reconstruction_failed(&hash),
-        }
+    /// The peer has answered. Returns its reconstruction, if it was asked.
+    pub fn take_reconstruction(&mut self, id: PeerId, hash: &BlockHash) -> Option<Reconstruction> {
+        self.compact.take(hash, id)
     }
 
     /// What was put together is not what the header commits to.
-    pub(super) fn reconstruction_failed(&mut self, hash: &BlockHash) {
-        self.net.compact.whole.insert(*hash);
-        self.take_back_push(hash);
-        self.ask_next(hash);
+    pub fn reconstruction_failed(&mut self, hash: &BlockHash, now: Timestamp) -> Option<Output> {
+        self.compact.whole.insert(*hash);
+        self.ask_next(hash, now)
     }
 
-    pub(crate) fn on_block_transactions(&mut self, id: PeerId, block: BlockHash, transactions: Vec<Arc<Transaction>>) {
-        let Some(mut reconstruction) = self.net.compact.take(&block, id) else {
-            return;
-        };
-        if reconstruction.fill(transactions) {
-            self.finish_reconstruction(id, block, reconstruction);
-        } else {
-            self.reconstruction_failed(&block);
-        }
-        self.schedule_downloads();
+    pub fn has_late_reconstructions(&self, now: Timestamp) -> bool {
+        self.compact.next_timeout().is_some_and(|due| due <= now)
     }
 
-    pub(crate) fn block_transactions_not_found(&mut self, id: PeerId, block: &BlockHash) {
-        if self.net.compact.take(block, id).is_some() {
-            self.ask_next(block);
-        }
-    }
-
-    /// The peer that was asked has failed: asks the next one that stands by, or else for the whole block.
-    fn ask_next(&mut self, block: &BlockHash) {
-        if self.net.compact.is_anybody_asked(block) || self.net.blocks_in_flight.contains_key(block) {
-            return;
-        }
-        let next = self.net.compact.peers_of(block).next();
-        if let Some(peer) = next {
-            self.ask_for_missing(peer, *block);
-        }
-    }
-
-    pub(crate) fn compact_peer_gone(&mut self, id: PeerId) {
-        for block in self.net.compact.peer_gone(id) {
-            self.ask_next(&block);
-        }
-    }
-
-    /// Asks the peers that stood by for too long, and gives up those that did not answer.
-    pub(crate) fn tick_compact(&mut self) {
-        let due = self.net.compact.due(self.now);
-        if due.is_empty() {
-            return;
-        }
-        for (block, peer, was_asked) in due {
+    /// Asks the peers that stood by for too long, and abandons those that did not answer.
+    pub fn expire_reconstructions(&mut self, index: &BlockIndex, now: Timestamp) -> Vec<Output> {
+        let mut requests = Vec::new();
+        for (block, peer, was_asked) in self.compact.due(now) {
             if was_asked {
-                self.net.compact.take(&block, peer);
-                self.prefer_others_than(peer, &block);
-                self.ask_next(&block);
+                self.compact.take(&block, peer);
+                self.prefer_others_than(peer, &block, index);
+                requests.extend(self.ask_next(&block, now));
             } else {
-                self.ask_for_missing(peer, block);
+                requests.extend(self.ask_for_missing(peer, block, now));
             }
         }
-        self.schedule_downloads();
+        requests
+    }
+
+    /// The peer that was asked has failed, so the next one that stands by is asked. If there is none, the next
+    /// [`ChainSync::schedule_downloads`] asks for the whole block.
+    pub(super) fn ask_next(&mut self, block: &BlockHash, now: Timestamp) -> Option<Output> {
+        if self.is_anybody_asked(block) {
+            return None;
+        }
+        let next = self.compact.peers_of(block).next()?;
+        self.ask_for_missing(next, *block, now)
+    }
+
+    fn is_anybody_asked(&self, block: &BlockHash) -> bool {
+        self.in_flight.contains_key(block) || self.compact.is_anybody_asked(block)
+    }
+
+    fn ask_for_missing(&mut self, id: PeerId, block: BlockHash, now: Timestamp) -> Option<Output> {
+        let indexes = self.compact.ask(&block, id, now)?;
+        Some(Output::Send { peer: id, message: Message::GetBlockTransactions { block, indexes } })
     }
 }
 
@@ -210,6 +146,29 @@ impl Reconstruction {
         }
         let key = ShortIdKey::new(&compact.header, compact.nonce);
         Some(Reconstruction { header: compact.header, key, slots, wanted, found: 0 })
+    }
+
+    /// Offers all transactions that might belong to the block: those of the mempool, lately removed ones, and orphans.
+    pub fn offer_known<'a>(
+        &mut self,
+        mempool: &'a Mempool,
+        orphans: impl Iterator<Item = (&'a Wtxid, &'a Arc<Transaction>)>,
+    ) {
+        for wtxid in mempool.wtxids() {
+            let known = || {
+                let entry = mempool.get_by_wtxid(wtxid)?;
+                Some(HashedTransaction { txid: entry.txid, wtxid: entry.wtxid, transaction: entry.transaction.clone() })
+            };
+            if !self.offer(wtxid, known) {
+                return;
+            }
+        }
+
+        for (wtxid, transaction) in mempool.removed().chain(orphans) {
+            if !self.offer(wtxid, || Some(HashedTransaction::new(transaction.clone()))) {
+                return;
+            }
+        }
     }
 
     /// Looks whether one of our transactions belongs to the block. False when nothing is missing any more.
@@ -288,7 +247,7 @@ impl Reconstruction {
 /// asked at once for the missing transactions. The others stand by, and are asked too when it takes too long. An answer
 /// ends a reconstruction, whether it was good or not, so a second answer finds nothing (CVE-2024-35202).
 #[derive(Debug, Default)]
-pub(crate) struct CompactFetches {
+pub(super) struct CompactFetches {
     fetches: BTreeMap<(BlockHash, PeerId), Fetch>,
     /// Copies that we have begun with: one a block and peer, so that nobody makes us begin again and again.
     tried: Recent<(BlockHash, PeerId), COMPACT_BLOCKS_REMEMBERED>,

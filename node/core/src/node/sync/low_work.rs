@@ -11,13 +11,10 @@
 //! is that of Bitcoin Core's `headerssync.h`, 2022.)
 
 use std::collections::VecDeque;
-use std::iter::repeat_n;
 
 use tally_consensus::difficulty;
 use tally_consensus::error::RuleError;
-use tally_consensus::header::{
-    HeaderContext, MEDIAN_TIME_SPAN, ParentInfo, check_header, check_header_alone, median_time_past,
-};
+use tally_consensus::header::{HeaderContext, MEDIAN_TIME_SPAN, ParentInfo, check_header, median_time_past};
 use tally_primitives::block::Header;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
@@ -25,96 +22,93 @@ use tally_primitives::pow::Work;
 use tally_primitives::units::{Height, Timestamp};
 use tally_wire::limits::{MAX_HEADERS, MAX_LOCATOR_HASHES};
 
-use crate::chain::ChainError;
+use crate::chain::Chain;
 use crate::chain::index::{BlockIndex, EntryId, work_of};
-use crate::node::Node;
 use crate::node::discovery::buckets::{Purpose, Secret};
-use crate::node::limits::{LOW_WORK_BLOCKS, LOW_WORK_MARK_EVERY, MAX_LOW_WORK_HELD, MAX_LOW_WORK_MARKS};
-use crate::node::peers::connection::Violation;
+use crate::node::limits::{LOW_WORK_MARK_EVERY, MAX_LOW_WORK_HELD, MAX_LOW_WORK_MARKS};
+use crate::node::output::Output;
 use crate::node::peers::peer::PeerId;
+use crate::node::sync::ChainSync;
 
-impl Node {
-    /// The work that a chain must have to be kept: nearly that of our tip, and what the operator demands.
-    fn enough_work(&self) -> Work {
-        let index = self.chain.index();
-        let tip = self.chain.tip();
-        let before = index.parent(self.chain.tip_id()).map_or(Work::ZERO, |id| index.get(id).work);
-        (tip.work - repeat_n(tip.work - before, LOW_WORK_BLOCKS).sum::<Work>()).max(self.config.minimum_chain_work)
-    }
-
-    /// Whether the chain has shown enough work with these headers; an error if one of them breaks a rule by itself.
-    pub(super) fn has_enough_work(&self, parent: EntryId, headers: &[Header]) -> Result<bool, Box<Violation>> {
-        let index = self.chain.index();
-        let parent = index.get(parent);
-        // Nearly always it is news on top of the tip. What is on top of an invalid block is refused anyway.
-        if parent.work >= self.wanted_work() || parent.is_invalid() {
-            return Ok(true);
-        }
-        let enough = self.enough_work();
-        // If we know the last one, we know them all, and nothing new would be kept.
-        let is_known = || headers.last().is_some_and(|last| index.find(&last.hash()).is_some());
-        if parent.work >= enough || is_known() {
-            return Ok(true);
-        }
-        let limit = self.chain.params().target_limit();
-        let mut work = parent.work;
-        for header in headers {
-            // A header claims its work in its bits, and proves it by its hash.
-            if let Err(error) = check_header_alone(header, &limit) {
-                return Err(Box::new(Violation::Header { hash: header.hash(), error }));
-            }
-            work += work_of(header.bits);
-        }
-        Ok(work >= enough)
-    }
-
+impl ChainSync {
     /// Begins to follow a chain whose first headers show too little work.
-    pub(super) fn begin_low_work(&mut self, id: PeerId, parent: EntryId, headers: &[Header]) {
-        let salt = self.net.secret.nonce(id, self.now);
-        let chain = Box::new(LowWorkChain::new(self.chain.index(), parent, salt));
-        if let Some(peer) = self.net.peers.ready_mut(&id) {
-            peer.headers.low_work = Some(chain);
+    pub fn begin_low_work(&mut self, id: PeerId, parent: EntryId, index: &BlockIndex, now: Timestamp) {
+        if let Some(peer) = self.peers.get_mut_untimed(id) {
+            peer.low_work = Some(Box::new(LowWorkChain::new(index, parent, self.secret.nonce(id, now))));
         }
-        self.on_low_work_headers(id, headers);
     }
 
-    pub(super) fn continues_low_work(&self, id: PeerId, parent: &BlockHash) -> bool {
-        let chain = self.net.peers.get(&id).and_then(|peer| peer.headers.low_work.as_ref());
-        chain.is_some_and(|chain| chain.expects(parent))
+    pub fn continues_low_work(&self, id: PeerId, parent: &BlockHash) -> bool {
+        let low_work = self.peers.get(id).and_then(|peer| peer.low_work.as_ref());
+        low_work.is_some_and(|low_work| low_work.expects(parent))
     }
 
-    pub(super) fn on_low_work_headers(&mut self, id: PeerId, headers: &[Header]) {
-        let (enough, secret) = (self.enough_work(), self.net.secret);
-        let Some(peer) = self.net.peers.ready_mut(&id) else {
-            return;
+    /// Checks the next headers of the peer's chain. An invalid header ends the chain.
+    pub fn follow_low_work(
+        &mut self,
+        id: PeerId,
+        headers: &[Header],
+        chain: &Chain,
+        now: Timestamp,
+    ) -> Result<Followed, Box<InvalidHeader>> {
+        let enough = self.enough_work(chain);
+        let Some(peer) = self.peers.get_mut_untimed(id) else {
+            return Ok(Followed::NOTHING);
         };
-        peer.headers.answered();
-        let Some(mut chain) = peer.headers.low_work.take() else {
-            return;
+        let Some(mut low_work) = peer.low_work.take() else {
+            return Ok(Followed::NOTHING);
         };
-        let (keep, next) = match chain.follow(headers, enough, self.chain.params(), &secret, self.chain.date(self.now))
-        {
-            Ok(followed) => followed,
-            Err(broken) => {
-                let (header, error) = *broken;
-                self.header_refused(id, &header, ChainError::Rule { hash: header.hash(), error });
-                return self.headers_exhausted(id);
-            }
-        };
-        let all_accepted = self.accept_headers(id, &keep);
-        match next {
-            Next::Ask if all_accepted => {
-                let locator = chain.locator(self.chain.index());
-                if let Some(peer) = self.net.peers.ready_mut(&id) {
-                    peer.headers.low_work = Some(chain);
-                }
-                self.ask_headers(id, locator);
-            }
-            Next::Proven if all_accepted && headers.len() == MAX_HEADERS => self.continue_headers(id, chain.last.hash),
-            _ => self.headers_exhausted(id),
-        }
-        self.schedule_downloads();
+
+        let followed = low_work.follow(headers, enough, chain.params(), &self.secret, chain.date(now))?;
+        peer.low_work = Some(low_work);
+        Ok(followed)
     }
+
+    /// Asks for more of the peer's chain, or stops following it. The index must have the headers to keep by then.
+    pub fn continue_low_work(&mut self, id: PeerId, next: Next, chain: &Chain, now: Timestamp) -> Vec<Output> {
+        let Some(peer) = self.peers.get_mut_untimed(id) else {
+            return Vec::new();
+        };
+
+        match (next, peer.low_work.take()) {
+            (Next::Ask, Some(low_work)) => {
+                let locator = low_work.locator(chain.index());
+                peer.low_work = Some(low_work);
+                Vec::from_iter(self.get_headers(id, locator, now))
+            }
+            (Next::Proven, Some(low_work)) => {
+                Vec::from_iter(self.continue_headers(id, &low_work.last.hash, chain.index(), now))
+            }
+            _ => self.headers_exhausted(id, chain, now),
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Followed {
+    /// The headers that may enter the index.
+    pub keep: Vec<Header>,
+    pub next: Next,
+}
+
+impl Followed {
+    const NOTHING: Followed = Followed { keep: Vec::new(), next: Next::Stop };
+}
+
+/// What to do after a message of headers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Next {
+    Ask,
+    /// The work has come a second time, and more headers follow. They are treated like those of any other chain.
+    Proven,
+    /// The chain ends, is too long, or is another one the second time.
+    Stop,
+}
+
+#[derive(Debug)]
+pub(crate) struct InvalidHeader {
+    pub header: Header,
+    pub error: RuleError,
 }
 
 /// A peer's chain that has not shown enough work.
@@ -123,7 +117,7 @@ pub(super) struct LowWorkChain {
     /// The last header that the index has.
     start: EntryId,
     from: Cursor,
-    pub(super) last: Cursor,
+    last: Cursor,
     salt: u64,
     marks: Marks,
     pass: Pass,
@@ -145,55 +139,43 @@ enum Pass {
     },
 }
 
-/// What to do after a message of headers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Next {
-    Ask,
-    /// The work has come a second time: it is a chain like any other now.
-    Proven,
-    /// The chain ends too early, is too long, or is another one the second time.
-    GiveUp,
-}
-
-pub(super) type Broken = (Header, RuleError);
-
 impl LowWorkChain {
     /// Follows a chain from `start` on. `salt` makes its marks unpredictable.
-    pub fn new(index: &BlockIndex, start: EntryId, salt: u64) -> LowWorkChain {
+    fn new(index: &BlockIndex, start: EntryId, salt: u64) -> LowWorkChain {
         let from = Cursor::at(index, start);
         LowWorkChain { start, last: from.clone(), from, salt, marks: Marks::default(), pass: Pass::First }
     }
 
     /// Whether a header with this parent is the next one.
-    pub fn expects(&self, parent: &BlockHash) -> bool {
+    fn expects(&self, parent: &BlockHash) -> bool {
         self.last.hash == *parent
     }
 
     /// Follows the next headers, each of which is the child of the one before. Returns those that may be kept.
-    pub fn follow(
+    fn follow(
         &mut self,
         headers: &[Header],
         enough: Work,
         params: &Params,
         secret: &Secret,
         now: Timestamp,
-    ) -> Result<(Vec<Header>, Next), Box<Broken>> {
+    ) -> Result<Followed, Box<InvalidHeader>> {
         let mut keep = Vec::new();
         for header in headers {
-            self.last.step(header, params, now).map_err(|error| Box::new((*header, error)))?;
+            self.last.step(header, params, now).map_err(|error| Box::new(InvalidHeader { header: *header, error }))?;
             let is_marked = (u64::from(self.last.height.get()) ^ self.salt).is_multiple_of(LOW_WORK_MARK_EVERY);
             let mark = is_marked.then(|| mark(secret, self.salt, &self.last.hash));
             match &mut self.pass {
                 Pass::First => {
                     if self.marks.count >= MAX_LOW_WORK_MARKS {
-                        return Ok((keep, Next::GiveUp));
+                        return Ok(Followed { keep, next: Next::Stop });
                     }
                     mark.into_iter().for_each(|bit| self.marks.push(bit));
                 }
                 Pass::Second { enough, matched, held, is_proven } => {
                     if mark.is_some() && !*is_proven {
                         if self.marks.get(*matched) != mark {
-                            return Ok((keep, Next::GiveUp));
+                            return Ok(Followed { keep, next: Next::Stop });
                         }
                         *matched += 1;
                     }
@@ -204,7 +186,7 @@ impl LowWorkChain {
                 }
             }
         }
-        Ok((keep, self.what_next(headers.len() == MAX_HEADERS, enough)))
+        Ok(Followed { keep, next: self.what_next(headers.len() == MAX_HEADERS, enough) })
     }
 
     /// What to do after a message. `has_more`: it was full, so more headers follow.
@@ -215,14 +197,14 @@ impl LowWorkChain {
                 self.pass = Pass::Second { enough, matched: 0, held: VecDeque::new(), is_proven: false };
                 Next::Ask
             }
-            Pass::Second { is_proven: true, .. } => Next::Proven,
+            Pass::Second { is_proven: true, .. } if has_more => Next::Proven,
             _ if has_more => Next::Ask,
-            _ => Next::GiveUp,
+            _ => Next::Stop,
         }
     }
 
     /// The locator to ask for the next headers with.
-    pub fn locator(&self, index: &BlockIndex) -> Vec<BlockHash> {
+    fn locator(&self, index: &BlockIndex) -> Vec<BlockHash> {
         let mut locator = index.locator(self.start);
         if self.last.hash != self.from.hash {
             locator.insert(0, self.last.hash);
@@ -238,8 +220,8 @@ fn mark(secret: &Secret, salt: u64, hash: &BlockHash) -> bool {
 
 /// The end of a chain of headers, with what is needed to judge the next one.
 #[derive(Clone, Debug)]
-pub(super) struct Cursor {
-    pub hash: BlockHash,
+struct Cursor {
+    hash: BlockHash,
     height: Height,
     work: Work,
     anchor_time: Option<u32>,

@@ -9,158 +9,153 @@
 //! **At the tip**, a new block comes unasked in compact form (`CompactBlock`). The node puts it together from its
 //! mempool and asks only for the transactions that it lacks (`GetBlockTransactions`, `BlockTransactions`).
 //!
-//! Here a block arrives, from a peer or from a miner. Both ways meet in `receive_block`, which checks header and body
-//! and stores the block. What can be checked without its coins is checked by then, so the block is passed on at once.
-//! It is connected after that: `node/tip_change.rs` says how the node follows. Before, read `headers` and `download`;
-//! after it, `compact`.
+//! [`ChainSync`] knows which blocks each peer has, and what each was asked for. It reads the chain, and returns the
+//! requests to send. Read `headers`, then `download`, then `compact`.
 
 pub(crate) mod compact;
 pub(crate) mod download;
-mod gate;
+pub(crate) mod gate;
 pub(crate) mod headers;
-mod low_work;
+pub(crate) mod low_work;
 
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tally_consensus::error::RuleError;
-use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::BlockHash;
+use tally_primitives::pow::Work;
 use tally_primitives::units::Timestamp;
-use tally_rpc::events::Event;
+use tally_wire::{Services, Version};
 
-use crate::chain::ids::BlockIds;
-use crate::chain::store::BlockStatus;
-use crate::chain::{BlockFate, ChainError, StagedBlock};
-use crate::node::Node;
-use crate::node::limits::{MAX_UNREQUESTED_AHEAD_BLOCKS, RELAY_FIRST_TRANSACTIONS};
-use crate::node::output::Delivered;
-use crate::node::peers::connection::Violation;
+use crate::input::Recent;
+use crate::node::discovery::buckets::Secret;
+use crate::node::limits::{MAX_BLOCK_SOURCES, REFUSALS_REMEMBERED};
+use crate::node::output::Output;
+use crate::node::peers::map::{PeerMap, Timed};
 use crate::node::peers::peer::PeerId;
-use crate::node::sync::download::Sender;
+use crate::node::sync::compact::CompactFetches;
+use crate::node::sync::download::PeerDownload;
+use crate::node::sync::headers::PeerHeaders;
+use crate::node::sync::low_work::LowWorkChain;
 
-impl Node {
-    pub(crate) fn on_block(&mut self, id: PeerId, block: Arc<Block>) {
-        let hash = block.hash();
-        let known = self.chain.index().entry(&hash).map(|entry| (entry.status, entry.is_invalid()));
-        match known {
-            Some((_, true)) => self.block_not_wanted(&hash),
-            Some(_) if self.chain.is_lost(&hash) => self.on_lost_body(id, block, hash),
-            Some((status, false)) if status >= BlockStatus::Stored => {
-                self.note_has_block(id, &hash);
-                self.block_arrived(id, &hash);
-            }
-            _ if self.is_requested(id, &hash) => self.take_whole_block(id, block, hash),
-            _ => self.on_unrequested_block(id, block, hash),
-        }
-        self.schedule_downloads();
+#[derive(Debug)]
+pub(crate) struct ChainSync {
+    minimum_chain_work: Work,
+    secret: Secret,
+    /// The peers whose `Version` we have accepted.
+    peers: PeerMap<SyncPeer>,
+    /// No peer claims more work than this.
+    highest_claim: Work,
+    /// Which peer is responsible for which block that was asked for.
+    in_flight: BTreeMap<BlockHash, PeerId>,
+    /// Which peers were asked for which block that our store has lost. Forgotten once a minute.
+    lost_asked: BTreeMap<BlockHash, BTreeSet<PeerId>>,
+    compact: CompactFetches,
+    /// Who sent the blocks that are stored and not connected.
+    senders: Recent<BlockHash, MAX_BLOCK_SOURCES, Sender>,
+    /// Why blocks were refused on connecting, for the miners that submitted them.
+    refusals: Recent<BlockHash, REFUSALS_REMEMBERED, RuleError>,
+}
+
+#[derive(Debug)]
+struct SyncPeer {
+    /// The peer is not asked for anything before its handshake is done.
+    is_ready: bool,
+    /// The peer has deleted old blocks.
+    is_pruned: bool,
+    headers: PeerHeaders,
+    /// A chain that has not shown enough work. Boxed, because it is large and rare.
+    low_work: Option<Box<LowWorkChain>>,
+    download: PeerDownload,
+}
+
+impl Timed for SyncPeer {
+    fn due(&self) -> Option<Timestamp> {
+        self.headers.due().into_iter().chain(self.download.due()).min()
     }
+}
 
-    fn is_requested(&self, id: PeerId, hash: &BlockHash) -> bool {
-        self.net.peers.get(&id).is_some_and(|peer| peer.download.expects(hash)) || self.net.compact.is_asked(hash, id)
-    }
+/// The peer whose copy of a block we stored: the first copy that was complete.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Sender {
+    pub peer: PeerId,
+    /// Whether the peer must have validated it before. A compact block may be passed on after a look at its header.
+    pub answers_for_it: bool,
+}
 
-    fn on_unrequested_block(&mut self, id: PeerId, block: Arc<Block>, hash: BlockHash) {
-        if !self.admit_unrequested(id, &block.header) {
-            return;
-        }
-
-        let highest = self.chain.tip().height.get().saturating_add(MAX_UNREQUESTED_AHEAD_BLOCKS);
-        let parent = self.chain.index().entry(&block.header.prev_block);
-        if parent.is_some_and(|parent| parent.height.get() < highest) {
-            self.take_whole_block(id, block, hash);
-        } else {
-            // The block counts as an announcement, and is downloaded in its turn.
-            self.accept_headers(id, &[block.header]);
-        }
-    }
-
-    fn take_whole_block(&mut self, id: PeerId, block: Arc<Block>, hash: BlockHash) {
-        let ids = Arc::new(BlockIds::of(&block));
-        self.take_block(Sender { peer: id, answers_for_it: true }, block, ids, hash);
-    }
-
-    /// Stores a block from a peer, passes it on, and connects it; a large one with the next ticks.
-    pub(super) fn take_block(&mut self, sender: Sender, block: Arc<Block>, ids: Arc<BlockIds>, hash: BlockHash) {
-        let (header, transactions) = (block.header, block.transactions.len());
-        self.net.senders.put(hash, sender);
-        if let Err(error) = self.receive_block(block, ids) {
-            return self.block_refused(sender, &header, error);
-        }
-        self.note_delivery(Delivered::Block(hash), Some(sender.peer));
-        self.note_has_block(sender.peer, &hash);
-        self.block_arrived(sender.peer, &hash);
-        self.push_block(&hash);
-        if transactions <= RELAY_FIRST_TRANSACTIONS {
-            self.move_to_best_chain();
-        }
-    }
-
-    /// Every block enters the node here: its header and its body are checked, and it is stored.
-    pub(super) fn receive_block(&mut self, block: Arc<Block>, ids: Arc<BlockIds>) -> Result<StagedBlock, ChainError> {
-        self.watch_best_header(|node| node.chain.stage_block(block, ids, node.now))
-    }
-
-    pub(super) fn block_refused(&mut self, sender: Sender, header: &Header, error: ChainError) {
-        let id = sender.peer;
-        match error {
-            ChainError::Rule { error: RuleError::TimeTooFarAhead { .. }, hash } => {
-                self.block_not_delivered(id, &hash);
-                self.retry_later(id, header.time);
-            }
-            ChainError::Rule { error: RuleError::BadParent { .. }, hash } => self.block_not_delivered(id, &hash),
-            ChainError::Rule {
-                hash,
-                error: RuleError::MerkleRootMismatch { .. } | RuleError::MutatedMerkleTree { .. },
-            } if !sender.answers_for_it => {
-                // Short ids collide, and a peer may pass on wrong ones unchecked: this proves nothing.
-                self.reconstruction_failed(&hash);
-            }
-            ChainError::Rule { hash, error } => {
-                if error.is_permanent() {
-                    self.emit(Event::BlockRejected { hash, reason: error.to_string() });
-                    self.block_not_wanted(&hash);
-                }
-                // Others may still send the body that the header commits to (CVE-2024-52921).
-                self.block_not_delivered(id, &hash);
-                if sender.answers_for_it {
-                    self.punish(id, Violation::Block { hash, error });
-                }
-            }
-            ChainError::UnknownParent { .. } => self.request_headers(id),
-            error => self.halt_if_fatal(&error),
+impl ChainSync {
+    pub fn new(minimum_chain_work: Work, secret: Secret) -> ChainSync {
+        ChainSync {
+            minimum_chain_work,
+            secret,
+            peers: PeerMap::default(),
+            highest_claim: Work::ZERO,
+            in_flight: BTreeMap::new(),
+            lost_asked: BTreeMap::new(),
+            compact: CompactFetches::default(),
+            senders: Recent::default(),
+            refusals: Recent::default(),
         }
     }
 
-    /// Accepts a block from a miner or from the operator. [`Node::fate_of`] says later what became of it.
-    pub fn stage_block(&mut self, now: Timestamp, block: Arc<Block>) -> Result<StagedBlock, ChainError> {
-        self.turn(now, |node| {
-            node.chain.check_body_if_known(&block)?;
-            let ids = Arc::new(BlockIds::of(&block));
-            let staged = node.receive_block(block, ids).inspect_err(|error| node.halt_if_fatal(error))?;
-            if staged.is_new {
-                node.note_delivery(Delivered::Block(staged.hash), None);
-            }
+    pub fn add_peer(&mut self, id: PeerId, version: &Version) {
+        let services = version.services;
+        let is_pruned = services.contains(Services::RECENT_BLOCKS) && !services.contains(Services::FULL_CHAIN);
+        let headers = PeerHeaders::claiming(version.chain_work);
+        let download = PeerDownload::default();
 
-            node.block_not_wanted(&staged.hash);
-            node.push_block(&staged.hash);
-            Ok(staged)
-        })
+        self.peers.insert(id, SyncPeer { is_ready: false, is_pruned, headers, low_work: None, download });
+        self.highest_claim = self.highest_claim.max(version.chain_work);
     }
 
-    /// What became of a block that was staged; `None` while it may still become the tip.
-    pub fn fate_of(&self, hash: &BlockHash) -> Result<Option<BlockFate>, ChainError> {
-        let Some(entry) = self.chain.index().entry(hash) else {
-            return Err(ChainError::UnknownBlock { hash: *hash });
+    pub fn note_ready(&mut self, id: PeerId) {
+        if let Some(peer) = self.peers.get_mut_untimed(id) {
+            peer.is_ready = true;
+        }
+    }
+
+    /// Forgets a peer. Returns the requests to those that complete its compact blocks instead.
+    pub fn remove_peer(&mut self, id: PeerId, now: Timestamp) -> Vec<Output> {
+        let Some(peer) = self.peers.remove(id) else {
+            return Vec::new();
         };
-        if entry.is_invalid() {
-            return Err(match self.net.refusals.get(hash) {
-                Some(error) => ChainError::Rule { hash: *hash, error: error.clone() },
-                None => ChainError::KnownInvalid { hash: *hash },
-            });
+        for hash in peer.download.in_flight() {
+            self.in_flight.remove(hash);
         }
-        if self.chain.is_active(hash) {
-            return Ok(Some(BlockFate::Connected));
-        }
-        Ok((!self.chain.activation_pending()).then_some(BlockFate::Stored))
+
+        let unfinished = self.compact.peer_gone(id);
+        unfinished.iter().filter_map(|block| self.ask_next(block, now)).collect()
+    }
+
+    fn ready_peers(&self) -> impl Iterator<Item = (PeerId, &SyncPeer)> {
+        self.peers.iter().filter(|(_, peer)| peer.is_ready)
+    }
+
+    /// The peers that are late with headers or blocks, or that may be asked again for headers.
+    pub fn due_by(&mut self, now: Timestamp) -> Vec<PeerId> {
+        self.peers.due_by(now)
+    }
+
+    pub fn next_timeout(&mut self) -> Option<Timestamp> {
+        self.peers.next_due().into_iter().chain(self.compact.next_timeout()).min()
+    }
+
+    pub fn note_sender(&mut self, hash: BlockHash, sender: Sender) {
+        self.senders.put(hash, sender);
+    }
+
+    pub fn sender_of(&self, hash: &BlockHash) -> Option<Sender> {
+        self.senders.get(hash).copied()
+    }
+
+    pub fn forget_sender(&mut self, hash: &BlockHash) {
+        self.senders.remove(hash);
+    }
+
+    pub fn note_refusal(&mut self, hash: BlockHash, error: RuleError) {
+        self.refusals.put(hash, error);
+    }
+
+    pub fn refusal_of(&self, hash: &BlockHash) -> Option<&RuleError> {
+        self.refusals.get(hash)
     }
 }
