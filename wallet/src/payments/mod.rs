@@ -39,7 +39,7 @@ use crate::keys::{Account, Addresses, CoinType, KeyPath, Keychain, KeysError};
 use crate::ledger::{ChangeSet, CoinError, Ledger, OwnedCoin, Rows, Snapshot, Withheld, sum};
 use crate::orders::{BlindSpot, Book, Order, OrderError, OrderId, OrderRef, Review, View};
 use crate::policies::PolicyUseError;
-use crate::sources::{Nodes, NodesError, Scope, look_at_chain};
+use crate::sources::{Nodes, NodesError, Scope, scan_chain};
 
 pub use notes::few;
 pub use outbox::Outgoing;
@@ -280,7 +280,7 @@ impl Wallet {
         let path = Some(self.file.path.as_path());
         let mut snapshot = match excerpt {
             Some(snapshot) => snapshot,
-            None => look_at_chain(&mut self.addresses, &mut self.ledger, rows, scope, nodes, path)?,
+            None => scan_chain(&mut self.addresses, &mut self.ledger, rows, scope, nodes, path)?,
         };
         self.highest_tip = self.highest_tip.max(snapshot.height);
         snapshot.is_behind = self.is_hidden_by_gap(&snapshot, last_seen) || snapshot.height < self.highest_tip;

@@ -11,7 +11,7 @@ use super::Wallet;
 use super::outbox::Refusals;
 use crate::files::notice;
 use crate::ledger::{ChangeSet, EndReason, EndedPayment, Ending, Entry, Net, Snapshot, saturating_sum};
-use crate::orders::{Attempt, Fate, News, Order, Review, Status};
+use crate::orders::{Attempt, Fate, Order, Review, Status, StatusChange};
 use crate::sources::NodesError;
 
 /// The amount that each lock receives.
@@ -46,7 +46,7 @@ impl Wallet {
     }
 
     /// Prints the news. Labels and frozen coins move to the attempt that has arrived.
-    pub(super) fn tell_news(&self, news: &[News], refusals: &Refusals) -> ChangeSet {
+    pub(super) fn tell_news(&self, news: &[StatusChange], refusals: &Refusals) -> ChangeSet {
         let review = self.review();
         let mut changes = ChangeSet::default();
 
@@ -55,16 +55,16 @@ impl Wallet {
             let Some(order) = self.book.order_with(&txid) else { continue };
             let Some(attempt) = order.attempt(&txid) else { continue };
             match piece {
-                News::Arrived(_) => self.tell_arrived(order, attempt),
-                News::Unsent(_) => self.tell_unsent(order, txid, refusals),
-                News::Gone(_) => {
-                    let newest = order.payments().rfind(|other| news.contains(&News::Gone(other.txid)));
+                StatusChange::Arrived(_) => self.tell_arrived(order, attempt),
+                StatusChange::Unsent(_) => self.tell_unsent(order, txid, refusals),
+                StatusChange::Gone(_) => {
+                    let newest = order.payments().rfind(|other| news.contains(&StatusChange::Gone(other.txid)));
                     self.tell_gone(&review, order, attempt, newest.map_or(txid, |newest| newest.txid));
                 }
             }
 
             let there = order.attempts().iter().rfind(|attempt| self.view.has(&attempt.txid));
-            if let Some(there) = there.filter(|_| !matches!(piece, News::Unsent(_))) {
+            if let Some(there) = there.filter(|_| !matches!(piece, StatusChange::Unsent(_))) {
                 changes.merge(self.inherit_notes(order, there.txid));
             }
         }

@@ -19,8 +19,8 @@ use crate::files::wallet_file::FileError;
 use crate::files::{failpoint, notice};
 use crate::ledger::{ChangeSet, OwnedCoin, Snapshot};
 use crate::orders::{
-    Answer, Circumstances, CoinChoice, Command, Effect, Event, Order, OrderError, OrderId, Place, Sending, Signed,
-    Stored, Terms, Transfers, Wish,
+    Answer, Circumstances, CoinChoice, Command, Effect, Event, Order, OrderError, OrderId, Place, SendRequest, Sending,
+    Signed, Stored, Terms, Transfers,
 };
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError, Scope};
@@ -69,7 +69,9 @@ impl OnlineWallet {
 
         let mut circumstances = Circumstances::default();
         circumstances.coins = choice;
-        if let Command::Begin { wish: Wish { terms, .. }, .. } | Command::Broadcast { terms, .. } = &signed.command {
+        if let Command::Begin { wish: SendRequest { terms, .. }, .. } | Command::Broadcast { terms, .. } =
+            &signed.command
+        {
             circumstances.earlier_payments = wallet.earlier_payments(nodes, snapshot, terms);
         }
 

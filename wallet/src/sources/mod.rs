@@ -28,7 +28,7 @@ use tally_rpc::transaction::{InputInfo, OutputInfo, PackageResult, SpendInfo, Tr
 use crate::files::notice;
 use crate::keys::KeysError;
 
-pub use scan::{MAX_ADDRESSES, Scope, coins_at, look_at_chain, read_coins, read_history};
+pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain};
 pub use tally_wallet_core::plan::Parents;
 
 /// A node says this if too many unconfirmed transactions would depend on each other, or if they would be too large. Its error code does not.

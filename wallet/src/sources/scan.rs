@@ -46,7 +46,7 @@ pub enum Scope {
 }
 
 /// `wallet` is the file with these addresses; `None` if its keys are only looked at.
-pub fn look_at_chain(
+pub fn scan_chain(
     addresses: &mut Addresses,
     ledger: &mut Ledger,
     rows: Rows,

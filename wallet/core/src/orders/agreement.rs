@@ -9,7 +9,7 @@ use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 
 use super::graph::inputs;
-use super::{Book, Order, OrderId, View, Wish};
+use super::{Book, Order, OrderId, SendRequest, View};
 
 /// The coins of an order's first attempt. Only orders with `--coins` or `max` have one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,14 +71,14 @@ impl Book {
     }
 
     /// Whether a `send` that means this order states a new agreement. A command that is merely repeated does not.
-    pub fn is_new_agreement(&self, order: &Order, wish: &Wish, named: &[OutPoint]) -> bool {
+    pub fn is_new_agreement(&self, order: &Order, request: &SendRequest, named: &[OutPoint]) -> bool {
         let has_other_coins = match named {
             [] => order.terms.max_to().is_none(),
             _ => self.agreements.get(&order.id).is_none_or(|agreed| !agreed.has_same_coins(named)),
         };
-        let has_other_source = order.options.as_ref().is_some_and(|options| options.from != wish.options.from);
+        let has_other_source = order.options.as_ref().is_some_and(|options| options.from != request.options.from);
 
-        order.is_cancelled || order.terms.digest != wish.terms.digest || has_other_source || has_other_coins
+        order.is_cancelled || order.terms.digest != request.terms.digest || has_other_source || has_other_coins
     }
 
     pub(super) fn set_agreement(&mut self, order: &Order, first: &Transaction, fee: Amount, is_named: bool) {

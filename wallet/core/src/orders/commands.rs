@@ -19,7 +19,7 @@ use crate::label::Label;
 
 /// What a `send` asks for.
 #[derive(Clone, Debug, Default)]
-pub struct Wish {
+pub struct SendRequest {
     pub terms: Terms,
     pub purpose: Option<Label>,
     pub options: Options,
@@ -135,21 +135,21 @@ impl Options {
 
 impl Review<'_> {
     /// `archived` are the receipts that have left the book, as far as they may have the purpose.
-    pub fn send(&self, wish: &Wish, caller: &Caller, archived: &[Receipt]) -> Result<Step, OrderError> {
-        self.send_coins(wish, &[], caller, archived)
+    pub fn send(&self, request: &SendRequest, caller: &Caller, archived: &[Receipt]) -> Result<Step, OrderError> {
+        self.send_coins(request, &[], caller, archived)
     }
 
     /// The same for a `send` that names its coins.
     pub fn send_coins(
         &self,
-        wish: &Wish,
+        request: &SendRequest,
         coins: &[OutPoint],
         caller: &Caller,
         archived: &[Receipt],
     ) -> Result<Step, OrderError> {
-        match &wish.purpose {
-            Some(purpose) => self.send_for(purpose, &wish.terms, caller, archived),
-            None => self.send_without_purpose(wish, coins, caller),
+        match &request.purpose {
+            Some(purpose) => self.send_for(purpose, &request.terms, caller, archived),
+            None => self.send_without_purpose(request, coins, caller),
         }
     }
 
@@ -190,16 +190,21 @@ impl Review<'_> {
         }
     }
 
-    fn send_without_purpose(&self, wish: &Wish, coins: &[OutPoint], caller: &Caller) -> Result<Step, OrderError> {
-        let equal = self.equal_orders(&wish.terms);
+    fn send_without_purpose(
+        &self,
+        request: &SendRequest,
+        coins: &[OutPoint],
+        caller: &Caller,
+    ) -> Result<Step, OrderError> {
+        let equal = self.equal_orders(&request.terms);
         let is_same = |receipt: &Receipt| {
-            self.is_same_command(receipt, wish) && !self.is_max_of_other_coins(receipt, wish, coins)
+            self.is_same_command(receipt, request) && !self.is_max_of_other_coins(receipt, request, coins)
         };
         let may_be_meant = |receipt: &&Receipt| {
-            receipt.doubt.concerns(wish.intent)
+            receipt.doubt.concerns(request.intent)
                 && receipt.order.is_some_and(|id| caller.doubts.contains(&id))
                 && !receipt.status.is_stopped()
-                && (wish.intent == Intent::Unstated || is_same(receipt))
+                && (request.intent == Intent::Unstated || is_same(receipt))
         };
 
         let likeliest = equal.iter().filter(may_be_meant).min_by_key(|one| (!is_same(one), !one.status.is_setback()));
@@ -211,7 +216,8 @@ impl Review<'_> {
         }
 
         // The owner has cancelled a payment and makes it again. Only one of the two may confirm.
-        let cancelling = equal.iter().find(|one| one.status == Status::Cancelling && wish.intent == Intent::Unstated);
+        let cancelling =
+            equal.iter().find(|one| one.status == Status::Cancelling && request.intent == Intent::Unstated);
         Ok(match cancelling {
             Some(Receipt { order: Some(order), purpose: None, .. }) => Step::Sign(*order),
             other => Step::Begin { conflicts_with: other.and_then(|receipt| receipt.order) },
@@ -225,14 +231,14 @@ impl Review<'_> {
         open.filter_map(|order| self.receipt(order)).chain(finished.cloned()).collect()
     }
 
-    fn is_max_of_other_coins(&self, earlier: &Receipt, wish: &Wish, coins: &[OutPoint]) -> bool {
+    fn is_max_of_other_coins(&self, earlier: &Receipt, request: &SendRequest, coins: &[OutPoint]) -> bool {
         let agreed = earlier.order.and_then(|id| self.book.agreements.get(&id));
-        wish.terms.max_to().is_some() && agreed.is_some_and(|agreed| !agreed.has_same_coins(coins))
+        request.terms.max_to().is_some() && agreed.is_some_and(|agreed| !agreed.has_same_coins(coins))
     }
 
     /// What an older wallet file did not store matches.
-    fn is_same_command(&self, earlier: &Receipt, wish: &Wish) -> bool {
-        let new = &wish.options;
+    fn is_same_command(&self, earlier: &Receipt, request: &SendRequest) -> bool {
+        let new = &request.options;
         let shown = || Some(Options { label: new.label.clone(), ..Options::of(self.book.graph.get(&earlier.txid)?) });
         let Some(old) = earlier.options.clone().or_else(shown) else { return earlier.purpose.is_none() };
 
@@ -283,9 +289,9 @@ impl Review<'_> {
     }
 
     /// The `send` that an order stands for.
-    pub fn wish_of(&self, order: &Order) -> Wish {
+    pub fn request_of(&self, order: &Order) -> SendRequest {
         let shown = || order.payments().find_map(|attempt| self.book.graph.get(&attempt.txid)).map(Options::of);
         let options = order.options.clone().or_else(shown).unwrap_or_default();
-        Wish { terms: order.terms.clone(), purpose: order.purpose.clone(), options, intent: Intent::Unstated }
+        SendRequest { terms: order.terms.clone(), purpose: order.purpose.clone(), options, intent: Intent::Unstated }
     }
 }

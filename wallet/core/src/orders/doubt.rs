@@ -8,7 +8,7 @@ use core::ops::Not;
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::Txid;
 
-use super::{Attempt, Book, Effect, Fate, Intent, Order, OrderId, Review, Stage, Status, Terms, View, Wish};
+use super::{Attempt, Book, Effect, Fate, Intent, Order, OrderId, Review, SendRequest, Stage, Status, Terms, View};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default)]
@@ -49,33 +49,33 @@ impl Doubt {
 
 /// An attempt is not where its owner has last heard of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum News {
+pub enum StatusChange {
     Arrived(Txid),
     Gone(Txid),
     /// The wallet could not send it again, or must leave that to a contract.
     Unsent(Txid),
 }
 
-impl News {
+impl StatusChange {
     pub fn txid(self) -> Txid {
-        let (News::Arrived(txid) | News::Gone(txid) | News::Unsent(txid)) = self;
+        let (StatusChange::Arrived(txid) | StatusChange::Gone(txid) | StatusChange::Unsent(txid)) = self;
         txid
     }
 }
 
 impl Review<'_> {
     /// The attempts that have arrived or are gone.
-    pub fn news(&self) -> Vec<News> {
-        let news = |attempt: &Attempt| match self.fate(attempt.txid) {
+    pub fn news(&self) -> Vec<StatusChange> {
+        let change = |attempt: &Attempt| match self.fate(attempt.txid) {
             Fate::There(_) => {
                 let is_surprise = matches!(attempt.stage, Stage::Unanswered | Stage::Refused | Stage::Gone);
-                (is_surprise && self.is_planned(&attempt.txid)).then_some(News::Arrived(attempt.txid))
+                (is_surprise && self.is_planned(&attempt.txid)).then_some(StatusChange::Arrived(attempt.txid))
             }
             Fate::Unsent => None,
             Fate::Blocked { by: Some(rival) } if !self.view.has(&rival) => None,
-            Fate::Blocked { .. } | Fate::Held => attempt.is_expected().then_some(News::Gone(attempt.txid)),
+            Fate::Blocked { .. } | Fate::Held => attempt.is_expected().then_some(StatusChange::Gone(attempt.txid)),
         };
-        self.book.attempts().filter(|attempt| !self.view.hidden.contains(&attempt.txid)).filter_map(news).collect()
+        self.book.attempts().filter(|attempt| !self.view.hidden.contains(&attempt.txid)).filter_map(change).collect()
     }
 
     /// The waiting orders that are blocked once a node has this transaction.
@@ -106,19 +106,21 @@ impl Book {
         let review = self.review(view);
         let mut news = review.news();
         if has_resent {
-            news.extend(review.unsent().into_iter().filter(|txid| self.order_with(txid).is_some()).map(News::Unsent));
+            news.extend(
+                review.unsent().into_iter().filter(|txid| self.order_with(txid).is_some()).map(StatusChange::Unsent),
+            );
         }
 
         let concerned: Vec<OrderId> =
-            news.iter().filter_map(|news| self.order_with(&news.txid())).map(Order::id).collect();
+            news.iter().filter_map(|change| self.order_with(&change.txid())).map(Order::id).collect();
         self.doubt_setbacks(view, &concerned);
         [Effect::Store].into_iter().chain(news.into_iter().map(Effect::Tell)).collect()
     }
 
     pub(super) fn note_news_printed(&mut self, view: &View) {
-        for news in self.review(view).news() {
-            let stage = if matches!(news, News::Arrived(_)) { Stage::Accepted } else { Stage::Gone };
-            self.set_stage(&news.txid(), stage);
+        for change in self.review(view).news() {
+            let stage = if matches!(change, StatusChange::Arrived(_)) { Stage::Accepted } else { Stage::Gone };
+            self.set_stage(&change.txid(), stage);
         }
     }
 
@@ -173,8 +175,8 @@ impl Book {
     }
 
     /// Whether a new order is known to be a payment of its own, and no substitute for one in doubt.
-    pub(super) fn is_distinct(&self, wish: &Wish) -> bool {
-        let is_related = |order: &Order| order.doubt.exists && order.terms.shares_recipient(&wish.terms);
-        wish.purpose.is_some() || wish.intent != Intent::Unstated || !self.orders.iter().any(is_related)
+    pub(super) fn is_distinct(&self, request: &SendRequest) -> bool {
+        let is_related = |order: &Order| order.doubt.exists && order.terms.shares_recipient(&request.terms);
+        request.purpose.is_some() || request.intent != Intent::Unstated || !self.orders.iter().any(is_related)
     }
 }

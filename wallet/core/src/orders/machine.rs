@@ -17,8 +17,8 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 
 use super::{
-    Attempt, Book, Fate, Intent, News, Options, Order, OrderError, OrderId, Place, Stage, Status, Stored, Terms,
-    Transfers, View, Wish, graph,
+    Attempt, Book, Fate, Intent, Options, Order, OrderError, OrderId, Place, SendRequest, Stage, Status, StatusChange,
+    Stored, Terms, Transfers, View, graph,
 };
 use crate::policies::UnixTime;
 
@@ -66,7 +66,7 @@ pub enum Effect {
     Store,
     /// Give a transaction to a node. For a new attempt, report the answer with [`Event::Answered`].
     Send(Sending),
-    Tell(News),
+    Tell(StatusChange),
 }
 
 /// What the book learns together with a view.
@@ -119,13 +119,13 @@ pub enum CoinChoice {
 pub enum Command {
     /// After [`Step::Begin`](super::Step::Begin).
     Begin {
-        wish: Wish,
+        wish: SendRequest,
         conflicts_with: Option<OrderId>,
     },
     /// After [`Step::Sign`](super::Step::Sign).
     Retry {
         order: OrderId,
-        wish: Wish,
+        wish: SendRequest,
     },
     Bump(OrderId),
     Cancel(OrderId),
@@ -371,7 +371,7 @@ impl Book {
         let is_replaced = |attempt: &&Attempt| {
             attempt.is_expected()
                 && after.fate(attempt.txid) == Fate::Blocked { by: Some(txid) }
-                && !news.contains(&News::Gone(attempt.txid))
+                && !news.contains(&StatusChange::Gone(attempt.txid))
         };
         let replaced: Vec<Txid> = self.attempts().filter(is_replaced).map(|attempt| attempt.txid).collect();
 
@@ -419,7 +419,7 @@ impl Book {
 
 impl Order {
     /// Takes the recipients and options of a `send`. The rule still holds, so only one version can confirm.
-    fn asked_for(mut self, wish: &Wish) -> Order {
+    fn asked_for(mut self, wish: &SendRequest) -> Order {
         if wish.terms.digest != self.terms.digest {
             self.withdraw();
         }

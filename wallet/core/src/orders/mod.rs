@@ -28,6 +28,7 @@
 mod agreement;
 mod batch;
 mod commands;
+mod deprecated;
 mod doubt;
 mod graph;
 mod machine;
@@ -50,8 +51,10 @@ use crate::policies::UnixTime;
 
 pub use agreement::Agreement;
 pub use batch::Transfers;
-pub use commands::{Balances, Caller, Intent, Options, OrderError, Step, Wish};
-pub use doubt::{Doubt, News};
+pub use commands::{Balances, Caller, Intent, Options, OrderError, SendRequest, Step};
+#[expect(deprecated, reason = "released paths keep working")]
+pub use deprecated::{News, Wish};
+pub use doubt::{Doubt, StatusChange};
 pub use graph::{Graph, Stored, in_hex};
 pub use machine::{Answer, Circumstances, CoinChoice, Command, Effect, Event, Facts, Sending, Signed};
 pub use receipts::Receipt;

@@ -175,7 +175,7 @@ impl Book {
 
     pub(super) fn tidy(&mut self, view: &View) {
         let review = self.review(view);
-        let with_options = |order: &Order| Order { options: Some(review.wish_of(order).options), ..order.clone() };
+        let with_options = |order: &Order| Order { options: Some(review.request_of(order).options), ..order.clone() };
         let ended = review.ended_orders().into_iter();
         let ended: Vec<_> = ended.filter_map(|order| Some((with_options(order), review.receipt(order)?))).collect();
 

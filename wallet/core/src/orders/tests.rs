@@ -4,8 +4,8 @@ use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
 use super::{
-    Attempt, Book, Caller, Order, OrderError, OwnPayment, Receipt, Recipient, SendAmount, Stage, Status, Step, Terms,
-    View, Wish,
+    Attempt, Book, Caller, Order, OrderError, OwnPayment, Receipt, Recipient, SendAmount, SendRequest, Stage, Status,
+    Step, Terms, View,
 };
 use crate::policies::UnixTime;
 
@@ -54,7 +54,7 @@ fn a_receipt_decides_about_its_purpose() {
         Receipt::new("Mu\u{308}ller\u{a0}17".parse().unwrap(), terms.digest.clone(), status, txid)
     };
     let (book, view) = (Book::default(), View::default());
-    let wish = Wish { terms: paid.clone(), purpose: Some(purpose), ..Wish::default() };
+    let wish = SendRequest { terms: paid.clone(), purpose: Some(purpose), ..SendRequest::default() };
     let repeat = |receipts: &[Receipt]| book.review(&view).send(&wish, &Caller::default(), receipts);
     let (settled, different) = (receipt(Status::Settled, &paid), receipt(Status::Settled, &other));
     assert_eq!(repeat(&[]), Ok(Step::Begin { conflicts_with: None }));
@@ -62,7 +62,7 @@ fn a_receipt_decides_about_its_purpose() {
     assert!(matches!(repeat(&[different]), Err(OrderError::Different { .. })));
     assert!(matches!(repeat(&[receipt(Status::Cancelled, &paid)]), Err(OrderError::Ended { .. })));
     assert_eq!(
-        book.review(&view).send(&Wish { purpose: None, ..wish }, &Caller::default(), &[settled]),
+        book.review(&view).send(&SendRequest { purpose: None, ..wish }, &Caller::default(), &[settled]),
         Ok(Step::Begin { conflicts_with: None }),
         "without the purpose it is a new payment"
     );
@@ -84,7 +84,8 @@ fn doubts_of_format_5_get_numbers_and_stay() {
     assert_eq!(serde_json::from_str::<Book>(&serde_json::to_string(&book).unwrap()).unwrap(), book);
 
     let caller = Caller { doubts: book.doubts(), ..Caller::default() };
-    let send = |terms| book.review(&View::default()).send(&Wish { terms, ..Wish::default() }, &caller, &[]);
+    let send =
+        |terms| book.review(&View::default()).send(&SendRequest { terms, ..SendRequest::default() }, &caller, &[]);
     assert_eq!(send(open), Ok(Step::Sign(super::OrderId(2))));
     assert!(matches!(send(settled), Ok(Step::Report(receipt)) if receipt.order == Some(super::OrderId(1))));
 }

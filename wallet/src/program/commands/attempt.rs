@@ -9,7 +9,7 @@ use tally_primitives::units::Amount;
 
 use super::paying::{Draft, describe};
 use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
-use crate::orders::{Agreement, CoinChoice, Command, OrderId, OrderRef, Wish};
+use crate::orders::{Agreement, CoinChoice, Command, OrderId, OrderRef, SendRequest};
 use crate::payments::fees::{self, ChosenRate};
 use crate::payments::plan::{self, Payment, Request};
 use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
@@ -22,7 +22,7 @@ const NOT_THERE: &str = "it is not under this policy, or still locked (see `wall
 
 /// What the owner has said about the payment.
 pub(super) struct Asked<'a> {
-    pub wish: Wish,
+    pub wish: SendRequest,
     pub payees: Vec<Payee>,
     /// The name of the policy that pays.
     pub from: Option<String>,
@@ -38,7 +38,7 @@ pub(super) fn draft(
     snapshot: &Snapshot,
     asked: Asked<'_>,
     earlier: Option<OrderId>,
-    command: impl FnOnce(Wish) -> Command,
+    command: impl FnOnce(SendRequest) -> Command,
 ) -> Result<Draft> {
     let order = earlier.map(|id| online.wallet.book.order(id)).transpose()?;
     let replaced: Vec<Txid> = order.iter().flat_map(|order| order.payments()).map(|attempt| attempt.txid).collect();

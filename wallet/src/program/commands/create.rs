@@ -24,7 +24,7 @@ use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::program::args::gap_parser;
 use crate::program::formats::{self, first_line};
 use crate::program::{Context, ProgramError, Result, command_for, prompt};
-use crate::sources::{Nodes, Scope, look_at_chain};
+use crate::sources::{Nodes, Scope, scan_chain};
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -287,7 +287,7 @@ pub(super) fn is_used(backup: &Backup, params: &Params, gap: u32, nodes: &mut No
     let mut addresses = Addresses::new(&account, params.address_prefix.clone());
     let mut rows = Rows::default();
     rows.look_beyond(gap);
-    let snapshot = look_at_chain(&mut addresses, &mut Ledger::default(), rows, Scope::Addresses, nodes, None)?;
+    let snapshot = scan_chain(&mut addresses, &mut Ledger::default(), rows, Scope::Addresses, nodes, None)?;
     Ok(snapshot.changes != ChangeSet::default())
 }
 

@@ -16,7 +16,7 @@ use crate::files::waiter::Waiter;
 use crate::ledger::{Label, Snapshot, saturating_sum, sum};
 use crate::orders::{
     Balances, Caller, CoinChoice, Command, Intent, Options, OrderError, OrderId, OrderRef, Receipt, Recipient,
-    SendAmount, Status, Step, Terms, Wish,
+    SendAmount, SendRequest, Status, Step, Terms,
 };
 use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::policies::PolicyUseError;
@@ -124,7 +124,7 @@ pub(super) fn send(context: &Context, options: &Send) -> Result<Printed> {
     }
 
     let mut session = Session::begin(context, online, &options.paying, options.wait)?;
-    let mut wish = session.wish_of(options, &payees)?;
+    let mut wish = session.request_of(options, &payees)?;
     let step = session.step_for_send(&mut wish, &coins)?;
 
     let book = &session.online.wallet.book;
@@ -187,7 +187,7 @@ impl<'a> Session<'a> {
         Ok(Session { context, paying, wait, online, lock, snapshot, caller })
     }
 
-    fn wish_of(&mut self, send: &Send, payees: &[Payee]) -> Result<Wish> {
+    fn request_of(&mut self, send: &Send, payees: &[Payee]) -> Result<SendRequest> {
         let wallet = &self.online.wallet;
         let recipients = payees.iter().map(|payee| Recipient { to: payee.address.lock, amount: payee.amount });
         let terms = Terms::new(recipients.collect(), &wallet.params.address_prefix);
@@ -205,11 +205,11 @@ impl<'a> Session<'a> {
             true => Intent::Again,
             false => Intent::Unstated,
         };
-        self.with_balance(Wish { terms, purpose: send.purpose.clone(), options, intent })
+        self.with_balance(SendRequest { terms, purpose: send.purpose.clone(), options, intent })
     }
 
     /// Adds how much money a `max` could mean.
-    fn with_balance(&mut self, mut wish: Wish) -> Result<Wish> {
+    fn with_balance(&mut self, mut wish: SendRequest) -> Result<SendRequest> {
         if wish.terms.max_to().is_none() {
             return Ok(wish);
         }
@@ -229,7 +229,7 @@ impl<'a> Session<'a> {
     /// What the owner has said when they made this order.
     fn asked_by(&self, order: OrderId) -> Result<Asked<'a>> {
         let wallet = &self.online.wallet;
-        let wish = wallet.review().wish_of(wallet.book.order(order)?);
+        let wish = wallet.review().request_of(wallet.book.order(order)?);
 
         let payee = |paid: &Recipient| Payee {
             address: wallet.address_to(paid.to),
@@ -247,7 +247,7 @@ impl<'a> Session<'a> {
     }
 
     /// Finds out which order a `send` means. Where that is not clear, it asks the owner.
-    fn step_for_send(&self, wish: &mut Wish, coins: &[OutPoint]) -> Result<Step> {
+    fn step_for_send(&self, wish: &mut SendRequest, coins: &[OutPoint]) -> Result<Step> {
         let wallet = &self.online.wallet;
         let review = wallet.review();
         let archived = wish.purpose.as_ref().map(|purpose| wallet.archived_receipts(Some(purpose))).transpose()?;

@@ -35,7 +35,7 @@ use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::args::{Consent, Paying, gap_parser};
 use crate::program::prompt::PassphraseSource;
 use crate::program::{Context, Result, command_for, formats};
-use crate::sources::{Nodes, NodesError, Parents, Scope, look_at_chain};
+use crate::sources::{Nodes, NodesError, Parents, Scope, scan_chain};
 
 #[derive(Debug, Args)]
 pub struct Sweep {
@@ -289,7 +289,7 @@ fn look(account: &Account, gap: u32, params: &Params, nodes: &mut Nodes) -> Resu
     loop {
         let mut rows = state.rows;
         rows.look_beyond(gap);
-        let snapshot = look_at_chain(&mut addresses, &mut known, rows, Scope::Coins, nodes, None)?;
+        let snapshot = scan_chain(&mut addresses, &mut known, rows, Scope::Coins, nodes, None)?;
         let has_found_more = state.apply(&snapshot.changes);
         // The usual gap is always looked at, beyond every payment that is found.
         if gap <= GAP_LIMIT || !has_found_more {

@@ -13,7 +13,7 @@ use super::chain::{Id, Network, Set, Signer, Universe, lock_of};
 use super::wallet::{Books, label, observe, terms};
 use crate::orders::{
     Answer, Attempt, Book, Caller, Command, Effect, Event, Facts, Intent, Options, OrderError, OrderId, OwnPayment,
-    Signed, Stage, Status, Step, View, Wish,
+    SendRequest, Signed, Stage, Status, Step, View,
 };
 use crate::policies::UnixTime;
 
@@ -191,7 +191,7 @@ impl Search {
                 self.send(before, process.clone(), bill);
             } else if let Ok(step) = process.book.review(&process.view).retry(*order, &process.caller) {
                 let process = Process { name: format!("retry {order}"), ..process.clone() };
-                self.take_step(process, step, Wish { intent: Intent::Unstated, ..self.wish(bill) }, bill);
+                self.take_step(process, step, SendRequest { intent: Intent::Unstated, ..self.wish(bill) }, bill);
             }
             if self.owner == Owner::PersonWithCopy {
                 self.abandon(process.clone(), *order);
@@ -286,7 +286,7 @@ impl Search {
         self.store(process);
     }
 
-    fn wish(&self, bill: usize) -> Wish {
+    fn wish(&self, bill: usize) -> SendRequest {
         let has_memo = self.owner == Owner::ScriptWithMemos && !self.is_off(Rule::OptionsTellOrdersApart);
         let has_purpose = self.owner == Owner::Shop && !self.is_off(Rule::PurposeNamesTheOrder);
         let intent = match self.owner {
@@ -296,7 +296,7 @@ impl Search {
             _ => Intent::Unstated,
         };
         let options = Options { memo: if has_memo { bill.to_string() } else { String::new() }, ..Options::default() };
-        Wish { terms: terms(PAYEE), purpose: has_purpose.then(|| label(&bill.to_string())), options, intent }
+        SendRequest { terms: terms(PAYEE), purpose: has_purpose.then(|| label(&bill.to_string())), options, intent }
     }
 
     fn send(&mut self, before: &State, mut process: Process, bill: usize) {
@@ -333,7 +333,7 @@ impl Search {
         self.take_step(process, step, wish, bill);
     }
 
-    fn take_step(&mut self, mut process: Process, step: Step, wish: Wish, bill: usize) {
+    fn take_step(&mut self, mut process: Process, step: Step, wish: SendRequest, bill: usize) {
         let command = match step {
             Step::Report(receipt) if receipt.status == Status::Unsent => return,
             Step::Report(receipt) => return self.print_result(process, receipt.order.unwrap()),

@@ -4,7 +4,7 @@ use std::collections::{HashMap, VecDeque};
 
 use super::chain::{Id, Network, Set, Signer, Universe};
 use super::wallet::{Books, Rule, Wallet, label, order_in, terms};
-use crate::orders::{Answer, Book, Caller, Command, Event, Order, Status, Step, Terms, Wish};
+use crate::orders::{Answer, Book, Caller, Command, Event, Order, SendRequest, Status, Step, Terms};
 
 #[derive(Clone, Copy, Debug)]
 pub struct World {
@@ -154,7 +154,7 @@ impl Search {
             Bill::Open => label(name),
             Bill::Renewed => label(&format!("{name} again")),
         };
-        let wish = Wish { terms: self.terms[bill].clone(), purpose: Some(purpose), ..Wish::default() };
+        let wish = SendRequest { terms: self.terms[bill].clone(), purpose: Some(purpose), ..SendRequest::default() };
         // The owner overrules every warning: the rule alone must prevent a second payment.
         let caller = Caller { pays_anyway: true, ..Caller::default() };
         let command = match wallet.book.review(&wallet.view).send(&wish, &caller, &[]) {
