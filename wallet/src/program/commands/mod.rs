@@ -9,7 +9,6 @@
 //! What a command decides about coins and payments belongs to the library, outside of `program`.
 
 pub mod addresses;
-mod attempt;
 pub mod channel;
 mod channel_steps;
 pub mod coins;

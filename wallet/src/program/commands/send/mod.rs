@@ -1,4 +1,6 @@
-//! `wallet send` and `wallet retry`. The [orders](crate::orders::Step) say what to do, [`attempt`] selects the coins, and [`settle`] signs and sends.
+//! `wallet send` and `wallet retry`. The [orders](crate::orders::Step) say what to do, [`selection`] selects the coins, and [`settle`] signs and sends.
+
+mod selection;
 
 use std::path::PathBuf;
 
@@ -7,7 +9,7 @@ use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::transaction::OutPoint;
 
-use super::attempt::{self, Asked};
+use self::selection::Asked;
 use super::paying::{Sent, settle};
 use super::{Printed, confirming};
 use crate::files::notice;
@@ -302,11 +304,14 @@ impl<'a> Session<'a> {
         let draft = match step {
             Step::Report(receipt) => return self.report(&receipt),
             Step::Sign(order) => {
-                attempt::draft(online, &self.snapshot, asked, Some(order), |wish| Command::Retry { order, wish })?
+                selection::draft(online, &self.snapshot, asked, Some(order), |wish| Command::Retry { order, wish })?
             }
-            Step::Begin { conflicts_with } => attempt::draft(online, &self.snapshot, asked, conflicts_with, |wish| {
-                Command::Begin { wish, conflicts_with }
-            })?,
+            Step::Begin { conflicts_with } => {
+                selection::draft(online, &self.snapshot, asked, conflicts_with, |wish| Command::Begin {
+                    wish,
+                    conflicts_with,
+                })?
+            }
         };
 
         let sent = settle(online, &self.lock, &self.snapshot, draft, self.paying.consent)?;

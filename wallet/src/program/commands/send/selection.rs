@@ -7,7 +7,6 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 
-use super::paying::{Draft, describe};
 use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
 use crate::orders::{Agreement, CoinChoice, Command, OrderId, OrderRef, SendRequest};
 use crate::payments::fees::{self, ChosenRate};
@@ -15,6 +14,7 @@ use crate::payments::plan::{self, Payment, Request};
 use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
 use crate::program::Result;
 use crate::program::args::FeeOptions;
+use crate::program::commands::paying::{Draft, describe};
 use crate::program::recipients::Payee;
 use crate::sources::Parents;
 
