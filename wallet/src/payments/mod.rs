@@ -42,7 +42,7 @@ use crate::policies::PolicyUseError;
 use crate::sources::{Nodes, NodesError, Scope, scan_chain};
 
 pub use notes::few;
-pub use outbox::Outgoing;
+pub use outbox::{Outgoing, StoredAttempt};
 pub use policies::{Funds, OwnKey, POLICY_GAP, SpendableCoins, change_policy};
 pub use tally_wallet_core::{plan, selection};
 

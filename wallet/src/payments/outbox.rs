@@ -31,7 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// Why nodes have not accepted transactions that the wallet sent again.
 pub(super) type Refusals = BTreeMap<Txid, NodesError>;
 
-/// An attempt that keeps the rule, but that is only in memory. [`OnlineWallet::send_out`] carries out its effects.
+/// An attempt that keeps the rule, but that is only in memory. [`OnlineWallet::store_attempt`] is its next step.
 #[derive(Debug)]
 pub struct Outgoing {
     pub order: OrderId,
@@ -41,10 +41,18 @@ pub struct Outgoing {
     pub notes: ChangeSet,
 }
 
-impl Outgoing {
-    /// Whether a node gets it, and not only the wallet file.
-    pub fn leaves(&self) -> bool {
-        self.effects.iter().any(|effect| matches!(effect, Effect::Send(_)))
+/// An attempt that the wallet file has. Only such an attempt can be [broadcast](OnlineWallet::broadcast).
+#[derive(Debug)]
+#[must_use]
+pub struct StoredAttempt {
+    pub order: OrderId,
+    sending: Option<Sending>,
+}
+
+impl StoredAttempt {
+    /// False if it lacks signatures, or if a contract decides whether it is sent.
+    pub fn is_for_broadcast(&self) -> bool {
+        self.sending.is_some()
     }
 }
 
@@ -93,17 +101,30 @@ impl OnlineWallet {
         self.send_out(lock, outgoing)
     }
 
-    /// Stores an attempt, sends it, and stores the answer. The caller has held the lock since its last look.
-    pub fn send_out(&mut self, lock: &FileLock, outgoing: Outgoing) -> Result<()> {
+    /// Writes an attempt to the wallet file. The caller has held the lock since its last sync.
+    pub fn store_attempt(&mut self, lock: &FileLock, outgoing: Outgoing) -> Result<StoredAttempt> {
         failpoint::hit("payment.decided");
-        for effect in outgoing.effects {
-            match effect {
-                Effect::Store => self.wallet.store(lock, &outgoing.notes).map_err(WalletError::NotWritten)?,
-                Effect::Send(sending) => self.send_attempt(lock, sending)?,
-                Effect::Tell(_) => {}
-            }
-        }
-        Ok(())
+        self.wallet.store(lock, &outgoing.notes).map_err(WalletError::NotWritten)?;
+
+        let sending = outgoing.effects.into_iter().find_map(|effect| match effect {
+            Effect::Send(sending) => Some(sending),
+            Effect::Store | Effect::Tell(_) => None,
+        });
+        Ok(StoredAttempt { order: outgoing.order, sending })
+    }
+
+    /// Gives a stored attempt to a node, and stores the answer.
+    pub fn broadcast(&mut self, lock: &FileLock, attempt: StoredAttempt) -> Result<()> {
+        let Some(sending) = attempt.sending else { return Ok(()) };
+
+        let sent = self.send_stored(sending.txid);
+        self.record_answer(lock, sending, sent)
+    }
+
+    /// Stores an attempt, then broadcasts it.
+    pub fn send_out(&mut self, lock: &FileLock, outgoing: Outgoing) -> Result<()> {
+        let stored = self.store_attempt(lock, outgoing)?;
+        self.broadcast(lock, stored)
     }
 
     /// Sends payments of this wallet to itself, and stops at the first error. Calls `on_accepted` after each one that a node accepts.
@@ -182,11 +203,6 @@ impl OnlineWallet {
             notice::warning(format_args!("the next command may send the remaining transactions: {error}"));
         }
         failure.map_or(Ok(()), |(sending, error)| self.record_answer(lock, sending, Err(error)))
-    }
-
-    fn send_attempt(&mut self, lock: &FileLock, sending: Sending) -> Result<()> {
-        let sent = self.send_stored(sending.txid);
-        self.record_answer(lock, sending, sent)
     }
 
     fn send_stored(&mut self, txid: Txid) -> Result<(), NodesError> {

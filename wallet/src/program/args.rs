@@ -133,7 +133,7 @@ pub enum Command {
     /// List what you have asked the wallet to pay, with the status of each order; sends nothing
     Orders(orders::OrdersArgs),
     /// Do what an order needs to get paid; it never pays the order twice
-    Retry(send::Retry),
+    Retry(send::retry::Retry),
     /// Raise the fee of an unconfirmed transaction by replacing it (RBF)
     Bump(replacing::Bump),
     /// Speed up an unconfirmed transaction, from you or to you, with a child that pays for its parent (CPFP)

@@ -9,30 +9,35 @@ use serde_json::{Value, json};
 use tally_primitives::hash::Txid;
 use tally_process::{lines, signals};
 
-use super::paying::Sent;
+use super::paying::{Sent, Session};
 use super::{Printed, Reported, sent_in, to_json};
 use crate::files::notice;
-use crate::files::replace::FileLock;
 use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
-use crate::orders::{BlindSpot, Book, OrderId, OrderRef, Receipt, Status};
+use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
 use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
 use crate::program::{Code, Context, ProgramError};
 use crate::sources::Scope;
 
+/// Prints an order that needs no new transaction.
+pub(super) fn report_earlier(session: Session<'_>, receipt: &Receipt, args: WaitArgs) -> Result<Printed, ProgramError> {
+    if receipt.pays_otherwise {
+        return Err(OrderError::PaidOtherwise { txid: receipt.txid }.into());
+    }
+
+    let sent = Sent::before(&session.online.wallet, receipt);
+    Ok(report(session, sent, args))
+}
+
 /// Prints the payment, and waits for it if `args` ask for that. JSON is one object at the end.
-pub(super) fn report(
-    context: &Context,
-    sent: Sent,
-    mut online: OnlineWallet,
-    lock: FileLock,
-    args: WaitArgs,
-) -> Printed {
-    let is_waiting = args.wait.is_some() && !online.wallet.is_dry_run && !sent.is_unanswered();
-    let Some(order) = sent.order.filter(|_| is_waiting).map(|id| online.wallet.book.reference(id)) else {
-        return sent.report(context, online.wallet, lock);
+pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printed {
+    let is_waiting = args.wait.is_some() && !session.consent.dry_run && !sent.is_unanswered();
+    let Some(order) = sent.order.filter(|_| is_waiting).map(|id| session.online.wallet.book.reference(id)) else {
+        return sent.report(session);
     };
+
+    let Session { context, mut online, lock, .. } = session;
     if sent.is_draft() {
         return sent.print(context).but(Some(ProgramError::WaitForDraft { order }));
     }

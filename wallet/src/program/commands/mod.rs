@@ -139,7 +139,7 @@ pub(super) fn run_in(context: &Context, command: Command) -> Result<Printed> {
         Command::Name(options) => names::run(context, &options),
         Command::Balance => coins::show_balance(context),
         Command::Send(options) => send::send(context, &options),
-        Command::Retry(options) => send::retry(context, &options),
+        Command::Retry(options) => send::retry::retry(context, &options),
         Command::Abandon(options) => orders::abandon(context, &options),
         Command::Orders(options) => orders::run(context, &options),
         Command::Bump(options) => replacing::bump(context, &options),

@@ -1,4 +1,6 @@
-//! What all commands that pay have in common: they sign the payment, show it, ask, and send it.
+//! What all commands that pay have in common: they sign a transaction, ask the owner, store it, and broadcast it.
+//!
+//! Each step needs the result of the one before, so no command can store without consent, or broadcast without storing.
 
 use serde::Serialize;
 use tally_primitives::address::Address;
@@ -17,12 +19,262 @@ use crate::orders::{CoinChoice, Command, OrderError, OrderId, Receipt, Signed, S
 use crate::payments::fees::ChosenRate;
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
-use crate::payments::{OnlineWallet, Outgoing, Wallet, WalletError};
+use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::program::args::Consent;
 use crate::program::flow::{Flow, Row};
 use crate::program::{Context, Result, prompt};
-use crate::sources::NodesError;
+use crate::sources::{NodesError, Scope};
+
+/// The next attempt of an order, not signed yet.
+pub(super) struct Draft {
+    pub command: Command,
+    pub payment: Payment,
+    pub choice: CoinChoice,
+    /// What a payment of everything (`max`) leaves in the wallet.
+    pub left: Option<Amount>,
+    /// The keys of a policy; `None` for the wallet's own coins.
+    pub signer: Option<OtherKeys>,
+    pub missing: Option<String>,
+    pub summary: String,
+    pub question: &'static str,
+    pub replaces: Option<Txid>,
+    pub label: Option<Label>,
+    /// What is stored together with the attempt.
+    pub notes: ChangeSet,
+}
+
+impl Draft {
+    pub fn new(command: Command, payment: Payment, summary: String, question: &'static str) -> Draft {
+        Draft {
+            command,
+            payment,
+            summary,
+            question,
+            choice: CoinChoice::AsBefore,
+            left: None,
+            signer: None,
+            missing: None,
+            replaces: None,
+            label: None,
+            notes: ChangeSet::default(),
+        }
+    }
+}
+
+/// An attempt that is only in memory.
+pub(super) struct SignedPayment {
+    outgoing: Outgoing,
+    result: Sent,
+    /// The transaction for other signers, if this wallet cannot sign it alone.
+    partial: Option<PartialTransaction>,
+    question: &'static str,
+}
+
+impl SignedPayment {
+    /// The result of a dry run.
+    pub fn into_preview(self) -> Sent {
+        Sent { partial: self.partial.map(|partial| partial.to_text()), ..self.result }
+    }
+}
+
+/// An attempt that the owner has agreed to.
+pub(super) struct ApprovedPayment {
+    outgoing: Outgoing,
+    result: Sent,
+}
+
+/// An attempt that the wallet file has.
+pub(super) struct StoredPayment {
+    attempt: StoredAttempt,
+    result: Sent,
+}
+
+/// A wallet that is in sync with the chain, and that no other process can pay with.
+pub(super) struct Session<'a> {
+    pub context: &'a Context,
+    pub online: OnlineWallet,
+    pub lock: FileLock,
+    pub snapshot: Snapshot,
+    pub consent: Consent,
+}
+
+impl<'a> Session<'a> {
+    pub fn begin(context: &'a Context, mut online: OnlineWallet, consent: Consent) -> Result<Session<'a>> {
+        let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+        Ok(Session { context, online, lock, snapshot, consent })
+    }
+
+    /// Signs a transaction and adds it to its order, both in memory. It stays unsigned if this wallet only watches,
+    /// or if others must sign too.
+    pub fn sign(&mut self, draft: Draft) -> Result<SignedPayment> {
+        let Draft { command, payment, choice, left, signer, missing, summary, question, replaces, label, notes } =
+            draft;
+        let account = &self.online.wallet.account;
+        let genesis = self.online.wallet.params.genesis_hash();
+
+        let signer: &dyn Signer = match &signer {
+            Some(keys) => keys,
+            None => account,
+        };
+        let signed = account.can_sign() && missing.is_none();
+        let transaction = if signed { payment.sign(signer, &genesis)? } else { payment.unsigned(signer)? };
+        let txid = transaction.txid();
+
+        let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), self.snapshot.height);
+        let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
+        let mut outgoing = self.online.prepare(&self.snapshot, &payment.spent, attempt, choice)?;
+        outgoing.notes.merge(notes);
+        outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
+
+        let drops = warn_of_drops(&self.online.wallet, &self.snapshot, &outgoing, replaces.as_slice());
+        let hex = (self.consent.dry_run || !signed).then(|| hex::encode(encode::encode(&transaction)));
+        let partial = (!signed).then(|| PartialTransaction::of(&transaction, &payment.spent, genesis)).transpose()?;
+
+        let result =
+            Sent { left, replaces, drops, hex, missing, signed, summary, ..Sent::new(txid, payment.fee, payment.size) };
+        Ok(SignedPayment { outgoing, result, partial, question })
+    }
+
+    /// Shows the payment, and fails unless the owner agrees or has given `--yes`. A transaction that others must sign
+    /// too gets this wallet's signatures only then.
+    pub fn ask_consent(&mut self, payment: SignedPayment) -> Result<ApprovedPayment> {
+        let SignedPayment { outgoing, mut result, mut partial, question } = payment;
+
+        match &mut partial {
+            None => agree(&mut result.summary, question, self.consent)?,
+            Some(partial) if result.missing.is_some() => {
+                agree(&mut result.summary, "Sign it for the others?", self.consent)?;
+                self.online.wallet.sign_partial(partial)?;
+            }
+            // A wallet that only watches signs nothing and sends nothing.
+            Some(_) => {}
+        }
+
+        result.partial = partial.map(|partial| partial.to_text());
+        Ok(ApprovedPayment { outgoing, result })
+    }
+
+    pub fn store(&mut self, payment: ApprovedPayment) -> Result<StoredPayment> {
+        let attempt = self.online.store_attempt(&self.lock, payment.outgoing)?;
+        Ok(StoredPayment { attempt, result: payment.result })
+    }
+
+    /// Gives the transaction to a node, unless it lacks signatures. A missing answer is a result too, because the
+    /// payment may be on its way.
+    pub fn broadcast(&mut self, payment: StoredPayment) -> Result<Sent> {
+        let StoredPayment { attempt, result } = payment;
+        let id = attempt.order;
+        let waits_for_contract = result.signed && !attempt.is_for_broadcast();
+
+        let doubt = match self.online.broadcast(&self.lock, attempt) {
+            Ok(()) => None,
+            Err(error @ WalletError::Unanswered { .. }) => Some(error),
+            Err(error) => return Err(error.into()),
+        };
+
+        let wallet = &self.online.wallet;
+        let order = wallet.book.order(id)?;
+        if let Some(command) = order.contract().filter(|_| waits_for_contract) {
+            notice::note(format_args!("the wallet has stored {} with the higher fee", result.txid));
+            return Err(OrderError::Contract { order: id, command: command.to_owned() }.into());
+        }
+        Ok(Sent { order: Some(id), status: Some(wallet.review().status(order)), ..result.with_doubt(doubt) })
+    }
+
+    /// Steps 3 to 5 of [`send`](super::send::send), for the other commands that pay.
+    pub fn sign_and_send(&mut self, draft: Draft) -> Result<Sent> {
+        let signed = self.sign(draft)?;
+        if self.consent.dry_run {
+            return Ok(signed.into_preview());
+        }
+
+        let approved = self.ask_consent(signed)?;
+        let stored = self.store(approved)?;
+        self.broadcast(stored)
+    }
+}
+
+/// Warns about payments to others that nodes drop together with the `replaced` ones, and returns them.
+pub(super) fn warn_of_drops(wallet: &Wallet, snapshot: &Snapshot, outgoing: &Outgoing, replaced: &[Txid]) -> Vec<Txid> {
+    let Some(old) = replaced.first() else { return Vec::new() };
+    let review = wallet.review();
+    let mut drops = Vec::new();
+    for order in review.dropped_by(outgoing.txid).into_iter().filter(|order| wallet.pays_others(order.terms())) {
+        let Some(txid) = review.subject(order).map(|attempt| attempt.txid) else { continue };
+        notice::warning(format_args!(
+            "your payment {txid} spends from {old} and disappears with it. {}",
+            wallet.advice(&review, order)
+        ));
+        drops.push(txid);
+    }
+
+    // Other copies of the wallet keep the orders of their payments.
+    let mut family = replaced.to_vec();
+    while let Some(parent) = family.pop() {
+        let spenders =
+            snapshot.coins.iter().filter(|coin| coin.outpoint.txid == parent).filter_map(|coin| coin.spent_by);
+        for txid in spenders {
+            let pays_others =
+                |paid: &Record| paid.txid == txid && paid.spent > saturating_sum([paid.received, paid.fee]);
+            if wallet.book.order_with(&txid).is_none()
+                && snapshot.waiting.iter().any(pays_others)
+                && !drops.contains(&txid)
+            {
+                notice::warning(format_args!(
+                    "the payment {txid} of another copy of this wallet spends from {old} and disappears with it. Only that copy can retry it safely"
+                ));
+                drops.push(txid);
+            }
+            family.push(txid);
+        }
+    }
+    drops
+}
+
+/// Shows the summary and asks, unless there is nothing to ask. Afterwards the summary is empty if the owner has seen it.
+pub(super) fn agree(summary: &mut String, question: &str, consent: Consent) -> Result<()> {
+    if consent.yes || consent.dry_run {
+        return Ok(());
+    }
+    notice::say(std::mem::take(summary));
+    prompt::agree(question, false, "nothing was sent")
+}
+
+/// The coins that a payment will spend and make, between empty lines.
+pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Names), rate: &ChosenRate) -> Vec<String> {
+    let input = |coin: &OwnedCoin| Row {
+        state: Some(if coin.height.is_some() { CoinState::Unspent } else { CoinState::Waiting }),
+        is_reward: coin.coinbase,
+        value: coin.value,
+        text: coin.height.map_or_else(|| "unconfirmed".to_owned(), |height| format!("from block {height}")),
+        address: None,
+    };
+    let new = |value, text, address| Row { state: Some(CoinState::Waiting), is_reward: false, value, text, address };
+    let paid = recipients.iter().zip(&payment.amounts).map(|(address, amount)| {
+        let name = names.of(&address.lock).map_or_else(|| "to the address".to_owned(), ToString::to_string);
+        new(*amount, name, Some(address.clone()))
+    });
+    let change = payment.change.map(|change| new(change, "change: back to you".to_owned(), None));
+    let outputs: Vec<Row> = paid.chain(change).collect();
+    let remarks = [
+        if payment.spent.len() == 1 { ": a coin of yours, spent whole" } else { ": coins of yours, spent whole" },
+        if payment.change.is_some() { ": the new coins" } else { ", and no change" },
+    ];
+    let how = format!("{} bytes at {}: {}", payment.size, payment.rate(), rate.source);
+    let fee = Some((payment.fee, vec!["fee: the rest, for the miner".to_owned(), how]));
+    let flow = Flow { inputs: payment.spent.iter().map(input).collect(), outputs, remarks, fee };
+    let mut lines = [vec![String::new()], flow.lines(), vec![String::new()]].concat();
+    if payment.fee.to_notches() > payment.amount().to_notches() / 10 {
+        lines.push("Warning: the fee is more than a tenth of the amount.".to_owned());
+    }
+    lines
+}
+
+pub(super) fn fee_line(payment: &Payment, rate: &ChosenRate) -> String {
+    let (fee, size) = (payment.fee, payment.size);
+    format!("Fee     {fee:>17} TALLY  ({size} bytes at {}: {})", payment.rate(), rate.source)
+}
 
 /// A payment that was sent, or would be.
 #[derive(Default, Serialize)]
@@ -69,192 +321,8 @@ pub(super) struct Sent {
     summary: String,
 }
 
-/// The next attempt of an order, not signed yet.
-pub(super) struct Draft {
-    pub command: Command,
-    pub payment: Payment,
-    pub choice: CoinChoice,
-    /// What a payment of everything (`max`) leaves in the wallet.
-    pub left: Option<Amount>,
-    /// The keys of a policy; `None` for the wallet's own coins.
-    pub signer: Option<OtherKeys>,
-    pub missing: Option<String>,
-    pub summary: String,
-    pub question: &'static str,
-    pub replaces: Option<Txid>,
-    pub label: Option<Label>,
-    /// What is stored together with the attempt.
-    pub notes: ChangeSet,
-}
-
-impl Draft {
-    pub fn new(command: Command, payment: Payment, summary: String, question: &'static str) -> Draft {
-        Draft {
-            command,
-            payment,
-            summary,
-            question,
-            choice: CoinChoice::AsBefore,
-            left: None,
-            signer: None,
-            missing: None,
-            replaces: None,
-            label: None,
-            notes: ChangeSet::default(),
-        }
-    }
-}
-
-/// Signs an attempt, and sends it if its owner agrees. One that others must sign is stored and printed.
-pub(super) fn settle(
-    online: &mut OnlineWallet,
-    lock: &FileLock,
-    snapshot: &Snapshot,
-    draft: Draft,
-    consent: Consent,
-) -> Result<Sent> {
-    let Draft { command, payment, choice, left, signer, missing, summary, question, replaces, label, notes } = draft;
-    let account = &online.wallet.account;
-    let genesis = online.wallet.params.genesis_hash();
-    let signer: &dyn Signer = match &signer {
-        Some(keys) => keys,
-        None => account,
-    };
-    let signed = account.can_sign() && missing.is_none();
-    let transaction = if signed { payment.sign(signer, &genesis)? } else { payment.unsigned(signer)? };
-    let txid = transaction.txid();
-
-    let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
-    let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
-    let mut outgoing = online.prepare(snapshot, &payment.spent, attempt, choice)?;
-    outgoing.notes.merge(notes);
-    outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
-
-    let drops = warn_of_drops(&online.wallet, snapshot, &outgoing, replaces.as_slice());
-    let mut sent =
-        Sent { left, replaces, drops, missing, signed, summary, ..Sent::new(txid, payment.fee, payment.size) };
-    if consent.dry_run || !signed {
-        sent.hex = Some(hex::encode(encode::encode(&transaction)));
-    }
-    if !signed {
-        let mut partial = PartialTransaction::of(&transaction, &payment.spent, genesis)?;
-        if sent.missing.is_some() && !consent.dry_run {
-            agree(&mut sent.summary, "Sign it for the others?", consent)?;
-            online.wallet.sign_partial(&mut partial)?;
-        }
-        sent.partial = Some(partial.to_text());
-    }
-    if consent.dry_run {
-        return Ok(sent);
-    }
-
-    if signed {
-        agree(&mut sent.summary, question, consent)?;
-    }
-    let id = outgoing.order;
-    let waits_for_contract = signed && !outgoing.leaves();
-    let sent = sent.with_doubt(send(online, lock, outgoing)?);
-
-    let order = online.wallet.book.order(id)?;
-    if let Some(command) = order.contract().filter(|_| waits_for_contract) {
-        notice::note(format_args!("the wallet has stored {txid} with the higher fee"));
-        return Err(OrderError::Contract { order: id, command: command.to_owned() }.into());
-    }
-    Ok(Sent { order: Some(id), status: Some(online.wallet.review().status(order)), ..sent })
-}
-
-/// Warns about payments to others that nodes drop together with the `replaced` ones, and returns them.
-pub(super) fn warn_of_drops(wallet: &Wallet, snapshot: &Snapshot, outgoing: &Outgoing, replaced: &[Txid]) -> Vec<Txid> {
-    let Some(old) = replaced.first() else { return Vec::new() };
-    let review = wallet.review();
-    let mut drops = Vec::new();
-    for order in review.dropped_by(outgoing.txid).into_iter().filter(|order| wallet.pays_others(order.terms())) {
-        let Some(txid) = review.subject(order).map(|attempt| attempt.txid) else { continue };
-        notice::warning(format_args!(
-            "your payment {txid} spends from {old} and disappears with it. {}",
-            wallet.advice(&review, order)
-        ));
-        drops.push(txid);
-    }
-
-    // Other copies of the wallet keep the orders of their payments.
-    let mut family = replaced.to_vec();
-    while let Some(parent) = family.pop() {
-        let spenders =
-            snapshot.coins.iter().filter(|coin| coin.outpoint.txid == parent).filter_map(|coin| coin.spent_by);
-        for txid in spenders {
-            let pays_others =
-                |paid: &Record| paid.txid == txid && paid.spent > saturating_sum([paid.received, paid.fee]);
-            if wallet.book.order_with(&txid).is_none()
-                && snapshot.waiting.iter().any(pays_others)
-                && !drops.contains(&txid)
-            {
-                notice::warning(format_args!(
-                    "the payment {txid} of another copy of this wallet spends from {old} and disappears with it. Only that copy can retry it safely"
-                ));
-                drops.push(txid);
-            }
-            family.push(txid);
-        }
-    }
-    drops
-}
-
 fn is_true(value: &bool) -> bool {
     *value
-}
-
-/// Shows the summary and asks, unless there is nothing to ask. Afterwards the summary is empty if the owner has seen it.
-pub(super) fn agree(summary: &mut String, question: &str, consent: Consent) -> Result<()> {
-    if consent.yes || consent.dry_run {
-        return Ok(());
-    }
-    notice::say(std::mem::take(summary));
-    prompt::agree(question, false, "nothing was sent")
-}
-
-/// Sends a payment. If the answer is missing, that is a result too: the payment may be on its way. Returns the error then, to be shown beside it.
-pub(super) fn send(online: &mut OnlineWallet, lock: &FileLock, outgoing: Outgoing) -> Result<Option<WalletError>> {
-    match online.send_out(lock, outgoing) {
-        Ok(()) => Ok(None),
-        Err(error @ WalletError::Unanswered { .. }) => Ok(Some(error)),
-        Err(error) => Err(error.into()),
-    }
-}
-
-/// The coins that a payment will spend and make, between empty lines.
-pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Names), rate: &ChosenRate) -> Vec<String> {
-    let input = |coin: &OwnedCoin| Row {
-        state: Some(if coin.height.is_some() { CoinState::Unspent } else { CoinState::Waiting }),
-        is_reward: coin.coinbase,
-        value: coin.value,
-        text: coin.height.map_or_else(|| "unconfirmed".to_owned(), |height| format!("from block {height}")),
-        address: None,
-    };
-    let new = |value, text, address| Row { state: Some(CoinState::Waiting), is_reward: false, value, text, address };
-    let paid = recipients.iter().zip(&payment.amounts).map(|(address, amount)| {
-        let name = names.of(&address.lock).map_or_else(|| "to the address".to_owned(), ToString::to_string);
-        new(*amount, name, Some(address.clone()))
-    });
-    let change = payment.change.map(|change| new(change, "change: back to you".to_owned(), None));
-    let outputs: Vec<Row> = paid.chain(change).collect();
-    let remarks = [
-        if payment.spent.len() == 1 { ": a coin of yours, spent whole" } else { ": coins of yours, spent whole" },
-        if payment.change.is_some() { ": the new coins" } else { ", and no change" },
-    ];
-    let how = format!("{} bytes at {}: {}", payment.size, payment.rate(), rate.source);
-    let fee = Some((payment.fee, vec!["fee: the rest, for the miner".to_owned(), how]));
-    let flow = Flow { inputs: payment.spent.iter().map(input).collect(), outputs, remarks, fee };
-    let mut lines = [vec![String::new()], flow.lines(), vec![String::new()]].concat();
-    if payment.fee.to_notches() > payment.amount().to_notches() / 10 {
-        lines.push("Warning: the fee is more than a tenth of the amount.".to_owned());
-    }
-    lines
-}
-
-pub(super) fn fee_line(payment: &Payment, rate: &ChosenRate) -> String {
-    let (fee, size) = (payment.fee, payment.size);
-    format!("Fee     {fee:>17} TALLY  ({size} bytes at {}: {})", payment.rate(), rate.source)
 }
 
 impl Sent {
@@ -283,9 +351,11 @@ impl Sent {
     }
 
     /// The result of a `send` or `retry`. Unless it leaves a doubt, the next equal `send` is a new payment.
-    pub fn report(self, context: &Context, wallet: Wallet, lock: FileLock) -> Printed {
-        let order = self.order.filter(|_| self.doubt.is_none() && !wallet.is_dry_run);
-        Printed { reported: order.map(|order| Box::new(Reported { wallet, lock, order })), ..self.print(context) }
+    pub fn report(self, session: Session<'_>) -> Printed {
+        let Session { context, online, lock, consent, .. } = session;
+        let order = self.order.filter(|_| self.doubt.is_none() && !consent.dry_run);
+        let reported = order.map(|order| Box::new(Reported { wallet: online.wallet, lock, order }));
+        Printed { reported, ..self.print(context) }
     }
 
     pub fn is_draft(&self) -> bool {

@@ -13,7 +13,7 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::units::FeeRate;
 
 use super::Printed;
-use super::paying::{Draft, Sent, describe, fee_line, settle};
+use super::paying::{Draft, Sent, Session, describe, fee_line};
 use crate::files::replace::FileLock;
 use crate::keys::Keychain;
 use crate::ledger::{OwnedCoin, Snapshot, spends};
@@ -25,7 +25,7 @@ use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
 use crate::program::args::{FeeOptions, Paying, pasted};
 use crate::program::ids::TypedTxid;
 use crate::program::{Context, Result, prompt};
-use crate::sources::{Parents, Scope};
+use crate::sources::Parents;
 
 #[derive(Debug, Args)]
 pub struct ChangeWaiting {
@@ -47,10 +47,7 @@ pub struct Bump {
 
 /// An unconfirmed payment, and everything that it takes to replace it.
 struct Replacing<'a> {
-    context: &'a Context,
-    online: OnlineWallet,
-    lock: FileLock,
-    snapshot: Snapshot,
+    session: Session<'a>,
     waiting: WaitingPayment,
     order: OrderId,
     /// The coins that the payment spends.
@@ -63,21 +60,17 @@ struct Replacing<'a> {
 }
 
 impl<'a> Replacing<'a> {
-    fn new(
-        (context, options): (&'a Context, &'a ChangeWaiting),
-        mut online: OnlineWallet,
-        (lock, snapshot): (FileLock, Snapshot),
-        txid: Txid,
-    ) -> Result<Replacing<'a>> {
-        let waiting = WaitingPayment::find(txid, &mut online)?;
+    fn new(mut session: Session<'a>, options: &'a ChangeWaiting, txid: Txid) -> Result<Replacing<'a>> {
+        let Session { online, snapshot, .. } = &mut session;
+        let waiting = WaitingPayment::find(txid, online)?;
         let order = online.wallet.import(&waiting.transaction, Answer::Accepted)?;
-        let (spent, spendable) = find_coins(&mut online, &snapshot, &waiting, order)?;
+        let (spent, spendable) = find_coins(online, snapshot, &waiting, order)?;
         let incremental = fees::for_replacement(&mut online.nodes)?;
         let to_beat = waiting.to_beat(&spent, incremental);
         let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?;
         // Nodes demand less if the new payment is larger than the old one, but then it would hardly be faster.
         let rate = rate.above(to_beat.rate, incremental);
-        Ok(Replacing { context, online, lock, snapshot, waiting, order, spent, spendable, to_beat, rate, options })
+        Ok(Replacing { session, waiting, order, spent, spendable, to_beat, rate, options })
     }
 
     fn fee(&self) -> &FeeOptions {
@@ -97,14 +90,13 @@ impl<'a> Replacing<'a> {
     }
 
     fn attempt(&self) -> Option<&Attempt> {
-        self.online.wallet.book.order(self.order).ok()?.attempt(&self.waiting.txid)
+        self.session.online.wallet.book.order(self.order).ok()?.attempt(&self.waiting.txid)
     }
 
-    fn settle(mut self, draft: Draft) -> Result<Printed> {
+    fn sign_and_send(mut self, draft: Draft) -> Result<Printed> {
         let SpendableCoins { signer, missing, .. } = self.spendable;
         let draft = Draft { signer, missing, replaces: Some(self.waiting.txid), ..draft };
-        Ok(settle(&mut self.online, &self.lock, &self.snapshot, draft, self.options.paying.consent)?
-            .print(self.context))
+        Ok(self.session.sign_and_send(draft)?.print(self.session.context))
     }
 }
 
@@ -146,12 +138,12 @@ fn others(wallet: &Wallet, snapshot: &Snapshot, waiting: &WaitingPayment) -> Vec
 /// If the wallet has paid only itself, the fee comes from that payment first.
 pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let txid = options.change.payment.resolve(context)?;
-    let mut online = context.paying(options.change.paying.consent)?;
-    let look = online.lock_and_sync(Scope::Coins)?;
-    let mut old = Replacing::new((context, &options.change), online, look, txid)?;
-    refuse_if_paid_otherwise(&old.online.wallet, &txid)?;
-    let change = change_of(&mut old.online.wallet, &old.waiting, &old.spendable)?;
-    let pays_itself = pays_itself(&mut old.online.wallet, &old.waiting, &old.spendable)?;
+    let consent = options.change.paying.consent;
+    let session = Session::begin(context, context.paying(consent)?, consent)?;
+    let mut old = Replacing::new(session, &options.change, txid)?;
+    refuse_if_paid_otherwise(&old.session.online.wallet, &txid)?;
+    let change = change_of(&mut old.session.online.wallet, &old.waiting, &old.spendable)?;
+    let pays_itself = pays_itself(&mut old.session.online.wallet, &old.waiting, &old.spendable)?;
     let request = Request {
         recipients: recipients_of(&old.waiting, change),
         rate: old.rate.rate,
@@ -177,13 +169,13 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let (mut payment, rate) =
         planned.map_err(|error| explain(error.with_frozen(old.spendable.withheld.frozen), is_shortened))?;
     let addresses: Vec<Address> =
-        request.recipients.iter().map(|recipient| old.online.wallet.address_to(recipient.to)).collect();
+        request.recipients.iter().map(|recipient| old.session.online.wallet.address_to(recipient.to)).collect();
     let mut summary = vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now", old.to_beat.rate)];
-    summary.extend(describe(&payment, (&addresses, &old.online.wallet.names), &rate));
+    summary.extend(describe(&payment, (&addresses, &old.session.online.wallet.names), &rate));
     payment.max_to = payment.max_to.or(max_to);
     let is_cancellation = old.attempt().is_some_and(|attempt| attempt.is_cancellation);
     let command = if is_cancellation { Command::Cancel(old.order) } else { Command::Bump(old.order) };
-    old.settle(Draft::new(command, payment, summary.join("\n"), "Replace it?"))
+    old.sign_and_send(Draft::new(command, payment, summary.join("\n"), "Replace it?"))
 }
 
 /// A higher fee makes a paused order pay after all, so it needs the same care as `retry`.
@@ -271,7 +263,8 @@ pub(super) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Print
     let mut txid = options.payment.resolve(context)?;
     let mut online = context.paying(options.paying.consent)?;
     online.wallet.may_resend = false;
-    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+    let mut session = Session::begin(context, online, options.paying.consent)?;
+    let Session { online, lock, .. } = &mut session;
     let Wallet { book, view, .. } = &online.wallet;
     if let Some(order) = book.order_with(&txid).filter(|_| !view.is_confirmed(&txid)) {
         let id = order.id();
@@ -295,10 +288,10 @@ pub(super) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Print
             (Some(current), _) if !view.is_confirmed(&current.txid) && online.wallet.can_spend(&current.txid) => {
                 txid = current.txid
             }
-            _ => return stop_sending(context, options, (&mut online.wallet, &lock), id, txid),
+            _ => return stop_sending(context, options, (&mut online.wallet, lock), id, txid),
         }
     }
-    replace(Replacing::new((context, options), online, (lock, snapshot), txid)?)
+    replace(Replacing::new(session, options, txid)?)
 }
 
 #[derive(Serialize)]
@@ -362,17 +355,18 @@ fn replace(old: Replacing<'_>) -> Result<Printed> {
         fee_line(&payment, &rate),
     ];
     let draft = Draft::new(Command::Cancel(old.order), payment, summary.join("\n"), "Cancel the payment?");
-    old.settle(draft)
+    old.sign_and_send(draft)
 }
 
 pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
     let txid = options.payment.resolve(context)?;
-    let mut online = context.paying(options.paying.consent)?;
-    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
-    let waiting = WaitingPayment::find(txid, &mut online)?;
+    let consent = options.paying.consent;
+    let mut session = Session::begin(context, context.paying(consent)?, consent)?;
+    let Session { online, snapshot, .. } = &mut session;
+    let waiting = WaitingPayment::find(txid, online)?;
     refuse_if_paid_otherwise(&online.wallet, &txid)?;
-    let output = waiting.best_output(&online.wallet, &snapshot)?;
-    let parents = waiting.with_parents(&mut online, &snapshot)?;
+    let output = waiting.best_output(&online.wallet, snapshot)?;
+    let parents = waiting.with_parents(online, snapshot)?;
     let paid = FeeRate::of(parents.fee, parents.size);
     // The same step as for a replacement.
     let step = fees::for_replacement(&mut online.nodes)?;
@@ -380,7 +374,7 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     if paid >= rate.rate {
         return Err(WaitingError::FastEnough { txid: waiting.txid, rate: paid, wanted: rate.rate }.into());
     }
-    let to = online.wallet.lock_back(&snapshot, std::slice::from_ref(&output))?;
+    let to = online.wallet.lock_back(snapshot, std::slice::from_ref(&output))?;
     let plan = |must_spend| {
         let request = Request { must_spend, parents, ..Request::all_to(to, rate.rate, options.paying.fee.limit()) };
         plan::plan(&request, &[])
@@ -388,12 +382,12 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     // If the payment brought too little to pay for both, another coin helps.
     let planned = match plan(vec![output.clone()]) {
         Err(error @ PaymentError::Selection(_)) => {
-            let largest = others(&online.wallet, &snapshot, &waiting).into_iter().max_by_key(|coin| coin.value);
+            let largest = others(&online.wallet, snapshot, &waiting).into_iter().max_by_key(|coin| coin.value);
             largest.map_or(Err(error), |largest| plan(vec![output, largest]))
         }
         planned => planned,
     };
-    let frozen = online.wallet.withheld(&snapshot).frozen;
+    let frozen = online.wallet.withheld(snapshot).frozen;
     let payment = planned.map_err(|error| WalletError::from(error).with_frozen(frozen))?;
     let mut summary = vec![
         format!("Speed up {}", waiting.txid),
@@ -406,5 +400,5 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     }
     let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
     let draft = Draft::new(command, payment, summary.join("\n"), "Send it?");
-    Ok(settle(&mut online, &lock, &snapshot, draft, options.paying.consent)?.print(context))
+    Ok(session.sign_and_send(draft)?.print(context))
 }

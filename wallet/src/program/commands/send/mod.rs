@@ -1,33 +1,71 @@
-//! `wallet send` and `wallet retry`. The [orders](crate::orders::Step) say what to do, [`selection`] selects the coins, and [`settle`] signs and sends.
+//! `wallet send`: the function [`send`] is the whole path of a payment.
+//!
+//! | file | what |
+//! |---|---|
+//! | `order.rs` | step 1: is this a new payment, or one that the wallet has made before? |
+//! | `selection.rs` | step 2: the fee rate, the coins and the change |
+//! | `../paying.rs` | steps 3 to 5, which `bump`, `cancel` and `speed-up` take too |
+//! | `../confirming.rs` | afterwards: `--wait` |
+//! | `retry.rs` | `wallet retry`, whose owner names the order |
 
+mod order;
+pub mod retry;
 mod selection;
 
 use std::path::PathBuf;
 
 use clap::Args;
-use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::transaction::OutPoint;
 
-use self::selection::Asked;
-use super::paying::{Sent, settle};
+use self::order::{FoundOrder, find_order};
+use self::selection::select_coins;
+use super::paying::Session;
 use super::{Printed, confirming};
-use crate::files::notice;
-use crate::files::replace::FileLock;
-use crate::files::waiter::Waiter;
-use crate::ledger::{Label, Snapshot, saturating_sum, sum};
-use crate::orders::{
-    Balances, Caller, CoinChoice, Command, Intent, Options, OrderError, OrderId, OrderRef, Receipt, Recipient,
-    SendAmount, SendRequest, Status, Step, Terms,
-};
-use crate::payments::{OnlineWallet, Wallet, WalletError};
+use crate::ledger::{Label, saturating_sum, sum};
+use crate::orders::{Balances, Intent, Options, Recipient, SendAmount, SendRequest, Terms};
+use crate::payments::OnlineWallet;
 use crate::policies::PolicyUseError;
 use crate::program::args::{Paying, pasted};
 use crate::program::ids::{TypedCoin, resolve_coins};
 use crate::program::recipients::{self, Payee};
 use crate::program::wait::WaitArgs;
-use crate::program::{Context, ProgramError, Result, prompt, spreadsheet};
-use crate::sources::Scope;
+use crate::program::{Context, Result, spreadsheet};
+
+/// Pays the recipients on the command line.
+///
+/// The wallet keeps each payment as an [order](crate::orders): what the owner wants to pay, and the transactions that
+/// were signed for it. At most one transaction of an order can confirm.
+pub(super) fn send(context: &Context, args: &Send) -> Result<Printed> {
+    // The wallet stays locked from here on, so that no other process selects the same coins.
+    let (mut session, mut instruction) = open_and_sync(context, args)?;
+
+    // 1. Find the order (idempotency). A command with the same `--purpose`, or one that is repeated after a crash,
+    // means the earlier order and must not pay twice. Any other command begins a new order.
+    let order = match find_order(&session, &mut instruction)? {
+        FoundOrder::AlreadySent(receipt) => return confirming::report_earlier(session, &receipt, args.wait),
+        FoundOrder::Unpaid(order) => order,
+    };
+
+    // 2. Select coins that cover the amounts and the fee. The rest comes back to the wallet as change.
+    let draft = select_coins(&mut session, instruction, order, &args.paying.fee)?;
+
+    // 3. Sign. The transaction is only in memory, and stays there unless the owner agrees to its amounts and fee.
+    let signed = session.sign(draft)?;
+    if args.paying.consent.dry_run {
+        return Ok(signed.into_preview().print(context));
+    }
+    let approved = session.ask_consent(signed)?;
+
+    // 4. Store it in the wallet file before any node sees it. If the program crashes or the node's answer gets lost,
+    // the next command sends this same transaction again.
+    let stored = session.store(approved)?;
+
+    // 5. Broadcast it, and record the node's answer in the wallet file.
+    let sent = session.broadcast(stored)?;
+
+    Ok(confirming::report(session, sent, args.wait))
+}
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -84,271 +122,81 @@ pub struct Send {
     pub wait: WaitArgs,
 }
 
-#[derive(Debug, Args)]
-#[command(after_help = "\
-It sends the order's transaction again, or signs one that conflicts with all earlier ones, or reports that the order is paid. \
-It keeps --from and --coins, and for max the coins of the first attempt.
-
-Examples:
-  wallet retry 7
-  wallet retry 7-3fa9 --fee-rate 5 --yes")]
-pub struct Retry {
-    /// The order's number, as `wallet orders` shows it, or its reference from a message, such as 7-3fa9
-    #[arg(value_parser = pasted::<OrderRef>)]
-    pub order: OrderRef,
-    /// Pay although a later transaction of yours pays one of the order's recipients, or the node cannot rule that out
-    #[arg(long)]
-    pub anyway: bool,
-    #[command(flatten)]
-    pub paying: Paying,
-    #[command(flatten)]
-    pub wait: WaitArgs,
+/// What the owner has said about a payment.
+struct Instruction {
+    /// The part that the order keeps.
+    request: SendRequest,
+    /// The recipients with their addresses and labels.
+    payees: Vec<Payee>,
+    /// The name of the policy that pays.
+    from: Option<String>,
+    /// The coins to spend. If there are none, the wallet selects them.
+    coins: Vec<OutPoint>,
 }
 
-pub(super) fn send(context: &Context, options: &Send) -> Result<Printed> {
+/// Reads the command line, opens and locks the wallet, and asks the node for its coins.
+fn open_and_sync<'a>(context: &'a Context, args: &Send) -> Result<(Session<'a>, Instruction)> {
     // Before the passphrase: nobody should type it for a command line with a mistake.
-    let mut payees = recipients::read(context, &options.recipients)?;
-    let coins = resolve_coins(context, &options.coins)?;
+    let mut payees = recipients::read(context, &args.recipients)?;
+    let coins = resolve_coins(context, &args.coins)?;
 
-    let online = match payees.as_slice() {
-        [Payee { amount: SendAmount::Exactly(amount), .. }] if options.few_coins => {
+    let mut online = match payees.as_slice() {
+        [Payee { amount: SendAmount::Exactly(amount), .. }] if args.few_coins => {
             let mut wallet = context.open_without_cache()?;
             wallet.excerpt_for = Some(*amount);
             context.with_nodes(wallet)?
         }
-        _ => context.paying(options.paying.consent)?,
+        _ => context.paying(args.paying.consent)?,
     };
+
+    // Only the open wallet knows its network.
     for payee in &payees {
         Address::parse_for(&payee.address.to_string(), &online.wallet.params)?;
     }
-    if let Some(path) = &options.from_csv {
+    if let Some(path) = &args.from_csv {
         payees = spreadsheet::read(path, &online.wallet.params, &online.wallet.names)?;
     }
 
-    let mut session = Session::begin(context, online, &options.paying, options.wait)?;
-    let mut wish = session.request_of(options, &payees)?;
-    let step = session.step_for_send(&mut wish, &coins)?;
+    online.nodes.limit_calls(args.wait.call_limit_before());
+    let mut session = Session::begin(context, online, args.paying.consent)?;
 
-    let book = &session.online.wallet.book;
-    let choice = match step {
-        Step::Sign(order) if !book.is_new_agreement(book.order(order)?, &wish, &coins) => CoinChoice::AsBefore,
-        _ if coins.is_empty() => CoinChoice::ByWallet,
-        _ => CoinChoice::ByOwner,
+    let request = read_request(&mut session, args, &payees)?;
+    Ok((session, Instruction { request, payees, from: args.from.clone(), coins }))
+}
+
+fn read_request(session: &mut Session<'_>, args: &Send, payees: &[Payee]) -> Result<SendRequest> {
+    let wallet = &session.online.wallet;
+    let recipients = payees.iter().map(|payee| Recipient { to: payee.address.lock, amount: payee.amount });
+    let terms = Terms::new(recipients.collect(), &wallet.params.address_prefix);
+
+    let policy_named = |name: &String| wallet.policy_named(name).ok_or(PolicyUseError::Unknown { name: name.clone() });
+    let from = args.from.as_ref().map(policy_named).transpose()?.map(|known| known.policy.hash());
+    let memo = args.memo.clone().unwrap_or_default();
+    let mut options = Options { memo, label: args.label.clone(), from, balances: None };
+    if terms.max_to().is_some() {
+        options.balances = Some(balances_for_max(session, &options)?);
+    }
+
+    // A dry run with `--again` always shows a second payment.
+    let intent = match args.again {
+        _ if args.new_order => Intent::New,
+        true if args.paying.consent.dry_run => Intent::New,
+        true => Intent::Again,
+        false => Intent::Unstated,
     };
-    let asked = Asked { wish, payees, from: options.from.clone(), coins: &coins, choice, fee: &options.paying.fee };
-    session.take_step(step, asked)
+    Ok(SendRequest { terms, purpose: args.purpose.clone(), options, intent })
 }
 
-pub(super) fn retry(context: &Context, options: &Retry) -> Result<Printed> {
-    let mut session = Session::begin(context, context.paying(options.paying.consent)?, &options.paying, options.wait)?;
-    session.caller.pays_anyway = options.anyway;
-    let order = session.online.wallet.check_reference(options.order)?;
-
-    let step = match session.online.wallet.review().retry(order, &session.caller) {
-        Err(OrderError::Finished { .. }) => return session.report_finished(order),
-        step => session.ask_about_substitute(step)?,
+/// How much money a `max` could mean.
+fn balances_for_max(session: &mut Session<'_>, options: &Options) -> Result<Balances> {
+    let OnlineWallet { wallet, nodes } = &mut session.online;
+    let (coins, withheld) = match options.from.and_then(|lock| wallet.file.state().policies.get(&lock)) {
+        Some(known) => {
+            wallet.available_policy_coins(nodes, &known.policy, &[]).map(|funds| (funds.coins, funds.withheld))?
+        }
+        None => (wallet.spendable(&session.snapshot), wallet.withheld(&session.snapshot)),
     };
-    if let Step::Report(receipt) = step {
-        return session.report(&receipt);
-    }
 
-    let asked = session.asked_by(order)?;
-    session.take_step(step, asked)
-}
-
-/// The owner has no reason to doubt an order that goes well while another command waits for it.
-fn doubts_of_owner(wallet: &Wallet) -> Vec<OrderId> {
-    let has_setback = |id| wallet.book.order(id).is_ok_and(|order| wallet.review().status(order).is_setback());
-    let is_doubted =
-        |id: &OrderId| !Waiter::is_alive(&wallet.file.path, wallet.book.reference(*id)) || has_setback(*id);
-    wallet.earlier_doubts.iter().copied().filter(is_doubted).collect()
-}
-
-/// A wallet that has looked at the chain, and that no other process can pay with.
-struct Session<'a> {
-    context: &'a Context,
-    paying: &'a Paying,
-    wait: WaitArgs,
-    online: OnlineWallet,
-    lock: FileLock,
-    snapshot: Snapshot,
-    caller: Caller,
-}
-
-impl<'a> Session<'a> {
-    fn begin(
-        context: &'a Context,
-        mut online: OnlineWallet,
-        paying: &'a Paying,
-        wait: WaitArgs,
-    ) -> Result<Session<'a>> {
-        online.nodes.limit_calls(wait.call_limit_before());
-        let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
-        let can_be_asked = !paying.consent.yes && !paying.consent.dry_run && online.wallet.account.can_sign();
-        let caller = Caller { doubts: doubts_of_owner(&online.wallet), can_be_asked, pays_anyway: false };
-        Ok(Session { context, paying, wait, online, lock, snapshot, caller })
-    }
-
-    fn request_of(&mut self, send: &Send, payees: &[Payee]) -> Result<SendRequest> {
-        let wallet = &self.online.wallet;
-        let recipients = payees.iter().map(|payee| Recipient { to: payee.address.lock, amount: payee.amount });
-        let terms = Terms::new(recipients.collect(), &wallet.params.address_prefix);
-
-        let policy_named =
-            |name: &String| wallet.policy_named(name).ok_or(PolicyUseError::Unknown { name: name.clone() });
-        let from = send.from.as_ref().map(policy_named).transpose()?.map(|known| known.policy.hash());
-        let options =
-            Options { memo: send.memo.clone().unwrap_or_default(), label: send.label.clone(), from, balances: None };
-
-        // A dry run with `--again` always shows a second payment.
-        let intent = match send.again {
-            _ if send.new_order => Intent::New,
-            true if send.paying.consent.dry_run => Intent::New,
-            true => Intent::Again,
-            false => Intent::Unstated,
-        };
-        self.with_balance(SendRequest { terms, purpose: send.purpose.clone(), options, intent })
-    }
-
-    /// Adds how much money a `max` could mean.
-    fn with_balance(&mut self, mut wish: SendRequest) -> Result<SendRequest> {
-        if wish.terms.max_to().is_none() {
-            return Ok(wish);
-        }
-
-        let OnlineWallet { wallet, nodes } = &mut self.online;
-        let (coins, withheld) = match wish.options.from.and_then(|lock| wallet.file.state().policies.get(&lock)) {
-            Some(known) => {
-                wallet.available_policy_coins(nodes, &known.policy, &[]).map(|funds| (funds.coins, funds.withheld))?
-            }
-            None => (wallet.spendable(&self.snapshot), wallet.withheld(&self.snapshot)),
-        };
-        let before = saturating_sum([sum(&coins), withheld.waiting]);
-        wish.options.balances = Some(Balances { before, after: before });
-        Ok(wish)
-    }
-
-    /// What the owner has said when they made this order.
-    fn asked_by(&self, order: OrderId) -> Result<Asked<'a>> {
-        let wallet = &self.online.wallet;
-        let wish = wallet.review().request_of(wallet.book.order(order)?);
-
-        let payee = |paid: &Recipient| Payee {
-            address: wallet.address_to(paid.to),
-            amount: paid.amount,
-            label: None,
-            requested: None,
-        };
-        let payees = wish.terms.recipients.iter().map(payee).collect();
-        // If the wallet has forgotten the policy, the error names its address.
-        let from = wish.options.from.map(|lock| match wallet.file.state().policies.get(&lock) {
-            Some(known) => known.name.clone(),
-            None => wallet.address_to(lock).to_string(),
-        });
-        Ok(Asked { wish, payees, from, coins: &[], choice: CoinChoice::AsBefore, fee: &self.paying.fee })
-    }
-
-    /// Finds out which order a `send` means. Where that is not clear, it asks the owner.
-    fn step_for_send(&self, wish: &mut SendRequest, coins: &[OutPoint]) -> Result<Step> {
-        let wallet = &self.online.wallet;
-        let review = wallet.review();
-        let archived = wish.purpose.as_ref().map(|purpose| wallet.archived_receipts(Some(purpose))).transpose()?;
-
-        let step = match review.send_coins(wish, coins, &self.caller, &archived.unwrap_or_default()) {
-            Err(OrderError::Ambiguous { order, status }) if self.caller.can_be_asked => {
-                notice::say(format_args!("Order {order} has the same recipients and amounts. It is {status}."));
-                if prompt::ask_either("Do you mean that payment, or a second one?", ["that", "second"])? == "second" {
-                    wish.intent = Intent::Again;
-                    return Ok(Step::Begin { conflicts_with: None });
-                }
-                review.retry(order, &self.caller)
-            }
-            Ok(Step::Report(receipt)) if wish.purpose.is_none() && !self.context.is_background => {
-                notice::note(
-                    "an equal payment was in doubt, so this command repeats it. For a second payment, use --again",
-                );
-                Ok(Step::Report(receipt))
-            }
-            step => step,
-        };
-        self.ask_about_substitute(step)
-    }
-
-    /// Asks before it pays an order that the owner may have paid in another way.
-    fn ask_about_substitute(&self, step: Result<Step, OrderError>) -> Result<Step> {
-        let wallet = &self.online.wallet;
-        let (order, reason) = match step {
-            Err(OrderError::MaybePaid { order, txid }) if self.caller.can_be_asked => {
-                (order, format!("Your later transaction {txid} pays a recipient of order {order}."))
-            }
-            Ok(Step::Sign(id)) if !self.caller.pays_anyway => {
-                let order = wallet.book.order(id)?;
-                let Some(spot) = wallet.review().blind_spot(order, &wallet.blind_spots) else {
-                    return Ok(Step::Sign(id));
-                };
-                if !self.caller.can_be_asked {
-                    return Err(WalletError::CannotTell { order: order.reference(), spot: spot.clone() }.into());
-                }
-                (id, format!("The wallet cannot tell whether you have paid order {id} in another way, because {spot}."))
-            }
-            step => return Ok(step.map_err(|error| wallet.with_reference(error))?),
-        };
-
-        notice::say(reason);
-        prompt::agree("Pay the order anyway?", false, "nothing was sent")?;
-        Ok(Step::Sign(order))
-    }
-
-    fn take_step(mut self, step: Step, asked: Asked<'_>) -> Result<Printed> {
-        let online = &mut self.online;
-        let draft = match step {
-            Step::Report(receipt) => return self.report(&receipt),
-            Step::Sign(order) => {
-                selection::draft(online, &self.snapshot, asked, Some(order), |wish| Command::Retry { order, wish })?
-            }
-            Step::Begin { conflicts_with } => {
-                selection::draft(online, &self.snapshot, asked, conflicts_with, |wish| Command::Begin {
-                    wish,
-                    conflicts_with,
-                })?
-            }
-        };
-
-        let sent = settle(online, &self.lock, &self.snapshot, draft, self.paying.consent)?;
-        Ok(confirming::report(self.context, sent, self.online, self.lock, self.wait))
-    }
-
-    /// Prints an order of which only the outcome is left.
-    fn report_finished(self, order: OrderId) -> Result<Printed> {
-        let Session { context, wait, online, lock, .. } = self;
-        drop(lock);
-
-        // An older wallet file has the outcome only if the order had a purpose.
-        let wallet = &online.wallet;
-        let find_archived = || wallet.archived_receipts(None).ok()?.into_iter().rfind(|old| old.order == Some(order));
-        let outcome = wallet.book.outcome(order);
-        let archived = if outcome.is_none() { find_archived() } else { None };
-
-        let report = json!({ "order": order, "finished": true });
-        let failure = match outcome.or(archived.as_ref().map(|receipt| receipt.status)) {
-            Some(Status::Settled) if wait.wait.is_some() && !wallet.is_dry_run => {
-                confirming::wait_for_finished(context, online, order, archived.map(|receipt| receipt.txid), wait).err()
-            }
-            Some(Status::Settled) => None,
-            Some(status) => Some(ProgramError::EndedUnpaid { order, status }),
-            None => Some(ProgramError::OutcomeLost { order }),
-        };
-
-        let ending = if failure.is_none() { " and paid, and needs nothing" } else { "" };
-        Ok(Printed::new(context, &report, format!("Order {order} is finished{ending}.")).but(failure))
-    }
-
-    /// Prints an order that needs no new attempt.
-    fn report(self, receipt: &Receipt) -> Result<Printed> {
-        if receipt.pays_otherwise {
-            return Err(OrderError::PaidOtherwise { txid: receipt.txid }.into());
-        }
-        let sent = Sent::before(&self.online.wallet, receipt);
-        Ok(confirming::report(self.context, sent, self.online, self.lock, self.wait))
-    }
+    let before = saturating_sum([sum(&coins), withheld.waiting]);
+    Ok(Balances { before, after: before })
 }

@@ -1,4 +1,5 @@
-//! The next attempt of a `send` or `retry`: selects its coins, and writes the summary that the owner agrees to.
+//! Step 2 of a payment: selects its coins, and writes the summary that the owner agrees to. The algorithm is in
+//! [`selection`](crate::payments::selection).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,94 +8,84 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 
+use super::Instruction;
+use super::order::UnpaidOrder;
 use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
-use crate::orders::{Agreement, CoinChoice, Command, OrderId, OrderRef, SendRequest};
+use crate::orders::{Agreement, CoinChoice, OrderId, OrderRef};
 use crate::payments::fees::{self, ChosenRate};
 use crate::payments::plan::{self, Payment, Request};
 use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
 use crate::program::Result;
 use crate::program::args::FeeOptions;
-use crate::program::commands::paying::{Draft, describe};
+use crate::program::commands::paying::{Draft, Session, describe};
 use crate::program::recipients::Payee;
 use crate::sources::Parents;
 
 const NOT_THERE: &str = "it is not under this policy, or still locked (see `wallet policy coins`)";
 
-/// What the owner has said about the payment.
-pub(super) struct Asked<'a> {
-    pub wish: SendRequest,
-    pub payees: Vec<Payee>,
-    /// The name of the policy that pays.
-    pub from: Option<String>,
-    /// The coins to spend. If there are none, the wallet selects them.
-    pub coins: &'a [OutPoint],
-    pub choice: CoinChoice,
-    pub fee: &'a FeeOptions,
-}
-
-/// Plans an attempt that conflicts with those of the `earlier` order.
-pub(super) fn draft(
-    online: &mut OnlineWallet,
-    snapshot: &Snapshot,
-    asked: Asked<'_>,
-    earlier: Option<OrderId>,
-    command: impl FnOnce(SendRequest) -> Command,
+/// Plans the next transaction of an order. It conflicts with the earlier ones, so that only one of them can confirm.
+pub(super) fn select_coins(
+    session: &mut Session<'_>,
+    instruction: Instruction,
+    order: UnpaidOrder,
+    fee: &FeeOptions,
 ) -> Result<Draft> {
-    let order = earlier.map(|id| online.wallet.book.order(id)).transpose()?;
-    let replaced: Vec<Txid> = order.iter().flat_map(|order| order.payments()).map(|attempt| attempt.txid).collect();
-    let reference = order.map(|order| order.reference());
-    let kept = order.filter(|_| asked.choice == CoinChoice::AsBefore);
-    let agreement = kept.and_then(|order| online.wallet.book.agreement(order));
-    let rate = fees::choose(asked.fee.choice(), &mut online.nodes)?;
+    let Session { online, snapshot, .. } = session;
+    let Instruction { mut request, payees, from, coins: named_coins } = instruction;
 
+    let earlier = order.earlier().map(|id| online.wallet.book.order(id)).transpose()?;
+    let replaced: Vec<Txid> = earlier.iter().flat_map(|order| order.payments()).map(|attempt| attempt.txid).collect();
+    let reference = earlier.map(|order| order.reference());
+    let kept = earlier.filter(|_| order.coin_choice() == CoinChoice::AsBefore);
+    let agreement = kept.and_then(|order| online.wallet.book.agreement(order));
+
+    let rate = fees::choose(fee.choice(), &mut online.nodes)?;
     // If others must sign too, a retried order gets a draft, like its replacement would.
-    let mut spendable = match &asked.from {
+    let mut spendable = match &from {
         Some(name) => online.wallet.spendable_under(&mut online.nodes, name, &replaced)?,
         None => online.wallet.own_spendable(snapshot)?,
     };
-    let request = Request {
-        recipients: asked.wish.terms.recipients.clone(),
+
+    let earlier_change = replaced.last().and_then(|last| change_of_draft(&online.wallet, last));
+    let target = Request {
+        recipients: request.terms.recipients.clone(),
         rate: rate.rate,
-        memo: asked.wish.options.memo.clone().into_bytes(),
-        change_to: replaced
-            .last()
-            .and_then(|last| change_of_draft(&online.wallet, last))
-            .unwrap_or(spendable.change_to),
-        limit: asked.fee.limit(),
+        memo: request.options.memo.clone().into_bytes(),
+        change_to: earlier_change.unwrap_or(spendable.change_to),
+        limit: fee.limit(),
         must_spend: match agreement {
             Some(_) => Vec::new(),
-            None => take_named(&online.wallet, snapshot, &mut spendable, asked.coins)?,
+            None => take_named(&online.wallet, snapshot, &mut spendable, &named_coins)?,
         },
         input_size: spendable.input_size,
         parents: Parents::default(),
     };
     let payment = match agreement.as_ref().zip(reference) {
-        Some((agreement, order)) => plan_within(online, snapshot, order, agreement, request, &spendable.coins)?,
-        None => plan_conflicting(online, snapshot, earlier, request, &spendable.coins)
+        Some((agreement, order)) => plan_within(online, snapshot, order, agreement, target, &spendable.coins)?,
+        None => plan_conflicting(online, snapshot, order.earlier(), target, &spendable.coins)
             .map_err(|error| error.with_frozen(spendable.withheld.frozen))?,
     };
 
     let why_unspent = if agreement.is_some() { "not part of this order" } else { "coins worth less than their fee" };
-    let left = payment.max_to.filter(|_| asked.coins.is_empty()).map(|_| left_by(&payment, &spendable, why_unspent));
-    let mut summary = summary(&online.wallet, &payment, &asked.payees, &rate, &spendable);
+    let left = payment.max_to.filter(|_| named_coins.is_empty()).map(|_| left_by(&payment, &spendable, why_unspent));
+    let mut summary = summary(&online.wallet, &payment, &payees, &rate, &spendable);
     summary.extend(left.iter().flatten().map(|(left, reason)| format!("{left} TALLY stay in the wallet: {reason}.")));
     match replaced.last() {
         Some(txid) => summary.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
-        None => summary.extend(reused(&online.wallet, &asked.payees)),
+        None => summary.extend(reused(&online.wallet, &payees)),
     }
 
-    let mut wish = asked.wish;
-    if let Some(balances) = &mut wish.options.balances {
+    if let Some(balances) = &mut request.options.balances {
         balances.after = balances.before.checked_sub(sum(&payment.spent)).unwrap_or_default();
     }
     Ok(Draft {
-        choice: asked.choice,
+        choice: order.coin_choice(),
         signer: spendable.signer,
         missing: spendable.missing,
-        label: wish.options.label.clone(),
-        notes: labels_of(&asked.payees),
+        label: request.options.label.clone(),
+        notes: labels_of(&payees),
         left: left.map(|left| saturating_sum(left.into_iter().map(|(amount, _)| amount))),
-        ..Draft::new(command(wish), payment, summary.join("\n"), "Send it?")
+        ..Draft::new(order.command(request), payment, summary.join("\n"), "Send it?")
     })
 }
 

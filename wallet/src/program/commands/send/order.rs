@@ -1,0 +1,135 @@
+//! Step 1 of a payment: which order a command means. [The orders](crate::orders::Step) have the rules. Where these
+//! leave a doubt, this file asks the owner.
+
+use super::Instruction;
+use crate::files::notice;
+use crate::files::waiter::Waiter;
+use crate::orders::{Caller, CoinChoice, Command, Intent, OrderError, OrderId, Receipt, SendRequest, Step};
+use crate::payments::{Wallet, WalletError};
+use crate::program::commands::paying::Session;
+use crate::program::{Result, prompt};
+
+pub(super) enum FoundOrder {
+    /// The order has a transaction, and needs no other.
+    AlreadySent(Box<Receipt>),
+    Unpaid(UnpaidOrder),
+}
+
+/// The order that the next transaction pays.
+#[derive(Clone, Copy)]
+pub(super) enum UnpaidOrder {
+    /// It may have to conflict with an equal order that is being cancelled.
+    New {
+        conflicts_with: Option<OrderId>,
+        coins: CoinChoice,
+    },
+    Existing {
+        id: OrderId,
+        coins: CoinChoice,
+    },
+}
+
+impl UnpaidOrder {
+    /// The order whose transactions must not confirm together with the next one.
+    pub fn earlier(self) -> Option<OrderId> {
+        match self {
+            UnpaidOrder::New { conflicts_with, .. } => conflicts_with,
+            UnpaidOrder::Existing { id, .. } => Some(id),
+        }
+    }
+
+    pub fn coin_choice(self) -> CoinChoice {
+        let (UnpaidOrder::New { coins, .. } | UnpaidOrder::Existing { coins, .. }) = self;
+        coins
+    }
+
+    pub fn command(self, request: SendRequest) -> Command {
+        match self {
+            UnpaidOrder::New { conflicts_with, .. } => Command::Begin { wish: request, conflicts_with },
+            UnpaidOrder::Existing { id, .. } => Command::Retry { order: id, wish: request },
+        }
+    }
+}
+
+/// Finds the order that a `send` means. If the owner answers that they want a second payment, the instruction says so
+/// afterwards.
+pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -> Result<FoundOrder> {
+    let wallet = &session.online.wallet;
+    let review = wallet.review();
+    let caller = caller_of(session);
+    let Instruction { request, coins: named_coins, .. } = instruction;
+    let coins = if named_coins.is_empty() { CoinChoice::ByWallet } else { CoinChoice::ByOwner };
+
+    let archived = request.purpose.as_ref().map(|purpose| wallet.archived_receipts(Some(purpose))).transpose()?;
+    let mut step = review.send_coins(request, named_coins, &caller, &archived.unwrap_or_default());
+
+    match step {
+        Err(OrderError::Ambiguous { order, status }) if caller.can_be_asked => {
+            notice::say(format_args!("Order {order} has the same recipients and amounts. It is {status}."));
+            if prompt::ask_either("Do you mean that payment, or a second one?", ["that", "second"])? == "second" {
+                request.intent = Intent::Again;
+                return Ok(FoundOrder::Unpaid(UnpaidOrder::New { conflicts_with: None, coins }));
+            }
+            step = review.retry(order, &caller);
+        }
+        Ok(Step::Report(_)) if request.purpose.is_none() && !session.context.is_background => {
+            notice::note(
+                "an equal payment was in doubt, so this command repeats it. For a second payment, use --again",
+            );
+        }
+        _ => {}
+    }
+
+    Ok(match ask_about_substitute(session, &caller, step)? {
+        Step::Report(receipt) => FoundOrder::AlreadySent(receipt),
+        Step::Begin { conflicts_with } => FoundOrder::Unpaid(UnpaidOrder::New { conflicts_with, coins }),
+        Step::Sign(id) => {
+            let is_new_agreement = wallet.book.is_new_agreement(wallet.book.order(id)?, request, named_coins);
+            let coins = if is_new_agreement { coins } else { CoinChoice::AsBefore };
+            FoundOrder::Unpaid(UnpaidOrder::Existing { id, coins })
+        }
+    })
+}
+
+pub(super) fn caller_of(session: &Session<'_>) -> Caller {
+    let wallet = &session.online.wallet;
+    let can_be_asked = !session.consent.yes && !session.consent.dry_run && wallet.account.can_sign();
+    Caller { doubts: doubts_of_owner(wallet), can_be_asked, pays_anyway: false }
+}
+
+/// The owner has no reason to doubt an order that goes well while another command waits for it.
+fn doubts_of_owner(wallet: &Wallet) -> Vec<OrderId> {
+    let has_setback = |id| wallet.book.order(id).is_ok_and(|order| wallet.review().status(order).is_setback());
+    let is_doubted =
+        |id: &OrderId| !Waiter::is_alive(&wallet.file.path, wallet.book.reference(*id)) || has_setback(*id);
+    wallet.earlier_doubts.iter().copied().filter(is_doubted).collect()
+}
+
+/// Asks before it pays an order that the owner may have paid in another way.
+pub(super) fn ask_about_substitute(
+    session: &Session<'_>,
+    caller: &Caller,
+    step: Result<Step, OrderError>,
+) -> Result<Step> {
+    let wallet = &session.online.wallet;
+    let (order, reason) = match step {
+        Err(OrderError::MaybePaid { order, txid }) if caller.can_be_asked => {
+            (order, format!("Your later transaction {txid} pays a recipient of order {order}."))
+        }
+        Ok(Step::Sign(id)) if !caller.pays_anyway => {
+            let order = wallet.book.order(id)?;
+            let Some(spot) = wallet.review().blind_spot(order, &wallet.blind_spots) else {
+                return Ok(Step::Sign(id));
+            };
+            if !caller.can_be_asked {
+                return Err(WalletError::CannotTell { order: order.reference(), spot: spot.clone() }.into());
+            }
+            (id, format!("The wallet cannot tell whether you have paid order {id} in another way, because {spot}."))
+        }
+        step => return Ok(step.map_err(|error| wallet.with_reference(error))?),
+    };
+
+    notice::say(reason);
+    prompt::agree("Pay the order anyway?", false, "nothing was sent")?;
+    Ok(Step::Sign(order))
+}

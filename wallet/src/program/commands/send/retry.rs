@@ -1,0 +1,107 @@
+//! `wallet retry`: makes sure that an earlier order is paid. The owner names the order, and the rest is as in
+//! [`send`](super::send).
+
+use clap::Args;
+use serde_json::json;
+
+use super::Instruction;
+use super::order::{UnpaidOrder, ask_about_substitute, caller_of};
+use super::selection::select_coins;
+use crate::orders::{Caller, CoinChoice, OrderError, OrderId, OrderRef, Recipient, Status, Step};
+use crate::payments::Wallet;
+use crate::program::args::{Paying, pasted};
+use crate::program::commands::paying::Session;
+use crate::program::commands::{Printed, confirming};
+use crate::program::recipients::Payee;
+use crate::program::wait::WaitArgs;
+use crate::program::{Context, ProgramError, Result};
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+It sends the order's transaction again, or signs one that conflicts with all earlier ones, or reports that the order is paid. \
+It keeps --from and --coins, and for max the coins of the first attempt.
+
+Examples:
+  wallet retry 7
+  wallet retry 7-3fa9 --fee-rate 5 --yes")]
+pub struct Retry {
+    /// The order's number, as `wallet orders` shows it, or its reference from a message, such as 7-3fa9
+    #[arg(value_parser = pasted::<OrderRef>)]
+    pub order: OrderRef,
+    /// Pay although a later transaction of yours pays one of the order's recipients, or the node cannot rule that out
+    #[arg(long)]
+    pub anyway: bool,
+    #[command(flatten)]
+    pub paying: Paying,
+    #[command(flatten)]
+    pub wait: WaitArgs,
+}
+
+pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
+    let mut online = context.paying(args.paying.consent)?;
+    online.nodes.limit_calls(args.wait.call_limit_before());
+    let mut session = Session::begin(context, online, args.paying.consent)?;
+
+    let wallet = &session.online.wallet;
+    let caller = Caller { pays_anyway: args.anyway, ..caller_of(&session) };
+    let id = wallet.check_reference(args.order)?;
+    let step = match wallet.review().retry(id, &caller) {
+        Err(OrderError::Finished { .. }) => return Ok(report_finished(session, id, args.wait)),
+        step => ask_about_substitute(&session, &caller, step)?,
+    };
+    if let Step::Report(receipt) = step {
+        return confirming::report_earlier(session, &receipt, args.wait);
+    }
+
+    let instruction = instruction_of(wallet, id)?;
+    let order = UnpaidOrder::Existing { id, coins: CoinChoice::AsBefore };
+    let draft = select_coins(&mut session, instruction, order, &args.paying.fee)?;
+
+    let sent = session.sign_and_send(draft)?;
+    Ok(confirming::report(session, sent, args.wait))
+}
+
+/// What the owner has said when they made this order.
+fn instruction_of(wallet: &Wallet, order: OrderId) -> Result<Instruction> {
+    let request = wallet.review().request_of(wallet.book.order(order)?);
+
+    let payee = |paid: &Recipient| Payee {
+        address: wallet.address_to(paid.to),
+        amount: paid.amount,
+        label: None,
+        requested: None,
+    };
+    let payees = request.terms.recipients.iter().map(payee).collect();
+
+    // If the wallet has forgotten the policy, the error names its address.
+    let from = request.options.from.map(|lock| match wallet.file.state().policies.get(&lock) {
+        Some(known) => known.name.clone(),
+        None => wallet.address_to(lock).to_string(),
+    });
+    Ok(Instruction { request, payees, from, coins: Vec::new() })
+}
+
+/// Prints an order of which only the outcome is left.
+fn report_finished(session: Session<'_>, order: OrderId, wait: WaitArgs) -> Printed {
+    let Session { context, online, lock, consent, .. } = session;
+    drop(lock);
+
+    // An older wallet file has the outcome only if the order had a purpose.
+    let wallet = &online.wallet;
+    let find_archived = || wallet.archived_receipts(None).ok()?.into_iter().rfind(|old| old.order == Some(order));
+    let outcome = wallet.book.outcome(order);
+    let archived = if outcome.is_none() { find_archived() } else { None };
+
+    let report = json!({ "order": order, "finished": true });
+    let failure = match outcome.or(archived.as_ref().map(|receipt| receipt.status)) {
+        Some(Status::Settled) if wait.wait.is_some() && !consent.dry_run => {
+            confirming::wait_for_finished(context, online, order, archived.map(|receipt| receipt.txid), wait).err()
+        }
+        Some(Status::Settled) => None,
+        Some(status) => Some(ProgramError::EndedUnpaid { order, status }),
+        None => Some(ProgramError::OutcomeLost { order }),
+    };
+
+    let ending = if failure.is_none() { " and paid, and needs nothing" } else { "" };
+    Printed::new(context, &report, format!("Order {order} is finished{ending}.")).but(failure)
+}
