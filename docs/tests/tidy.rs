@@ -273,14 +273,25 @@ const UNSAFE_NEVERTHELESS: [(&str, &str); 2] = [
 const WALLET_PROGRAM: &str = "wallet/src/program/";
 const WALLET_PROGRAM_WORDS: [&str; 6] = ["crate::program", "clap", "clap_complete", "rpassword", "qrcode", "stdin"];
 
-/// Words with which the wallet's library reaches files, connections and the terminal.
-const WALLET_DOOR_WORDS: [&str; 8] =
-    ["std::fs", "std::env", "std::net", "std::process", "tally_process", "stdout", "stderr", "IsTerminal"];
+/// Only the wallet's program prints. The library reports events, so none of its modules may have these words.
+const WALLET_PRINTING_WORDS: [&str; 8] = [
+    "stdout",
+    "stderr",
+    "IsTerminal",
+    "lines::say",
+    "lines::draw",
+    "lines::failure",
+    "tally_process::lines",
+    "note_slow_build",
+];
+
+/// Words with which the wallet's library reaches files and connections.
+const WALLET_DOOR_WORDS: [&str; 5] = ["std::fs", "std::env", "std::net", "std::process", "tally_process"];
 
 /// The only modules of the wallet's library that may have them, each with the reason.
 const WALLET_DOORS: [(&str, &str); 5] = [
     ("wallet/src/sources/mod.rs", "asks several nodes at once, in threads"),
-    ("wallet/src/files/", "the wallet file and those beside it, and what the owner is told"),
+    ("wallet/src/files/", "the wallet file and those beside it"),
     ("wallet/src/sources/light/memory.rs", "what light mode keeps beside the wallet"),
     ("wallet/src/sources/light/client.rs", "connections to peers"),
     ("wallet/src/sources/light/by_identity.rs", "the same over QUIC"),
@@ -475,6 +486,7 @@ fn the_wallet_library_does_not_know_its_program() {
             continue;
         }
         complaints.extend(uses(&file, WALLET_PROGRAM_WORDS));
+        complaints.extend(uses(&file, WALLET_PRINTING_WORDS));
         if !WALLET_DOORS.iter().any(|(door, _)| file.path.starts_with(door)) {
             complaints.extend(uses(&file, WALLET_DOOR_WORDS));
         }

@@ -19,12 +19,14 @@
 //! | [`orders`] | what the owner wants to pay, and why it is never paid twice |
 //! | [`ledger`] | what the wallet knows: coins, history, labels, and what its owner decided |
 //! | [`files`] | the wallet file and those beside it, safe from crashes |
+//! | [`events`] | what the library reports beside its results; only [`program`] prints |
 //! | [`sources`] | where news comes from: nodes that the owner trusts, or peers in light mode |
 //! | [`payments`] | an open wallet: it selects coins, signs, sends, and follows its orders |
 //! | [`contracts`] | atomic swaps and payment channels |
 //! | [`program`] | the command line; each command has a file in `program/commands` |
 
 pub mod contracts;
+pub mod events;
 pub mod files;
 pub mod payments;
 pub mod program;

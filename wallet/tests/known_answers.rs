@@ -4,6 +4,7 @@
 use tally_primitives::address::Address;
 use tally_primitives::params::Params;
 use tally_primitives::spending::SpendingPolicy;
+use tally_wallet::events::EventSink;
 use tally_wallet::files::wallet_file::{Mark, Protection, WalletFile};
 use tally_wallet::keys::{KeyPath, Keychain, Words};
 use tally_wallet::payments::{Wallet, change_policy};
@@ -17,7 +18,7 @@ fn wallet() -> (tempfile::TempDir, Wallet) {
     let mark = Mark { network: params.name.clone(), address_prefix: params.address_prefix.clone() };
     let words = Words::parse(WORDS).unwrap();
     let file = WalletFile::create(&directory.path().join("wallet"), mark, words, Protection::None).unwrap();
-    (directory, Wallet::new(file, params).unwrap())
+    (directory, Wallet::new(file, params, EventSink::new(drop)).unwrap())
 }
 
 /// The key and the address that the words must give.

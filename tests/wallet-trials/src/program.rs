@@ -6,9 +6,8 @@ use std::sync::mpsc::{Receiver, Sender};
 use clap::Parser;
 use serde_json::Value;
 use tally_wallet::files::failpoint;
-use tally_wallet::files::notice;
 use tally_wallet::program::args::Arguments;
-use tally_wallet::program::{ProgramError, commands};
+use tally_wallet::program::{Notices, ProgramError, commands};
 
 /// A point of [`failpoint::NAMES`] at which the program is killed, and the visit, from 1.
 pub type Crash = (&'static str, u32);
@@ -97,8 +96,9 @@ pub fn run(arguments: &[String], fate: Fate) -> Said {
         Ok(arguments) => arguments,
         Err(error) => return Said { result: Err(Failure::Refused(error.to_string())), notices: Vec::new() },
     };
-    let command = || commands::run(arguments);
-    let (outcome, mut notices) = notice::collect(|| match fate {
+    let collector = Notices::default();
+    let command = || commands::run(arguments, &collector);
+    let (outcome, mut notices) = collector.collect(|| match fate {
         Fate::Undisturbed => Ok(command()),
         Fate::Killed(crash) => crash_at(crash, command),
         Fate::Paused(gate) => Ok(pause_at("payment.decided", gate, command)),

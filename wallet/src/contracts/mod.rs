@@ -25,9 +25,8 @@ use crate::ledger::{ChangeSet, CoinStatus, Snapshot, spends, spends_any};
 use crate::orders::{Answer, Attempt, Fate};
 use crate::payments::partial::PartialInput;
 use crate::payments::plan::{self, DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount, size_without_inputs};
-use crate::payments::{OnlineWallet, Result, Wallet, WalletError};
+use crate::payments::{OnlineWallet, Result, SyncOptions, Wallet, WalletError};
 use crate::policies::{KeyNames, NamedPolicy, UnixTime, blocks_until, describe, is_long, largest_input};
-use crate::sources::Scope;
 
 pub use taking::{Deadline, Rival, Stake, Taking};
 
@@ -89,9 +88,9 @@ impl OnlineWallet {
         view: &mut ContractView,
         funding: &mut Option<Transaction>,
         amount: Amount,
+        options: SyncOptions,
     ) -> Result<()> {
-        self.wallet.is_contract_running = true;
-        self.sync(Scope::Coins)?;
+        self.sync(options)?;
         let book = &self.wallet.book;
         if funding.is_none() {
             let pays = |paid: &&Transaction| {
@@ -103,24 +102,24 @@ impl OnlineWallet {
             *funding = found.min_by_key(is_gone).map(|(_, paid)| paid.clone());
         }
         view.setback = match funding {
-            Some(funding) => self.setback_of(funding)?,
+            Some(funding) => self.setback_of(funding, options)?,
             // The wallet has forgotten the payment, because something else is final in its place.
             None => (!self.wallet.paid_before(&[view.lock]).is_empty()).then_some(Setback::Cancelled),
         };
         Ok(())
     }
 
-    fn setback_of(&mut self, funding: &Transaction) -> Result<Option<Setback>> {
+    fn setback_of(&mut self, funding: &Transaction, options: SyncOptions) -> Result<Option<Setback>> {
         let txid = funding.txid();
         if self.wallet.book.order_with(&txid).is_none() {
             if self.wallet.file.state().ended.get(&txid).is_some_and(|ended| !ended.is_reorganised) {
                 return Ok(Some(Setback::Cancelled));
             }
             // A restored wallet learns the payment from the state file. The contract decides whether it is sent.
-            let (lock, _) = self.lock_and_sync(Scope::Coins)?;
+            let (lock, _) = self.lock_and_sync(options)?;
             self.wallet.import(funding, Answer::Refused)?;
             self.wallet.store(&lock, &ChangeSet::default())?;
-            self.sync(Scope::Coins)?;
+            self.sync(options)?;
         }
         let Wallet { book, view, .. } = &self.wallet;
         let order = book.order_with(&txid);

@@ -14,6 +14,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::mempool::MempoolEntry;
 
 use super::ContractView;
+use crate::events::FileEvent;
 use crate::files::state_file::{ContractState, StateFile};
 use crate::ledger::spends;
 use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice};
@@ -69,11 +70,19 @@ impl OnlineWallet {
         let last = last.and_then(|last| Some((taking.fee_of(last)?, last.outputs.first()?.lock)));
         let Some(transaction) = self.plan_taking(taking, last)? else { return Ok(None) };
         *place(&mut file.state) = Some(transaction.clone());
-        file.save_if_possible();
+        self.save_if_possible(file);
         // Taking coins must not wait for a disk.
         let _ = self.wallet.mark_given_out(&transaction);
         self.nodes.submit_at_any_fee(&transaction)?;
         Ok(Some(transaction))
+    }
+
+    /// Remembers a transaction that takes coins out of a contract. The chain shows it too, so it is sent even if the
+    /// disk fails.
+    pub fn save_if_possible<T: ContractState>(&self, file: &StateFile<T>) {
+        if let Err(error) = file.save() {
+            self.wallet.events.emit(FileEvent::ContractNotSaved(error));
+        }
     }
 
     /// The unconfirmed transaction that takes coins out of a contract and does nothing else: one with a higher fee can replace it.

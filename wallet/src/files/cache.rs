@@ -22,7 +22,6 @@ use tally_primitives::transaction::Transaction;
 use tally_process::files::beside;
 
 use self::log::{Log, MARK, MAX_BYTES};
-use super::notice;
 use super::replace::{check_place, open_regular, skip_mark};
 use super::wallet_file::{FileError, NONCE_SIZE, cipher};
 use crate::keys::{Account, Addresses, Both, Keychain};
@@ -33,7 +32,7 @@ const KEY_TAG: &str = "tallystick/wallet-cache/1";
 #[derive(Debug)]
 pub struct Cache {
     key: [u8; 32],
-    /// Whether the owner was told that another file has the cache's name.
+    /// Whether the caller knows that another file has the cache's name.
     is_noted: bool,
     /// Transactions of the wallet that were read from a node.
     details: BTreeMap<Txid, Details>,
@@ -83,6 +82,8 @@ impl Cache {
     }
 
     /// Writes the news, if there is enough. The caller holds the wallet's lock.
+    ///
+    /// If another file has the cache's name, only the first call fails, and the wallet works without the file.
     pub fn save(&mut self, wallet: &Path, addresses: &Addresses, ledger: &mut Ledger) -> Result<(), FileError> {
         let locks = addresses.locks();
         if counts(locks) == self.written_locks
@@ -96,29 +97,28 @@ impl Cache {
         if let Some(log) = self.log.take() {
             self.log = log.append(&path, encode_entry(locks, self.written_locks, &self.new_details, ledger));
         }
-        if self.log.is_none() {
-            self.replace(&path, locks, ledger)?;
-        }
+        let replaced = if self.log.is_none() { self.replace(&path, locks, ledger) } else { Ok(()) };
+        let occupied = match replaced {
+            Ok(()) => None,
+            Err(error @ FileError::Occupied { .. }) => Some(error),
+            Err(error) => return Err(error),
+        };
 
         ledger.set_stored(true);
         self.new_details.clear();
         self.written_locks = counts(locks);
         self.written_block = ledger.blocks.last().copied();
-        Ok(())
+
+        match occupied {
+            Some(error) if !std::mem::replace(&mut self.is_noted, true) => Err(error),
+            _ => Ok(()),
+        }
     }
 
     fn replace(&mut self, path: &Path, locks: &Both<Vec<LockHash>>, ledger: &mut Ledger) -> Result<(), FileError> {
         // The caches of version 0.1.0 have no mark, so only the key tells them from other files.
         let is_cache = |file: &mut File| Ok(skip_mark(file, MARK)? || Contents::read(file, &self.key).is_some());
-        match check_place(path, "the cache of this wallet", is_cache) {
-            Err(error @ FileError::Occupied { .. }) => {
-                if !std::mem::replace(&mut self.is_noted, true) {
-                    notice::note(format_args!("{error}. Without a cache every command takes longer"));
-                }
-                return Ok(());
-            }
-            result => result?,
-        }
+        check_place(path, "the cache of this wallet", is_cache)?;
 
         ledger.set_stored(false);
         self.log = Some(Log::create(path, &self.key, encode_entry(locks, Both::default(), &self.details, ledger))?);

@@ -1,12 +1,11 @@
-//! The files of a wallet, which survive a crash at any moment, and what is in them. Warnings and the points at which tests end the program are here
-//! too, because they are the library's other doors to the outside.
+//! The files of a wallet, which survive a crash at any moment, and what is in them. The points at which tests end the
+//! program are here too, because they are the library's other door to the outside.
 
 pub mod archive;
 pub mod armour;
 pub mod cache;
 pub mod failpoint;
 pub mod network;
-pub mod notice;
 pub mod replace;
 pub mod state_file;
 pub mod waiter;

@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::keys::PublicKey;
 
-use super::notice;
 use super::replace::{self, folder_of, real_path, write_atomically};
 use super::wallet_file::FileError;
 
@@ -127,13 +126,6 @@ impl<T: ContractState> StateFile<T> {
         let text = serde_json::to_string_pretty(&contents).map_err(invalid(&self.path, T::WHAT))?;
         write_atomically(&self.path, format!("{text}\n").as_bytes())?;
         Ok(())
-    }
-
-    /// Remembers a transaction that takes coins out of a contract. The chain shows it too, so it is sent even if the disk fails.
-    pub fn save_if_possible(&self) {
-        if let Err(error) = self.save() {
-            notice::warning(format_args!("{error}; the transaction is sent anyway"));
-        }
     }
 }
 

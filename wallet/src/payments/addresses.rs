@@ -15,7 +15,7 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 
 use super::{Result, Wallet};
-use crate::files::notice;
+use crate::events::WalletEvent;
 use crate::keys::{KeyPath, Keychain};
 use crate::ledger::{ChangeSet, GAP_LIMIT, Label, OwnedCoin, Snapshot};
 
@@ -44,8 +44,9 @@ impl Wallet {
         asked.min().map(|(_, lock)| self.address_to(lock))
     }
 
-    /// The lock for a payment from this wallet to itself. It was never shown before; [`OnlineWallet::send_out`](super::OnlineWallet::send_out) or [`Wallet::mark_given_out`]
-    /// marks it as given out. If a wallet restored from the words would not look that far, it is an older address that was never paid.
+    /// The lock for a payment from this wallet to itself. It was never shown before. Storing the payment, or
+    /// [`Wallet::mark_given_out`], marks it as given out. If a wallet restored from the words would not look that far,
+    /// it is an older address that was never paid.
     pub fn own_lock(&mut self) -> Result<LockHash> {
         Ok(self.addresses.lock(self.own_path(Keychain::Receive))?)
     }
@@ -88,10 +89,7 @@ impl Wallet {
 
     fn address_to_show(&mut self, index: u32) -> Result<Address> {
         if index >= self.reach(Keychain::Receive) {
-            notice::warning(format_args!(
-                "{GAP_LIMIT} addresses before this one are unused; a wallet restored from the recovery phrase \
-                 would not look this far until one of them is paid"
-            ));
+            self.events.emit(WalletEvent::AddressBeyondGap);
         }
         self.address_at(KeyPath { keychain: Keychain::Receive, index })
     }

@@ -7,7 +7,6 @@ use tally_primitives::units::Height;
 
 use super::Wallet;
 use super::dates::Dates;
-use crate::files::notice;
 use crate::ledger::{ChangeSet, EndedPayment, NotedPayment, Record, Snapshot, saturating_sum};
 use crate::orders::{FINAL_DEPTH, Place};
 use crate::policies::UnixTime;
@@ -31,7 +30,7 @@ impl Wallet {
         let records = snapshot.waiting.iter().chain(self.ledger.records()).filter(|_| !ended.is_empty());
         for txid in records.map(|record| record.txid).filter(|txid| ended.contains_key(txid) && is_incoming(txid)) {
             changes.ended.insert(txid, None);
-            changes.news.push(notice::as_note(format_args!("the lost payment {txid} is back")));
+            changes.news.push(format!("note: the lost payment {txid} is back"));
         }
         self.follow_notes(nodes, snapshot, &mut changes);
         changes
@@ -51,12 +50,12 @@ impl Wallet {
         let other = other.map(|other| format!(". {} pays the same address, perhaps in its place", other.txid));
         let received = old.received.checked_sub(old.spent).unwrap_or_default();
         let paid = old.spent.checked_sub(saturating_sum([old.received, old.fee])).unwrap_or_default();
-        changes.news.push(notice::as_warning(format_args!(
-            "the payment {} of {} TALLY is lost: a reorganisation took it out of the chain{}; look at `wallet history`",
+        changes.news.push(format!(
+            "warning: the payment {} of {} TALLY is lost: a reorganisation took it out of the chain{}; look at `wallet history`",
             old.txid,
             received.max(paid),
             other.unwrap_or_default()
-        )));
+        ));
         let time = Dates::ask(nodes, &self.params).of(old.height, old.time);
         let ended = EndedPayment { time, received, paid, replaced_by: None, is_reorganised: true, is_dropped: false };
         changes.ended.insert(old.txid, Some(ended));

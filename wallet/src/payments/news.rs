@@ -1,4 +1,5 @@
-//! What the owner reads about orders: a message when an attempt arrives or disappears, and the entries of the history for attempts that no node has.
+//! What the owner learns about orders: an event when an attempt arrives or disappears, and the entries of the history
+//! for attempts that no node has.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,63 +9,64 @@ use tally_primitives::units::Amount;
 use tally_rpc::error::FORBIDDEN;
 
 use super::Wallet;
-use super::outbox::Refusals;
-use crate::files::notice;
+use crate::events::{Absence, Advice, Difference, Loss, Obstacle, Outcome, PaymentEvent};
 use crate::ledger::{ChangeSet, EndReason, EndedPayment, Ending, Entry, Net, Snapshot, saturating_sum};
 use crate::orders::{Attempt, Fate, Order, Review, Status, StatusChange};
 use crate::sources::NodesError;
+
+/// Why nodes have not accepted transactions that the wallet sent again.
+pub(super) type Refusals = BTreeMap<Txid, NodesError>;
 
 /// The amount that each lock receives.
 type Payees = BTreeMap<LockHash, Amount>;
 
 impl Wallet {
     /// What the owner can do about an order that has a setback.
-    pub fn advice(&self, review: &Review<'_>, order: &Order) -> String {
-        // A contract's state file names its wallet.
+    pub fn advice(&self, review: &Review<'_>, order: &Order) -> Advice {
         if let Some(command) = order.contract() {
-            return format!("It funds a contract: `wallet {command}` decides how that goes on");
+            return Advice::ContinueContract { command: command.to_owned() };
         }
 
-        let id = order.id();
-        let reference = order.reference();
-        self.for_this_wallet(&match (review.substitute(order), review.blind_spot(order, &self.blind_spots)) {
-            (Some(txid), _) => format!(
-                "Your transaction {txid} pays one of its recipients. If that has paid order {id}, end it with \
-                 `wallet abandon {reference}`; if not, run `wallet retry {reference} --anyway`"
-            ),
-            (None, Some(spot)) => format!(
-                "The wallet cannot tell whether you have paid it in another way, because {spot}. Ask a node that has \
-                 all blocks; if you are sure that it is unpaid, run `wallet retry {reference} --anyway`"
-            ),
-            (None, None) => format!("To pay, run `wallet retry {reference}`, and never pay in another way"),
-        })
+        match (review.substitute(order), review.blind_spot(order, &self.blind_spots)) {
+            (Some(txid), _) => Advice::CheckSubstitute { order: order.reference(), txid },
+            (None, Some(spot)) => Advice::AskAnotherNode { order: order.reference(), spot: spot.clone() },
+            (None, None) => Advice::Retry { order: order.reference() },
+        }
     }
 
-    /// Names this wallet in the commands of a text.
-    pub(super) fn for_this_wallet(&self, text: &str) -> String {
-        text.replace("`wallet ", &format!("`{} ", self.command))
-    }
-
-    /// Prints the news. Labels and frozen coins move to the attempt that has arrived.
-    pub(super) fn tell_news(&self, news: &[StatusChange], refusals: &Refusals) -> ChangeSet {
+    /// Emits an event for each status change. Labels and frozen coins move to the attempt that has arrived.
+    pub(super) fn report_status_changes(
+        &self,
+        status_changes: &[StatusChange],
+        refusals: &Refusals,
+        is_for_contract: bool,
+    ) -> ChangeSet {
         let review = self.review();
         let mut changes = ChangeSet::default();
 
-        for piece in news {
-            let txid = piece.txid();
+        for change in status_changes {
+            let txid = change.txid();
             let Some(order) = self.book.order_with(&txid) else { continue };
             let Some(attempt) = order.attempt(&txid) else { continue };
-            match piece {
-                StatusChange::Arrived(_) => self.tell_arrived(order, attempt),
-                StatusChange::Unsent(_) => self.tell_unsent(order, txid, refusals),
+
+            let event = match change {
+                StatusChange::Arrived(_) => self.arrival_event(order, attempt),
+                // The contract's command decides whether to send it.
+                StatusChange::Unsent(_) if is_for_contract && !refusals.contains_key(&txid) => None,
+                StatusChange::Unsent(_) => Some(self.unsent_event(order, txid, refusals)),
                 StatusChange::Gone(_) => {
-                    let newest = order.payments().rfind(|other| news.contains(&StatusChange::Gone(other.txid)));
-                    self.tell_gone(&review, order, attempt, newest.map_or(txid, |newest| newest.txid));
+                    let is_gone = |other: &&Attempt| status_changes.contains(&StatusChange::Gone(other.txid));
+                    let newest = order.payments().rfind(is_gone).map_or(txid, |newest| newest.txid);
+                    let outcome = self.outcome_of_loss(&review, order, attempt, newest);
+                    Some(PaymentEvent::Gone { txid, cause: cause_of_loss(&review, attempt), outcome })
                 }
+            };
+            if let Some(event) = event {
+                self.events.emit(event);
             }
 
             let there = order.attempts().iter().rfind(|attempt| self.view.has(&attempt.txid));
-            if let Some(there) = there.filter(|_| !matches!(piece, StatusChange::Unsent(_))) {
+            if let Some(there) = there.filter(|_| !matches!(change, StatusChange::Unsent(_))) {
                 changes.merge(self.inherit_notes(order, there.txid));
             }
         }
@@ -86,112 +88,79 @@ impl Wallet {
         changes
     }
 
-    fn tell_arrived(&self, order: &Order, attempt: &Attempt) {
-        let (txid, amount) = (attempt.txid, saturating_sum(self.payees(&attempt.txid).into_values()));
-        let of = if amount > Amount::ZERO { format!(" of {amount} TALLY") } else { String::new() };
+    fn arrival_event(&self, order: &Order, attempt: &Attempt) -> Option<PaymentEvent> {
         let replaces_another = order.attempts().iter().any(|other| other.is_expected() && other.was_accepted());
-        let was_refused = !attempt.was_accepted() && !attempt.is_unanswered();
-
         if attempt.was_accepted() && replaces_another {
-            // The message about that one names this one.
-        } else if attempt.is_withdrawn || was_refused {
-            notice::warning(format_args!(
-                "your payment {txid}{of} has reached a node after all, although this wallet did not send it again: do not pay it again"
-            ));
+            // The event about that one names this one.
+            return None;
+        }
+
+        let was_refused = !attempt.was_accepted() && !attempt.is_unanswered();
+        let after = if attempt.is_withdrawn || was_refused {
+            Absence::NotSentAgain
         } else if attempt.was_accepted() {
-            notice::note(format_args!("your lost payment {txid}{of} is back: do not pay it again"));
+            Absence::Lost
         } else if attempt.is_cancellation {
-            notice::note(format_args!("your cancellation {txid} had no answer, but a node has it"));
+            Absence::UnansweredCancellation
         } else {
-            notice::note(format_args!("your payment {txid}{of} had no answer, but a node has it: do not pay it again"));
+            Absence::UnansweredPayment
+        };
+
+        let amount = saturating_sum(self.payees(&attempt.txid).into_values());
+        Some(PaymentEvent::Arrived { txid: attempt.txid, amount, after })
+    }
+
+    /// Only the outcome for the `newest` payment that is gone has advice.
+    fn outcome_of_loss(&self, review: &Review<'_>, order: &Order, attempt: &Attempt, newest: Txid) -> Outcome {
+        let status = review.status(order);
+        let payees = self.payees(&attempt.txid);
+
+        match (status, review.subject(order)) {
+            (Status::Pending | Status::Paid | Status::Settled | Status::Cancelling, _) if attempt.is_cancellation => {
+                Outcome::CancellationLost { is_paid: order.payments().any(|paid| self.view.has(&paid.txid)) }
+            }
+            (Status::Pending | Status::Paid | Status::Settled | Status::Unsent, Some(new)) => {
+                Outcome::Replaced(difference(&payees, &self.payees(&new.txid)))
+            }
+            (Status::Cancelling | Status::Cancelled, _) => Outcome::Cancelled,
+            (Status::Abandoned, _) => Outcome::Abandoned,
+            _ if order.terms().recipients.is_empty() => Outcome::OwnTransfer,
+            _ if attempt.txid != newest => Outcome::SameOrderAs(newest),
+            _ => Outcome::Unpaid {
+                order: order.id(),
+                amount: saturating_sum(payees.values().copied()),
+                partial: review.partial_payment(order).map(|other| difference(&payees, &self.payees(&other))),
+                may_confirm: status != Status::Failed,
+                advice: self.advice(review, order),
+            },
         }
     }
 
-    /// Only the warning about the `newest` payment that is gone gives advice.
-    fn tell_gone(&self, review: &Review<'_>, order: &Order, attempt: &Attempt, newest: Txid) {
-        let (txid, status) = (attempt.txid, review.status(order));
-        let what = match review.fate(txid) {
-            Fate::Blocked { by: Some(by) } => format!("has lost its coins to another transaction, {by}"),
-            Fate::Held if attempt.is_withdrawn => "has left the mempool".to_owned(),
-            Fate::Held => "is lost: it spends from a transaction that this wallet does not send again".to_owned(),
-            _ => "is lost: a coin that it spends does not exist now".to_owned(),
-        };
-        let payees = self.payees(&txid);
-        let wallet = &self.command;
-        let result = match (status, review.subject(order)) {
-            (Status::Pending | Status::Paid | Status::Settled, _) | (Status::Cancelling, _)
-                if attempt.is_cancellation =>
-            {
-                let is_paid = order.payments().any(|paid| self.view.has(&paid.txid));
-                (if is_paid { ": the payment that it should cancel is made after all" } else { "" }).to_owned()
-            }
-            (Status::Pending | Status::Paid | Status::Settled | Status::Unsent, Some(new)) => {
-                difference(&payees, &self.payees(&new.txid))
-            }
-            (Status::Cancelling | Status::Cancelled, _) => ". You have cancelled it".to_owned(),
-            (Status::Abandoned, _) => ". You have abandoned it".to_owned(),
-            _ if order.terms().recipients.is_empty() => {
-                return notice::note(format_args!(
-                    "your payment {txid} to yourself {what}; look at `{wallet} balance`"
-                ));
-            }
-            _ if txid != newest => format!(". It is the same order as {newest}"),
-            _ => {
-                let part = review.partial_payment(order).map(|other| difference(&payees, &self.payees(&other)));
-                let missing = match (part, saturating_sum(payees.into_values())) {
-                    (Some(part), _) => format!("{part}. Order {} is not paid", order.id()),
-                    (None, Amount::ZERO) => ". It has not arrived".to_owned(),
-                    (None, amount) => format!(". {amount} TALLY have not arrived"),
-                };
-                let future = if status == Status::Failed { "it cannot confirm" } else { "it may still confirm" };
-                let advice = self.advice(review, order);
-                format!("{missing}, and {future}. {advice}. To stop it, run `{wallet} cancel {txid}`")
-            }
-        };
-        notice::warning(format_args!("your payment {txid} {what}{result}"));
-    }
+    fn unsent_event(&self, order: &Order, txid: Txid, refusals: &Refusals) -> PaymentEvent {
+        let refused_parent = self.book.graph().inputs(&txid).map(|coin| coin.txid).find(|id| refusals.contains_key(id));
 
-    fn tell_unsent(&self, order: &Order, txid: Txid, refusals: &Refusals) {
-        let error = match (refusals.get(&txid), order.contract()) {
-            (Some(error), _) if error.is_unreachable() => return warn_of_doubt(txid),
-            (Some(error), _) => error,
-            // This very command decides.
-            (None, _) if self.is_contract_running => return,
-            (None, Some(command)) => {
-                return notice::warning(format_args!(
-                    "the node lacks your payment {txid} into a contract. `wallet {command}` sends it again if that is still safe"
-                ));
-            }
-            (None, None) => {
-                return notice::warning(format_args!(
-                    "your payment {txid} spends from a contract's payment that the node lacks, and is sent after it: do not pay it twice"
-                ));
-            }
+        let obstacle = match (refusals.get(&txid), refused_parent) {
+            (None, _) => match order.contract() {
+                Some(command) => Obstacle::Contract { command: command.to_owned() },
+                None => Obstacle::ContractParent,
+            },
+            (Some(error), _) if error.is_unreachable() => return PaymentEvent::Unanswered { txid },
+            (Some(_), Some(parent)) => Obstacle::RefusedParent(parent),
+            (Some(NodesError::Refused { source, .. }), None) if source.code == FORBIDDEN => Obstacle::ReadOnlyUser,
+            (Some(_), None) => Obstacle::Refused { can_sign: self.account.can_sign() },
         };
-
-        let coins: Vec<_> = self.book.graph().inputs(&txid).collect();
-        let way_out = match (coins.iter().find(|coin| refusals.contains_key(&coin.txid)), error) {
-            (Some(coin), _) => format!("it spends from {}, which is not accepted either", coin.txid),
-            (_, NodesError::Refused { source, .. }) if source.code == FORBIDDEN => {
-                "the node lets this user only read, and another one must send it".to_owned()
-            }
-            _ if !self.account.can_sign() => "the wallet that has the recovery phrase can take it back".to_owned(),
-            _ => format!("`{} cancel {txid}` takes it back", self.command),
-        };
-        notice::warning(format_args!(
-            "no node accepts your payment {txid} now, but it will be sent again: do not pay it twice; {way_out}"
-        ));
+        PaymentEvent::Unsent { txid, obstacle }
     }
 
     /// Nobody can say now what became of these attempts.
-    pub(super) fn warn_of_unanswered(&self) {
-        self.warn_of_unanswered_among(|_| true);
+    pub(super) fn report_unanswered(&self) {
+        self.report_unanswered_among(|_| true);
     }
 
-    pub(super) fn warn_of_unanswered_among(&self, is_meant: impl Fn(&Txid) -> bool) {
+    pub(super) fn report_unanswered_among(&self, is_meant: impl Fn(&Txid) -> bool) {
         for attempt in self.file.state().book.attempts() {
             if attempt.is_unanswered() && !attempt.is_withdrawn && is_meant(&attempt.txid) {
-                warn_of_doubt(attempt.txid);
+                self.events.emit(PaymentEvent::Unanswered { txid: attempt.txid });
             }
         }
     }
@@ -269,22 +238,25 @@ fn merge(present: Vec<Entry>, absent: Vec<Entry>) -> Vec<Entry> {
     merged
 }
 
-fn warn_of_doubt(txid: Txid) {
-    notice::warning(format_args!(
-        "your payment {txid} may have been sent: do not pay it again. The wallet sends it again until a node has it"
-    ));
+fn cause_of_loss(review: &Review<'_>, attempt: &Attempt) -> Loss {
+    match review.fate(attempt.txid) {
+        Fate::Blocked { by: Some(by) } => Loss::DoubleSpent { by },
+        Fate::Held if attempt.is_withdrawn => Loss::LeftMempool,
+        Fate::Held => Loss::ParentWithheld,
+        _ => Loss::CoinMissing,
+    }
 }
 
 /// How the attempt that pays `new` differs from the one that it has replaced.
-fn difference(old: &Payees, new: &Payees) -> String {
+fn difference(old: &Payees, new: &Payees) -> Difference {
     let missing = |from: &Payees, to: &Payees| {
         let less = |(lock, amount): (&LockHash, &Amount)| amount.checked_sub(to.get(lock).copied().unwrap_or_default());
         saturating_sum(from.iter().filter_map(less))
     };
     match (missing(old, new), missing(new, old)) {
-        (Amount::ZERO, Amount::ZERO) => ", which pays the same".to_owned(),
-        (Amount::ZERO, more) => format!(", which pays {more} TALLY more to others"),
-        (less, _) => format!(", which pays {less} TALLY less to its recipients"),
+        (Amount::ZERO, Amount::ZERO) => Difference::Same,
+        (Amount::ZERO, more) => Difference::More(more),
+        (less, _) => Difference::Less(less),
     }
 }
 

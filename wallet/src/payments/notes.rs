@@ -7,7 +7,7 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 
 use super::Wallet;
-use crate::files::notice;
+use crate::events::ProgressEvent;
 use crate::keys::Keychain;
 use crate::ledger::{ChangeSet, Entry, Snapshot, readable};
 use crate::orders::Order;
@@ -89,7 +89,7 @@ impl Wallet {
             }
         }
         if wanted.len() > MANY {
-            notice::note(format_args!("reading {} transactions; only the first time takes this long", wanted.len()));
+            self.events.emit(ProgressEvent::FetchingTransactions { count: wanted.len() });
         }
         for txid in wanted {
             match known(nodes.raw_transaction(&txid)) {

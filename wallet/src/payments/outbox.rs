@@ -2,34 +2,27 @@
 //!
 //! A new attempt takes three steps: the wallet file gets it, a node gets it, and the file gets the answer.
 //!
-//! The answer may never come: the connection breaks, or the program is killed. So every look at the chain [follows the
-//! orders](Wallet::follow_orders): it sends again what the node lacks, tells the owner what has changed, and forgets what is finished.
+//! The answer may never come: the connection breaks, or the program is killed. So every sync
+//! [follows the orders](Wallet::follow_orders), and sends again what the node lacks.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::collections::BTreeSet;
 
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 
 use super::plan::Payment;
-use super::{OnlineWallet, Result, Wallet, WalletError};
+use super::{OnlineWallet, Result, SyncOptions, Wallet, WalletError};
+use crate::events::FileEvent;
+use crate::files::failpoint;
 use crate::files::replace::FileLock;
-use crate::files::wallet_file::FileError;
-use crate::files::{failpoint, notice};
 use crate::ledger::{ChangeSet, OwnedCoin, Snapshot};
 use crate::orders::{
     Answer, Circumstances, CoinChoice, Command, Effect, Event, Order, OrderError, OrderId, Place, SendRequest, Sending,
     Signed, Stored, Terms, Transfers,
 };
 use crate::policies::UnixTime;
-use crate::sources::{Nodes, NodesError, Scope};
-
-/// How long a look waits for another process, if it has something to store. That process may be waiting for its owner's consent.
-const PATIENCE: Duration = Duration::from_secs(1);
-
-/// Why nodes have not accepted transactions that the wallet sent again.
-pub(super) type Refusals = BTreeMap<Txid, NodesError>;
+use crate::sources::{Nodes, NodesError};
 
 /// An attempt that keeps the rule, but that is only in memory. [`OnlineWallet::store_attempt`] is its next step.
 #[derive(Debug)]
@@ -91,8 +84,14 @@ impl OnlineWallet {
     }
 
     /// Sends the funding of a swap or channel. `contract` is the command that continues it.
-    pub fn send_funding(&mut self, lock: &FileLock, funding: &Transaction, contract: String) -> Result<()> {
-        let snapshot = self.wallet.sync_locked(lock, &mut self.nodes, Scope::Coins)?;
+    pub fn send_funding(
+        &mut self,
+        lock: &FileLock,
+        funding: &Transaction,
+        contract: String,
+        options: SyncOptions,
+    ) -> Result<()> {
+        let snapshot = self.wallet.sync_locked(lock, &mut self.nodes, options)?;
         let funding = self.wallet.planned_version(&funding.txid()).unwrap_or(funding).clone();
 
         let command = Command::Fund { terms: self.wallet.terms_of(&funding), contract };
@@ -200,7 +199,7 @@ impl OnlineWallet {
         if let Err(error) = self.wallet.record(lock, Event::BatchEnded { accepted, unsent })
             && has_unsent
         {
-            notice::warning(format_args!("the next command may send the remaining transactions: {error}"));
+            self.wallet.events.emit(FileEvent::BatchEndNotSaved { reason: error.to_string() });
         }
         failure.map_or(Ok(()), |(sending, error)| self.record_answer(lock, sending, Err(error)))
     }
@@ -222,7 +221,7 @@ impl OnlineWallet {
         if let Err(error) = self.wallet.record(lock, Event::Answered(sending, answer))
             && answer == Answer::Refused
         {
-            notice::warning(format_args!("the next command may send payment {txid} again: {error}"));
+            self.wallet.events.emit(FileEvent::RefusalNotSaved { txid, reason: error.to_string() });
         }
 
         sent.map_err(|source| match self.wallet.book.order_with(&txid) {
@@ -237,7 +236,7 @@ impl OnlineWallet {
         let is_unsent = |parent: &Txid| !wallet.view.has(parent) && wallet.review().to_send().contains(parent);
         let Err(error) = wallet.submit(nodes, &txid, is_unsent) else { return Ok(()) };
 
-        let has_looked = !error.is_unreachable() && wallet.look_again(nodes, &mut Snapshot::default()).is_ok();
+        let has_looked = !error.is_unreachable() && wallet.rescan(nodes, &mut Snapshot::default()).is_ok();
         if has_looked && wallet.view.has(&txid) { Ok(()) } else { Err(error) }
     }
 }
@@ -292,7 +291,12 @@ impl Wallet {
 
     /// Its owner has agreed to the fee, so the node need not suspect a mistake. A parent that `is_unsent` goes with it,
     /// because the child may pay for both.
-    fn submit(&self, nodes: &mut Nodes, txid: &Txid, is_unsent: impl Fn(&Txid) -> bool) -> Result<(), NodesError> {
+    pub(super) fn submit(
+        &self,
+        nodes: &mut Nodes,
+        txid: &Txid,
+        is_unsent: impl Fn(&Txid) -> bool,
+    ) -> Result<(), NodesError> {
         let graph = self.book.graph();
         let Some(transaction) = graph.get(txid) else { return Ok(()) };
 
@@ -300,119 +304,6 @@ impl Wallet {
             Some(parent) => nodes.submit_package(parent, transaction),
             None => nodes.submit_at_any_fee(transaction),
         }
-    }
-
-    fn look_again(&mut self, nodes: &mut Nodes, snapshot: &mut Snapshot) -> Result<Vec<Effect>> {
-        *snapshot = self.look_for(self.file.state().rows, nodes, Scope::Coins)?;
-        self.observe(nodes, snapshot)
-    }
-
-    /// Sends again what the node lacks, tells the owner the news, and forgets what is finished. Returns the snapshot after that.
-    pub(super) fn follow_orders(&mut self, nodes: &mut Nodes, mut snapshot: Snapshot) -> Result<Snapshot> {
-        let mut sends = self.observe(nodes, &snapshot)?;
-        self.earlier_doubts = self.book.doubts();
-        if self.is_dry_run || !self.has_work(&snapshot)? {
-            return Ok(snapshot);
-        }
-
-        let lock = match self.file.lock_within(if self.is_background { Duration::ZERO } else { PATIENCE }) {
-            // That process may be sending or cancelling the very payment that seems unsent.
-            Err(FileError::Locked { .. }) => {
-                self.warn_of_unanswered();
-                return Ok(snapshot);
-            }
-            // Without a lock nothing is stored, and the next look finds the same again.
-            lock => lock.ok(),
-        };
-        let before_lock = self.file.state().book.clone();
-        if self.file.refresh().is_ok() && self.file.state().book != before_lock {
-            sends = self.look_again(nodes, &mut snapshot)?;
-        }
-
-        let refusals = if self.may_resend { self.resend(nodes, &mut snapshot, sends)? } else { Refusals::new() };
-        let changes = self.conclude(lock.as_ref(), &snapshot, &refusals)?;
-        if lock.is_none_or(|lock| self.store(&lock, &changes).is_err()) {
-            self.file.remember(&changes);
-        }
-        Ok(snapshot)
-    }
-
-    /// Whether a look has anything to send, to tell or to store. Most have not, and need no lock.
-    fn has_work(&self, snapshot: &Snapshot) -> Result<bool> {
-        let review = self.review();
-        let has_unsent = self.may_resend && !review.unsent().is_empty();
-        let has_news = !snapshot.is_behind && !self.is_background && !review.news().is_empty();
-
-        let mut tidied = self.book.clone();
-        if !snapshot.is_behind {
-            tidied.handle(&mut self.view.clone(), Event::LookEnded)?;
-        }
-
-        // A higher tip alone is not worth a write, unless an order is open or its blocks concern this wallet.
-        let mut stored = self.file.state().book.clone();
-        let first_new = stored.highest_tip().unwrap_or_default().next();
-        if stored.orders().is_empty() && self.ledger.since(first_new).next().is_none() {
-            stored.note_tip(self.highest_tip);
-        }
-        Ok(has_unsent || has_news || tidied != stored)
-    }
-
-    fn resend(&mut self, nodes: &mut Nodes, snapshot: &mut Snapshot, effects: Vec<Effect>) -> Result<Refusals> {
-        let mut accepted = Vec::new();
-        let mut refusals = Refusals::new();
-        for effect in effects {
-            let Effect::Send(Sending { txid, .. }) = effect else { continue };
-            match self.submit(nodes, &txid, |parent| refusals.contains_key(parent)) {
-                Ok(()) => accepted.push(txid),
-                Err(error) => drop(refusals.insert(txid, error)),
-            }
-        }
-
-        if !accepted.is_empty() {
-            self.look_again(nodes, snapshot)?;
-        }
-        // A peer need not announce what it has just accepted.
-        accepted.retain(|txid| !self.view.has(txid));
-        for txid in accepted {
-            self.view = self.review().view_with(txid);
-        }
-        Ok(refusals)
-    }
-
-    /// Tells the news and tidies the book. Returns what else must be stored with it.
-    fn conclude(&mut self, lock: Option<&FileLock>, snapshot: &Snapshot, refusals: &Refusals) -> Result<ChangeSet> {
-        let mut changes = ChangeSet::default();
-        // A payment that seems lost may only be in a block that this node lacks.
-        if snapshot.is_behind {
-            self.warn_of_unanswered_among(|txid| refusals.contains_key(txid) && !self.view.has(txid));
-            return Ok(changes);
-        }
-
-        if !self.is_background {
-            let mut news = Vec::new();
-            for effect in self.handle(Event::OwnerLooks { has_resent: self.may_resend })? {
-                match effect {
-                    // With a full disk, the owner needs the news all the more. Advice names the order, so it stays safe.
-                    Effect::Store => drop(lock.map(|lock| self.store_new_doubts(lock))),
-                    Effect::Tell(piece) => news.push(piece),
-                    Effect::Send(_) => {}
-                }
-            }
-            changes = self.tell_news(&news, refusals);
-            self.handle(Event::NewsPrinted)?;
-        }
-
-        changes.merge(self.notes_of_ended());
-        self.handle(Event::LookEnded)?;
-        Ok(changes)
-    }
-
-    /// Everything else can wait for the end of the look.
-    fn store_new_doubts(&mut self, lock: &FileLock) -> Result<(), FileError> {
-        if self.book.doubts() == self.file.state().book.doubts() {
-            return Ok(());
-        }
-        self.store(lock, &ChangeSet::default())
     }
 
     /// Call this before printing the statuses of orders. It changes nothing while another process uses the wallet.

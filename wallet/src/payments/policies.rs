@@ -14,7 +14,7 @@ use tally_primitives::units::{Amount, Height};
 use super::partial::{PartialError, PartialInput, PartialTransaction};
 use super::plan::{OtherKeys, key_input};
 use super::{Result, Wallet, WalletError};
-use crate::files::notice;
+use crate::events::WalletEvent;
 use crate::files::replace::FileLock;
 use crate::keys::{KeyPath, Keychain, KeysError};
 use crate::ledger::{ChangeSet, CoinStatus, KnownPolicy, OwnedCoin, Snapshot, Withheld, sum};
@@ -227,11 +227,7 @@ impl Wallet {
         let in_use = self.policies().flat_map(|known| known.own.values()).max();
         let first_beyond = in_use.map_or(0, |last| last.saturating_add(1)).saturating_add(POLICY_GAP);
         if index >= first_beyond {
-            notice::warning(format_args!(
-                "no remembered policy has any of the {POLICY_GAP} policy keys before this one; a wallet restored from the recovery phrase would only \
-                 look this far with `wallet restore --gap {}`",
-                index.saturating_add(1)
-            ));
+            self.events.emit(WalletEvent::PolicyKeyBeyondGap { index });
         }
     }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use tally_primitives::hash::{LockHash, Txid};
 
 use super::Wallet;
+use crate::events::FileEvent;
 use crate::files::archive::{Archive, PART_SIZE};
-use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::ledger::{ChangeSet, Label, OldPayments};
@@ -32,10 +32,7 @@ impl Wallet {
         })?;
         self.book = book;
         if archived.is_some() && is_first {
-            let path = self.file.path.display();
-            notice::warning(format_args!(
-                "this wallet keeps its older purposes (idempotency keys) in {path}.receipts: back up both files"
-            ));
+            self.events.emit(FileEvent::ArchiveBegun { wallet: self.file.path.clone() });
         }
         Ok(())
     }
@@ -64,7 +61,7 @@ impl Wallet {
         self.archive()?.newest(self.params.genesis_hash(), count)
     }
 
-    /// The confirmed transaction that has settled a finished order, as of the last look.
+    /// The confirmed transaction that has settled a finished order, as of the last sync.
     pub fn find_settlement(&self, nodes: &mut Nodes, order: OrderId) -> Result<Option<Txid>, NodesError> {
         let of_policies = self.policy_records(nodes)?;
         let confirmed = self.ledger.records().chain(&of_policies).filter(|record| record.height.is_some());

@@ -21,16 +21,18 @@ use tally_rpc::client::Auth;
 use tally_rpc::node_file::NodeFile;
 use tally_wire::peer_address::PeerAddress;
 
-use super::ProgramError;
 use super::args::{Consent, Global};
+use super::event_printer::print_events;
 use super::formats::{self, first_line};
 use super::prompt::PassphraseSource;
+use super::{Notices, ProgramError};
+use crate::events::EventSink;
+use crate::files::network;
 use crate::files::replace::{folder_of, is_same_file, read_text, write_atomically};
 use crate::files::wallet_file::{Closed, FileError, Mark};
-use crate::files::{network, notice};
-use crate::payments::{OnlineWallet, Wallet};
+use crate::payments::{OnlineWallet, OrderHandling, SyncOptions, Wallet};
 use crate::sources::light::LightClient;
-use crate::sources::{Endpoint, Nodes, RpcNodes};
+use crate::sources::{Endpoint, Nodes, RpcNodes, Scope};
 
 const WALLET_VARIABLE: &str = "TALLY_WALLET";
 /// Nodes write 75 bytes.
@@ -62,6 +64,7 @@ pub struct Context {
     /// How advice names the wallet: as the owner did, or by its person. `None` for the one in the home directory.
     pub name: Option<PathBuf>,
     pub passphrase: PassphraseSource,
+    pub notices: Notices,
     pub json: bool,
     pub is_background: bool,
     /// Says whose wallet this is, if the program has chosen it.
@@ -74,16 +77,21 @@ pub struct Context {
 
 impl Context {
     /// Arguments come before the environment, then the settings, then defaults.
-    pub fn resolve(global: Global) -> Result<Context, ProgramError> {
+    pub fn resolve(global: Global, notices: &Notices) -> Result<Context, ProgramError> {
         let wallet = match &global.wallet {
             Some(path) => path.clone(),
             None => default_wallet()?,
         };
         let config = Config::load(&wallet)?;
-        Context::with_settings(wallet, config, global)
+        Context::with_settings(wallet, config, global, notices)
     }
 
-    pub(super) fn with_settings(wallet: PathBuf, mut config: Config, global: Global) -> Result<Context, ProgramError> {
+    pub(super) fn with_settings(
+        wallet: PathBuf,
+        mut config: Config,
+        global: Global,
+        notices: &Notices,
+    ) -> Result<Context, ProgramError> {
         let is_named = wallet_named(&global).is_some();
         let typed = typed_nodes(&global, &config.rpc)?;
         if !typed.is_empty() {
@@ -113,7 +121,8 @@ impl Context {
             wallet,
             is_named,
             name: global.wallet,
-            passphrase: PassphraseSource::new(global.passphrase_file),
+            passphrase: PassphraseSource::new(global.passphrase_file, notices),
+            notices: notices.clone(),
             json: global.json,
             is_background: global.background,
             note_on_opening: None,
@@ -177,6 +186,7 @@ impl Context {
             is_named: true,
             name: if is_same { self.name.clone() } else { Some(wallet.to_owned()) },
             passphrase,
+            notices: self.notices.clone(),
             json,
             is_background,
             note_on_opening: None,
@@ -202,17 +212,28 @@ impl Context {
         self.with_nodes(self.open()?)
     }
 
-    /// The same for a command that pays. A dry run sends nothing, not even what the node has forgotten.
-    pub fn paying(&self, consent: Consent) -> Result<OnlineWallet, ProgramError> {
-        let mut online = self.online()?;
-        online.wallet.may_resend = !consent.dry_run;
-        online.wallet.is_dry_run = consent.dry_run;
-        Ok(online)
+    pub fn with_nodes(&self, wallet: Wallet) -> Result<OnlineWallet, ProgramError> {
+        Ok(OnlineWallet { nodes: self.nodes(&wallet.params)?, wallet })
     }
 
-    pub fn with_nodes(&self, mut wallet: Wallet) -> Result<OnlineWallet, ProgramError> {
-        wallet.is_background = self.is_background;
-        Ok(OnlineWallet { nodes: self.nodes(&wallet.params)?, wallet })
+    /// Prints the events of this wallet and its nodes.
+    fn events(&self) -> EventSink {
+        print_events(&self.notices, &self.command())
+    }
+
+    pub fn sync_options(&self, scope: Scope) -> SyncOptions {
+        SyncOptions { is_background: self.is_background, ..SyncOptions::new(scope) }
+    }
+
+    /// For a command that pays. A dry run sends nothing, not even what the node has forgotten.
+    pub fn sync_options_for_paying(&self, consent: Consent) -> SyncOptions {
+        let orders = if consent.dry_run { OrderHandling::Observe } else { OrderHandling::Resend };
+        SyncOptions { orders, ..self.sync_options(Scope::Coins) }
+    }
+
+    /// For a command that continues a swap or channel.
+    pub fn sync_options_for_contract(&self) -> SyncOptions {
+        SyncOptions { is_for_contract: true, ..self.sync_options(Scope::Coins) }
     }
 
     /// Opens the wallet, and asks for its passphrase if it has one.
@@ -224,7 +245,7 @@ impl Context {
 
     pub fn open_without_cache(&self) -> Result<Wallet, ProgramError> {
         if let Some(note) = &self.note_on_opening {
-            notice::note(note);
+            self.notices.note(note);
         }
 
         let closed = Closed::read(&self.wallet)?;
@@ -236,11 +257,7 @@ impl Context {
             self.passphrase.forget(&self.wallet);
         }
 
-        let mut wallet = Wallet::without_cache(opened?, params)?;
-        // A damaged file of names must not prevent a payment to an address.
-        wallet.names = self.names_and_people().unwrap_or_default();
-        wallet.command = self.command();
-        Ok(wallet)
+        Ok(Wallet::without_cache(opened?, params, self.events())?)
     }
 
     /// Opens the wallet if that needs no question: for commands that also work without a wallet.
@@ -248,9 +265,7 @@ impl Context {
         let closed = Closed::read(&self.wallet).ok()?;
         let params = self.params(Some(closed.mark())).ok()?;
         let passphrase = if closed.is_encrypted() { Some(self.passphrase.without_asking().ok()??) } else { None };
-        let mut wallet = Wallet::new(closed.open(passphrase.as_ref()).ok()?, params).ok()?;
-        wallet.command = self.command();
-        Some(wallet)
+        Wallet::new(closed.open(passphrase.as_ref()).ok()?, params, self.events()).ok()
     }
 
     /// Makes the error about a mistyped address show how addresses of the wallet's own network begin. Addresses are read before the wallet is
@@ -275,6 +290,11 @@ impl Context {
             names.0.extend(read_names(path)?.0);
         }
         Ok(names)
+    }
+
+    /// The names for what commands print. A damaged file of names must not prevent a payment to an address.
+    pub fn readable_names(&self) -> Names {
+        self.names_and_people().unwrap_or_default()
     }
 
     /// Also the people of the wallet's local testnet, unless the owner uses their names for other addresses.
@@ -304,13 +324,14 @@ impl Context {
     pub fn nodes(&self, params: &Params) -> Result<Nodes, ContextError> {
         if !self.config.light.is_empty() {
             let Config { light, seed, proxy, .. } = self.config.clone();
-            let client = LightClient::new(light, &seed, proxy, params.clone(), self.wallet.clone());
+            let client = LightClient::new(light, &seed, proxy, params.clone(), self.wallet.clone(), self.events());
             return Ok(Nodes::Light(Box::new(client)));
         }
 
         let entries = if self.config.rpc.is_empty() { self.usual_nodes(params) } else { self.named_nodes() };
-        let endpoints = entries.iter().map(|entry| endpoint(entry, params)).collect::<Result<_, _>>()?;
-        Ok(Nodes::Rpc(Box::new(RpcNodes::new(endpoints, params))))
+        let endpoints = entries.iter().map(|entry| endpoint(entry, params, &self.notices)).collect::<Result<_, _>>()?;
+        let on_new_certificate = |text: &str| Notices::default().note(text);
+        Ok(Nodes::Rpc(Box::new(RpcNodes::new(endpoints, params, self.events(), on_new_certificate))))
     }
 
     /// This machine's own node if it runs, else the nodes of the wallet's local testnet.
@@ -419,14 +440,14 @@ pub(super) fn has_own_node(params: &Params) -> bool {
 
 /// The node of the command line, else this machine's, for a command without a wallet.
 pub(super) fn typed_endpoint(global: &Global, params: &Params) -> Result<Endpoint, ContextError> {
-    endpoint(&typed_nodes(global, &[])?.pop().unwrap_or_default(), params)
+    endpoint(&typed_nodes(global, &[])?.pop().unwrap_or_default(), params, &Notices::default())
 }
 
-fn endpoint(entry: &RpcEntry, params: &Params) -> Result<Endpoint, ContextError> {
+fn endpoint(entry: &RpcEntry, params: &Params, notices: &Notices) -> Result<Endpoint, ContextError> {
     let own = home().ok().map(|home| OwnNode::below(&home.join(&params.name)));
     let given = match (&entry.cookie, &entry.user) {
         (Some(path), _) => Some(cookie(path)?),
-        (None, Some(user)) => Some(Auth::UserPass { user: user.clone(), password: password(entry)? }),
+        (None, Some(user)) => Some(Auth::UserPass { user: user.clone(), password: password(entry, notices)? }),
         (None, None) => Auth::given(entry.token_file.clone(), entry.certificate.clone()),
     };
     let url = match entry.url.as_str() {
@@ -459,10 +480,10 @@ fn cookie(path: &Path) -> Result<Auth, ContextError> {
     Ok(Auth::UserPass { user: user.to_owned(), password: password.to_owned() })
 }
 
-fn password(entry: &RpcEntry) -> Result<String, ContextError> {
+fn password(entry: &RpcEntry, notices: &Notices) -> Result<String, ContextError> {
     if let Some(path) = &entry.password_file {
         // Keep its spaces: the node compares the password with its own settings, letter by letter.
-        return first_line(path).map(|line| line.trim_start_matches(BYTE_ORDER_MARK).to_owned());
+        return first_line(path, notices).map(|line| line.trim_start_matches(BYTE_ORDER_MARK).to_owned());
     }
     env::var(RPC_PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()).ok_or(ContextError::NoPassword)
 }

@@ -9,8 +9,8 @@ use qrcode::{EcLevel, QrCode};
 use tally_primitives::text::{self, BYTE_ORDER_MARK};
 use zeroize::Zeroizing;
 
+use super::Notices;
 use super::context::ContextError;
-use crate::files::notice;
 use crate::files::replace::read_limited;
 
 pub use super::table::render;
@@ -45,13 +45,13 @@ pub fn read_text_file(path: &Path, max_bytes: u64) -> Result<Zeroizing<String>, 
 
 /// The first line of a file that holds a secret, with the spaces and the byte order mark around it: an earlier version may have taken them for a
 /// part of the secret. [`crate::keys::words`] removes them.
-pub fn first_line(path: &Path) -> Result<Zeroizing<String>, ContextError> {
+pub fn first_line(path: &Path, notices: &Notices) -> Result<Zeroizing<String>, ContextError> {
     let bytes = File::open(path).and_then(|file| read_limited(file, MAX_SECRET_BYTES));
     let is_marked = bytes.as_ref().is_ok_and(|bytes| bytes.starts_with("\u{feff}".as_bytes()));
     let text = decode(path, bytes)?;
     let line = text.lines().next().unwrap_or_default();
     if line.trim().is_empty() && !text.trim().is_empty() {
-        notice::note(format!("only the first line of {} counts, and it is empty", path.display()));
+        notices.note(format!("only the first line of {} counts, and it is empty", path.display()));
     }
     let mut secret = Zeroizing::new(String::with_capacity(BYTE_ORDER_MARK.len_utf8() + line.len()));
     if is_marked {

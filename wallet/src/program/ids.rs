@@ -8,7 +8,7 @@ use tally_primitives::human::ShortId;
 use tally_primitives::transaction::OutPoint;
 
 use super::{Context, Result};
-use crate::payments::{OnlineWallet, few};
+use crate::payments::{OnlineWallet, OrderHandling, SyncOptions, few};
 use crate::sources::Scope;
 
 /// Fewer digits could be the number of an order.
@@ -115,9 +115,9 @@ fn candidates<'a>(context: &Context, typed: impl IntoIterator<Item = &'a TypedTx
 
     // This look sends nothing and reports no news: both are for the command itself to decide.
     let OnlineWallet { mut wallet, mut nodes } = context.online()?;
-    wallet.is_dry_run = true;
-    wallet.is_background = true;
-    let snapshot = wallet.sync(&mut nodes, Scope::History)?;
+    let options =
+        SyncOptions { orders: OrderHandling::Observe, is_background: true, ..SyncOptions::new(Scope::History) };
+    let snapshot = wallet.sync(&mut nodes, options)?;
 
     let mut known: BTreeSet<Txid> = snapshot.history.iter().map(|entry| entry.txid).collect();
     known.extend(snapshot.coins.iter().map(|coin| coin.outpoint.txid));

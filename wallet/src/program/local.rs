@@ -13,8 +13,7 @@ use tally_process::testnet::{self, LocalTestnet, elsewhere};
 
 use super::args::{Arguments, Command, Global};
 use super::context::{Config, Context, ContextError, default_wallet};
-use super::{ProgramError, person};
-use crate::files::notice;
+use super::{Notices, ProgramError, person};
 use crate::files::replace::is_same_file;
 use crate::files::wallet_file::FileError;
 use crate::payments::WalletError;
@@ -25,19 +24,20 @@ use crate::sources::NodesError;
 const STAND_IN: &str = "alice";
 
 /// Chooses the wallet of a command, and resolves its settings.
-pub fn context_for(command: &Command, global: Global) -> Result<Context, ProgramError> {
+pub fn context_for(command: &Command, global: Global, notices: &Notices) -> Result<Context, ProgramError> {
     let may_be_person = !matches!(command, Command::Create(_) | Command::Restore(_));
     let typed = global.wallet.clone();
-    if let Some(wallet) = typed.as_deref().filter(|_| may_be_person).and_then(wallet_of_person) {
-        let mut context = context_of_person(wallet, global)?;
+    if let Some(wallet) = typed.as_deref().filter(|_| may_be_person).and_then(|typed| wallet_of_person(typed, notices))
+    {
+        let mut context = context_of_person(wallet, global, notices)?;
         context.name = typed;
         return Ok(context);
     }
-    let Some(wallet) = stand_in(command, &global) else { return Context::resolve(global) };
+    let Some(wallet) = stand_in(command, &global) else { return Context::resolve(global, notices) };
 
     // A file of that name would come before the person.
     let name = if Path::new(STAND_IN).is_file() { wallet.clone() } else { STAND_IN.into() };
-    let mut context = context_of_person(wallet, global)?;
+    let mut context = context_of_person(wallet, global, notices)?;
     context.is_named = false;
     context.name = Some(name);
 
@@ -47,30 +47,30 @@ pub fn context_for(command: &Command, global: Global) -> Result<Context, Program
         Command::Swap(_) | Command::Channel(_) | Command::Partial(_) | Command::Combine(_) => {
             context.note_on_opening = Some(note);
         }
-        _ => notice::note(note),
+        _ => notices.note(note),
     }
     Ok(context)
 }
 
-fn context_of_person(wallet: PathBuf, global: Global) -> Result<Context, ProgramError> {
+fn context_of_person(wallet: PathBuf, global: Global, notices: &Notices) -> Result<Context, ProgramError> {
     elsewhere::note_skipped();
     let config = person::settings(&wallet, global.network.as_deref())?;
-    Context::with_settings(wallet.clone(), config, Global { wallet: Some(wallet), ..global })
+    Context::with_settings(wallet.clone(), config, Global { wallet: Some(wallet), ..global }, notices)
 }
 
 /// The second wallet of a command.
-pub fn file_or_person(typed: &Path) -> Result<PathBuf, ProgramError> {
-    let Some(wallet) = wallet_of_person(typed) else { return Ok(typed.to_owned()) };
+pub fn file_or_person(typed: &Path, notices: &Notices) -> Result<PathBuf, ProgramError> {
+    let Some(wallet) = wallet_of_person(typed, notices) else { return Ok(typed.to_owned()) };
     person::settings(&wallet, None).map(|_| wallet)
 }
 
 /// `--wallet alice` means the wallet of that person, unless there is a file of this name. The owner may have meant a
 /// wallet in another directory, so this says what it has chosen.
-fn wallet_of_person(typed: &Path) -> Option<PathBuf> {
+fn wallet_of_person(typed: &Path, notices: &Notices) -> Option<PathBuf> {
     let person = typed.to_str().filter(|_| is_missing(typed) || typed.is_dir())?;
     let wallet = testnet::wallet_of(person)?;
 
-    notice::note(format_args!("{} is {}, of the local testnet", typed.display(), wallet.display()));
+    notices.note(format_args!("{} is {}, of the local testnet", typed.display(), wallet.display()));
     Some(wallet)
 }
 

@@ -7,10 +7,12 @@
 pub mod args;
 pub mod commands;
 mod context;
+mod event_printer;
 mod flow;
 pub mod formats;
 pub mod ids;
 mod local;
+mod notices;
 mod person;
 pub mod prompt;
 mod recipients;
@@ -56,6 +58,7 @@ use commands::{Printed, SweepError};
 use prompt::PromptError;
 
 pub use context::{ConfigError, Context, ContextError, command_for};
+pub use notices::Notices;
 
 /// The newest versions of the files that this program writes. It reads older ones too.
 pub const FORMATS: [(&str, u64); 2] =
@@ -73,7 +76,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Err(error) => return wrong_usage(&error, &words),
     };
     let typed = context::command_with(context::wallet_named(&arguments.global));
-    let context = match local::context_for(&arguments.command, arguments.global) {
+    let context = match local::context_for(&arguments.command, arguments.global, &Notices::default()) {
         Ok(context) => context,
         Err(error) => return fail(&error, &typed, &words),
     };

@@ -12,9 +12,8 @@ use tally_process::lines::{self, draw};
 use tally_process::system::is_input_waiting;
 use zeroize::Zeroizing;
 
-use super::ProgramError;
 use super::formats::first_line;
-use crate::files::notice;
+use super::{Notices, ProgramError};
 use crate::files::wallet_file::Passphrase;
 use crate::keys::{Words, hide_in_debug};
 
@@ -49,13 +48,14 @@ pub struct PassphraseSource {
     file: Option<PathBuf>,
     /// What was typed for each wallet. A command that opens a wallet several times asks once.
     typed: Rc<RefCell<BTreeMap<PathBuf, Zeroizing<String>>>>,
+    notices: Notices,
 }
 
 hide_in_debug!(PassphraseSource);
 
 impl PassphraseSource {
-    pub fn new(file: Option<PathBuf>) -> PassphraseSource {
-        PassphraseSource { file, typed: Rc::default() }
+    pub fn new(file: Option<PathBuf>, notices: &Notices) -> PassphraseSource {
+        PassphraseSource { file, typed: Rc::default(), notices: notices.clone() }
     }
 
     pub fn existing(&self, wallet: &Path) -> Result<Passphrase, ProgramError> {
@@ -85,7 +85,7 @@ impl PassphraseSource {
     /// The passphrase, if no question is needed.
     pub fn without_asking(&self) -> Result<Option<Passphrase>, ProgramError> {
         if let Some(path) = &self.file {
-            return Ok(Some(Passphrase::new(first_line(path)?)));
+            return Ok(Some(Passphrase::new(first_line(path, &self.notices)?)));
         }
         Ok(variable(PASSPHRASE_VARIABLE).map(Passphrase::new))
     }
@@ -97,9 +97,9 @@ fn variable(name: &str) -> Option<Zeroizing<String>> {
 }
 
 /// A new passphrase for an existing wallet: from `file`, the environment or the terminal.
-pub fn next_passphrase(file: Option<&Path>) -> Result<Passphrase, ProgramError> {
+pub fn next_passphrase(file: Option<&Path>, notices: &Notices) -> Result<Passphrase, ProgramError> {
     let known = match file {
-        Some(path) => Some(first_line(path)?),
+        Some(path) => Some(first_line(path, notices)?),
         None => variable(NEW_PASSPHRASE_VARIABLE),
     };
     let instead = "give --new-passphrase-file FILE, or set TALLY_NEW_PASSPHRASE";
@@ -188,8 +188,8 @@ pub fn ask_either(question: &str, words: [&'static str; 2]) -> Result<&'static s
 }
 
 /// Shows the risks and asks whether to continue. Scripts continue without a question: the warnings are in their log.
-pub fn accept_risks(risks: &[String], yes: bool, undone: &'static str) -> Result<(), ProgramError> {
-    risks.iter().for_each(notice::warning);
+pub fn accept_risks(notices: &Notices, risks: &[String], yes: bool, undone: &'static str) -> Result<(), ProgramError> {
+    risks.iter().for_each(|risk| notices.warning(risk));
     agree("Continue anyway?", risks.is_empty() || yes || !is_interactive(), undone)
 }
 

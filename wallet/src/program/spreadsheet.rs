@@ -12,8 +12,7 @@ use unicode_normalization::char::is_combining_mark;
 
 use super::args::parse_send_amount;
 use super::recipients::Payee;
-use super::{ProgramError, Result, formats};
-use crate::files::notice;
+use super::{Notices, ProgramError, Result, formats};
 use crate::ledger::LabelError;
 use crate::payments::addresses::PaymentRequest;
 use crate::payments::few;
@@ -33,20 +32,20 @@ const MAX_NAMED: usize = 10;
 
 /// Reads the recipients from a spreadsheet table. All of it is checked before anything is sent. An error explains the first wrong line, and gives the
 /// numbers of the others.
-pub fn read(path: &Path, params: &Params, names: &Names) -> Result<Vec<Payee>> {
+pub fn read(path: &Path, params: &Params, names: &Names, notices: &Notices) -> Result<Vec<Payee>> {
     let text = formats::read_text_file(path, MAX_TABLE_BYTES)?;
-    parse(&text, params, names)
+    parse(&text, params, names, notices)
         .map_err(|problem| ProgramError::Usage { problem: format!("{}: {problem}", shell::word(path)) })
 }
 
-fn parse(text: &str, params: &Params, names: &Names) -> Result<Vec<Payee>, String> {
+fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Result<Vec<Payee>, String> {
     let table = read_table(text).map_err(|error| error.to_string())?;
     let begins_with_name = |row: &TableRow| row.cell(0).parse().is_ok_and(|name| !names.addresses_of(&name).is_empty());
     let heading = table.rows.first().filter(|row| is_heading(row) && !begins_with_name(row));
     let rows = &table.rows[usize::from(heading.is_some())..];
     let columns = match heading {
         Some(heading) => {
-            Columns::named(heading, rows).map_err(|problem| format!("line {}: {problem}", heading.line))?
+            Columns::named(heading, rows, notices).map_err(|problem| format!("line {}: {problem}", heading.line))?
         }
         None => Columns::USUAL,
     };
@@ -132,7 +131,7 @@ impl Columns {
     const USUAL: Columns = Columns { address: 0, amount: Some(1), label: Some(2), is_in_notches: false, count: 3 };
 
     /// Finds the columns by their headings. Others are ignored.
-    fn named(heading: &TableRow, rows: &[TableRow]) -> Result<Columns, String> {
+    fn named(heading: &TableRow, rows: &[TableRow], notices: &Notices) -> Result<Columns, String> {
         let all = 0..heading.cells.len();
         let called =
             |list: &str| all.clone().filter(|column| has_word(heading.cell(*column), list)).collect::<Vec<_>>();
@@ -167,7 +166,7 @@ impl Columns {
             }
         }
         let amount = only(if amounts.is_empty() { &numbers } else { &amounts }, "amount")?;
-        amount.map_or(Ok(()), |column| check_amount_heading(heading.cell(column)))?;
+        amount.map_or(Ok(()), |column| check_amount_heading(heading.cell(column), notices))?;
         let is_foreign = |cell: &str| !cell.is_empty() && !cell.eq_ignore_ascii_case("tally");
         if let Some(column) = called(UNIT_WORDS).into_iter().find(|column| holding(is_foreign).contains(column)) {
             return Err(format!(
@@ -187,7 +186,7 @@ impl Columns {
 }
 
 /// Refuses a heading that may mean another unit or another number. A heading in an unknown language counts if its column is the only one with numbers.
-fn check_amount_heading(heading: &str) -> Result<(), String> {
+fn check_amount_heading(heading: &str, notices: &Notices) -> Result<(), String> {
     let has_sign = heading.contains(|sign: char| "$€£¥₿%#".contains(sign) || sign.is_ascii_digit());
     let is_known = |word: &String| has_word(word, AMOUNT_WORDS) || has_word(word, HARMLESS_WORDS);
     let is_clear = match has_word(heading, AMOUNT_WORDS) {
@@ -200,7 +199,7 @@ fn check_amount_heading(heading: &str) -> Result<(), String> {
         return Err(format!("the column '{heading}' may not hold amounts of TALLY: if it does, call it amount"));
     }
     if !has_word(heading, AMOUNT_WORDS) {
-        notice::note(format_args!("the column '{heading}' is read as amounts of TALLY"));
+        notices.note(format_args!("the column '{heading}' is read as amounts of TALLY"));
     }
     Ok(())
 }

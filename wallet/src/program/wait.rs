@@ -14,7 +14,7 @@ use tally_process::testnet::LocalTestnet;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::fate::{Rival, TransactionFate};
 
-use crate::files::notice;
+use super::Notices;
 use crate::files::replace::read_text;
 
 /// The pause between looks grows with the time waited: a testnet answers quickly, and a public node is not flooded.
@@ -137,6 +137,7 @@ pub(super) fn poll(
     mut txid: Txid,
     args: WaitArgs,
     testnet: Option<&LocalTestnet>,
+    notices: &Notices,
     mut look: impl FnMut(Txid, Duration) -> Result<Progress, WaitError>,
 ) -> Result<Confirmed, WaitError> {
     let wanted = args.wait.unwrap_or(1);
@@ -151,7 +152,7 @@ pub(super) fn poll(
         if let Ok(Progress::Unconfirmed(newest) | Progress::Confirmed(Confirmed { txid: newest, .. })) = progress {
             last_answer = Instant::now();
             if newest != txid {
-                notice::note(format_args!("transaction {newest} has replaced it, and pays the same recipients"));
+                notices.note(format_args!("transaction {newest} has replaced it, and pays the same recipients"));
                 txid = newest;
             }
         }
@@ -166,7 +167,7 @@ pub(super) fn poll(
         };
 
         let obstacles = testnet.map(obstacles).unwrap_or_default();
-        obstacles.iter().filter(|line| !reported.contains(*line)).for_each(notice::note);
+        obstacles.iter().filter(|line| !reported.contains(*line)).for_each(|line| notices.note(line));
         reported = obstacles;
 
         // A single look may fall into the middle of a reorg or of a fee bump.

@@ -25,7 +25,7 @@ use tally_rpc::error::{
 };
 use tally_rpc::transaction::{InputInfo, OutputInfo, PackageResult, SpendInfo, TransactionInfo};
 
-use crate::files::notice;
+use crate::events::{Disagreement, EventSink, SourceEvent};
 use crate::keys::KeysError;
 
 pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain};
@@ -305,6 +305,7 @@ pub struct RpcNodes {
     is_compared: bool,
     /// See [`RpcNodes::with_one`].
     is_bound: bool,
+    events: EventSink,
 }
 
 #[derive(Debug)]
@@ -328,10 +329,11 @@ impl Node {
 }
 
 impl RpcNodes {
-    /// Connects to nobody yet.
-    pub fn new(endpoints: Vec<Endpoint>, params: &Params) -> RpcNodes {
+    /// Connects to nobody yet. The TLS client calls `on_new_certificate` with a message when it trusts a certificate
+    /// for the first time. It accepts only a plain function, so that message cannot go to `events`.
+    pub fn new(endpoints: Vec<Endpoint>, params: &Params, events: EventSink, on_new_certificate: fn(&str)) -> RpcNodes {
         let node = |endpoint: Endpoint| {
-            let client = Client::new(endpoint.url.clone(), endpoint.auth.clone()).telling(|text| notice::note(text));
+            let client = Client::new(endpoint.url.clone(), endpoint.auth.clone()).telling(on_new_certificate);
             Node { endpoint, client, is_checked: false, is_running: false }
         };
         RpcNodes {
@@ -341,6 +343,7 @@ impl RpcNodes {
             genesis: params.genesis_hash(),
             is_compared: false,
             is_bound: false,
+            events,
         }
     }
 
@@ -477,18 +480,18 @@ impl RpcNodes {
         self.is_compared = true;
         let ours = self.nodes[self.current].client.url();
         let others = self.nodes.iter().filter(|node| node.client.url() != ours).map(|node| node.endpoint.clone());
-        let doubts = thread::scope(|scope| {
+        let disagreements = thread::scope(|scope| {
             let ask = |other: Endpoint| {
                 threads::beside(scope, move || {
                     let client = Client::with_timeouts(other.url, other.auth, PATIENCE);
-                    doubt(&client, height, tip).map(|doubt| (client.url().to_owned(), doubt))
+                    find_disagreement(&client, height, tip).map(|found| (client.url().to_owned(), found))
                 })
             };
             let asked: Vec<_> = others.map(ask).collect();
             asked.into_iter().filter_map(|thread| thread.join().ok().flatten()).collect::<Vec<_>>()
         });
-        for (url, doubt) in doubts {
-            notice::warning(format_args!("the nodes at {ours} and {url} disagree: {doubt}"));
+        for (other, disagreement) in disagreements {
+            self.events.emit(SourceEvent::NodesDisagree { first: ours.to_owned(), other, disagreement });
         }
     }
 
@@ -516,12 +519,11 @@ impl RpcNodes {
 }
 
 /// How a node's chain differs from one with this best block.
-fn doubt(client: &Client, height: Height, tip: BlockHash) -> Option<String> {
-    let hash = client.block_hash(height).ok()?;
-    if hash != tip {
-        return Some(format!("they have different blocks at height {height}; wait before you rely on new payments"));
+fn find_disagreement(client: &Client, height: Height, tip: BlockHash) -> Option<Disagreement> {
+    if client.block_hash(height).ok()? != tip {
+        return Some(Disagreement::Fork { height });
     }
+
     let best = client.block_count().ok()?;
-    (best > height.saturating_add(USUAL_LEAD))
-        .then(|| format!("the first knows {height} blocks, the other {best}; what is shown may be out of date"))
+    (best > height.saturating_add(USUAL_LEAD)).then_some(Disagreement::OtherIsAhead { first: height, other: best })
 }

@@ -25,7 +25,7 @@ use self::index::{AddressIndex, turn_page};
 use self::round::{Break, Round};
 use super::light::LightError;
 use super::{Nodes, NodesError, RpcNodes};
-use crate::files::notice::Progress;
+use crate::events::{EventSink, ProgressEvent};
 use crate::keys::{Addresses, KeyPath};
 use crate::ledger::{ChangeSet, Covered, KnownBlock, Ledger, Rows, Snapshot};
 
@@ -59,7 +59,10 @@ pub fn scan_chain(
             let (update, changes) = client.sync(addresses, rows, wallet)?;
             Ok(Snapshot { changes, ..ledger.apply(update).ok_or(NodesError::Overflow)? })
         }
-        Nodes::Rpc(nodes) => nodes.with_one(|node| scan(addresses, ledger, rows, scope, node)),
+        Nodes::Rpc(nodes) => {
+            let events = nodes.events.clone();
+            nodes.with_one(|node| scan(addresses, ledger, rows, scope, node, &events))
+        }
     }
 }
 
@@ -69,6 +72,7 @@ fn scan(
     rows: Rows,
     scope: Scope,
     node: &mut dyn AddressIndex,
+    events: &EventSink,
 ) -> Result<Snapshot, NodesError> {
     let gap_until = node.snapshot_height()?;
     if gap_until.is_some() {
@@ -85,9 +89,11 @@ fn scan(
         has_missed_transfer: false,
         unverified: Unverified::default(),
         incomplete: BTreeSet::new(),
-        progress: Progress::start(),
+        events,
     };
+    events.emit(ProgressEvent::ScanStarted);
     let found = scan.run(scope);
+    events.emit(ProgressEvent::ScanEnded);
 
     // The next scan must not build on a ledger that may lack something.
     if gap_until.is_some() || !scan.unverified.addresses.is_empty() || !scan.incomplete.is_empty() {
@@ -108,7 +114,7 @@ struct Scan<'a> {
     unverified: Unverified,
     /// Addresses whose coins the next round must list again.
     incomplete: BTreeSet<KeyPath>,
-    progress: Progress,
+    events: &'a EventSink,
 }
 
 /// Addresses whose coins were listed while the chain moved. The lists lack the coins that were spent up to these tips.

@@ -1,10 +1,11 @@
 //! The files that light mode keeps beside the wallet. If they are truncated, changed, or of another wallet, that costs time and nothing else.
 
 use std::fs;
+use std::sync::mpsc;
 
 use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::Transaction;
-use tally_wallet::files::notice;
+use tally_wallet::events::{EventSink, FileEvent, WalletEvent};
 use tally_wallet::sources::light::chain::HeaderChain;
 use tally_wallet::sources::light::memory::{Findings, Memory};
 
@@ -14,7 +15,7 @@ use super::peer::TestPeer;
 
 fn memory(directory: &tempfile::TempDir, owner: u8) -> Memory {
     let genesis = params().genesis_hash();
-    Memory::new(&directory.path().join("w"), LockHash::from_bytes([owner; 32]), genesis)
+    Memory::new(&directory.path().join("w"), LockHash::from_bytes([owner; 32]), genesis, EventSink::new(drop))
 }
 
 fn loaded(directory: &tempfile::TempDir, owner: u8) -> (HeaderChain, Findings) {
@@ -86,13 +87,17 @@ fn other_files_in_their_place_survive() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join(name);
         fs::write(&path, [7; 200]).unwrap();
-        let mut kept = memory(&directory, 1);
-        let ((), notices) = notice::collect(|| {
-            kept.load(&mut HeaderChain::new(params())).unwrap();
-            kept.save(&wallet.chain, &wallet.findings).unwrap();
-            kept.save(&wallet.chain, &wallet.findings).unwrap();
-        });
-        assert!(notices.len() == 1 && notices[0].contains(name), "{notices:?}");
+        let (sender, events) = mpsc::channel();
+        let sink = EventSink::new(move |event| sender.send(event).unwrap());
+        let mut kept = Memory::new(&directory.path().join("w"), LockHash::ZERO, params().genesis_hash(), sink);
+
+        kept.load(&mut HeaderChain::new(params())).unwrap();
+        kept.save(&wallet.chain, &wallet.findings).unwrap();
+        kept.save(&wallet.chain, &wallet.findings).unwrap();
+
+        let events: Vec<WalletEvent> = events.try_iter().collect();
+        let [WalletEvent::File(FileEvent::LightFileOccupied(error))] = &events[..] else { panic!("{events:?}") };
+        assert!(error.to_string().contains(name), "{error}");
         assert_eq!(fs::read(&path).unwrap(), [7; 200]);
     }
 }

@@ -8,6 +8,7 @@ use tally_launch::socks::{Guests, SocksServer};
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
+use tally_wallet::events::EventSink;
 use tally_wallet::keys::Keychain;
 use tally_wallet::sources::light::chain::HeaderChain;
 use tally_wallet::sources::light::memory::Memory;
@@ -82,7 +83,9 @@ fn a_sweep_looks_for_each_account_by_itself() {
     let swept = run(&["sweep", "--words-file", "words", "--yes"]);
     // The wallet's own findings are still there, and the next command continues from them.
     let mut headers = HeaderChain::new(params());
-    let kept = Memory::new(&directory.path().join("w"), own, params().genesis_hash()).load(&mut headers).unwrap();
+    let kept = Memory::new(&directory.path().join("w"), own, params().genesis_hash(), EventSink::new(drop))
+        .load(&mut headers)
+        .unwrap();
     assert_eq!(kept.scanned.unwrap().height, headers.height());
     let coins = run(&["coins"]);
     let [pending, confirmed] = &coins.as_array().unwrap()[..] else { panic!("two coins: {coins}") };

@@ -16,7 +16,6 @@ use tally_process::lines::is_capable;
 use tally_process::shell;
 
 use super::{Printed, look};
-use crate::files::notice;
 use crate::keys::{KeyPath, Keychain};
 use crate::ledger::{ChangeSet, CoinStatus, GAP_LIMIT, Label, export_labels, import_labels};
 use crate::payments::addresses::PaymentRequest;
@@ -81,21 +80,21 @@ pub struct AddressesArgs {
 
 pub(super) fn show_address(context: &Context, options: &AddressArgs) -> Result<Printed> {
     let mut online = context.online()?;
-    learn_used(&mut online)?;
+    learn_used(context, &mut online)?;
     let address = if options.new { online.wallet.new_address()? } else { online.wallet.unused_address()? };
     Ok(Printed::new(context, &json!({ "address": address }), address.to_string()))
 }
 
 /// Finds the payments of a wallet that was just made from words or a public key, also beyond `gap` unused addresses. Says whether a node
 /// answered; if none did, the next command finds them.
-pub(super) fn find_payments(online: &mut OnlineWallet, gap: u32) -> Result<bool> {
-    match online.sync(Scope::Coins) {
+pub(super) fn find_payments(context: &Context, online: &mut OnlineWallet, gap: u32) -> Result<bool> {
+    match online.sync(context.sync_options(Scope::Coins)) {
         Err(WalletError::Nodes(error)) if error.is_unreachable() => {
-            notice::warning(
+            context.notices.warning(
                 "no node can be reached, so the transactions and the used addresses of this wallet are not known: run `wallet balance` when one can",
             );
             if gap > GAP_LIMIT {
-                notice::warning(format_args!(
+                context.notices.warning(format_args!(
                     "without a node, transactions beyond {gap} unused addresses cannot be found"
                 ));
             }
@@ -108,7 +107,7 @@ pub(super) fn find_payments(online: &mut OnlineWallet, gap: u32) -> Result<bool>
     }
     let rows = &online.wallet.file.state().rows;
     if rows.receive.used == 0 && rows.change.used == 0 {
-        notice::note(
+        context.notices.note(
             "no payment to this wallet was found. If there should be one: does the recovery phrase have a BIP 39 passphrase (--extension), is it the right network, \
              and were many addresses given out that nobody has paid (`--gap 1000` looks beyond them)?",
         );
@@ -118,10 +117,10 @@ pub(super) fn find_payments(online: &mut OnlineWallet, gap: u32) -> Result<bool>
 
 /// Asks a node which addresses are used; the coins come with the answer, so the next command need not find them again. If no node answers, the
 /// wallet goes by what it remembers, and says so.
-fn learn_used(online: &mut OnlineWallet) -> Result<()> {
-    match online.sync(Scope::Coins) {
+fn learn_used(context: &Context, online: &mut OnlineWallet) -> Result<()> {
+    match online.sync(context.sync_options(Scope::Coins)) {
         Err(WalletError::Nodes(error)) if error.is_unreachable() => {
-            notice::note("no node can be reached; transactions since the last command are not known");
+            context.notices.note("no node can be reached; transactions since the last command are not known");
         }
         result => drop(result?),
     }
@@ -148,7 +147,7 @@ pub(super) fn receive(context: &Context, options: &Receive) -> Result<Printed> {
         Some(text) => again(context, text)?,
         None => {
             let mut online = context.online()?;
-            learn_used(&mut online)?;
+            learn_used(context, &mut online)?;
             let address = next(&mut online.wallet, options)?;
             (online.wallet, address)
         }
@@ -191,7 +190,7 @@ fn again(context: &Context, text: &str) -> Result<(Wallet, Address)> {
     let address = context.address_in(text, &wallet.params)?;
     let path = wallet.path_of(&address.lock)?.ok_or_else(|| ProgramError::NotOurs { address: address.clone() })?;
     if wallet.used_addresses(&snapshot).contains(&path) {
-        notice::warning(
+        context.notices.warning(
             "this address was paid before: everybody can see that both payments go to the same owner; \
              `wallet receive` shows an unused one",
         );
@@ -360,11 +359,11 @@ fn import(context: &Context, file: &Path) -> Result<Printed> {
     }
     wallet.file.update(&found.changes)?;
     for (line, reason) in found.skipped.iter().take(MAX_NAMED) {
-        notice::note(format_args!("line {line} is skipped: {reason}"));
+        context.notices.note(format_args!("line {line} is skipped: {reason}"));
     }
     if found.changed_labels > 0 {
         let count = found.changed_labels;
-        notice::note(format_args!("labels that were shortened, or lost their line breaks: {count}"));
+        context.notices.note(format_args!("labels that were shortened, or lost their line breaks: {count}"));
     }
     let (labels, coins, skipped) = (found.labels, found.coins, found.skipped.len());
     let text = format!("Labels imported: {labels}. Coins frozen or released: {coins}. Lines skipped: {skipped}.");

@@ -19,7 +19,6 @@ use super::partial::read_text;
 use super::{Printed, sent_in};
 use crate::contracts::channel::{ChannelState, OpenChannel, Side, Terms};
 use crate::contracts::{ContractError, ContractView, margin_blocks, replacement_pays, usual_lock};
-use crate::files::notice;
 use crate::files::state_file::{StateFile, StateFileError, check_free, relative};
 use crate::ledger::confirmations;
 use crate::payments::partial::PartialTransaction;
@@ -180,14 +179,14 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
         refund_height,
         rate: online.market(None)?,
     };
-    notice::say(format_args!(
+    context.notices.say(format_args!(
         "Lock {} TALLY for payments to {payout}.\nThe rest comes back when the receiver closes the channel. From block {refund_height} you can take \
          everything back.",
         options.amount
     ));
     let risks =
         [online.long_lock(terms.capacity, refund_height, tip), online.small_amount(terms.capacity, &terms.policy())?];
-    risks.iter().flatten().for_each(notice::warning);
+    risks.iter().flatten().for_each(|text| context.notices.warning(text));
     prompt::agree("Lock them?", options.yes, "nothing was paid")?;
     // The answer may have taken a day.
     check_lock(&mut online, refund_height)?;
@@ -195,7 +194,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     let policy = terms.policy();
     let lock = online.wallet.lock()?;
     // In this order: a channel that cannot be paid leaves no policy behind.
-    let snapshot = online.wallet.sync_locked(&lock, &mut online.nodes, Scope::Coins)?;
+    let snapshot = online.wallet.sync_locked(&lock, &mut online.nodes, context.sync_options(Scope::Coins))?;
     let funding = online.fund(&snapshot, policy.hash(), terms.capacity)?;
     online.remember(&lock, &name(&policy), &policy)?;
     let channel = OpenChannel::new(terms, &funding).ok_or(ContractError::Foreign)?;
@@ -212,8 +211,9 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     };
     // Written down before it is sent: after a crash `status` sends the same again.
     StateFile::create(&options.state, state)?;
-    online.send_funding(&lock, &funding, command_with("channel status", &options.state)).inspect_err(|_| {
-        notice::warning(format_args!(
+    let command = command_with("channel status", &options.state);
+    online.send_funding(&lock, &funding, command, context.sync_options(Scope::Coins)).inspect_err(|_| {
+        context.notices.warning(format_args!(
             "{} TALLY may be locked until block {refund_height}: `wallet channel status {}` goes on, and prints the opening",
             options.amount,
             shell::word(&options.state)
@@ -267,9 +267,9 @@ fn accept(context: &Context, options: &AcceptChannel) -> Result<ShownChannel> {
     // If the payer replaces it, its inputs show whether it can still be confirmed.
     state.funding = Some(online.nodes.raw_transaction(&state.channel.coin.txid)?);
     let lock = online.wallet.lock()?;
-    let file = write_down(&options.state, state, &view, &online.wallet)?;
+    let file = write_down(context, &options.state, state, &view, &online.wallet)?;
     remember_contract(&mut online, &lock, &file.state.channel.terms)?;
-    Channel::new(context, file, OpenWallet::holding(online)).shown("open", view.tip, None)
+    Channel::new(context, file, OpenWallet::holding(context, online)).shown("open", view.tip, None)
 }
 
 /// Checks that the locked coin exists, has enough confirmations, and stays locked for long enough.
@@ -357,7 +357,7 @@ fn receive(context: &Context, options: &ReceiveChannel) -> Result<ShownChannel> 
     (state.paid, state.latest, state.last) = (paid, Some(latest), None);
     channel.file.save()?;
     if let Some(Slow { fee_rate, wanted, .. }) = channel.slow(None)? {
-        notice::warning(format_args!(
+        context.notices.warning(format_args!(
             "this payment has {fee_rate}, but blocks ask for {wanted} now: the channel may take long to close, so close it early"
         ));
     }
@@ -367,6 +367,7 @@ fn receive(context: &Context, options: &ReceiveChannel) -> Result<ShownChannel> 
 /// Writes an accepted channel down: in a new state file, or in that of the same channel if the payer has replaced its first transaction, as `wallet
 /// bump` does. The caller holds the wallet's lock.
 fn write_down(
+    context: &Context,
     path: &Path,
     state: ChannelState,
     view: &ContractView,
@@ -399,7 +400,7 @@ fn write_down(
     file.state = state;
     file.save()?;
     if lost > Amount::ZERO {
-        notice::warning(format_args!(
+        context.notices.warning(format_args!(
             "the {lost} TALLY that were paid before are worth nothing: the payer has replaced the first transaction"
         ));
     }

@@ -16,7 +16,6 @@ use super::channel::{EndChannel, HeldCoins, ShownChannel, Slow};
 use super::contract::{Contract, OpenWallet, Risk, advance, command_with, find_wallet, until_over};
 use crate::contracts::channel::{ChannelState, ChannelStep, ChannelWait, OpenChannel, Side, Terms, Wish, next_step};
 use crate::contracts::{ContractError, ContractView, Deadline, Rival, Taking, margin_blocks};
-use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::state_file::StateFile;
 use crate::payments::OnlineWallet;
@@ -40,7 +39,7 @@ pub(super) fn end(context: &Context, options: &EndChannel, side: Side) -> Result
         Ok(Channel { wish: Wish::End, is_patient: options.every.is_some(), ..channel })
     };
     match options.every {
-        Some(seconds) => until_over(Duration::from_secs(seconds), open),
+        Some(seconds) => until_over(&context.notices, Duration::from_secs(seconds), open),
         None => open()?.take_step(),
     }
 }
@@ -53,9 +52,9 @@ impl<'a> Channel<'a> {
 
         match super::channel::check_lock(online, self.file.state.channel.terms.refund_height) {
             Err(ProgramError::Contract(ContractError::TooShort { .. })) => {
-                notice::warning(format_args!(
+                self.context.notices.warning(format_args!(
                     "the node lacks the channel's first transaction, and it is too late to send it again. `{} cancel {}` frees its coins",
-                    online.wallet.command,
+                    self.wallet.command,
                     funding.txid()
                 ));
                 return Ok(());
@@ -63,7 +62,8 @@ impl<'a> Channel<'a> {
             checked => checked?,
         }
         let lock = online.wallet.lock()?;
-        Ok(online.send_funding(&lock, funding, command_with("channel status", &self.file.path))?)
+        let command = command_with("channel status", &self.file.path);
+        Ok(online.send_funding(&lock, funding, command, self.context.sync_options_for_contract())?)
     }
 
     /// Refuses the state file of the other side.
@@ -179,7 +179,8 @@ impl Contract for Channel<'_> {
         let (capacity, coin) = (self.file.state.channel.terms.capacity, self.file.state.channel.coin);
         if self.file.state.side == Side::Payer && !view.has_seen(coin) {
             let online = self.wallet.online()?;
-            online.find_setback(&mut view, &mut self.file.state.funding, capacity)?;
+            let options = self.context.sync_options_for_contract();
+            online.find_setback(&mut view, &mut self.file.state.funding, capacity, options)?;
             // A transaction from `wallet bump` that the node has forgotten pays into the channel too.
             if let Some(known) = self.file.state.funding.as_ref().map(Transaction::txid)
                 && let Some(other) = online.wallet.planned_version(&known).filter(|other| other.txid() != known)
@@ -217,7 +218,7 @@ impl Contract for Channel<'_> {
             && !view.has_seen(self.file.state.channel.coin)
             && !view.unspent.is_empty()
         {
-            notice::note(format_args!(
+            self.context.notices.note(format_args!(
                 "the payer seems to have replaced the first transaction: ask for the new opening, and accept it with \
                  `{} channel accept {} OPENING`",
                 command_for(&self.wallet.online()?.wallet.file.path),
@@ -259,7 +260,7 @@ impl Contract for Channel<'_> {
             return Err(ContractError::NothingPaid.into());
         }
         self.wallet.open(self.context)?;
-        let shown = advance(self)?;
+        let shown = advance(&self.context.notices, self)?;
         let (from, tip) = (shown.refund_height, shown.height);
         if self.wish == Wish::End && !self.is_patient && shown.is_open() && tip.next() < from {
             return Err(ContractError::TooEarly { from, tip }.into());
@@ -320,7 +321,7 @@ impl Channel<'_> {
             let mut payment = self.file.state.latest.clone().ok_or(ContractError::NothingPaid)?;
             online.wallet.sign_partial(&mut payment)?;
             self.file.state.last = Some(payment.finalise(None, None)?);
-            self.file.save_if_possible();
+            online.save_if_possible(&self.file);
         }
         let Some(last) = &self.file.state.last else { return Err(ContractError::NothingPaid.into()) };
         let txid = last.txid();
@@ -348,14 +349,15 @@ impl Channel<'_> {
         let Some((last, _)) = self.file.state.end(view) else { return Ok(()) };
         let left = blocks_until(terms.refund_height, view.tip);
         let deadline = Deadline { left, window: closing_blocks(online) };
+        let notices = &self.context.notices;
         match online.speed_up_parent(last, terms.payout, (deadline, view.tip)) {
             Ok(None) => {}
-            Ok(Some(child)) => notice::note(format_args!(
+            Ok(Some(child)) => notices.note(format_args!(
                 "the last transaction is still unconfirmed: {} spends its output, and pays a fee for both",
                 child.txid()
             )),
             Err(error) => {
-                notice::warning(format_args!("the fee of the last transaction should be higher by now, but: {error}"))
+                notices.warning(format_args!("the fee of the last transaction should be higher by now, but: {error}"))
             }
         }
         Ok(())

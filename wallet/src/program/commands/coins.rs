@@ -14,7 +14,6 @@ use tally_primitives::units::{Amount, Height};
 use super::policy::{ListedPolicy, holdings};
 use super::sweep::{Batch, SweepError, sign_what_fits};
 use super::{Printed, look};
-use crate::files::notice;
 use crate::ledger::{Balance, ChangeSet, CoinStatus, GAP_LIMIT, Label, OwnedCoin, Snapshot, confirmations, sum};
 use crate::payments::plan::{self, FeeLimit, Payment, Request, Signer, key_input};
 use crate::payments::{OnlineWallet, Wallet, WalletError, fees};
@@ -71,14 +70,14 @@ pub(super) fn show_balance(context: &Context) -> Result<Printed> {
     let (spendable, frozen) = (sum(&wallet.spendable(&snapshot)), wallet.withheld(&snapshot).frozen);
     let far = wallet.out_of_reach(&snapshot);
     if far > Amount::ZERO {
-        notice::warning(format_args!(
+        context.notices.warning(format_args!(
             "a wallet restored from the recovery phrase would not find {far} TALLY of this, because more than {GAP_LIMIT} unused addresses come before \
              them. Send them to yourself, or restore with `--gap 1000`"
         ));
     }
     let policies = match holdings(&wallet, &mut nodes) {
         Err(WalletError::Nodes(error)) if error.needs_node() => {
-            notice::note("coins of policies are not shown: light mode cannot find them");
+            context.notices.note("coins of policies are not shown: light mode cannot find them");
             Vec::new()
         }
         result => result?,
@@ -212,8 +211,8 @@ const WAIT: &str = "A transaction that spends several of the merged coins may ha
 
 /// Merges many small coins into a few large ones. Nodes limit the size of a transaction, and so the number of coins that one payment can spend.
 fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
-    let mut online = context.paying(options.consent)?;
-    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+    let mut online = context.online()?;
+    let (lock, snapshot) = online.lock_and_sync(context.sync_options_for_paying(options.consent))?;
     let rate = fees::choose(options.fee.choice(), &mut online.nodes)?;
     let least = rate.rate.fee_for(key_input()).checked_mul(LEAST_WORTH);
     let mut coins = online.wallet.spendable(&snapshot);
@@ -234,7 +233,7 @@ fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
 
     let there = sum(planned.iter().flat_map(|(_, payment)| &payment.spent));
     let mut reasons = Vec::new();
-    let payments = sign_what_fits(&online.wallet, planned, &mut reasons)?;
+    let payments = sign_what_fits(context, &online.wallet, planned, &mut reasons)?;
     let (limit, wording) = (options.fee.limit(), ("Merge", "Merge them?"));
     let batch = Batch { payments, there, reasons, policies: Vec::new(), rate, limit, wording };
     // Nodes also limit the size of unconfirmed transactions that depend on each other, to little more than that of a single one.

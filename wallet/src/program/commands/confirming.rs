@@ -11,11 +11,10 @@ use tally_process::{lines, signals};
 
 use super::paying::{Sent, Session};
 use super::{Printed, Reported, sent_in, to_json};
-use crate::files::notice;
 use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
 use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
-use crate::payments::{OnlineWallet, Wallet, WalletError};
+use crate::payments::{OnlineWallet, SyncOptions, Wallet, WalletError};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
 use crate::program::{Code, Context, ProgramError};
 use crate::sources::Scope;
@@ -69,7 +68,7 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
         Err(WaitError::Unknown(_)) => args.timeout.is_some(),
         Err(_) => false,
     };
-    let reported = has_result.then(|| lock_again(online.wallet, order)).flatten();
+    let reported = has_result.then(|| lock_again(context, online.wallet, order)).flatten();
     drop(waiter.lock().map(|mut waiter| waiter.take()));
     let printed = Printed { done: sent_in([sent.txid]), reported, ..Printed::new(context, &report, text) };
     printed.but(result.err().map(failure))
@@ -102,10 +101,7 @@ fn follow(
     txid: Txid,
     args: WaitArgs,
 ) -> Result<Confirmed, WaitError> {
-    // News about other orders is for the owner's next command.
-    online.wallet.is_background = true;
-
-    wait::poll(Instant::now(), txid, args, context.testnet().as_ref(), |txid, time_left| {
+    wait::poll(Instant::now(), txid, args, context.testnet().as_ref(), &context.notices, |txid, time_left| {
         online.nodes.limit_calls(wait::call_limit(time_left, online.nodes.count()));
         look(context, online, order, txid)
     })
@@ -133,7 +129,7 @@ fn report_interruption(
         process::exit(Code::NotConfirmed as i32);
     });
     if let Err(error) = caught {
-        notice::warning(format_args!("Ctrl-C will end the wait for order {order} without a message: {error}"));
+        context.notices.warning(format_args!("Ctrl-C will end the wait for order {order} without a message: {error}"));
     }
     waiter
 }
@@ -153,7 +149,10 @@ fn look(
     // A look must not write the old chain's tip into a restored file. It may also read the file again.
     wallet.file.refresh().map_err(unknown)?;
     check_order(&wallet.file.state().book)?;
-    let snapshot = wallet.sync(nodes, Scope::Coins).inspect_err(|_| {
+
+    // Status changes of other orders are for the owner's next command.
+    let options = SyncOptions { is_background: true, ..SyncOptions::new(Scope::Coins) };
+    let snapshot = wallet.sync(nodes, options).inspect_err(|_| {
         // A restarted node may have another port.
         if let Ok(current) = context.nodes(&wallet.params) {
             *nodes = current;
@@ -197,11 +196,11 @@ fn receipt(wallet: &Wallet, order: OrderRef) -> Option<Receipt> {
 
 /// Printing the result ends the order's doubt. That needs no node, but it needs the newest book, because other commands
 /// have run in the meantime.
-fn lock_again(mut wallet: Wallet, order: OrderRef) -> Option<Box<Reported>> {
+fn lock_again(context: &Context, mut wallet: Wallet, order: OrderRef) -> Option<Box<Reported>> {
     let warn = |error: &WalletError| {
-        notice::warning(format_args!(
-            "the next equal `wallet send` may repeat this payment instead of paying: {error}"
-        ));
+        context
+            .notices
+            .warning(format_args!("the next equal `wallet send` may repeat this payment instead of paying: {error}"));
     };
     let lock = wallet.lock().inspect_err(warn).ok()?;
     wallet.book = wallet.file.state().book.clone();
@@ -211,7 +210,7 @@ fn lock_again(mut wallet: Wallet, order: OrderRef) -> Option<Box<Reported>> {
     let is_lost = wallet.book.order(order).is_ok_and(|order| {
         !order.payments().any(|attempt| attempt.is_expected() || wallet.view.is_confirmed(&attempt.txid))
     });
-    (!is_lost).then(|| Box::new(Reported { wallet, lock, order }))
+    (!is_lost).then(|| Box::new(Reported { wallet, lock, order, notices: context.notices.clone() }))
 }
 
 fn extend(report: &mut Value, more: Value) {

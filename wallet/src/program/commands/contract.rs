@@ -6,14 +6,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::contracts::ContractError;
+use crate::files::failpoint;
 use crate::files::network::NetworkError;
 use crate::files::replace::{FileLock, is_same_file};
 use crate::files::state_file::{Owner, StateFileError, relative, resolve};
 use crate::files::wallet_file::{Closed, FileError};
-use crate::files::{failpoint, notice};
 use crate::payments::{OnlineWallet, WalletError};
 use crate::program::prompt::PromptError;
-use crate::program::{ConfigError, Context, ContextError, ProgramError, Result};
+use crate::program::{ConfigError, Context, ContextError, Notices, ProgramError, Result};
 use crate::sources::NodesError;
 
 /// Finds the wallet that a state file names as `recorded`, and records where it is now.
@@ -48,22 +48,27 @@ pub(super) struct OpenWallet {
     path: PathBuf,
     /// `None` until it was open once.
     pub online: Option<OnlineWallet>,
+    /// How a command for this wallet begins, once it is open.
+    pub command: String,
 }
 
 impl OpenWallet {
     pub fn new(path: PathBuf) -> OpenWallet {
-        OpenWallet { path, online: None }
+        OpenWallet { path, online: None, command: String::new() }
     }
 
-    pub fn holding(online: OnlineWallet) -> OpenWallet {
-        OpenWallet { path: online.wallet.file.path.clone(), online: Some(online) }
+    pub fn holding(context: &Context, online: OnlineWallet) -> OpenWallet {
+        OpenWallet { path: online.wallet.file.path.clone(), online: Some(online), command: context.command() }
     }
 
     /// Reads the file as it is now, and the nodes in the settings beside it. Fails only if the wallet was never open.
     pub fn open(&mut self, context: &Context) -> Result<()> {
+        let notices = &context.notices;
         let context = context.for_wallet(&self.path);
         let Some(online) = &mut self.online else {
-            self.online = Some(context?.online().map_err(name_missing_wallet)?);
+            let context = context?;
+            self.command = context.command();
+            self.online = Some(context.online().map_err(name_missing_wallet)?);
             return Ok(());
         };
         if let Some(nodes) = context.as_ref().ok().and_then(|context| context.nodes(&online.wallet.params).ok()) {
@@ -74,7 +79,7 @@ impl OpenWallet {
             let newer = context.ok().and_then(|context| context.open_without_asking());
             match newer.filter(|newer| newer.account.key() == online.wallet.account.key()) {
                 Some(newer) => online.wallet = newer,
-                None => notice::warning(format_args!(
+                None => notices.warning(format_args!(
                     "{error}. What has begun goes on with the keys in memory: do not end this program, or open the wallet again first"
                 )),
             }
@@ -126,14 +131,14 @@ pub(super) enum Risk {
 
 /// Takes the next step. One that changes something is decided a second time under the wallet's lock: since the first look, another process or a copy
 /// of the state file may have taken it, or the owner may have thought about the question for a day.
-pub(super) fn advance<C: Contract>(contract: &mut C) -> Result<C::Shown> {
+pub(super) fn advance<C: Contract>(notices: &Notices, contract: &mut C) -> Result<C::Shown> {
     let (mut view, mut step) = contract.look()?;
     let mut lock = None;
     let risk = contract.risk(&step)?;
     if risk != Risk::None {
         lock = match contract.lock() {
             Err(error) if risk == Risk::TooLate => {
-                notice::warning(format_args!("{error}; the coins are taken anyway"));
+                notices.warning(format_args!("{error}; the coins are taken anyway"));
                 None
             }
             lock => Some(lock?),
@@ -180,11 +185,15 @@ const REMINDER: Duration = Duration::from_secs(600);
 ///
 /// Coins are lost if this ends too early. So a failing disk or node never ends it, and the contract stays open: it may know something that the
 /// disk refused to take. Only mistakes that no retry can fix end it, and only until a first look has succeeded.
-pub(super) fn until_over<C: Contract>(pause: Duration, mut open: impl FnMut() -> Result<C>) -> Result<C::Shown> {
+pub(super) fn until_over<C: Contract>(
+    notices: &Notices,
+    pause: Duration,
+    mut open: impl FnMut() -> Result<C>,
+) -> Result<C::Shown> {
     let mut contract: Option<C> = None;
     let (mut known, mut has_succeeded, mut reminded) = (Vec::new(), false, Instant::now());
     loop {
-        let (result, mut said) = notice::collect(|| match &mut contract {
+        let (result, mut said) = notices.collect(|| match &mut contract {
             Some(contract) => contract.take_step(),
             None => contract.insert(open()?).take_step(),
         });
@@ -215,7 +224,7 @@ pub(super) fn until_over<C: Contract>(pause: Duration, mut open: impl FnMut() ->
         if known.is_empty() {
             reminded = Instant::now();
         }
-        said.iter().filter(|text| !known.contains(*text)).for_each(notice::say);
+        said.iter().filter(|text| !known.contains(*text)).for_each(|text| notices.say(text));
         if let Some(end) = over {
             return end;
         }

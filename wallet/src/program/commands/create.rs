@@ -15,13 +15,13 @@ use tally_process::tally::{examples_in, typed};
 use zeroize::Zeroizing;
 
 use super::{Printed, addresses};
-use crate::files::notice;
 use crate::files::wallet_file::{FileError, KdfParams, Mark, Protection, WalletFile};
 use crate::keys::words::{earlier_extensions, without_margins};
 use crate::keys::{Account, AccountKey, Addresses, Backup, CoinType, KeySource, KeysError, Words};
 use crate::ledger::{ChangeSet, GAP_LIMIT, Ledger, Rows};
 use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::program::args::gap_parser;
+use crate::program::event_printer::print_events;
 use crate::program::formats::{self, first_line};
 use crate::program::{Context, ProgramError, Result, command_for, prompt};
 use crate::sources::{Nodes, Scope, scan_chain};
@@ -98,14 +98,14 @@ pub(super) fn create(context: &Context, options: &Create) -> Result<Printed> {
         Some(text) => watched(text, params),
         None => {
             let words = Words::generate(if options.words == "24" { 24 } else { 12 })?;
-            Ok(KeySource::Backup(Backup { words, extension: of_new_words(&options.extension)? }))
+            Ok(KeySource::Backup(Backup { words, extension: of_new_words(context, &options.extension)? }))
         }
     };
     let mut wallet = make(context, options.no_passphrase, keys)?;
     if options.watch.is_some() {
         // Its addresses may have been in use for years.
         let mut online = context.with_nodes(wallet)?;
-        addresses::find_payments(&mut online, options.gap)?;
+        addresses::find_payments(context, &mut online, options.gap)?;
         wallet = online.wallet;
     }
     let address = wallet.unused_address()?;
@@ -154,7 +154,7 @@ fn make(context: &Context, is_unprotected: bool, keys: impl FnOnce(&Params) -> R
     if context.wallet.symlink_metadata().is_ok() {
         return Err(FileError::Exists { path: context.wallet.clone() }.into());
     }
-    context.confusions(&params).iter().for_each(notice::warning);
+    context.confusions(&params).iter().for_each(|text| context.notices.warning(text));
     let keys = keys(&params)?;
     let protection = match is_unprotected {
         true => Protection::None,
@@ -167,7 +167,8 @@ fn make(context: &Context, is_unprotected: bool, keys: impl FnOnce(&Params) -> R
     if config != Default::default() {
         config.save(&context.wallet)?;
     }
-    Ok(Wallet::new(WalletFile::create(&context.wallet, mark, keys, protection)?, params)?)
+    let file = WalletFile::create(&context.wallet, mark, keys, protection)?;
+    Ok(Wallet::new(file, params, print_events(&context.notices, "wallet"))?)
 }
 
 fn in_rows(words: &str) -> String {
@@ -182,16 +183,16 @@ pub(super) fn restore(context: &Context, options: &Restore) -> Result<Printed> {
     let read = |params: &Params| {
         let words = Words::parse(&read_words(options.words_file.as_deref())?)?;
         let is_used = |backup: &Backup| is_used(backup, params, options.gap, &mut context.nodes(params)?);
-        Ok(KeySource::Backup(of_used_words(words, &options.extension, is_used)?))
+        Ok(KeySource::Backup(of_used_words(context, words, &options.extension, is_used)?))
     };
     let mut wallet = make(context, options.no_passphrase, read)?;
     // The file remembers how far to look for policy keys, because the owner may add the policies long after the restore.
     wallet.file.update(&ChangeSet { policy_gap: options.gap, ..ChangeSet::default() })?;
     let mut online = context.with_nodes(wallet)?;
-    let synced = addresses::find_payments(&mut online, options.gap)?;
+    let synced = addresses::find_payments(context, &mut online, options.gap)?;
     let OnlineWallet { mut wallet, mut nodes } = online;
     if nodes.light_client().is_some() {
-        notice::note(
+        context.notices.note(
             "if this wallet had payment channels, their change shows as soon as a node answers it: `wallet balance --rpc URL`",
         );
     }
@@ -219,22 +220,23 @@ pub(super) fn read_words(file: Option<&Path>) -> Result<Zeroizing<String>> {
 }
 
 /// The extension of new words; empty if the owner wants none.
-fn of_new_words(options: &ExtensionArgs) -> Result<Zeroizing<String>> {
-    let typed = read(options)?;
+fn of_new_words(context: &Context, options: &ExtensionArgs) -> Result<Zeroizing<String>> {
+    let typed = read(context, options)?;
     let meant = Zeroizing::new(without_margins(&typed).to_owned());
     if meant != typed {
-        notice::note("spaces and byte order marks around the BIP 39 passphrase are ignored");
+        context.notices.note("spaces and byte order marks around the BIP 39 passphrase are ignored");
     }
     Ok(meant)
 }
 
 /// Words that may have been in use, with the spelling of their extension that `is_used` finds payments for.
 pub(super) fn of_used_words(
+    context: &Context,
     words: Words,
     options: &ExtensionArgs,
     is_used: impl FnMut(&Backup) -> Result<bool>,
 ) -> Result<Backup> {
-    let typed = read(options)?;
+    let typed = read(context, options)?;
     let meant = Zeroizing::new(without_margins(&typed).to_owned());
     let is_clear = meant == typed;
     let mut backup = Backup { words, extension: meant.clone() };
@@ -242,19 +244,19 @@ pub(super) fn of_used_words(
         return Ok(backup);
     }
     match find_payments(&mut backup, earlier_extensions(&typed), is_used) {
-        Ok(true) if backup.extension != meant => notice::note(
+        Ok(true) if backup.extension != meant => context.notices.note(
             "a space or byte order mark around the BIP 39 passphrase counts as a part of it: there are payments to that wallet",
         ),
         Ok(_) if is_clear => {}
-        Ok(true) => notice::note(
+        Ok(true) => context.notices.note(
             "spaces and byte order marks around the BIP 39 passphrase are ignored: there are payments to the wallet without them",
         ),
-        Ok(false) => notice::note(
+        Ok(false) => context.notices.note(
             "spaces and byte order marks around the BIP 39 passphrase are ignored: there are no payments with or without them",
         ),
         Err(ProgramError::Wallet(WalletError::Nodes(error))) if error.is_unreachable() => {
             backup.extension = meant;
-            notice::note(
+            context.notices.note(
                 "spaces and byte order marks around the BIP 39 passphrase are ignored, because no node could be asked whether there are payments \
                  with them; if payments are missing later, restore the recovery phrase again, to another file",
             );
@@ -292,9 +294,9 @@ pub(super) fn is_used(backup: &Backup, params: &Params, gap: u32, nodes: &mut No
 }
 
 /// The extension as it was typed (twice, since a slip would lead to another wallet), or as it is in the file.
-fn read(options: &ExtensionArgs) -> Result<Zeroizing<String>> {
+fn read(context: &Context, options: &ExtensionArgs) -> Result<Zeroizing<String>> {
     match &options.extension_file {
-        Some(path) => Ok(first_line(path)?),
+        Some(path) => Ok(first_line(path, &context.notices)?),
         None if options.extension => {
             Ok(prompt::ask_secret_twice("The BIP 39 passphrase", "give --extension-file FILE")?)
         }
@@ -366,7 +368,7 @@ pub(super) fn change_passphrase(context: &Context, options: &PassphraseArgs) -> 
     let protection = match options.remove {
         true => Protection::None,
         false => Protection::Passphrase {
-            passphrase: prompt::next_passphrase(options.new_passphrase_file.as_deref())?,
+            passphrase: prompt::next_passphrase(options.new_passphrase_file.as_deref(), &context.notices)?,
             cost: KdfParams::default(),
         },
     };

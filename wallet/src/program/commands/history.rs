@@ -63,13 +63,14 @@ struct Labelled<'a> {
 pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<Printed> {
     let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
     let entries: Vec<&Entry> = snapshot.history.iter().take(options.limit.unwrap_or(usize::MAX)).collect();
-    let is_needed = |entry: &&Entry| wallet.needs_details(entry) || entry.is_ours && !wallet.names.0.is_empty();
+    let names = context.readable_names();
+    let is_needed = |entry: &&Entry| wallet.needs_details(entry) || entry.is_ours && !names.0.is_empty();
     let unread: Vec<&Entry> = entries.iter().copied().filter(is_needed).collect();
     wallet.read_details(&mut nodes, &snapshot, &unread);
 
     let names_in = |entry: &Entry| {
         let paid = wallet.recipients_of(entry).into_iter().filter(|_| entry.is_ours);
-        paid.filter_map(|address| wallet.names.of(&address.lock)).map(ToString::to_string).collect()
+        paid.filter_map(|address| names.of(&address.lock)).map(ToString::to_string).collect()
     };
     let shown: Vec<Labelled<'_>> = entries
         .into_iter()

@@ -38,8 +38,7 @@ use tally_process::arguments;
 
 use super::args::{Arguments, Command};
 use super::context::{Context, command_for};
-use super::{ProgramError, Result, local};
-use crate::files::notice;
+use super::{Notices, ProgramError, Result, local};
 use crate::files::replace::FileLock;
 use crate::ledger::Snapshot;
 use crate::orders::{Event, OrderId};
@@ -71,6 +70,7 @@ struct Reported {
     wallet: Wallet,
     lock: FileLock,
     order: OrderId,
+    notices: Notices,
 }
 
 impl Printed {
@@ -90,10 +90,10 @@ impl Printed {
 
     /// Call this after printing. Until then, a killed program has reported nothing, and the next equal `send` repeats the order.
     pub fn note_printed(&mut self) {
-        if let Some(Reported { mut wallet, lock, order }) = self.reported.take().map(|reported| *reported)
+        if let Some(Reported { mut wallet, lock, order, notices }) = self.reported.take().map(|reported| *reported)
             && let Err(error) = wallet.record(&lock, Event::ResultPrinted(order))
         {
-            notice::warning(format_args!(
+            notices.warning(format_args!(
                 "the next equal `wallet send` may repeat this payment instead of paying: {error}"
             ));
         }
@@ -112,18 +112,18 @@ fn to_json(report: &impl Serialize) -> String {
 /// Opens the wallet and finds out what happened to it.
 fn look(context: &Context, scope: Scope) -> Result<(OnlineWallet, Snapshot)> {
     let mut online = context.online()?;
-    let snapshot = online.sync(scope)?;
+    let snapshot = online.sync(context.sync_options(scope))?;
     for rest in &snapshot.rests {
         let command = command_for(&online.wallet.file.path);
-        notice::note(format_args!(
+        context.notices.note(format_args!(
             "{rest} holds the change of a payment channel; `{command} send ADDRESS max --from {rest}` takes it"
         ));
     }
     Ok((online, snapshot))
 }
 
-pub fn run(arguments: Arguments) -> Result<Printed> {
-    let context = local::context_for(&arguments.command, arguments.global)?;
+pub fn run(arguments: Arguments, notices: &Notices) -> Result<Printed> {
+    let context = local::context_for(&arguments.command, arguments.global, notices)?;
     run_in(&context, arguments.command)
 }
 

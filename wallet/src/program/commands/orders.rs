@@ -5,16 +5,17 @@ use serde::Serialize;
 use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
+use tally_primitives::names::Names;
 use tally_primitives::units::Amount;
 use tally_process::tally::examples_in;
 
 use super::Printed;
-use crate::files::notice;
 use crate::ledger::{Label, saturating_sum};
 use crate::orders::{Event, Order, OrderId, OrderRef, Receipt, Review, SendAmount, Status};
-use crate::payments::{Wallet, few};
+use crate::payments::{OrderHandling, SyncOptions, Wallet, few};
 use crate::policies::UnixTime;
 use crate::program::args::pasted;
+use crate::program::event_printer::advice_text;
 use crate::program::formats::{render, text_or};
 use crate::program::{Context, Result, prompt};
 use crate::sources::Scope;
@@ -87,28 +88,33 @@ struct ShownRecipient {
 
 pub(super) fn run(context: &Context, options: &OrdersArgs) -> Result<Printed> {
     let mut online = context.online()?;
-    online.wallet.may_resend = false;
-    online.sync(Scope::Coins)?;
+    online.sync(without_resending(context))?;
 
     let wallet = &mut online.wallet;
-    let receipts = newest_receipts(wallet, options)?;
-    if !wallet.is_background && receipts.iter().any(|receipt| receipt.status.is_setback()) {
+    let receipts = newest_receipts(context, wallet, options)?;
+    if !context.is_background && receipts.iter().any(|receipt| receipt.status.is_setback()) {
         wallet.note_listed(receipts.iter().filter_map(|receipt| receipt.order).collect())?;
     }
 
     let review = wallet.review();
-    let shown: Vec<ShownOrder> = receipts.into_iter().map(|receipt| show(wallet, &review, receipt)).collect();
+    let names = context.readable_names();
+    let shown: Vec<ShownOrder> =
+        receipts.into_iter().map(|receipt| show(context, wallet, &names, &review, receipt)).collect();
     Ok(Printed::new(context, &shown, text(&shown)))
 }
 
+fn without_resending(context: &Context) -> SyncOptions {
+    SyncOptions { orders: OrderHandling::Report, ..context.sync_options(Scope::Coins) }
+}
+
 /// The orders to list, the newest first.
-fn newest_receipts(wallet: &Wallet, options: &OrdersArgs) -> Result<Vec<Receipt>> {
+fn newest_receipts(context: &Context, wallet: &Wallet, options: &OrdersArgs) -> Result<Vec<Receipt>> {
     let limit = options.limit.unwrap_or(usize::MAX);
     let mut receipts = match &options.purpose {
         // An empty list would say that the purpose is unpaid.
         Some(purpose) => wallet.archived_receipts(Some(purpose))?,
         None => wallet.newest_archived(limit).unwrap_or_else(|error| {
-            notice::warning(format_args!("older orders are left out: {error}"));
+            context.notices.warning(format_args!("older orders are left out: {error}"));
             Vec::new()
         }),
     };
@@ -128,7 +134,7 @@ fn newest_receipts(wallet: &Wallet, options: &OrdersArgs) -> Result<Vec<Receipt>
     Ok(receipts)
 }
 
-fn show(wallet: &Wallet, review: &Review<'_>, receipt: Receipt) -> ShownOrder {
+fn show(context: &Context, wallet: &Wallet, names: &Names, review: &Review<'_>, receipt: Receipt) -> ShownOrder {
     let open =
         receipt.order.and_then(|id| wallet.book.order(id).ok()).filter(|order| order.attempt(&receipt.txid).is_some());
     let is_in_book = open.is_some() || wallet.book.receipts().contains(&receipt);
@@ -138,7 +144,7 @@ fn show(wallet: &Wallet, review: &Review<'_>, receipt: Receipt) -> ShownOrder {
 
     let recipients = open.into_iter().flat_map(|order| &order.terms().recipients).map(|paid| ShownRecipient {
         address: wallet.address_to(paid.to),
-        name: wallet.names.of(&paid.to).map(ToString::to_string),
+        name: names.of(&paid.to).map(ToString::to_string),
         amount: paid.amount,
     });
     let recipients: Vec<ShownRecipient> = recipients.collect();
@@ -147,7 +153,10 @@ fn show(wallet: &Wallet, review: &Review<'_>, receipt: Receipt) -> ShownOrder {
     // An older wallet has told its owner to pay in another way.
     let is_wanted = |order: &&Order| !recipients.is_empty() && order.payments().any(|attempt| !attempt.is_withdrawn);
     let stuck = open.filter(is_wanted).filter(|_| status.is_setback());
-    let advice = stuck.map(|order| format!("Order {} is {status}. {}.", order.id(), wallet.advice(review, order)));
+    let advice = stuck.map(|order| {
+        let advice = advice_text(wallet.advice(review, order), &context.command());
+        format!("Order {} is {status}. {advice}.", order.id())
+    });
 
     ShownOrder {
         order,
@@ -198,8 +207,7 @@ fn text(orders: &[ShownOrder]) -> String {
 
 pub(super) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
     let mut online = context.online()?;
-    online.wallet.may_resend = false;
-    let (lock, _) = online.lock_and_sync(Scope::Coins)?;
+    let (lock, _) = online.lock_and_sync(without_resending(context))?;
     let id = online.wallet.check_reference(options.order)?;
 
     // Only in memory, until the owner agrees.

@@ -9,7 +9,7 @@ use crate::program::{Context, Result};
 pub(super) fn run(context: &Context) -> Result<Printed> {
     let mut wallet = context.open_without_cache()?;
     if !context.is_background {
-        wallet.tell_stored_news();
+        wallet.report_stored_news();
     }
 
     let state = wallet.file.state();

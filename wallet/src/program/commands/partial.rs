@@ -22,7 +22,6 @@ use tally_rpc::address::AddressUtxo;
 
 use super::paying::warn_of_drops;
 use super::{Printed, sent_in};
-use crate::files::notice;
 use crate::files::replace::{check_place, write_atomically};
 use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
@@ -33,7 +32,7 @@ use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice, parse_rate};
 use crate::payments::fees::{WaitingError, list};
 use crate::payments::partial::{PartialError, PartialRequest, PartialTransaction, View, Viewer, create};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
-use crate::payments::{Funds, OnlineWallet, Wallet, WalletError};
+use crate::payments::{Funds, OnlineWallet, SyncOptions, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::policies::{Condition, KeyNames, PolicyUseError, largest_input};
 use crate::program::args::parse_send_amount;
@@ -158,7 +157,7 @@ pub(super) fn run(context: &Context, command: &PartialCommand) -> Result<Printed
         PartialCommand::Inspect(file) => {
             let mut wallet = context.open()?;
             let partial = load(&wallet, &file.file)?;
-            Written::seen(&mut wallet, &partial, None)?
+            Written::seen(context, &mut wallet, &partial, None)?
         }
         PartialCommand::Sign(options) => sign(context, options)?,
         PartialCommand::Combine(options) => combine(context, options)?,
@@ -171,7 +170,7 @@ pub(super) fn run(context: &Context, command: &PartialCommand) -> Result<Printed
         PartialCommand::Broadcast(options) => {
             let text = read_text(&options.finalise.file.file)?;
             let (online, transaction) = finalise(context, &text, options.finalise.way)?;
-            let txid = send_from(online, &transaction, options.replacement)?;
+            let txid = send_from(context, online, &transaction, options.replacement)?;
             let printed = Printed::new(context, &json!({ "txid": txid }), format!("Sent in transaction {txid}"));
             return Ok(Printed { done: sent_in([txid]), ..printed });
         }
@@ -195,7 +194,12 @@ struct Written {
 }
 
 impl Written {
-    fn seen(wallet: &mut Wallet, partial: &PartialTransaction, height: Option<Height>) -> Result<Written> {
+    fn seen(
+        context: &Context,
+        wallet: &mut Wallet,
+        partial: &PartialTransaction,
+        height: Option<Height>,
+    ) -> Result<Written> {
         // So that the wallet's own addresses are labelled as such.
         wallet.recognise(partial)?;
         // The names in the policies that are spent come first: in other policies the same name may stand for another key.
@@ -204,10 +208,11 @@ impl Written {
         let known = partial.inputs.iter().filter_map(|input| policies.get(&input.spent.lock));
         known.for_each(|known| names.learn(&known.names));
         names.learn(&wallet.key_names());
+        let address_names = context.readable_names();
         let viewer = Viewer {
             prefix: wallet.params.address_prefix.clone(),
             names,
-            label: &|lock| wallet.name_of_lock(lock).or_else(|| wallet.names.of(lock).map(ToString::to_string)),
+            label: &|lock| wallet.name_of_lock(lock).or_else(|| address_names.of(lock).map(ToString::to_string)),
             height,
         };
         Ok(Written { view: partial.view(&viewer), partial: None, file: None, is_known: false })
@@ -281,7 +286,7 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     if let Some(warning) =
         (Payee { address: to.clone(), amount: options.amount, label: None, requested }).overridden_amount()
     {
-        notice::warning(warning);
+        context.notices.warning(warning);
     }
 
     let (Funds { height, coins, withheld }, change_policy) = match &options.from {
@@ -289,11 +294,11 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
             let known = wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() })?;
             let policy = known.policy.clone();
             // The look finds the coins that unsent payments have reserved.
-            wallet.sync(&mut nodes, Scope::Coins)?;
+            wallet.sync(&mut nodes, context.sync_options(Scope::Coins))?;
             (wallet.available_policy_coins(&mut nodes, &policy, &[])?, policy)
         }
         None => {
-            let snapshot = wallet.sync(&mut nodes, Scope::Coins)?;
+            let snapshot = wallet.sync(&mut nodes, context.sync_options(Scope::Coins))?;
             let (coins, withheld) = (wallet.spendable(&snapshot), wallet.withheld(&snapshot));
             let change = wallet.own_path(Keychain::Change);
             (Funds { height: snapshot.height, coins, withheld }, wallet.account.policy(change)?)
@@ -315,29 +320,29 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     let (genesis, way, height) = (wallet.params.genesis_hash(), options.way, height.next());
     let partial = create(&PartialRequest { request, genesis, way, height }, &coins);
     let partial = partial.map_err(|error| WalletError::from(error).with_frozen(withheld.frozen))?;
-    Written::seen(&mut wallet, &partial, Some(height))?.to(&options.output, &partial)
+    Written::seen(context, &mut wallet, &partial, Some(height))?.to(&options.output, &partial)
 }
 
 fn sign(context: &Context, options: &SignPartial) -> Result<Written> {
     check_output(&options.output)?;
     let mut wallet = context.open()?;
     let mut partial = load(&wallet, &options.file.file)?;
-    let seen = Written::seen(&mut wallet, &partial, None)?;
+    let seen = Written::seen(context, &mut wallet, &partial, None)?;
     if wallet.recognise(&partial)?.is_empty() && options.secret_file.is_none() {
         return Err(PartialError::NotMine.into());
     }
     // Also with --yes: whatever is signed was on the screen, or is in the log of the script.
-    notice::say(format_args!("{}\n", seen.text()));
+    context.notices.say(format_args!("{}\n", seen.text()));
     prompt::agree("Sign it?", options.yes, "nothing was signed")?;
     if let Some(path) = &options.secret_file {
-        let preimage =
-            without_margins(&first_line(path)?).parse().map_err(|_| PartialError::NoSecret { file: path.clone() })?;
+        let secret = first_line(path, &context.notices)?;
+        let preimage = without_margins(&secret).parse().map_err(|_| PartialError::NoSecret { file: path.clone() })?;
         if !partial.reveal(preimage) {
             return Err(PartialError::WrongSecret { file: path.clone() }.into());
         }
     }
     wallet.sign_partial(&mut partial)?;
-    let signed = Written::seen(&mut wallet, &partial, None)?;
+    let signed = Written::seen(context, &mut wallet, &partial, None)?;
     Written { is_known: true, ..signed }.to(&options.output, &partial)
 }
 
@@ -349,7 +354,7 @@ fn combine(context: &Context, options: &CombinePartials) -> Result<Written> {
     for other in all {
         partial.combine(&other)?;
     }
-    Written::seen(&mut wallet, &partial, None)?.to(&options.output, &partial)
+    Written::seen(context, &mut wallet, &partial, None)?.to(&options.output, &partial)
 }
 
 /// Finalises a transaction. Asks a node only if a time lock depends on it.
@@ -388,23 +393,27 @@ pub struct Broadcast {
 /// Sends a transaction, unless it would replace another payment and nobody has allowed that. If it spends coins of `wallet`, the wallet remembers
 /// it like every payment.
 fn send_finished(
+    context: &Context,
     mut wallet: Option<Wallet>,
     mut nodes: Nodes,
     params: &Params,
     transaction: &Transaction,
     replacement: Replacement,
+    sync_options: SyncOptions,
 ) -> Result<Txid> {
     let txid = transaction.txid();
     let is_own = wallet.as_mut().map(|wallet| is_payer(wallet, transaction)).transpose()?.unwrap_or(false);
     let replaced = match wallet {
-        Some(wallet) if is_own => send_own(&mut OnlineWallet { wallet, nodes }, transaction, replacement)?,
+        Some(wallet) if is_own => {
+            send_own(context, &mut OnlineWallet { wallet, nodes }, transaction, replacement, sync_options)?
+        }
         wallet => {
             let replaced = find_replaced(params, &mut nodes, None, transaction)?;
             allow(&replaced, replacement)?;
             let sent = nodes.submit(transaction);
             // Peers also refuse a confirmed transaction. If it pays this wallet, a look finds it.
             let is_confirmed =
-                |mut wallet: Wallet| wallet.sync(&mut nodes, Scope::Coins).is_ok() && wallet.is_confirmed(&txid);
+                |mut wallet: Wallet| wallet.sync(&mut nodes, sync_options).is_ok() && wallet.is_confirmed(&txid);
             match sent {
                 Err(error) if error.is_unreachable() || !wallet.is_some_and(is_confirmed) => return Err(error.into()),
                 _ => replaced,
@@ -412,19 +421,31 @@ fn send_finished(
         }
     };
     if !replaced.is_empty() {
-        notice::note(format_args!("{txid} replaces {}", list(&replaced)));
+        context.notices.note(format_args!("{txid} replaces {}", list(&replaced)));
     }
     Ok(txid)
 }
 
-pub(super) fn send_from(online: OnlineWallet, transaction: &Transaction, replacement: Replacement) -> Result<Txid> {
+pub(super) fn send_from(
+    context: &Context,
+    online: OnlineWallet,
+    transaction: &Transaction,
+    replacement: Replacement,
+) -> Result<Txid> {
     let params = online.wallet.params.clone();
-    send_finished(Some(online.wallet), online.nodes, &params, transaction, replacement)
+    let sync_options = context.sync_options(Scope::Coins);
+    send_finished(context, Some(online.wallet), online.nodes, &params, transaction, replacement, sync_options)
 }
 
 /// Returns the payments that the transaction has replaced.
-fn send_own(online: &mut OnlineWallet, transaction: &Transaction, replacement: Replacement) -> Result<Vec<Txid>> {
-    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+fn send_own(
+    context: &Context,
+    online: &mut OnlineWallet,
+    transaction: &Transaction,
+    replacement: Replacement,
+    sync_options: SyncOptions,
+) -> Result<Vec<Txid>> {
+    let (lock, snapshot) = online.lock_and_sync(sync_options)?;
     if online.wallet.is_confirmed(&transaction.txid()) {
         return Ok(Vec::new());
     }
@@ -441,7 +462,7 @@ fn send_own(online: &mut OnlineWallet, transaction: &Transaction, replacement: R
     let command = Command::Broadcast { terms: online.wallet.terms_of(transaction), displaces };
     let signed = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
     let outgoing = online.prepare(&snapshot, &snapshot.coins, signed, CoinChoice::AsBefore)?;
-    warn_of_drops(&online.wallet, &snapshot, &outgoing, &replaced);
+    warn_of_drops(context, &online.wallet, &snapshot, &outgoing, &replaced);
     online.send_out(&lock, outgoing)?;
     Ok(replaced)
 }
@@ -508,14 +529,16 @@ pub(super) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
     let txid = match PartialTransaction::is_in(&text) {
         true => {
             let (online, transaction) = finalise(context, &text, None)?;
-            send_from(online, &transaction, options.replacement)?
+            send_from(context, online, &transaction, options.replacement)?
         }
         false => {
             let transaction = encode::decode_hex(&hex_digits(&text), MAX_ENCODED_SIZE);
             let transaction: Transaction = transaction.map_err(|source| ProgramError::Transaction { source })?;
             let params = params(context)?;
             let nodes = context.nodes(&params)?;
-            send_finished(context.open_without_asking(), nodes, &params, &transaction, options.replacement)?
+            let wallet = context.open_without_asking();
+            let sync_options = SyncOptions::new(Scope::Coins);
+            send_finished(context, wallet, nodes, &params, &transaction, options.replacement, sync_options)?
         }
     };
     Ok(Printed { done: sent_in([txid]), ..Printed::new(context, &json!({ "txid": txid }), txid.to_string()) })

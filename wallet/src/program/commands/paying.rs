@@ -12,19 +12,19 @@ use tally_primitives::units::Amount;
 use tally_process::tally::typed;
 
 use super::{Printed, Reported, sent_in};
-use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, Label, OwnedCoin, Record, Snapshot, saturating_sum};
 use crate::orders::{CoinChoice, Command, OrderError, OrderId, Receipt, Signed, Status};
 use crate::payments::fees::ChosenRate;
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
-use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, Wallet, WalletError};
+use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::program::args::Consent;
+use crate::program::event_printer::advice_text;
 use crate::program::flow::{Flow, Row};
-use crate::program::{Context, Result, prompt};
-use crate::sources::{NodesError, Scope};
+use crate::program::{Context, Notices, Result, prompt};
+use crate::sources::NodesError;
 
 /// The next attempt of an order, not signed yet.
 pub(super) struct Draft {
@@ -100,8 +100,14 @@ pub(super) struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    pub fn begin(context: &'a Context, mut online: OnlineWallet, consent: Consent) -> Result<Session<'a>> {
-        let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+    /// Locks the wallet, and syncs it.
+    pub fn begin(
+        context: &'a Context,
+        mut online: OnlineWallet,
+        consent: Consent,
+        options: SyncOptions,
+    ) -> Result<Session<'a>> {
+        let (lock, snapshot) = online.lock_and_sync(options)?;
         Ok(Session { context, online, lock, snapshot, consent })
     }
 
@@ -127,7 +133,7 @@ impl<'a> Session<'a> {
         outgoing.notes.merge(notes);
         outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
 
-        let drops = warn_of_drops(&self.online.wallet, &self.snapshot, &outgoing, replaces.as_slice());
+        let drops = warn_of_drops(self.context, &self.online.wallet, &self.snapshot, &outgoing, replaces.as_slice());
         let hex = (self.consent.dry_run || !signed).then(|| hex::encode(encode::encode(&transaction)));
         let partial = (!signed).then(|| PartialTransaction::of(&transaction, &payment.spent, genesis)).transpose()?;
 
@@ -142,9 +148,9 @@ impl<'a> Session<'a> {
         let SignedPayment { outgoing, mut result, mut partial, question } = payment;
 
         match &mut partial {
-            None => agree(&mut result.summary, question, self.consent)?,
+            None => agree(&self.context.notices, &mut result.summary, question, self.consent)?,
             Some(partial) if result.missing.is_some() => {
-                agree(&mut result.summary, "Sign it for the others?", self.consent)?;
+                agree(&self.context.notices, &mut result.summary, "Sign it for the others?", self.consent)?;
                 self.online.wallet.sign_partial(partial)?;
             }
             // A wallet that only watches signs nothing and sends nothing.
@@ -176,7 +182,7 @@ impl<'a> Session<'a> {
         let wallet = &self.online.wallet;
         let order = wallet.book.order(id)?;
         if let Some(command) = order.contract().filter(|_| waits_for_contract) {
-            notice::note(format_args!("the wallet has stored {} with the higher fee", result.txid));
+            self.context.notices.note(format_args!("the wallet has stored {} with the higher fee", result.txid));
             return Err(OrderError::Contract { order: id, command: command.to_owned() }.into());
         }
         Ok(Sent { order: Some(id), status: Some(wallet.review().status(order)), ..result.with_doubt(doubt) })
@@ -196,15 +202,21 @@ impl<'a> Session<'a> {
 }
 
 /// Warns about payments to others that nodes drop together with the `replaced` ones, and returns them.
-pub(super) fn warn_of_drops(wallet: &Wallet, snapshot: &Snapshot, outgoing: &Outgoing, replaced: &[Txid]) -> Vec<Txid> {
+pub(super) fn warn_of_drops(
+    context: &Context,
+    wallet: &Wallet,
+    snapshot: &Snapshot,
+    outgoing: &Outgoing,
+    replaced: &[Txid],
+) -> Vec<Txid> {
     let Some(old) = replaced.first() else { return Vec::new() };
     let review = wallet.review();
     let mut drops = Vec::new();
     for order in review.dropped_by(outgoing.txid).into_iter().filter(|order| wallet.pays_others(order.terms())) {
         let Some(txid) = review.subject(order).map(|attempt| attempt.txid) else { continue };
-        notice::warning(format_args!(
+        context.notices.warning(format_args!(
             "your payment {txid} spends from {old} and disappears with it. {}",
-            wallet.advice(&review, order)
+            advice_text(wallet.advice(&review, order), &context.command())
         ));
         drops.push(txid);
     }
@@ -221,7 +233,7 @@ pub(super) fn warn_of_drops(wallet: &Wallet, snapshot: &Snapshot, outgoing: &Out
                 && snapshot.waiting.iter().any(pays_others)
                 && !drops.contains(&txid)
             {
-                notice::warning(format_args!(
+                context.notices.warning(format_args!(
                     "the payment {txid} of another copy of this wallet spends from {old} and disappears with it. Only that copy can retry it safely"
                 ));
                 drops.push(txid);
@@ -233,11 +245,11 @@ pub(super) fn warn_of_drops(wallet: &Wallet, snapshot: &Snapshot, outgoing: &Out
 }
 
 /// Shows the summary and asks, unless there is nothing to ask. Afterwards the summary is empty if the owner has seen it.
-pub(super) fn agree(summary: &mut String, question: &str, consent: Consent) -> Result<()> {
+pub(super) fn agree(notices: &Notices, summary: &mut String, question: &str, consent: Consent) -> Result<()> {
     if consent.yes || consent.dry_run {
         return Ok(());
     }
-    notice::say(std::mem::take(summary));
+    notices.say(std::mem::take(summary));
     prompt::agree(question, false, "nothing was sent")
 }
 
@@ -354,7 +366,8 @@ impl Sent {
     pub fn report(self, session: Session<'_>) -> Printed {
         let Session { context, online, lock, consent, .. } = session;
         let order = self.order.filter(|_| self.doubt.is_none() && !consent.dry_run);
-        let reported = order.map(|order| Box::new(Reported { wallet: online.wallet, lock, order }));
+        let notices = context.notices.clone();
+        let reported = order.map(|order| Box::new(Reported { wallet: online.wallet, lock, order, notices }));
         Printed { reported, ..self.print(context) }
     }
 

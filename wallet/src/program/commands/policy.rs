@@ -20,7 +20,6 @@ use tally_process::tally::commands_in;
 use zeroize::Zeroizing;
 
 use super::Printed;
-use crate::files::notice;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::FileError;
 use crate::ledger::{CoinStatus, Entry, KnownPolicy, OwnedCoin, Record, sum};
@@ -207,7 +206,7 @@ fn explain(context: &Context, text: &PolicyText) -> Result<Printed> {
         None => wallet.lock().ok(),
     };
     let named = read(&mut wallet, lock.as_ref(), text)?;
-    risks_of(context, &wallet, &named).iter().for_each(notice::warning);
+    risks_of(context, &wallet, &named).iter().for_each(|text| context.notices.warning(text));
     show(context, &mut wallet, named, "")
 }
 
@@ -251,10 +250,10 @@ fn add(context: &Context, options: &AddPolicy) -> Result<Printed> {
         return Err(PolicyUseError::NameTaken { name: options.name.clone() }.into());
     }
     if !options.yes && !needs_signature(&named.policy) {
-        notice::say(format_args!("{}\n{ANYBODYS}", short_text(&named.policy, &named.names)));
+        context.notices.say(format_args!("{}\n{ANYBODYS}", short_text(&named.policy, &named.names)));
         prompt::agree("Remember it anyway?", false, "nothing was remembered")?;
     }
-    prompt::accept_risks(&risks_of(context, &wallet, &named), options.yes, "nothing was remembered")?;
+    prompt::accept_risks(&context.notices, &risks_of(context, &wallet, &named), options.yes, "nothing was remembered")?;
     wallet.remember_policy(&lock, &options.name, &named)?;
     let title = format!(
         "Remembered as {}. The recovery phrase is not enough to find it again: keep its text (below) with the phrase.\n",
@@ -286,11 +285,11 @@ fn forget(context: &Context, options: &ForgetPolicy) -> Result<Printed> {
     let held = match nodes.and_then(|mut nodes| Ok(wallet.forget_empty_policy(&lock, &mut nodes, &policy)?)) {
         Ok(Amount::ZERO) => return forgotten(name, text, Some(Amount::ZERO)),
         Ok(held) => {
-            notice::warning(format_args!("{name} holds {held} TALLY, which this wallet would no longer show"));
+            context.notices.warning(format_args!("{name} holds {held} TALLY, which this wallet would no longer show"));
             Some(held)
         }
         Err(error @ (ProgramError::Wallet(WalletError::Nodes(_)) | ProgramError::Context(_))) => {
-            notice::warning(format_args!("{name} may hold coins: {error}"));
+            context.notices.warning(format_args!("{name} may hold coins: {error}"));
             None
         }
         Err(error) => return Err(error),

@@ -21,11 +21,11 @@ use crate::orders::{Answer, Attempt, Command, Event, OrderError, OrderId, Status
 use crate::payments::fees::{self, ChosenRate, RateSource, WaitingError, WaitingPayment};
 use crate::payments::plan::{self, Payment, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
 use crate::payments::selection::SelectionError;
-use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
+use crate::payments::{OnlineWallet, OrderHandling, SpendableCoins, SyncOptions, Wallet, WalletError};
 use crate::program::args::{FeeOptions, Paying, pasted};
 use crate::program::ids::TypedTxid;
 use crate::program::{Context, Result, prompt};
-use crate::sources::Parents;
+use crate::sources::{Parents, Scope};
 
 #[derive(Debug, Args)]
 pub struct ChangeWaiting {
@@ -139,7 +139,7 @@ fn others(wallet: &Wallet, snapshot: &Snapshot, waiting: &WaitingPayment) -> Vec
 pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let txid = options.change.payment.resolve(context)?;
     let consent = options.change.paying.consent;
-    let session = Session::begin(context, context.paying(consent)?, consent)?;
+    let session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
     let mut old = Replacing::new(session, &options.change, txid)?;
     refuse_if_paid_otherwise(&old.session.online.wallet, &txid)?;
     let change = change_of(&mut old.session.online.wallet, &old.waiting, &old.spendable)?;
@@ -171,7 +171,7 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let addresses: Vec<Address> =
         request.recipients.iter().map(|recipient| old.session.online.wallet.address_to(recipient.to)).collect();
     let mut summary = vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now", old.to_beat.rate)];
-    summary.extend(describe(&payment, (&addresses, &old.session.online.wallet.names), &rate));
+    summary.extend(describe(&payment, (&addresses, &context.readable_names()), &rate));
     payment.max_to = payment.max_to.or(max_to);
     let is_cancellation = old.attempt().is_some_and(|attempt| attempt.is_cancellation);
     let command = if is_cancellation { Command::Cancel(old.order) } else { Command::Bump(old.order) };
@@ -261,9 +261,13 @@ fn recipients_of(waiting: &WaitingPayment, change: Option<LockHash>) -> Vec<Reci
 /// Cancels the order that has this transaction, whichever of its attempts it is.
 pub(super) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
     let mut txid = options.payment.resolve(context)?;
-    let mut online = context.paying(options.paying.consent)?;
-    online.wallet.may_resend = false;
-    let mut session = Session::begin(context, online, options.paying.consent)?;
+
+    // The sync must not send the very payment that is being cancelled.
+    let consent = options.paying.consent;
+    let orders = if consent.dry_run { OrderHandling::Observe } else { OrderHandling::Report };
+    let sync_options = SyncOptions { orders, ..context.sync_options(Scope::Coins) };
+    let mut session = Session::begin(context, context.online()?, consent, sync_options)?;
+
     let Session { online, lock, .. } = &mut session;
     let Wallet { book, view, .. } = &online.wallet;
     if let Some(order) = book.order_with(&txid).filter(|_| !view.is_confirmed(&txid)) {
@@ -361,7 +365,7 @@ fn replace(old: Replacing<'_>) -> Result<Printed> {
 pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
     let txid = options.payment.resolve(context)?;
     let consent = options.paying.consent;
-    let mut session = Session::begin(context, context.paying(consent)?, consent)?;
+    let mut session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
     let Session { online, snapshot, .. } = &mut session;
     let waiting = WaitingPayment::find(txid, online)?;
     refuse_if_paid_otherwise(&online.wallet, &txid)?;

@@ -25,13 +25,12 @@ use crate::contracts::swap::{
     check_time, claim_deadline, claim_step, next_step, revealed,
 };
 use crate::contracts::{ContractError, ContractView, Rival, Taking, margin_blocks, usual_lock};
+use crate::files::armour;
 use crate::files::replace::FileLock;
 use crate::files::state_file::{StateFile, check_free, relative};
-use crate::files::{armour, notice};
 use crate::payments::{OnlineWallet, WalletError};
 use crate::program::local::file_or_person;
 use crate::program::{Context, Result, command_for, prompt};
-use crate::sources::Scope;
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
@@ -170,7 +169,7 @@ fn both_wallets(context: &Context, other: &Path) -> Result<[OnlineWallet; 2]> {
 
 fn offer(context: &Context, options: &OfferSwap) -> Result<String> {
     check_free(&options.state)?;
-    let mut wallets = both_wallets(context, &file_or_person(&options.other_wallet)?)?;
+    let mut wallets = both_wallets(context, &file_or_person(&options.other_wallet, &context.notices)?)?;
     let [give, get] = &mut wallets;
     let (first, second) = (bare_chain(give)?, bare_chain(get)?);
     let second_lock = options.lock.unwrap_or(usual_lock(&get.wallet.params, LOCK_SECONDS, LOCK_BLOCKS));
@@ -190,17 +189,18 @@ fn offer(context: &Context, options: &OfferSwap) -> Result<String> {
     };
     offer.check_amounts()?;
     check_time(&offer, &first, &second)?;
-    prompt::accept_risks(&risks(&offer, Role::Initiator, &mut wallets)?, options.yes, "nothing was offered")?;
+    let risks = risks(&offer, Role::Initiator, &mut wallets)?;
+    prompt::accept_risks(&context.notices, &risks, options.yes, "nothing was offered")?;
     let [give, get] = &mut wallets;
     (offer.first.key, offer.second.key) = (give.wallet.new_policy_key()?, get.wallet.new_policy_key()?);
     let state = new_state(Role::Initiator, &wallets, (&options.state, options.confirmations), offer, Some(secret));
     let file = StateFile::create(&options.state, state)?;
-    notice::say(terms(&file.state, wallets.each_ref()));
-    notice::say(format_args!(
+    context.notices.say(terms(&file.state, wallets.each_ref()));
+    context.notices.say(format_args!(
         "{} holds the secret of this swap: keep the file until the swap is over.",
         file.path.display()
     ));
-    notice::say("Send the partner the following message, and pass the answer to `wallet swap begin`.\n");
+    context.notices.say("Send the partner the following message, and pass the answer to `wallet swap begin`.\n");
     Ok(armour::write(OFFER, &file.state.offer))
 }
 
@@ -229,7 +229,7 @@ fn accept(context: &Context, options: &AcceptSwap) -> Result<String> {
     check_free(&options.state)?;
     let offer: Offer = armour::read(OFFER, &read_text(&options.offer)?).map_err(ContractError::from)?;
     offer.check_amounts()?;
-    let mut wallets = both_wallets(context, &file_or_person(&options.other_wallet)?)?;
+    let mut wallets = both_wallets(context, &file_or_person(&options.other_wallet, &context.notices)?)?;
     let [give, get] = &mut wallets;
     let mismatch = |what| Err(ContractError::Mismatch { what }.into());
     if offer.first.genesis != get.wallet.params.genesis_hash() {
@@ -241,15 +241,15 @@ fn accept(context: &Context, options: &AcceptSwap) -> Result<String> {
     check_time(&offer, &bare_chain(get)?, &bare_chain(give)?)?;
     let place = (options.state.as_path(), options.confirmations);
     let mut state = new_state(Role::Responder, &wallets, place, offer.clone(), None);
-    notice::say(terms(&state, wallets.each_ref()));
-    risks(&offer, Role::Responder, &mut wallets)?.iter().for_each(notice::warning);
+    context.notices.say(terms(&state, wallets.each_ref()));
+    risks(&offer, Role::Responder, &mut wallets)?.iter().for_each(|text| context.notices.warning(text));
     prompt::agree("Accept it?", options.yes, "nothing was accepted")?;
     let [give, get] = &mut wallets;
     let acceptance =
         Acceptance { offer, first_key: get.wallet.new_policy_key()?, second_key: give.wallet.new_policy_key()? };
     state.acceptance = Some(acceptance.clone());
     let file = StateFile::create(&options.state, state)?;
-    notice::say(format_args!(
+    context.notices.say(format_args!(
         "Send the partner the following message. Then continue with `wallet swap next {}`.\n",
         shell::word(&file.path)
     ));
@@ -513,7 +513,7 @@ pub(super) struct Swap<'a> {
 pub(super) fn next(context: &Context, options: &NextSwap) -> Result<SwapProgress> {
     match options.every {
         None => Swap::open(context, options)?.take_step(),
-        Some(seconds) => until_over(Duration::from_secs(seconds), || Swap::open(context, options)),
+        Some(seconds) => until_over(&context.notices, Duration::from_secs(seconds), || Swap::open(context, options)),
     }
 }
 
@@ -522,7 +522,7 @@ impl<'a> Swap<'a> {
         let mut file: StateFile<SwapState> = StateFile::open(&options.state)?;
         let (owners, policies) = (file.state.owners()?, file.state.policies()?);
         let SwapState { give_wallet, get_wallet, .. } = &mut file.state;
-        let other = options.other_wallet.as_deref().map(file_or_person).transpose()?;
+        let other = options.other_wallet.as_deref().map(|typed| file_or_person(typed, &context.notices)).transpose()?;
         let find = |recorded, owner| find_wallet(context, other.as_deref(), &options.state, recorded, owner);
         let [give, get] = [find(give_wallet, owners[0])?, find(get_wallet, owners[1])?].map(OpenWallet::new);
         Ok(Swap { context, file, give, get, policies, has_agreed: options.yes })
@@ -573,7 +573,7 @@ impl<'a> Swap<'a> {
     /// Shows the terms before the first payment, and asks.
     fn ask(&mut self) -> Result<()> {
         if self.file.state.funding.is_none() {
-            notice::say(terms(&self.file.state, [&*self.give.online()?, &*self.get.online()?]));
+            self.context.notices.say(terms(&self.file.state, [&*self.give.online()?, &*self.get.online()?]));
             prompt::agree("Pay now?", self.has_agreed, "nothing was paid")?;
             self.has_agreed = true;
         }
@@ -583,12 +583,13 @@ impl<'a> Swap<'a> {
     fn fund(&mut self, lock: &FileLock) -> Result<SwapProgress> {
         let own = self.file.state.sides()[0];
         let (amount, refund_height, name) = (own.amount, own.refund_height, self.name());
+        let sync_options = self.context.sync_options_for_contract();
         let give = self.give.online()?;
         let transaction = match self.file.state.funding.clone() {
             Some(transaction) => transaction,
             None => {
                 give.remember(lock, &name, &self.policies[0])?;
-                let snapshot = give.wallet.sync_locked(lock, &mut give.nodes, Scope::Coins)?;
+                let snapshot = give.wallet.sync_locked(lock, &mut give.nodes, sync_options)?;
                 if give.look(&self.policies[0])?.is_paid(amount) {
                     return Ok(SwapProgress::look_again());
                 }
@@ -599,7 +600,7 @@ impl<'a> Swap<'a> {
                 transaction
             }
         };
-        give.send_funding(lock, &transaction, command_with("swap next", &self.file.path))?;
+        give.send_funding(lock, &transaction, command_with("swap next", &self.file.path), sync_options)?;
         let message = format!(
             "Paid {amount} TALLY into the swap, in transaction {}.\nIf the partner does not answer, you can take them back from \
              block {refund_height}.\nNext: `wallet swap next {}` when there are new blocks.",
@@ -680,7 +681,8 @@ impl Contract for Swap<'_> {
         self.adopt_payment(&give)?;
         let amount = self.file.state.sides()[0].amount;
         if give.payment(self.file.state.paid(&give.lock)).is_none() && give.spent_by.is_empty() {
-            self.give.online()?.find_setback(&mut give, &mut self.file.state.funding, amount)?;
+            let options = self.context.sync_options_for_contract();
+            self.give.online()?.find_setback(&mut give, &mut self.file.state.funding, amount, options)?;
         }
         if !give.unspent.is_empty() {
             let name = self.name();
@@ -724,9 +726,9 @@ impl Contract for Swap<'_> {
     /// Claims the partner's coins even if the node or the wallet of this side's network fails: the partner's time lock does not wait for them.
     fn take_step(&mut self) -> Result<SwapProgress> {
         let opened = self.get.open(self.context).and_then(|()| self.give.open(self.context));
-        opened.and_then(|()| advance(self)).or_else(|error| match self.claim_alone() {
+        opened.and_then(|()| advance(&self.context.notices, self)).or_else(|error| match self.claim_alone() {
             Ok(Some(progress)) => {
-                notice::warning(error);
+                self.context.notices.warning(error);
                 Ok(progress)
             }
             _ => Err(error),

@@ -19,10 +19,9 @@ use zeroize::Zeroizing;
 use super::create::{self, ExtensionArgs};
 use super::paying::{agree, fee_line};
 use super::{Printed, sent_in};
-use crate::files::notice::Progress;
+use crate::files::network;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::Closed;
-use crate::files::{network, notice};
 use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError, Words};
 use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
 use crate::orders::FINAL_DEPTH;
@@ -30,9 +29,13 @@ use crate::payments::fees::{self, ChosenRate};
 use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, PaymentError, Request, Signer, key_input};
 use crate::payments::selection::SelectionError;
-use crate::payments::{OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, Wallet, WalletError, change_policy};
+use crate::payments::{
+    OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, Wallet, WalletError, change_policy,
+};
 use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::args::{Consent, Paying, gap_parser};
+use crate::program::event_printer::print_events;
+use crate::program::notices::Progress;
 use crate::program::prompt::PassphraseSource;
 use crate::program::{Context, Result, command_for, formats};
 use crate::sources::{Nodes, NodesError, Parents, Scope, scan_chain};
@@ -84,18 +87,18 @@ fn describe_rest(there: Amount, reasons: &[String]) -> String {
 }
 
 pub(super) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
-    let mut online = context.paying(options.paying.consent)?;
+    let mut online = context.online()?;
     let Source { piles, there, mut reasons, holdings, lock: _other } =
-        Source::open(options, &mut online.wallet, &mut online.nodes)?;
-    let (lock, snapshot) = online.lock_and_sync(Scope::Coins)?;
+        Source::open(context, options, &mut online.wallet, &mut online.nodes)?;
+    let (lock, snapshot) = online.lock_and_sync(context.sync_options_for_paying(options.paying.consent))?;
     let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?;
     // Not a change address, whose coins count before they are confirmed: somebody else may know the other keys, and spend the coins first.
     let to = online.wallet.own_lock()?;
-    let payments = sign_what_fits(&online.wallet, plan(&rate, to, &piles)?, &mut reasons)?;
+    let payments = sign_what_fits(context, &online.wallet, plan(&rate, to, &piles)?, &mut reasons)?;
     let remaining = |holding: Holding| holding.without(payments.iter().map(|(payment, _)| payment));
     let policies: Vec<Holding> = holdings.into_iter().filter_map(remaining).collect();
     if payments.is_empty() {
-        policies.iter().for_each(|holding| notice::warning(holding.text()));
+        policies.iter().for_each(|holding| context.notices.warning(holding.text()));
         return Err(SweepError::Nothing { there, reasons }.into());
     }
     let (limit, wording) = (options.paying.fee.limit(), ("Take", "Take it?"));
@@ -135,6 +138,7 @@ const MAX_STORED_BYTES: usize = 10_000_000;
 
 /// Signs as many payments as the wallet file has room for, but at least one. Adds to the `reasons` if coins are left over.
 pub(super) fn sign_what_fits(
+    context: &Context,
     wallet: &Wallet,
     planned: Vec<(&dyn Signer, Payment)>,
     reasons: &mut Vec<String>,
@@ -150,7 +154,7 @@ pub(super) fn sign_what_fits(
     }
 
     let genesis = wallet.params.genesis_hash();
-    let mut progress = Progress::start();
+    let mut progress = Progress::start(&context.notices);
     let mut payments = Vec::new();
     for (signer, payment) in planned.into_iter().take(count) {
         show_progress(&mut progress, "signing", payments.len() + 1, count);
@@ -208,34 +212,37 @@ impl Source {
         Ok(Source { piles, there, reasons, holdings: Vec::new(), lock: None })
     }
 
-    pub fn open(options: &Sweep, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<Source> {
+    pub fn open(context: &Context, options: &Sweep, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<Source> {
         match (&options.from_wallet, &options.keys_file) {
-            (Some(path), _) => from_wallet(path, options.from_passphrase_file.clone(), wallet, nodes),
+            (Some(path), _) => from_wallet(context, path, options, wallet, nodes),
             (None, Some(path)) => from_keys(read_keys(path)?, wallet, nodes),
             (None, None) => {
                 let words = Words::parse(&create::read_words(options.words_file.as_deref())?)?;
                 let is_used = |backup: &Backup| create::is_used(backup, &wallet.params, options.gap, nodes);
-                let backup = create::of_used_words(words, &options.extension, is_used)?;
-                from_words(&KeySource::Backup(backup), options.gap, wallet, nodes)
+                let backup = create::of_used_words(context, words, &options.extension, is_used)?;
+                from_words(context, &KeySource::Backup(backup), options.gap, wallet, nodes)
             }
         }
     }
 }
 
-fn from_wallet(path: &Path, passphrase_file: Option<PathBuf>, wallet: &Wallet, nodes: &mut Nodes) -> Result<Source> {
+fn from_wallet(context: &Context, path: &Path, options: &Sweep, wallet: &Wallet, nodes: &mut Nodes) -> Result<Source> {
     let closed = Closed::read(path)?;
     network::check_mark(closed.mark(), &wallet.params)?;
     let passphrase = match closed.is_encrypted() {
-        true => Some(PassphraseSource::new(passphrase_file).existing(path)?),
+        true => Some(PassphraseSource::new(options.from_passphrase_file.clone(), &context.notices).existing(path)?),
         false => None,
     };
-    let mut other = Wallet::new(closed.open(passphrase.as_ref())?, wallet.params.clone())?;
+    let events = print_events(&context.notices, "wallet");
+    let mut other = Wallet::new(closed.open(passphrase.as_ref())?, wallet.params.clone(), events)?;
     check_other(&other.account, wallet)?;
-    other.may_resend = wallet.may_resend;
-    other.is_dry_run = wallet.is_dry_run;
+
+    // `--background` does not apply to the other wallet.
+    let sync_options = SyncOptions { is_background: false, ..context.sync_options_for_paying(options.paying.consent) };
     let lock = other.lock()?;
-    let snapshot = other.sync_locked(&lock, nodes, Scope::Coins)?;
-    let (piles, holdings) = of_policies(&mut other, path, nodes)?;
+    let snapshot = other.sync_locked(&lock, nodes, sync_options)?;
+
+    let (piles, holdings) = of_policies(context, &mut other, path, nodes)?;
     let held = Amount::checked_sum(holdings.iter().map(|holding| holding.amount)).ok_or(NodesError::Overflow)?;
     let frozen = &other.file.state().frozen;
     let source = Source::new(other.account, &snapshot, frozen, &wallet.params, (piles, held))?;
@@ -273,12 +280,12 @@ fn check_other(account: &Account, wallet: &Wallet) -> Result<(), SweepError> {
     if account.key() == wallet.account.key() { Err(SweepError::SameWallet) } else { Ok(()) }
 }
 
-fn from_words(keys: &KeySource, gap: u32, wallet: &Wallet, nodes: &mut Nodes) -> Result<Source> {
+fn from_words(context: &Context, keys: &KeySource, gap: u32, wallet: &Wallet, nodes: &mut Nodes) -> Result<Source> {
     let params = &wallet.params;
     let account = keys.account(CoinType::from(&params.address_prefix))?;
     check_other(&account, wallet)?;
     let snapshot = look(&account, gap, params, nodes)?;
-    let rests = of_rests(&account, gap.max(POLICY_GAP), wallet, nodes)?;
+    let rests = of_rests(context, &account, gap.max(POLICY_GAP), wallet, nodes)?;
     Source::new(account, &snapshot, &BTreeSet::new(), params, rests)
 }
 
@@ -357,14 +364,19 @@ impl Holding {
 }
 
 /// What the policies of another wallet hold, the one at `path`, and the part that its keys can spend alone now.
-fn of_policies(other: &mut Wallet, path: &Path, nodes: &mut Nodes) -> Result<(Vec<Pile>, Vec<Holding>), WalletError> {
+fn of_policies(
+    context: &Context,
+    other: &mut Wallet,
+    path: &Path,
+    nodes: &mut Nodes,
+) -> Result<(Vec<Pile>, Vec<Holding>), WalletError> {
     let (mut piles, mut holdings) = (Vec::new(), Vec::new());
     let known: Vec<(String, SpendingPolicy)> =
         other.policies().map(|known| (known.name.clone(), known.policy.clone())).collect();
     let policies: Vec<SpendingPolicy> = known.iter().map(|(_, policy)| policy.clone()).collect();
     let coins = match other.policy_coins(nodes, &policies) {
         Err(WalletError::Nodes(error)) if error.needs_node() => {
-            notice::warning("the policies of the other wallet keep their coins: light mode cannot find them");
+            context.notices.warning("the policies of the other wallet keep their coins: light mode cannot find them");
             return Ok((piles, holdings));
         }
         answer => answer?.1,
@@ -398,6 +410,7 @@ fn of_policies(other: &mut Wallet, path: &Path, nodes: &mut Nodes) -> Result<(Ve
 /// The change of closed payment channels that belongs to the first `keys` policy keys of an account, and its sum. `wallet` can be any wallet on the
 /// same network.
 fn of_rests(
+    context: &Context,
     account: &Account,
     keys: u32,
     wallet: &Wallet,
@@ -407,7 +420,9 @@ fn of_rests(
     let policies: Vec<SpendingPolicy> = (0..keys).map(policy).collect::<Result<_, KeysError>>()?;
     let (tip, coins) = match wallet.policy_coins(nodes, &policies) {
         Err(WalletError::Nodes(error)) if error.needs_node() => {
-            notice::warning("the change of closed payment channels stays where it is: light mode cannot find it");
+            context
+                .notices
+                .warning("the change of closed payment channels stays where it is: light mode cannot find it");
             return Ok((Vec::new(), Amount::ZERO));
         }
         answer => answer?,
@@ -488,10 +503,10 @@ impl Batch {
         let left = amount.checked_add(fee).and_then(|taken| self.there.checked_sub(taken)).unwrap_or_default();
         let mut summary = self.summary(amount, fee, left);
         summary.extend(self.policies.iter().map(|holding| format!("\n{}", holding.text())));
-        agree(&mut summary, self.wording.1, consent)?;
+        agree(&context.notices, &mut summary, self.wording.1, consent)?;
 
         let (accepted, doubt) =
-            if consent.dry_run { (self.payments.len(), None) } else { self.send(online, lock, snapshot)? };
+            if consent.dry_run { (self.payments.len(), None) } else { self.send(context, online, lock, snapshot)? };
         let attempted = accepted + usize::from(doubt.is_some());
 
         let mut transactions = Vec::new();
@@ -518,11 +533,12 @@ impl Batch {
     /// Returns how many payments a node has accepted, and the error if the next one got no answer.
     fn send(
         &self,
+        context: &Context,
         online: &mut OnlineWallet,
         lock: &FileLock,
         snapshot: &Snapshot,
     ) -> Result<(usize, Option<WalletError>)> {
-        let mut progress = Progress::start();
+        let mut progress = Progress::start(&context.notices);
         let mut accepted = 0;
         let sent = online.send_transfers(lock, snapshot, &self.payments, &mut || {
             accepted += 1;
@@ -533,7 +549,7 @@ impl Batch {
         match sent {
             Ok(()) | Err(WalletError::Unanswered { .. }) => Ok((accepted, sent.err())),
             Err(error) => {
-                warn_of_sent(&self.payments[..accepted]);
+                warn_of_sent(context, &self.payments[..accepted]);
                 Err(error.into())
             }
         }
@@ -557,8 +573,8 @@ impl Batch {
 }
 
 /// The error of a later payment would look as if none had been made.
-fn warn_of_sent(payments: &[(Payment, Transaction)]) {
+fn warn_of_sent(context: &Context, payments: &[(Payment, Transaction)]) {
     for (_, transaction) in payments {
-        notice::warning(format_args!("transaction {} was sent before the error", transaction.txid()));
+        context.notices.warning(format_args!("transaction {} was sent before the error", transaction.txid()));
     }
 }

@@ -7,6 +7,7 @@ use tally_primitives::params::Params;
 use tally_rpc::client::Auth;
 
 use super::{Config, ConfigError, Context, ContextError, OwnNode, RpcEntry, endpoint, is_this_machine, typed_nodes};
+use crate::program::Notices;
 use crate::program::args::Arguments;
 
 #[test]
@@ -191,8 +192,11 @@ fn cookies_belong_to_nodes_in_order() {
     assert_eq!(typed(&["--cookie", "/c"]).unwrap(), [entry("http://a", Some("/c"))]);
     let usual = typed_nodes(&parse(&["--cookie", "/c"]).global, &[]).unwrap();
     assert_eq!(usual, [entry("", Some("/c"))]);
-    assert_eq!(endpoint(&usual[0], &Params::devnet()).unwrap().url, "http://127.0.0.1:29741");
-    assert_eq!(endpoint(&entry("10.0.0.1", Some("/c")), &Params::devnet()).unwrap().url, "http://10.0.0.1:29741");
+    assert_eq!(endpoint(&usual[0], &Params::devnet(), &Notices::default()).unwrap().url, "http://127.0.0.1:29741");
+    assert_eq!(
+        endpoint(&entry("10.0.0.1", Some("/c")), &Params::devnet(), &Notices::default()).unwrap().url,
+        "http://10.0.0.1:29741"
+    );
     let error = typed(&["--rpc", "http://a", "--cookie", "/c", "--cookie", "/d"]).unwrap_err();
     assert!(matches!(error, ContextError::CookieCount { cookies: 2, nodes: 1 }));
 }
@@ -213,7 +217,8 @@ fn the_network_comes_from_arguments_settings_then_wallet() {
     let wallet = directory.path().join("w");
     let text = wallet.display().to_string();
     let params = |arguments: &[&str]| {
-        let context = Context::resolve(parse(&[&["--wallet", &text], arguments].concat()).global).unwrap();
+        let context =
+            Context::resolve(parse(&[&["--wallet", &text], arguments].concat()).global, &Notices::default()).unwrap();
         let mark = crate::files::wallet_file::Mark {
             network: "testnet".to_owned(),
             address_prefix: Params::testnet().address_prefix,
@@ -227,10 +232,14 @@ fn the_network_comes_from_arguments_settings_then_wallet() {
     assert_eq!(params(&[]), own);
     assert_eq!(params(&["--network", "mainnet"]), Params::mainnet());
     // A state file names the same wallet, or another one.
-    let typed = Context::resolve(parse(&["--wallet", &text, "--network", "mainnet"]).global).unwrap();
+    let typed =
+        Context::resolve(parse(&["--wallet", &text, "--network", "mainnet"]).global, &Notices::default()).unwrap();
     assert_eq!(typed.for_wallet(&wallet).unwrap().params(None).unwrap(), Params::mainnet());
     let other = directory.path().join("other");
     fs::write(directory.path().join("other.toml"), "network = \"testnet\"\n").unwrap();
     assert_eq!(typed.for_wallet(&other).unwrap().params(None).unwrap(), Params::testnet());
-    assert_eq!(Context::resolve(parse(&["--wallet", &text]).global).unwrap().wallet, Path::new(&text));
+    assert_eq!(
+        Context::resolve(parse(&["--wallet", &text]).global, &Notices::default()).unwrap().wallet,
+        Path::new(&text)
+    );
 }

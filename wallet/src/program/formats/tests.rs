@@ -1,6 +1,6 @@
 use super::{first_line, for_terminal, read_text_file, render};
-use crate::files::notice;
 use crate::payments::few;
+use crate::program::Notices;
 
 #[test]
 fn a_code_is_black_on_white_with_a_margin() {
@@ -60,20 +60,21 @@ fn a_secret_keeps_what_is_around_it() {
     let cases = [("secret\nnote\n", "secret"), ("\u{feff}secret \r\n", "\u{feff}secret "), ("", "")];
     for (content, secret) in cases {
         std::fs::write(&path, content).unwrap();
-        assert_eq!(**first_line(&path).unwrap(), *secret);
+        assert_eq!(**first_line(&path, &Notices::default()).unwrap(), *secret);
     }
     // Earlier versions could not read UTF-16, so no secret has its mark.
     std::fs::write(&path, b"\xff\xfea\0\r\0\n\0").unwrap();
-    assert_eq!(**first_line(&path).unwrap(), *"a");
+    assert_eq!(**first_line(&path, &Notices::default()).unwrap(), *"a");
 }
 
 #[test]
 fn a_secret_below_an_empty_line_is_reported() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("secret");
-    for (content, notices) in [("\nsecret\n", 1), ("secret\n", 0), ("\n", 0)] {
+    let notices = Notices::default();
+    for (content, count) in [("\nsecret\n", 1), ("secret\n", 0), ("\n", 0)] {
         std::fs::write(&path, content).unwrap();
-        let (secret, said) = notice::collect(|| first_line(&path).unwrap());
-        assert_eq!((secret.is_empty(), said.len()), (content.starts_with('\n'), notices), "{said:?}");
+        let (secret, said) = notices.collect(|| first_line(&path, &notices).unwrap());
+        assert_eq!((secret.is_empty(), said.len()), (content.starts_with('\n'), count), "{said:?}");
     }
 }

@@ -13,13 +13,12 @@ use tally_rpc::address::{AddressSummary, AddressUtxo};
 
 use super::source::Source;
 use super::{MAX_ROWS, Result, Shown, findable, left_out};
-use crate::files::notice;
 use crate::keys::{KeyPath, Keychain};
 use crate::ledger::{OwnedCoin, saturating_sum};
-use crate::payments::OnlineWallet;
+use crate::payments::{OnlineWallet, OrderHandling, SyncOptions};
 use crate::program::args::Global;
 use crate::program::flow::counted;
-use crate::program::{self, Context, table};
+use crate::program::{self, Context, Notices, table};
 use crate::sources::{MAX_ADDRESSES, Scope};
 
 pub fn of_address(source: &Source, address: &Address, lists_all: bool) -> Result<Shown> {
@@ -51,7 +50,7 @@ pub fn of_person(source: &Source, address: &Address, lists_all: bool) -> Result<
     match coins_of_wallet(source, options, lists_all) {
         Ok(coins) => Ok(list(source, &name.to_string(), address, &coins)),
         Err(error) => {
-            notice::note(format_args!("this is only the first address of {name}: {error}"));
+            Notices::default().note(format_args!("this is only the first address of {name}: {error}"));
             of_address(source, address, lists_all)
         }
     }
@@ -93,16 +92,15 @@ fn summary_of_wallet(source: &Source, context: &Context) -> program::Result<Opti
 
 fn coins_of_wallet(source: &Source, options: Global, lists_all: bool) -> program::Result<AddressSummary> {
     tally_process::system::forbid_core_dumps();
-    let context = Context::resolve(options)?;
+    let context = Context::resolve(options, &Notices::default())?;
     if !lists_all && let Some(summary) = summary_of_wallet(source, &context)? {
         return Ok(summary);
     }
     let OnlineWallet { mut wallet, mut nodes } = context.online()?;
 
     // Looking must not carry a payment to the other side of a split.
-    wallet.may_resend = false;
-    wallet.is_dry_run = true;
-    let snapshot = wallet.sync(&mut nodes, Scope::Coins)?;
+    let options = SyncOptions { orders: OrderHandling::Observe, ..context.sync_options(Scope::Coins) };
+    let snapshot = wallet.sync(&mut nodes, options)?;
 
     let describe = |coin: &OwnedCoin| AddressUtxo {
         txid: coin.outpoint.txid,

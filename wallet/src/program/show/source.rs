@@ -11,11 +11,11 @@ use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet};
 use tally_rpc::client::{Auth, Client};
 
 use super::{Result, ShowError};
-use crate::files::{network, notice};
+use crate::files::network;
 use crate::policies::UnixTime;
-use crate::program::ProgramError;
 use crate::program::args::Global;
 use crate::program::context::{has_own_node, typed_endpoint};
+use crate::program::{Notices, ProgramError};
 
 #[derive(Debug, Args)]
 pub struct SourceArgs {
@@ -77,7 +77,8 @@ impl Source {
             Err(FindError::Nowhere) if !wants_local && args.network.is_none() => {
                 let own = [Params::mainnet(), Params::testnet(), Params::devnet()].into_iter().find(has_own_node);
                 let params = own.ok_or(FindError::Nowhere)?;
-                notice::note(format_args!("there is no local testnet, so this is your node of {}", params.name));
+                Notices::default()
+                    .note(format_args!("there is no local testnet, so this is your node of {}", params.name));
                 Source::other(args, &params)
             }
             found => Source::local(found?, args.node.as_deref()),

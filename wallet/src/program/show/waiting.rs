@@ -10,7 +10,7 @@ use tally_rpc::fate::Found;
 
 use super::source::Source;
 use super::{Result, ShowError, Shown, search, transaction};
-use crate::files::notice;
+use crate::program::Notices;
 use crate::program::wait::{self, Progress, WaitArgs};
 
 /// How long a node may take for an answer if another one can be asked instead.
@@ -21,7 +21,7 @@ pub fn wait_for(mut source: Source, what: Option<&str>, args: WaitArgs) -> Resul
     let txid = find(&mut source, what.ok_or_else(needs_transaction)?, args, start)?;
 
     let testnet = source.testnet.clone();
-    let confirmed = wait::poll(start, txid, args, testnet.as_ref(), |txid, time_left| {
+    let confirmed = wait::poll(start, txid, args, testnet.as_ref(), &Notices::default(), |txid, time_left| {
         limit_calls(&mut source, time_left);
         let fate = source.node.transaction_fate(&txid, None);
         if fate.is_err() {
@@ -53,7 +53,7 @@ fn find(source: &mut Source, what: &str, args: WaitArgs, start: Instant) -> Resu
 
     match (error, what.parse()) {
         (ShowError::NotFound(_), Ok(txid)) => {
-            notice::note("the node has not seen this transaction yet");
+            Notices::default().note("the node has not seen this transaction yet");
             Ok(txid)
         }
         (ShowError::Node(error), Ok(txid)) if args.time_left(start).is_zero() => {

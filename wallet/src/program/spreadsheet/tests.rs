@@ -11,7 +11,7 @@ fn address(number: u8) -> Address {
 
 /// The amounts in notches, and the labels.
 fn paid(text: &str) -> Result<Vec<(u64, Option<String>)>, String> {
-    let payees = parse(text, &Params::devnet(), &Default::default())?;
+    let payees = parse(text, &Params::devnet(), &Default::default(), &Default::default())?;
     let shown = |payee: Payee| {
         let SendAmount::Exactly(amount) = payee.amount else { panic!("{payee:?}") };
         (amount.to_notches(), payee.label.map(|label| label.to_string()))
@@ -49,7 +49,11 @@ fn columns_are_found_by_their_headings() {
         format!("link,invoice,name\ntallystick:{anna}?amount=2.5,2024,Anna"),
     ] {
         assert_eq!(paid(&text), Ok(vec![(250_000_000, Some("Anna".to_owned()))]), "{text}");
-        assert_eq!(parse(&text, &Params::devnet(), &Default::default()).unwrap()[0].address, anna, "{text}");
+        assert_eq!(
+            parse(&text, &Params::devnet(), &Default::default(), &Default::default()).unwrap()[0].address,
+            anna,
+            "{text}"
+        );
     }
 }
 
@@ -72,7 +76,7 @@ fn unclear_columns_are_refused() {
         (format!("{anna},417,2.5"), "both '417' and '2.5' may be the amount"),
         (format!("{anna};417;3"), "both '417' and '3' may be the amount"),
     ] {
-        let error = parse(&text, &Params::devnet(), &Default::default()).unwrap_err();
+        let error = parse(&text, &Params::devnet(), &Default::default(), &Default::default()).unwrap_err();
         assert!(error.contains(message), "{text}: {error}");
     }
 }
@@ -111,18 +115,21 @@ fn every_mistake_names_its_line() {
         ("address,amount\n".to_owned(), "it has no recipients"),
     ];
     for (text, message) in cases {
-        let error = parse(&text, &Params::devnet(), &Default::default()).unwrap_err();
+        let error = parse(&text, &Params::devnet(), &Default::default(), &Default::default()).unwrap_err();
         assert!(error.starts_with(message), "{text}: {error}");
     }
-    let error = parse("x1,1\nx2,1\nx3,1\n", &Params::devnet(), &Default::default()).unwrap_err();
+    let error = parse("x1,1\nx2,1\nx3,1\n", &Params::devnet(), &Default::default(), &Default::default()).unwrap_err();
     assert!(error.ends_with("(lines 2, 3 are also wrong)"), "{error}");
 }
 
 #[test]
 fn too_many_recipients_are_refused() {
     let line = format!("{},1\n", address(1));
-    assert!(parse(&line.repeat(most_recipients()), &Params::devnet(), &Default::default()).is_ok());
-    let error = parse(&line.repeat(most_recipients() + 1), &Params::devnet(), &Default::default()).unwrap_err();
+    assert!(
+        parse(&line.repeat(most_recipients()), &Params::devnet(), &Default::default(), &Default::default()).is_ok()
+    );
+    let error = parse(&line.repeat(most_recipients() + 1), &Params::devnet(), &Default::default(), &Default::default())
+        .unwrap_err();
     assert!(error.contains("do not fit into one transaction"), "{error}");
 }
 

@@ -1,13 +1,16 @@
 use std::time::Instant;
 
 use super::{Confirmed, Height, Progress, Txid, WaitArgs, WaitError, poll};
+use crate::program::Notices;
 
 fn confirmed(confirmations: u32) -> Confirmed {
     Confirmed { txid: Txid::default(), height: Height::new(8), confirmations, miner: "node-3".parse().ok() }
 }
 
 fn wait_for_two(timeout: Option<u32>, mut looks: Vec<Result<Progress, WaitError>>) -> Result<Confirmed, WaitError> {
-    poll(Instant::now(), Txid::default(), WaitArgs { wait: Some(2), timeout }, None, |_, _| looks.remove(0))
+    poll(Instant::now(), Txid::default(), WaitArgs { wait: Some(2), timeout }, None, &Notices::default(), |_, _| {
+        looks.remove(0)
+    })
 }
 
 #[test]

@@ -33,7 +33,7 @@ use super::spenders::{Search, Spender};
 use super::sync::{Found, Outside, Peer, synchronise};
 use super::transactions::Transactions;
 use super::{LightError, PeerFault};
-use crate::files::notice;
+use crate::events::{EventSink, FileEvent, ProgressEvent, SourceEvent};
 use crate::files::replace::is_same_file;
 use crate::keys::{Addresses, KeyPath, Keychain, hide_in_debug};
 use crate::ledger::{ChangeSet, Rows, Update};
@@ -262,8 +262,6 @@ const LISTEN_MILLIS: u64 = 500;
 /// The usual minimum of nodes.
 const USUAL_MIN_FEE_RATE: FeeRate = FeeRate::from_notches_per_byte(1);
 
-const SHOW_PAUSE: Duration = Duration::from_millis(100);
-
 #[derive(Debug)]
 pub struct LightClient {
     wallet: PathBuf,
@@ -296,8 +294,7 @@ struct Calls {
     is_repeated: bool,
     /// `None` if nothing is saved.
     memory: Option<Memory>,
-    /// When the progress was last shown; `None` if nobody watches.
-    shown: Option<Instant>,
+    events: EventSink,
 }
 
 fn now() -> Timestamp {
@@ -329,17 +326,16 @@ impl Calls {
 
     fn call(&mut self, peer: usize) -> Result<Height, PeerFault> {
         self.links[peer] = None;
-        let is_shown = self.shown.is_some() && self.ways.proxy.is_some();
-        if is_shown {
-            let address = &self.addresses[peer];
-            notice::progress(format_args!(
-                "connecting to {address} through the proxy; Tor may need two minutes at first"
-            ));
+
+        let is_slow = self.ways.proxy.is_some();
+        if is_slow {
+            self.events.emit(ProgressEvent::ConnectingThroughProxy { peer: self.addresses[peer].clone() });
         }
         let connected = Link::connect(&self.addresses[peer], &self.ways, &self.params, now());
-        if is_shown {
-            notice::progress("");
+        if is_slow {
+            self.events.emit(ProgressEvent::LightStepEnded);
         }
+
         let (link, height) = connected?;
         self.links[peer] = Some(link);
         Ok(height)
@@ -408,12 +404,7 @@ impl Outside for Calls {
     }
 
     fn show(&mut self, scanned: Height, known: Height) {
-        if let Some(shown) = self.shown.as_mut().filter(|shown| shown.elapsed() >= SHOW_PAUSE) {
-            let (done, of) = (scanned.get(), known.get());
-            let filled = usize::try_from(u64::from(done) * 30 / u64::from(of.max(1))).unwrap_or(30).min(30);
-            notice::progress(format_args!("scanning the chain [{:<30}] {done} of {of} blocks", "#".repeat(filled)));
-            *shown = Instant::now();
-        }
+        self.events.emit(ProgressEvent::FiltersScanned { height: scanned, tip: known });
     }
 }
 
@@ -426,13 +417,13 @@ impl LightClient {
         proxy: Option<ProxyAddress>,
         params: Params,
         wallet: PathBuf,
+        events: EventSink,
     ) -> LightClient {
         let public = seeds.iter().chain(&addresses).filter(|peer| peer.identity_alone().is_none());
         let usual = params.seeds.iter().map(|seed| with_default_port(seed, params.peer_port));
         let ways =
             Ways { proxy, seeds: public.map(|peer| peer.host_and_port(params.peer_port)).chain(usual).collect() };
         let (links, question, deadline) = (addresses.iter().map(|_| None).collect(), Vec::new(), Instant::now());
-        let shown = notice::is_watched().then(Instant::now);
         let calls = Calls {
             addresses,
             ways,
@@ -443,7 +434,7 @@ impl LightClient {
             answer_limit: Duration::from_secs(ANSWER_SECONDS),
             is_repeated: false,
             memory: None,
-            shown,
+            events,
         };
         LightClient { wallet, peers: Vec::new(), calls, known: None }
     }
@@ -491,29 +482,25 @@ impl LightClient {
         };
         let state = (&mut known.chain, &mut known.findings);
         let found = synchronise(addresses, rows, state, &mut self.peers, &mut self.calls, now())?;
-        if self.calls.shown.is_some() {
-            notice::progress("");
-        }
+        self.calls.events.emit(ProgressEvent::LightStepEnded);
         self.calls.save(&known.chain, &known.findings)?;
         self.known = Some(known);
         let Found { update, changes, witnessed } = found.ok_or_else(|| self.no_peer())?;
-        let mut warnings = self.reasons(PeerFault::is_lie);
-        if warnings.is_empty() {
-            warnings.extend(self.doubt(update.tip.height, witnessed));
-        }
-        warnings.iter().for_each(notice::warning);
+        self.report_doubts(update.tip.height, witnessed);
         Ok((update, changes))
     }
 
-    /// A warning if several peers should have been compared, but only one knows the newest blocks.
-    fn doubt(&self, tip: Height, witnessed: Option<Height>) -> Option<String> {
-        let what = match witnessed {
-            _ if self.peers.len() < 2 => return None,
-            Some(height) if height >= tip => return None,
-            Some(height) => format!("everything after block {height} comes from a single peer"),
-            None => "only one peer could be asked".to_owned(),
-        };
-        Some(format!("{what}, which could hide transactions: {}", self.reasons(|_| true).join("; ")))
+    /// Reports the peers that have lied, or else that only one of several peers knows the newest blocks.
+    fn report_doubts(&self, tip: Height, witnessed: Option<Height>) {
+        let lies = self.reasons(PeerFault::is_lie);
+        let is_unwitnessed = self.peers.len() > 1 && witnessed.is_none_or(|height| height < tip);
+
+        if lies.is_empty() && is_unwitnessed {
+            self.calls.events.emit(SourceEvent::SinglePeer { witnessed, faults: self.reasons(|_| true) });
+        }
+        for fault in lies {
+            self.calls.events.emit(SourceEvent::PeerLied { fault });
+        }
     }
 
     /// The wallet's transactions, after a synchronisation.
@@ -541,7 +528,7 @@ impl LightClient {
 
     fn remember(&mut self, owner: LockHash, is_kept: bool) -> Result<AccountFindings, LightError> {
         let mut chain = HeaderChain::new(self.calls.params.clone());
-        let mut memory = Memory::new(&self.wallet, owner, chain.tip());
+        let mut memory = Memory::new(&self.wallet, owner, chain.tip(), self.calls.events.clone());
         let findings = memory.load(&mut chain)?;
         self.calls.memory = is_kept.then_some(memory);
         Ok(AccountFindings { owner, chain, findings })
@@ -584,7 +571,7 @@ impl LightClient {
             && let Err(error) = self.calls.save(&known.chain, &known.findings)
         {
             // Not an error: the payment is sent.
-            notice::note(format_args!("{error}. The next command looks at these blocks again"));
+            self.calls.events.emit(FileEvent::LightFindingsNotSaved { reason: error.to_string() });
         }
         Ok(())
     }

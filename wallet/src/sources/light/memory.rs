@@ -20,7 +20,7 @@ use tally_process::files::beside;
 use super::LightError;
 use super::chain::{HeaderChain, MAX_HEADERS};
 use super::transactions::Transactions;
-use crate::files::notice;
+use crate::events::{EventSink, FileEvent};
 use crate::files::replace::{check_place, open_regular, skip_mark, write_atomically};
 use crate::files::wallet_file::FileError;
 use crate::ledger::Covered;
@@ -73,15 +73,16 @@ pub struct Memory {
     genesis: BlockHash,
     /// The height and hash of the last header in the file, as far as this process knows.
     written: Option<(Height, BlockHash)>,
-    /// Whether the owner was told that another file has the name of one of these.
+    /// Whether an event has reported that another file has the name of one of these.
     is_noted: bool,
+    events: EventSink,
 }
 
 impl Memory {
     /// `owner` is the lock of the wallet's first address.
-    pub fn new(wallet: &Path, owner: LockHash, genesis: BlockHash) -> Memory {
+    pub fn new(wallet: &Path, owner: LockHash, genesis: BlockHash, events: EventSink) -> Memory {
         let (headers, findings) = (beside(wallet, ".headers"), beside(wallet, ".light"));
-        Memory { headers, findings, owner, genesis, written: None, is_noted: false }
+        Memory { headers, findings, owner, genesis, written: None, is_noted: false, events }
     }
 
     pub fn load(&mut self, chain: &mut HeaderChain) -> Result<Findings, LightError> {
@@ -119,7 +120,7 @@ impl Memory {
         saved.or_else(|error| match error {
             FileError::Occupied { .. } => {
                 if !std::mem::replace(&mut self.is_noted, true) {
-                    notice::note(format_args!("{error}. Without it every command scans the whole chain"));
+                    self.events.emit(FileEvent::LightFileOccupied(error));
                 }
                 Ok(())
             }

@@ -10,6 +10,7 @@ use tally_primitives::units::Height;
 
 use super::index::turn_page;
 use super::{MAX_ADDRESSES, Scan};
+use crate::events::ProgressEvent;
 use crate::keys::{Both, KeyPath, Keychain};
 use crate::ledger::{Covered, KnownBlock, OwnedCoin, Record, Spender, Update};
 use crate::sources::NodesError;
@@ -153,7 +154,7 @@ impl<'a, 'b> Round<'a, 'b> {
                 None => self.update.listed.extend(&record.paths),
             }
             if index >= LONG_HISTORY {
-                self.scan.progress.show(format_args!("scanning: {index} of {} new transactions", self.records.len()));
+                self.scan.events.emit(ProgressEvent::TransactionsChecked { done: index, total: self.records.len() });
             }
         }
         Ok(())
@@ -237,7 +238,7 @@ impl<'a, 'b> Round<'a, 'b> {
                 return Ok(());
             }
             let reached = self.records.last().and_then(|record| record.height).unwrap_or(page.height);
-            self.scan.progress.show(format_args!("scanning: transactions up to block {reached} of {}", page.height));
+            self.scan.events.emit(ProgressEvent::HistoryFetched { height: reached, tip: page.height });
         }
     }
 
@@ -256,7 +257,7 @@ impl<'a, 'b> Round<'a, 'b> {
             if !turn_page(&mut after, page.next)? {
                 return Ok(coins);
             }
-            self.scan.progress.show(format_args!("scanning: {} coins found", self.update.coins.len() + coins.len()));
+            self.scan.events.emit(ProgressEvent::CoinsFound { count: self.update.coins.len() + coins.len() });
         }
     }
 

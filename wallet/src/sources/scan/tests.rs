@@ -10,6 +10,7 @@ use tally_primitives::units::{Amount, Height};
 use tally_rpc::address::{AddressHistory, AddressTransaction, AddressUtxo, AddressUtxos};
 
 use super::{AddressIndex, MAX_ADDRESSES, Scope, scan};
+use crate::events::EventSink;
 use crate::keys::{Account, Addresses, CoinType, KeyPath, Keychain, Words};
 use crate::ledger::{GAP_LIMIT, Ledger, Row, Rows, Snapshot, Transfer};
 use crate::sources::NodesError;
@@ -278,7 +279,7 @@ impl TestWallet {
     fn run(&mut self, node: &mut FakeNode, scope: Scope) -> Result<Snapshot, NodesError> {
         node.requests.clear();
         node.sent = 0;
-        let mut snapshot = scan(&mut self.addresses, &mut self.ledger, self.rows, scope, node)?;
+        let mut snapshot = scan(&mut self.addresses, &mut self.ledger, self.rows, scope, node, &EventSink::new(drop))?;
         snapshot.history = self.ledger.history(&snapshot.waiting);
         let mut state = crate::ledger::State { rows: self.rows, ..Default::default() };
         state.apply(&snapshot.changes);
@@ -631,7 +632,8 @@ fn nonsense_is_refused() {
     wallet.run(&mut node, Scope::Coins).unwrap();
     node.ignores_since = true;
     let mut ask = |node: &mut FakeNode| {
-        scan(&mut wallet.addresses, &mut wallet.ledger, wallet.rows, Scope::Coins, node).unwrap_err()
+        scan(&mut wallet.addresses, &mut wallet.ledger, wallet.rows, Scope::Coins, node, &EventSink::new(drop))
+            .unwrap_err()
     };
     assert!(matches!(ask(&mut node), NodesError::UnexpectedAnswer));
     node.answers_about = Some(stranger.clone());

@@ -24,7 +24,7 @@ use super::paying::Session;
 use super::{Printed, confirming};
 use crate::ledger::{Label, saturating_sum, sum};
 use crate::orders::{Balances, Intent, Options, Recipient, SendAmount, SendRequest, Terms};
-use crate::payments::OnlineWallet;
+use crate::payments::{OnlineWallet, SyncOptions};
 use crate::policies::PolicyUseError;
 use crate::program::args::{Paying, pasted};
 use crate::program::ids::{TypedCoin, resolve_coins};
@@ -140,25 +140,24 @@ fn open_and_sync<'a>(context: &'a Context, args: &Send) -> Result<(Session<'a>, 
     let mut payees = recipients::read(context, &args.recipients)?;
     let coins = resolve_coins(context, &args.coins)?;
 
-    let mut online = match payees.as_slice() {
-        [Payee { amount: SendAmount::Exactly(amount), .. }] if args.few_coins => {
-            let mut wallet = context.open_without_cache()?;
-            wallet.excerpt_for = Some(*amount);
-            context.with_nodes(wallet)?
-        }
-        _ => context.paying(args.paying.consent)?,
+    let excerpt_for = match payees.as_slice() {
+        [Payee { amount: SendAmount::Exactly(amount), .. }] if args.few_coins => Some(*amount),
+        _ => None,
     };
+    let wallet = if excerpt_for.is_some() { context.open_without_cache()? } else { context.open()? };
+    let mut online = context.with_nodes(wallet)?;
 
     // Only the open wallet knows its network.
     for payee in &payees {
         Address::parse_for(&payee.address.to_string(), &online.wallet.params)?;
     }
     if let Some(path) = &args.from_csv {
-        payees = spreadsheet::read(path, &online.wallet.params, &online.wallet.names)?;
+        payees = spreadsheet::read(path, &online.wallet.params, &context.readable_names(), &context.notices)?;
     }
 
     online.nodes.limit_calls(args.wait.call_limit_before());
-    let mut session = Session::begin(context, online, args.paying.consent)?;
+    let sync_options = SyncOptions { excerpt_for, ..context.sync_options_for_paying(args.paying.consent) };
+    let mut session = Session::begin(context, online, args.paying.consent, sync_options)?;
 
     let request = read_request(&mut session, args, &payees)?;
     Ok((session, Instruction { request, payees, from: args.from.clone(), coins }))

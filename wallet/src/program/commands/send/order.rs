@@ -2,7 +2,6 @@
 //! leave a doubt, this file asks the owner.
 
 use super::Instruction;
-use crate::files::notice;
 use crate::files::waiter::Waiter;
 use crate::orders::{Caller, CoinChoice, Command, Intent, OrderError, OrderId, Receipt, SendRequest, Step};
 use crate::payments::{Wallet, WalletError};
@@ -55,6 +54,7 @@ impl UnpaidOrder {
 /// afterwards.
 pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -> Result<FoundOrder> {
     let wallet = &session.online.wallet;
+    let notices = &session.context.notices;
     let review = wallet.review();
     let caller = caller_of(session);
     let Instruction { request, coins: named_coins, .. } = instruction;
@@ -65,7 +65,7 @@ pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -
 
     match step {
         Err(OrderError::Ambiguous { order, status }) if caller.can_be_asked => {
-            notice::say(format_args!("Order {order} has the same recipients and amounts. It is {status}."));
+            notices.say(format_args!("Order {order} has the same recipients and amounts. It is {status}."));
             if prompt::ask_either("Do you mean that payment, or a second one?", ["that", "second"])? == "second" {
                 request.intent = Intent::Again;
                 return Ok(FoundOrder::Unpaid(UnpaidOrder::New { conflicts_with: None, coins }));
@@ -73,9 +73,8 @@ pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -
             step = review.retry(order, &caller);
         }
         Ok(Step::Report(_)) if request.purpose.is_none() && !session.context.is_background => {
-            notice::note(
-                "an equal payment was in doubt, so this command repeats it. For a second payment, use --again",
-            );
+            notices
+                .note("an equal payment was in doubt, so this command repeats it. For a second payment, use --again");
         }
         _ => {}
     }
@@ -129,7 +128,7 @@ pub(super) fn ask_about_substitute(
         step => return Ok(step.map_err(|error| wallet.with_reference(error))?),
     };
 
-    notice::say(reason);
+    session.context.notices.say(reason);
     prompt::agree("Pay the order anyway?", false, "nothing was sent")?;
     Ok(Step::Sign(order))
 }

@@ -38,9 +38,10 @@ pub struct Retry {
 }
 
 pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
-    let mut online = context.paying(args.paying.consent)?;
+    let consent = args.paying.consent;
+    let mut online = context.online()?;
     online.nodes.limit_calls(args.wait.call_limit_before());
-    let mut session = Session::begin(context, online, args.paying.consent)?;
+    let mut session = Session::begin(context, online, consent, context.sync_options_for_paying(consent))?;
 
     let wallet = &session.online.wallet;
     let caller = Caller { pays_anyway: args.anyway, ..caller_of(&session) };

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::names::Names;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 
@@ -30,7 +31,7 @@ pub(super) fn select_coins(
     order: UnpaidOrder,
     fee: &FeeOptions,
 ) -> Result<Draft> {
-    let Session { online, snapshot, .. } = session;
+    let Session { context, online, snapshot, .. } = session;
     let Instruction { mut request, payees, from, coins: named_coins } = instruction;
 
     let earlier = order.earlier().map(|id| online.wallet.book.order(id)).transpose()?;
@@ -68,11 +69,12 @@ pub(super) fn select_coins(
 
     let why_unspent = if agreement.is_some() { "not part of this order" } else { "coins worth less than their fee" };
     let left = payment.max_to.filter(|_| named_coins.is_empty()).map(|_| left_by(&payment, &spendable, why_unspent));
-    let mut summary = summary(&online.wallet, &payment, &payees, &rate, &spendable);
+    let names = context.readable_names();
+    let mut summary = summary(&names, &payment, &payees, &rate, &spendable);
     summary.extend(left.iter().flatten().map(|(left, reason)| format!("{left} TALLY stay in the wallet: {reason}.")));
     match replaced.last() {
         Some(txid) => summary.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
-        None => summary.extend(reused(&online.wallet, &payees)),
+        None => summary.extend(reused(&online.wallet, &names, &payees)),
     }
 
     if let Some(balances) = &mut request.options.balances {
@@ -175,13 +177,12 @@ fn change_of_draft(wallet: &Wallet, txid: &Txid) -> Option<LockHash> {
 
 /// What the owner sees before they agree.
 fn summary(
-    wallet: &Wallet,
+    names: &Names,
     payment: &Payment,
     payees: &[Payee],
     rate: &ChosenRate,
     spendable: &SpendableCoins,
 ) -> Vec<String> {
-    let names = &wallet.names;
     let amount = payment.amount().short();
     let mut lines = vec![match (payees, payees.first().and_then(|payee| names.of(&payee.address.lock))) {
         ([_], Some(name)) => format!("Pay {name} {amount} TALLY"),
@@ -218,11 +219,11 @@ fn labels_of(payees: &[Payee]) -> ChangeSet {
 }
 
 /// A warning for each address that was paid before. An address with a name is meant to be paid again, and gets none.
-fn reused(wallet: &Wallet, payees: &[Payee]) -> Vec<String> {
+fn reused(wallet: &Wallet, names: &Names, payees: &[Payee]) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let paid = wallet.paid_before(&payees.iter().map(|payee| payee.address.lock).collect::<Vec<_>>());
     let warning = |address: &Address| {
-        let time = paid.get(&address.lock).filter(|_| wallet.names.of(&address.lock).is_none())?;
+        let time = paid.get(&address.lock).filter(|_| names.of(&address.lock).is_none())?;
         let which = if payees.len() == 1 { "this address".to_owned() } else { address.to_string() };
         Some(format!(
             "Warning: {which} was paid before ({time}). A new one would not show everybody that both payments went to the \

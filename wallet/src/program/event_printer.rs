@@ -1,0 +1,297 @@
+//! The words for the library's [events](crate::events).
+
+use std::cell::RefCell;
+use std::time::{Duration, Instant};
+
+use tally_primitives::hash::Txid;
+use tally_primitives::units::{Amount, Height};
+
+use super::notices::{Notices, Progress, draw_progress};
+use crate::events::{
+    Absence, Advice, Difference, Disagreement, EventSink, FileEvent, Loss, Obstacle, Outcome, PaymentEvent,
+    ProgressEvent, SourceEvent, WalletEvent,
+};
+use crate::ledger::GAP_LIMIT;
+use crate::orders::BlindSpot;
+use crate::payments::POLICY_GAP;
+
+/// The pause between two drawings of light mode's progress bar.
+const BAR_PAUSE: Duration = Duration::from_millis(100);
+const BAR_WIDTH: usize = 30;
+
+/// A sink that prints each event at once. `command` is how a command for the wallet begins, such as
+/// `wallet --wallet bob`.
+pub(super) fn print_events(notices: &Notices, command: &str) -> EventSink {
+    let printer = EventPrinter {
+        notices: notices.clone(),
+        command: command.to_owned(),
+        scan: None,
+        bar_drawn_at: Instant::now(),
+    };
+    let printer = RefCell::new(printer);
+    EventSink::new(move |event| printer.borrow_mut().print(event))
+}
+
+struct EventPrinter {
+    notices: Notices,
+    command: String,
+    /// Set while a node is scanned.
+    scan: Option<Progress>,
+    bar_drawn_at: Instant,
+}
+
+impl EventPrinter {
+    fn print(&mut self, event: WalletEvent) {
+        match event {
+            WalletEvent::Payment(event) => self.print_payment(event),
+            WalletEvent::Source(event) => self.notices.warning(source_text(event)),
+            WalletEvent::File(event) => self.print_file(event),
+            WalletEvent::Progress(event) => self.print_progress(event),
+            WalletEvent::AddressBeyondGap => self.notices.warning(format_args!(
+                "{GAP_LIMIT} addresses before this one are unused; a wallet restored from the recovery phrase \
+                 would not look this far until one of them is paid"
+            )),
+            WalletEvent::PolicyKeyBeyondGap { index } => self.notices.warning(format_args!(
+                "no remembered policy has any of the {POLICY_GAP} policy keys before this one; a wallet restored from \
+                 the recovery phrase would only look this far with `wallet restore --gap {}`",
+                index.saturating_add(1)
+            )),
+        }
+    }
+
+    fn print_payment(&self, event: PaymentEvent) {
+        match event {
+            PaymentEvent::Arrived { txid, amount, after } => self.print_arrival(txid, amount, after),
+            PaymentEvent::Gone { txid, cause, outcome } => self.print_loss(txid, cause, outcome),
+            PaymentEvent::Unsent { txid, obstacle } => self.notices.warning(self.unsent_text(txid, obstacle)),
+            PaymentEvent::Unanswered { txid } => self.notices.warning(format_args!(
+                "your payment {txid} may have been sent: do not pay it again. The wallet sends it again until a node \
+                 has it"
+            )),
+            PaymentEvent::Incoming { line } => self.notices.say(with_command(&line, &self.command)),
+        }
+    }
+
+    fn print_arrival(&self, txid: Txid, amount: Amount, after: Absence) {
+        let notices = &self.notices;
+        let of = if amount > Amount::ZERO { format!(" of {amount} TALLY") } else { String::new() };
+
+        match after {
+            Absence::NotSentAgain => notices.warning(format_args!(
+                "your payment {txid}{of} has reached a node after all, although this wallet did not send it again: do \
+                 not pay it again"
+            )),
+            Absence::Lost => notices.note(format_args!("your lost payment {txid}{of} is back: do not pay it again")),
+            Absence::UnansweredCancellation => {
+                notices.note(format_args!("your cancellation {txid} had no answer, but a node has it"));
+            }
+            Absence::UnansweredPayment => notices
+                .note(format_args!("your payment {txid}{of} had no answer, but a node has it: do not pay it again")),
+        }
+    }
+
+    fn print_loss(&self, txid: Txid, cause: Loss, outcome: Outcome) {
+        let wallet = &self.command;
+        let what = match cause {
+            Loss::DoubleSpent { by } => format!("has lost its coins to another transaction, {by}"),
+            Loss::LeftMempool => "has left the mempool".to_owned(),
+            Loss::ParentWithheld => {
+                "is lost: it spends from a transaction that this wallet does not send again".to_owned()
+            }
+            Loss::CoinMissing => "is lost: a coin that it spends does not exist now".to_owned(),
+        };
+
+        let result = match outcome {
+            Outcome::OwnTransfer => {
+                return self
+                    .notices
+                    .note(format_args!("your payment {txid} to yourself {what}; look at `{wallet} balance`"));
+            }
+            Outcome::CancellationLost { is_paid: true } => {
+                ": the payment that it should cancel is made after all".to_owned()
+            }
+            Outcome::CancellationLost { is_paid: false } => String::new(),
+            Outcome::Replaced(difference) => difference_text(difference),
+            Outcome::Cancelled => ". You have cancelled it".to_owned(),
+            Outcome::Abandoned => ". You have abandoned it".to_owned(),
+            Outcome::SameOrderAs(newest) => format!(". It is the same order as {newest}"),
+            Outcome::Unpaid { order, amount, partial, may_confirm, advice } => {
+                let missing = match (partial, amount) {
+                    (Some(difference), _) => format!("{}. Order {order} is not paid", difference_text(difference)),
+                    (None, Amount::ZERO) => ". It has not arrived".to_owned(),
+                    (None, amount) => format!(". {amount} TALLY have not arrived"),
+                };
+                let future = if may_confirm { "it may still confirm" } else { "it cannot confirm" };
+                let advice = advice_text(advice, wallet);
+                format!("{missing}, and {future}. {advice}. To stop it, run `{wallet} cancel {txid}`")
+            }
+        };
+        self.notices.warning(format_args!("your payment {txid} {what}{result}"));
+    }
+
+    fn unsent_text(&self, txid: Txid, obstacle: Obstacle) -> String {
+        let refused = |way_out: &str| {
+            format!(
+                "no node accepts your payment {txid} now, but it will be sent again: do not pay it twice; {way_out}"
+            )
+        };
+
+        match obstacle {
+            Obstacle::Contract { command } => format!(
+                "the node lacks your payment {txid} into a contract. `wallet {command}` sends it again if that is \
+                 still safe"
+            ),
+            Obstacle::ContractParent => format!(
+                "your payment {txid} spends from a contract's payment that the node lacks, and is sent after it: do \
+                 not pay it twice"
+            ),
+            Obstacle::RefusedParent(parent) => {
+                refused(&format!("it spends from {parent}, which is not accepted either"))
+            }
+            Obstacle::ReadOnlyUser => refused("the node lets this user only read, and another one must send it"),
+            Obstacle::Refused { can_sign: false } => {
+                refused("the wallet that has the recovery phrase can take it back")
+            }
+            Obstacle::Refused { can_sign: true } => refused(&format!("`{} cancel {txid}` takes it back", self.command)),
+        }
+    }
+
+    fn print_file(&self, event: FileEvent) {
+        let notices = &self.notices;
+        match event {
+            FileEvent::ArchiveBegun { wallet } => notices.warning(format_args!(
+                "this wallet keeps its older purposes (idempotency keys) in {}.receipts: back up both files",
+                wallet.display()
+            )),
+            FileEvent::CacheOccupied(error) => {
+                notices.note(format_args!("{error}. Without a cache every command takes longer"));
+            }
+            FileEvent::LightFileOccupied(error) => {
+                notices.note(format_args!("{error}. Without it every command scans the whole chain"));
+            }
+            FileEvent::LightFindingsNotSaved { reason } => {
+                notices.note(format_args!("{reason}. The next command looks at these blocks again"));
+            }
+            FileEvent::RefusalNotSaved { txid, reason } => {
+                notices.warning(format_args!("the next command may send payment {txid} again: {reason}"));
+            }
+            FileEvent::BatchEndNotSaved { reason } => {
+                notices.warning(format_args!("the next command may send the remaining transactions: {reason}"));
+            }
+            FileEvent::ContractNotSaved(error) => {
+                notices.warning(format_args!("{error}; the transaction is sent anyway"))
+            }
+        }
+    }
+
+    fn print_progress(&mut self, event: ProgressEvent) {
+        match event {
+            ProgressEvent::ScanStarted => self.scan = Some(Progress::start(&self.notices)),
+            ProgressEvent::HistoryFetched { height, tip } => {
+                self.show_scan(format_args!("transactions up to block {height} of {tip}"));
+            }
+            ProgressEvent::TransactionsChecked { done, total } => {
+                self.show_scan(format_args!("{done} of {total} new transactions"));
+            }
+            ProgressEvent::CoinsFound { count } => self.show_scan(format_args!("{count} coins found")),
+            ProgressEvent::ScanEnded => self.scan = None,
+            ProgressEvent::ConnectingThroughProxy { peer } => {
+                draw_progress(format_args!(
+                    "connecting to {peer} through the proxy; Tor may need two minutes at first"
+                ));
+            }
+            ProgressEvent::FiltersScanned { height, tip } => self.draw_bar(height, tip),
+            ProgressEvent::LightStepEnded => {
+                draw_progress("");
+            }
+            ProgressEvent::FetchingTransactions { count } => {
+                self.notices.note(format_args!("reading {count} transactions; only the first time takes this long"));
+            }
+        }
+    }
+
+    fn show_scan(&mut self, text: std::fmt::Arguments<'_>) {
+        if let Some(scan) = &mut self.scan {
+            scan.show(format_args!("scanning: {text}"));
+        }
+    }
+
+    fn draw_bar(&mut self, height: Height, tip: Height) {
+        if self.bar_drawn_at.elapsed() < BAR_PAUSE {
+            return;
+        }
+
+        let filled = u64::from(height.get()) * BAR_WIDTH as u64 / u64::from(tip.get().max(1));
+        let bar = "#".repeat(usize::try_from(filled).unwrap_or(BAR_WIDTH).min(BAR_WIDTH));
+        draw_progress(format_args!("scanning the chain [{bar:<BAR_WIDTH$}] {} of {} blocks", height.get(), tip.get()));
+        self.bar_drawn_at = Instant::now();
+    }
+}
+
+fn source_text(event: SourceEvent) -> String {
+    match event {
+        SourceEvent::Behind { tip, highest } => {
+            let behind = BlindSpot::Behind { tip, highest };
+            format!("{behind}. Until the node has caught up, transactions and coins are missing here")
+        }
+        SourceEvent::HistoryMissing { until } => format!(
+            "the node began with a snapshot, so the history up to block {until} is missing here, and a restored wallet \
+             may not find all its coins"
+        ),
+        SourceEvent::NodesDisagree { first, other, disagreement } => {
+            let how = match disagreement {
+                Disagreement::Fork { height } => {
+                    format!("they have different blocks at height {height}; wait before you rely on new payments")
+                }
+                Disagreement::OtherIsAhead { first, other } => {
+                    format!("the first knows {first} blocks, the other {other}; what is shown may be out of date")
+                }
+            };
+            format!("the nodes at {first} and {other} disagree: {how}")
+        }
+        SourceEvent::PeerLied { fault } => fault,
+        SourceEvent::SinglePeer { witnessed, faults } => {
+            let what = match witnessed {
+                Some(height) => format!("everything after block {height} comes from a single peer"),
+                None => "only one peer could be asked".to_owned(),
+            };
+            format!("{what}, which could hide transactions: {}", faults.join("; "))
+        }
+    }
+}
+
+fn difference_text(difference: Difference) -> String {
+    match difference {
+        Difference::Same => ", which pays the same".to_owned(),
+        Difference::More(more) => format!(", which pays {more} TALLY more to others"),
+        Difference::Less(less) => format!(", which pays {less} TALLY less to its recipients"),
+    }
+}
+
+/// `wallet` is how a command for the wallet begins.
+pub(super) fn advice_text(advice: Advice, wallet: &str) -> String {
+    match advice {
+        Advice::Retry { order } => format!("To pay, run `{wallet} retry {order}`, and never pay in another way"),
+        Advice::CheckSubstitute { order, txid } => format!(
+            "Your transaction {txid} pays one of its recipients. If that has paid order {}, end it with \
+             `{wallet} abandon {order}`; if not, run `{wallet} retry {order} --anyway`",
+            order.id()
+        ),
+        Advice::AskAnotherNode { order, spot } => format!(
+            "The wallet cannot tell whether you have paid it in another way, because {spot}. Ask a node that has \
+             all blocks; if you are sure that it is unpaid, run `{wallet} retry {order} --anyway`"
+        ),
+        // A contract's state file names its wallet.
+        Advice::ContinueContract { command } => {
+            format!("It funds a contract: `wallet {command}` decides how that goes on")
+        }
+    }
+}
+
+/// Names the wallet in the commands of a text.
+fn with_command(text: &str, command: &str) -> String {
+    text.replace("`wallet ", &format!("`{command} "))
+}
+
+#[cfg(test)]
+mod tests;
