@@ -21,7 +21,7 @@ use tally_process::threads;
 use tally_rpc::client;
 use tally_stage::model::Snapshot;
 use tally_testnet_core::answer::Answer;
-use tally_testnet_core::attack::Standing;
+use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::Action;
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::client::Trust;
@@ -172,7 +172,7 @@ impl Client {
         Ok(Client { layout: layout.clone(), agent: agent(layout, &file), file })
     }
 
-    pub fn report_attack(&self, state: Option<&Standing>) -> Result<Pace, Error> {
+    pub fn report_attack(&self, state: Option<&AttackState>) -> Result<Pace, Error> {
         self.post("/api/attack", &state, REPORT_LIMIT)
     }
 

@@ -13,7 +13,7 @@ use tally_primitives::sync::lock;
 use tally_process::system::CommandExt;
 use tally_process::threads;
 use tally_testnet_core::answer::Answer;
-use tally_testnet_core::attack::Standing;
+use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::refusal::Refusal;
 
@@ -35,13 +35,13 @@ const MAX_CONFIRMATIONS: u32 = 100;
 /// `testnet attack`, and ends with the network at the latest.
 #[derive(Debug, Default)]
 pub struct AttackProcess {
-    state: Mutex<AttackState>,
+    state: Mutex<ProcessState>,
     /// While the last reported state is unfinished: when the attack was last seen running.
     seen: Mutex<Option<Instant>>,
 }
 
 #[derive(Debug, Default)]
-struct AttackState {
+struct ProcessState {
     child: Option<Child>,
     /// Whether an attack was asked to stop, and still runs.
     stopping: bool,
@@ -136,7 +136,7 @@ impl AttackProcess {
         lock(&self.state).stopping = false;
     }
 
-    pub fn watch(&self, state: &Standing) {
+    pub fn watch(&self, state: &AttackState) {
         *lock(&self.seen) = (!state.is_finished()).then(Instant::now);
     }
 
@@ -187,7 +187,7 @@ fn clear_killed(layout: &Layout) {
 }
 
 fn remove_unfinished(layout: &Layout) {
-    if !files::json_in(&layout.attack()).is_some_and(|record: Standing| record.is_finished()) {
+    if !files::json_in(&layout.attack()).is_some_and(|record: AttackState| record.is_finished()) {
         // If this fails, the next look tries again.
         let _ = files::remove_if_there(&layout.attack());
     }

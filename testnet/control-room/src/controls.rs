@@ -26,7 +26,7 @@ use tally_rpc::mining::BlockTemplate;
 use tally_stage::model;
 use tally_stage::room::Parties;
 use tally_testnet_core::answer::{Answer, Pair, Verdict};
-use tally_testnet_core::attack::Standing;
+use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::{Action, read_amount};
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::Link;
@@ -145,7 +145,7 @@ impl Controls {
     }
 
     /// Shows the new state of an attack, no matter who started it, and returns the pace for its miner.
-    pub fn follow_attack(&self, state: Option<Standing>) -> Pace {
+    pub fn follow_attack(&self, state: Option<AttackState>) -> Pace {
         if let Some(state) = state {
             self.attack.watch(&state);
             self.hold(state.is_waiting());

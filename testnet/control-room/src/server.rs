@@ -27,7 +27,7 @@ use tally_net::files::Error;
 use tally_primitives::hash::BlockHash;
 use tally_stage::page as stage;
 use tally_stage::scripts::{Script, join};
-use tally_testnet_core::attack::Standing;
+use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::Action;
 use tally_tls::server::ServerCertificate;
 use tally_web::door::{Door, Pass};
@@ -467,7 +467,7 @@ async fn attack(State(app): State<App>, request: Request) -> Response {
         return refuse_stranger(&app, request).await;
     };
     let body = timeout(BODY_LIMIT, to_bytes(request.into_body(), MAX_ATTACK_BYTES)).await;
-    let state = body.ok().and_then(|body| serde_json::from_slice::<Option<Standing>>(&body.ok()?).ok());
+    let state = body.ok().and_then(|body| serde_json::from_slice::<Option<AttackState>>(&body.ok()?).ok());
     let Some(state) = state else {
         return refusal(StatusCode::BAD_REQUEST, "expected the state of an attack, as JSON of at most 4 MiB", None, 2);
     };

@@ -15,7 +15,7 @@ use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::RemovalReason;
 use tally_testnet_core::answer::Answer;
-use tally_testnet_core::attack::{Eclipse, SelfishPool, Standing};
+use tally_testnet_core::attack::{AttackState, Eclipse, SelfishPool};
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::state::Sentence;
 
@@ -34,7 +34,7 @@ pub struct Snapshot {
     pub shares: Vec<Share>,
     pub wallets: Vec<WalletView>,
     /// The current attack or the last one, as `testnet attack` wrote it.
-    pub attack: Option<Standing>,
+    pub attack: Option<AttackState>,
     /// The share of their hash rates at which all miners work: 1 is full speed, 0 a pause.
     pub speed: f64,
     /// The network's state in the words of `testnet status`, the headline first. Only `testnet up` reports it.
@@ -375,7 +375,7 @@ pub enum Event {
     /// Hash rates or blocks of miners are different.
     Shares { shares: Vec<Share> },
     /// The new state of the attack.
-    Attack { attack: Option<Box<Standing>> },
+    Attack { attack: Option<Box<AttackState>> },
     /// The new state of the selfish pool; null when it has stopped.
     Selfish { selfish: Option<SelfishPool> },
     /// The new state of the eclipse; null when the victim has honest peers again.

@@ -17,7 +17,7 @@ use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::Event as NodeEvent;
-use tally_testnet_core::attack::{Eclipse, SelfishPool, Standing};
+use tally_testnet_core::attack::{AttackState, Eclipse, SelfishPool};
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::state::Sentence;
 use tally_testnet_core::topology::Link;
@@ -107,7 +107,7 @@ pub struct Room {
     gossip: Gossip,
     payments: Payments,
     owners: Owners,
-    attack: Option<Standing>,
+    attack: Option<AttackState>,
     /// The blocks that only the attacker has, and those that only the selfish miner has.
     private: Private,
     withheld: Private,

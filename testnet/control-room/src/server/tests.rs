@@ -21,7 +21,7 @@ use tally_rpc::token::{Claims, TokenKey};
 use tally_stage::model::NetworkView;
 use tally_stage::page::content;
 use tally_stage::room::Setup;
-use tally_testnet_core::attack::{Phase, Standing};
+use tally_testnet_core::attack::{AttackState, Phase};
 use tally_testnet_core::languages::Said;
 use tungstenite::client::IntoClientRequest;
 
@@ -310,13 +310,13 @@ fn an_attack_learns_the_miners_speed() {
     assert_eq!(fixture.control(&json!({ "action": "speed", "factor": 0.25 })).0, 200);
     assert_eq!(report(None), Pace { speed: 0.25, steps: 0 });
     // While an attack waits, all miners are paused. Afterwards they continue at the speed that was set.
-    report(Some(Standing { phase: Phase::Mining, waits_for: Some(Phase::Shipped), ..Standing::default() }));
+    report(Some(AttackState { phase: Phase::Mining, waits_for: Some(Phase::Shipped), ..AttackState::default() }));
     let speed = || serde_json::from_str::<Value>(&fixture.get("/api/state").1).expect("JSON")["speed"].clone();
     assert_eq!(speed(), json!(0.0));
     assert_eq!(fixture.control(&json!({ "action": "speed", "factor": 0.25 })).1["attack_waits"], true);
     assert_eq!(fixture.control(&json!({ "action": "go_on" })).0, 200);
     assert_eq!(report(None), Pace { speed: 0.25, steps: 1 });
-    report(Some(Standing { phase: Phase::Shipped, ..Standing::default() }));
+    report(Some(AttackState { phase: Phase::Shipped, ..AttackState::default() }));
     assert_eq!(speed(), json!(0.25));
 }
 

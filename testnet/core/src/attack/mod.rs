@@ -3,7 +3,7 @@
 //! as JSON, also of those that only a simulated network has.
 //!
 //! This only decides and tells. `testnet attack` carries the attack out with real nodes, and the playground with
-//! simulated ones: both look at the chains ([`Standing::see`]), ask for the next [`Step`], and do it. The race must be
+//! simulated ones: both look at the chains ([`AttackState::see`]), ask for the next [`Step`], and do it. The race must be
 //! the one of the theory, so it needs a sharp start: all honest nodes get the payment at the same moment, and the
 //! attacker's miner starts at that moment.
 
@@ -24,7 +24,7 @@ use crate::words::short;
 /// The state of an attack. Blocks are counted from the fork.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Standing {
+pub struct AttackState {
     pub phase: Phase,
     /// The next phase, if it waits for a lecturer. All miners are paused until then.
     pub waits_for: Option<Phase>,
@@ -187,21 +187,21 @@ pub struct Chains {
 pub enum Step {
     /// Look at the chains again later.
     Wait,
-    /// Ask the lecturer whether this phase may begin, then call [`Standing::allow`].
+    /// Ask the lecturer whether this phase may begin, then call [`AttackState::allow`].
     Ask(Phase),
     /// When all honest nodes have the same tip, give them the payment, and the attacker's node the other one. Start her
-    /// miner, and call [`Standing::paid`].
+    /// miner, and call [`AttackState::paid`].
     Pay,
     /// Connect the attacker's node to the others.
     Publish,
-    /// Ask the merchant's node which payment its chain has, and call [`Standing::conclude`].
+    /// Ask the merchant's node which payment its chain has, and call [`AttackState::conclude`].
     Judge,
 }
 
-impl Standing {
+impl AttackState {
     /// An attack that begins. It asks before each phase; with `allowed` at [`Phase::Done`] it does not.
-    pub fn new(terms: Terms, probability_by_theory: f64, started_ms: u64) -> Standing {
-        Standing { terms, probability_by_theory, started_ms, ..Standing::default() }
+    pub fn new(terms: Terms, probability_by_theory: f64, started_ms: u64) -> AttackState {
+        AttackState { terms, probability_by_theory, started_ms, ..AttackState::default() }
     }
 
     /// Whether the attack waits until somebody lets it continue. All miners pause in the meantime.
@@ -231,7 +231,7 @@ impl Standing {
     }
 
     /// An honest block may come without the payment while the attacker has none. Then the race has not begun: she must
-    /// build on that block, see [`Standing::start_at`].
+    /// build on that block, see [`AttackState::start_at`].
     pub fn has_begun(&self) -> bool {
         self.honest_blocks == 0 || self.attacker_blocks > 0 || self.chains.confirmations > 0
     }
@@ -408,6 +408,9 @@ pub struct Eclipse {
     /// Blocks of the honest chain.
     pub honest_blocks: u32,
 }
+
+#[deprecated(note = "the type is `AttackState`")]
+pub type Standing = AttackState;
 
 #[cfg(test)]
 mod tests;

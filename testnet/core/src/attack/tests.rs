@@ -3,7 +3,7 @@ use tally_primitives::pow::Work;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
-use super::{Chains, Coins, Phase, PrivateBlock, Standing, Step, Terms};
+use super::{AttackState, Chains, Coins, Phase, PrivateBlock, Step, Terms};
 
 const FORK: u32 = 10;
 
@@ -18,9 +18,9 @@ fn work(height: u32) -> Work {
 }
 
 /// An attack against a merchant who waits for 2 confirmations. It has just paid him.
-fn paid(allowed: Phase) -> Standing {
+fn paid(allowed: Phase) -> AttackState {
     let terms = Terms { share: 0.6, confirmations: 2, give_up_at: 3 };
-    let mut attack = Standing::new(terms, 0.9, 0);
+    let mut attack = AttackState::new(terms, 0.9, 0);
     attack.allow(allowed);
     attack.start_at(Height::new(FORK), hash(10));
     attack.paid(&paying(&["49.9999974", "50"]), &paying(&["99.9999978"]));
@@ -44,7 +44,7 @@ fn chains(honest: u8, own: u8) -> Chains {
     }
 }
 
-fn step(attack: &mut Standing, chains: Chains) -> Step {
+fn step(attack: &mut AttackState, chains: Chains) -> Step {
     attack.see(chains);
     attack.next_step()
 }

@@ -19,7 +19,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_process::files::FileLock;
 use tally_testnet_core::attack::formula::{probability, usual_hits};
-use tally_testnet_core::attack::{Standing, Terms, Verdict};
+use tally_testnet_core::attack::{AttackState, Terms, Verdict};
 use tally_testnet_core::words::whole;
 
 use crate::files::{self, Error, Layout, TemporaryDir};
@@ -49,7 +49,7 @@ pub struct Outcome {
 
 /// Whether an attack on this network waits until somebody lets it continue.
 pub fn attack_waits(layout: &Layout) -> bool {
-    files::json_in(&layout.attack()).is_some_and(|attack: Standing| attack.is_waiting())
+    files::json_in(&layout.attack()).is_some_and(|attack: AttackState| attack.is_waiting())
 }
 
 /// What the control room answers to an attack. Without a room, miners work at their full hash rates.
@@ -69,21 +69,21 @@ impl Default for Pace {
 
 /// Asks the control room for the pace, and tells it the attack's state if that has changed. The room never calls the
 /// attack.
-pub type CallRoom<'a> = &'a dyn Fn(Option<&Standing>) -> Result<Pace, Error>;
+pub type CallRoom<'a> = &'a dyn Fn(Option<&AttackState>) -> Result<Pace, Error>;
 
 /// The state of an attack, for its file and for the control room.
 pub struct Record<'a> {
-    pub now: Standing,
+    pub now: AttackState,
     pub pace: Pace,
     path: PathBuf,
     room: CallRoom<'a>,
-    written: Option<Standing>,
+    written: Option<AttackState>,
     is_reported: bool,
 }
 
 impl<'a> Record<'a> {
     pub fn new(layout: &Layout, terms: Terms, room: CallRoom<'a>) -> Record<'a> {
-        let now = Standing::new(terms, probability(&terms), Clock::default().now_ms());
+        let now = AttackState::new(terms, probability(&terms), Clock::default().now_ms());
         Record { now, pace: Pace::default(), path: layout.attack(), room, written: None, is_reported: false }
     }
 

@@ -1,4 +1,4 @@
-//! Carries out the attack on real nodes. [`Standing`](tally_testnet_core::attack::Standing) says what to do next, as it
+//! Carries out the attack on real nodes. [`AttackState`](tally_testnet_core::attack::AttackState) says what to do next, as it
 //! does for the simulated nodes of the playground.
 //!
 //! The race needs a sharp start. The payment goes to all honest nodes at the same moment, and the attacker's miner

@@ -10,7 +10,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::Amount;
 use tally_process::lines::{is_capable, say};
 use tally_process::signs;
-use tally_testnet_core::attack::{Coins, Phase, Standing};
+use tally_testnet_core::attack::{AttackState, Coins, Phase};
 use tally_testnet_core::words::{counted, short};
 
 use crate::files::Error;
@@ -34,7 +34,7 @@ pub struct AttackScreen {
     /// How often Enter was pressed since the last question.
     entered: usize,
     prompt: Option<String>,
-    race: Option<Standing>,
+    race: Option<AttackState>,
 }
 
 impl AttackScreen {
@@ -80,7 +80,7 @@ impl AttackScreen {
         }
     }
 
-    pub(super) fn show(&mut self, now: &Standing) -> Result<(), Error> {
+    pub(super) fn show(&mut self, now: &AttackState) -> Result<(), Error> {
         if now.fork_height.is_none() || self.race.as_ref() == Some(now) {
             return Ok(());
         }
@@ -193,7 +193,7 @@ const PLAIN_COLUMNS: usize = 80;
 
 /// Both chains, one above the other, from the last block that both contain; the coin that is spent twice; and what the
 /// merchant and the attacker have.
-pub(super) fn draw_chains(now: &Standing, colours: Colours, columns: usize) -> Vec<String> {
+pub(super) fn draw_chains(now: &AttackState, colours: Colours, columns: usize) -> Vec<String> {
     let root = format!("  #{} ", now.fork_height.unwrap_or_default());
     let indent = " ".repeat(root.chars().count());
     let room = columns.saturating_sub(indent.len() + REMARK_COLUMNS).max(16);
@@ -234,7 +234,7 @@ pub(super) fn draw_chains(now: &Standing, colours: Colours, columns: usize) -> V
 const LESSON: &str = "Work can undo a payment, but never forge one: that needs the owner's key.";
 
 /// One coin with two arrows.
-fn draw_coins(now: &Standing, coins: &Coins, has_won: Option<bool>) -> [String; 4] {
+fn draw_coins(now: &AttackState, coins: &Coins, has_won: Option<bool>) -> [String; 4] {
     let (payment, conflict) = match has_won {
         Some(true) => (CoinState::Lost, CoinState::Unspent),
         Some(false) => (CoinState::Unspent, CoinState::Lost),
@@ -315,7 +315,7 @@ fn after_first(blocks: u32) -> usize {
     blocks.saturating_sub(1) as usize
 }
 
-fn merchant(now: &Standing) -> String {
+fn merchant(now: &AttackState) -> String {
     let seen = format!("sees {} of {} confirmations", now.chains.confirmations, now.terms.confirmations);
     match (now.has_shipped(), now.chains.confirmations) {
         (true, 0) => "has shipped the goods, and the payment is gone".to_owned(),
@@ -324,7 +324,7 @@ fn merchant(now: &Standing) -> String {
     }
 }
 
-fn attacker(now: &Standing) -> String {
+fn attacker(now: &AttackState) -> String {
     let (own, others) = (now.attacker_blocks, now.honest_blocks);
     let lead = match own.cmp(&others) {
         std::cmp::Ordering::Greater => format!("{} ahead", counted(own - others, "block")),

@@ -5,7 +5,7 @@ use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 use tally_testnet_core::attack::formula::{probability, terms};
-use tally_testnet_core::attack::{Coins, Phase, Standing, Terms, Verdict};
+use tally_testnet_core::attack::{AttackState, Coins, Phase, Terms, Verdict};
 
 use super::nodes::longest_disconnected;
 use super::{Outcome, Pace, Record, Series, screen};
@@ -95,7 +95,7 @@ fn the_record_is_only_written_after_changes() {
     let layout = Layout::create(Some(dir.path())).expect("a layout");
     let reported = RefCell::new(Vec::new());
     // The room misses the first report.
-    let room = |state: Option<&Standing>| {
+    let room = |state: Option<&AttackState>| {
         reported.borrow_mut().push(state.map(|state| state.phase));
         if reported.borrow().len() == 1 { Err(Error::Interrupted) } else { Ok(Pace { speed: 0.5, steps: 1 }) }
     };
@@ -118,13 +118,13 @@ fn the_record_is_only_written_after_changes() {
     assert_eq!(record.pace, Pace { speed: 0.5, steps: 1 });
 }
 
-fn drawn(now: &Standing, columns: usize) -> Vec<String> {
+fn drawn(now: &AttackState, columns: usize) -> Vec<String> {
     screen::draw_chains(now, Colours::default(), columns)
 }
 
 /// A race that both sides have begun, for a payment with two confirmations.
-fn race(phase: Phase, honest_blocks: u32, attacker_blocks: u32) -> Standing {
-    let mut now = Standing::new(terms(0.6, 3, None), 0.99, 0);
+fn race(phase: Phase, honest_blocks: u32, attacker_blocks: u32) -> AttackState {
+    let mut now = AttackState::new(terms(0.6, 3, None), 0.99, 0);
     now.start_at(Height::new(12), BlockHash::from_bytes([1; 32]));
     now.payment = Some(Txid::from_bytes([1; 32]));
     (now.phase, now.honest_blocks, now.attacker_blocks) = (phase, honest_blocks, attacker_blocks);
@@ -198,9 +198,9 @@ fn the_longer_chain_is_drawn_longer() {
 
 #[test]
 fn the_state_survives_json() {
-    let mut now = Standing::new(terms(0.6, 3, None), 0.5, 7);
+    let mut now = AttackState::new(terms(0.6, 3, None), 0.5, 7);
     now.end_early(json!("the disk is full"));
-    assert_eq!(serde_json::from_value::<Standing>(json!(now)).expect("a state"), now);
+    assert_eq!(serde_json::from_value::<AttackState>(json!(now)).expect("a state"), now);
 }
 
 #[test]

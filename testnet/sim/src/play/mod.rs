@@ -19,7 +19,7 @@ use tally_node_core::node::Node;
 use tally_node_core::testing;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Timestamp;
-use tally_testnet_core::attack::Standing;
+use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::topology::node_name;
 
 use crate::events::{LogHash, VirtualTime};
@@ -270,7 +270,7 @@ impl Play {
     }
 
     /// The attack under way, or the last one.
-    pub fn attack(&self) -> Option<&Standing> {
+    pub fn attack(&self) -> Option<&AttackState> {
         self.attacker.attack.as_ref().map(|attack| &attack.shown)
     }
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde_json::{Value, json};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Amount;
-use tally_testnet_core::attack::{Standing, Verdict};
+use tally_testnet_core::attack::{AttackState, Verdict};
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::refusal::Refusal;
 
@@ -426,7 +426,7 @@ fn three_blocks(facts: &Facts, _: &Memory) -> Outcome {
 fn standstill(facts: &Facts, _: &Memory) -> Outcome {
     let nodes = facts.running.len();
     // While an attack waits for the lecturer, the miners pause by themselves.
-    let is_held = facts.room.attack.as_ref().is_some_and(Standing::is_waiting);
+    let is_held = facts.room.attack.as_ref().is_some_and(AttackState::is_waiting);
     let is_still = (facts.room.speed <= 0.0 && !is_held) || rates(facts).is_empty();
     let waits = |payment: &PaymentView| payment.blocks.is_empty() && payment.nodes.len() == nodes;
     result(is_still && nodes > 0 && facts.payments().any(waits), json!({ "nodes": nodes }))

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
-use tally_testnet_core::attack::{Chains, Eclipse, PrivateBlock, SelfishPool, Standing};
+use tally_testnet_core::attack::{AttackState, Chains, Eclipse, PrivateBlock, SelfishPool};
 
 use super::Room;
 use crate::model::{BlockView, Event};
@@ -201,9 +201,9 @@ pub(super) type Private = BTreeMap<BlockHash, BlockView>;
 
 impl Room {
     /// Takes over the state of the attack.
-    pub fn attack(&mut self, attack: Option<Standing>, now_ms: u64) {
+    pub fn attack(&mut self, attack: Option<AttackState>, now_ms: u64) {
         // Pages do not get `chains`, so a change in it is not an event.
-        let attack = attack.map(|attack| Standing { chains: Chains::default(), ..attack });
+        let attack = attack.map(|attack| AttackState { chains: Chains::default(), ..attack });
         if self.attack == attack {
             return;
         }

@@ -3,7 +3,7 @@
 use tally_sim::play::{Action, Delay, Play, Settings};
 use tally_sim::world::news::What;
 use tally_testnet_core::attack::formula::revenue;
-use tally_testnet_core::attack::{Phase, Standing};
+use tally_testnet_core::attack::{AttackState, Phase};
 
 use super::{act, agree, heights, play, small, wait};
 
@@ -12,7 +12,7 @@ fn ideal(seed: u32) -> Settings {
     Settings { nodes: 3, half_life_blocks: 0, spacing_seconds: 60, delay: Delay::Constant { ms: 5 }, ..small(seed) }
 }
 
-fn attacked(settings: Settings, share_percent: u32, confirmations: u32) -> (Play, Standing) {
+fn attacked(settings: Settings, share_percent: u32, confirmations: u32) -> (Play, AttackState) {
     let mut play = play(settings);
     wait(&mut play, 5);
     act(&mut play, Action::Attack { share: f64::from(share_percent) / 100.0, confirmations, steps: false });

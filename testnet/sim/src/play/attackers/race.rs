@@ -1,10 +1,10 @@
-//! The 51 % attack on simulated nodes. [`Standing`] says what to do next, as it does for the real nodes of
+//! The 51 % attack on simulated nodes. [`AttackState`] says what to do next, as it does for the real nodes of
 //! `testnet attack`.
 
 use serde_json::json;
 use tally_primitives::hash::BlockHash;
 use tally_testnet_core::attack::formula::{probability, terms};
-use tally_testnet_core::attack::{AttackersNode, Chains, Phase, Standing, Step};
+use tally_testnet_core::attack::{AttackState, AttackersNode, Chains, Phase, Step};
 use tally_testnet_core::languages::Said;
 
 use crate::events::VirtualTime;
@@ -26,7 +26,7 @@ const PUBLISH_MICROS: u64 = 120_000_000;
 
 #[derive(Debug)]
 pub(in crate::play) struct Race {
-    pub shown: Standing,
+    pub shown: AttackState,
     share_percent: u32,
     looks: u32,
     paid_at: VirtualTime,
@@ -45,7 +45,7 @@ impl Play {
         self.sign_twice(MERCHANT, self.merchants())?;
         self.begin_attacking(Kind::Attack);
         let terms = terms(f64::from(share_percent) / 100.0, confirmations, None);
-        let mut shown = Standing::new(terms, probability(&terms), self.date_ms(self.now_ms()));
+        let mut shown = AttackState::new(terms, probability(&terms), self.date_ms(self.now_ms()));
         if !steps {
             shown.allow(Phase::Done);
         }
@@ -156,7 +156,8 @@ impl Play {
     }
 
     fn look_at_chains(&mut self) {
-        let Some(&Standing { fork_height: Some(fork), payment: Some(payment), ref blocks, .. }) = self.attack() else {
+        let Some(&AttackState { fork_height: Some(fork), payment: Some(payment), ref blocks, .. }) = self.attack()
+        else {
             return;
         };
         let (merchants, attacker) = (self.merchants(), self.spare(0));
@@ -205,7 +206,7 @@ impl Play {
 
     fn conclude(&mut self) {
         let merchants = self.merchants();
-        let Some(&Standing { fork_height: Some(fork), conflict: Some(conflict), honest_blocks, .. }) = self.attack()
+        let Some(&AttackState { fork_height: Some(fork), conflict: Some(conflict), honest_blocks, .. }) = self.attack()
         else {
             return;
         };

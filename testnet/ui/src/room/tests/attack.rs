@@ -1,7 +1,7 @@
 //! The blocks of an attacker.
 
 use tally_primitives::units::Height;
-use tally_testnet_core::attack::{AttackersNode, PrivateBlock, Standing};
+use tally_testnet_core::attack::{AttackState, AttackersNode, PrivateBlock};
 
 use super::{START_MS, block, described, hash, room, spread};
 use crate::model::Event;
@@ -11,10 +11,10 @@ fn an_attackers_blocks_are_private_until_published() {
     let mut room = room();
     let private =
         |&number: &u8| PrivateBlock { hash: hash(number), prev: hash(number - 1), height: Height::new(number.into()) };
-    let chain = |numbers: &[u8]| Standing {
+    let chain = |numbers: &[u8]| AttackState {
         node: Some(AttackersNode { name: "attacker".to_owned(), rpc: String::new() }),
         blocks: numbers.iter().map(private).collect(),
-        ..Standing::default()
+        ..AttackState::default()
     };
     room.attack(Some(chain(&[1])), START_MS + 10);
     room.attack(Some(chain(&[1, 2])), START_MS + 20);
