@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args as ClapArgs;
 use tally_net::attack::race::{self, Setting};
-use tally_net::attack::{AttackScreen, CallRoom, Make, Outcome, OwnNetwork, Pace, Series};
+use tally_net::attack::{AttackNetworkConfig, AttackScreen, CallRoom, Outcome, Pace, Series};
 use tally_net::files::{Error, Layout};
 use tally_net::network::Programs;
 use tally_net::terminal::{Interrupts, number_in, pass_or_fail, print_json, print_line, tell_line};
@@ -125,15 +125,16 @@ fn on_own_network(
     programs: &Programs,
     interrupts: &Interrupts,
 ) -> Result<Outcome, Error> {
-    let make = Make { nodes: args.nodes, hashrate: args.hashrate, spacing: args.spacing, share: args.share };
-    let mut network = OwnNetwork::start(&make, args.keep, programs, interrupts)?;
-    let layout = network.layout.clone();
+    let config =
+        AttackNetworkConfig { nodes: args.nodes, hashrate: args.hashrate, spacing: args.spacing, share: args.share };
+    let net = config.start(args.keep, programs, interrupts)?;
     if args.keep {
-        say(&format!("the network stays in {}", shell::word(layout.dir())));
+        say(&format!("the network stays in {}", shell::word(net.layout.dir())));
     }
-    let look_after = &mut || network.check();
+
+    let look_after = &mut || net.supervisor().check(None);
     race::run(Setting {
-        layout: &layout,
+        layout: &net.layout,
         programs,
         interrupts,
         screen,

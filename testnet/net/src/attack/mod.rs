@@ -5,29 +5,24 @@
 //! miners are limited. The attacker's chain reaches the others over the peer protocol, and an honest node gives the
 //! verdict over RPC.
 //!
-//! A module imports only from those above it: [`nodes`] of both sides, [`screen`], [`race`].
+//! A module imports only from those above it: [`network`], [`nodes`] of both sides, [`screen`], [`race`].
 
+mod network;
 mod nodes;
 pub mod race;
 mod screen;
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::Txid;
-use tally_primitives::params::Params;
-use tally_process::files::FileLock;
 use tally_testnet_core::attack::formula::{probability, usual_hits};
 use tally_testnet_core::attack::{AttackState, Terms, Verdict};
-use tally_testnet_core::words::whole;
 
-use crate::files::{self, Error, Layout, TemporaryDir};
-use crate::network::{self, Clock, NetworkSize, Programs, rules};
-use crate::nodes::{Plan, Supervisor};
-use crate::terminal::Interrupts;
-use crate::testnet::Testnet;
+use crate::files::{self, Error, Layout};
+use crate::network::Clock;
 
+pub use network::AttackNetworkConfig;
 pub use screen::AttackScreen;
 
 /// The result that `--json` prints.
@@ -132,68 +127,9 @@ impl Series {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Make {
-    /// Honest nodes.
-    pub nodes: u8,
-    /// Hash rate of everybody together, the attacker included, in H/s.
-    pub hashrate: u64,
-    /// Seconds between blocks if everybody mined on the same chain.
-    pub spacing: f64,
-    /// The attacker's share of the hash rate.
-    pub share: f64,
-}
-
-/// A network made for one attack: the same nodes, wallets and files as `testnet up` makes, in a temporary directory.
-/// Only the difficulty is different: it never changes. Dropping it stops and removes everything.
-pub struct OwnNetwork {
-    pub layout: Layout,
-    testnet: Testnet,
-    _lock: FileLock,
-    _dir: TemporaryDir,
-}
-
-impl OwnNetwork {
-    /// Returns when the nodes agree.
-    pub fn start(make: &Make, keep: bool, programs: &Programs, interrupts: &Interrupts) -> Result<OwnNetwork, Error> {
-        let dir = TemporaryDir::new("attack", keep)?;
-        let layout = Layout::create(Some(dir.path()))?;
-        let lock = layout.lock(Duration::ZERO)?;
-        let honest = whole((make.hashrate as f64 * (1.0 - make.share)).round()) as u64;
-        let size = NetworkSize { nodes: make.nodes, hashrate: honest, made_for_hashrate: make.hashrate };
-        let params = params(make)?;
-        let settings = network::create(&layout, &programs.wallet, params.clone(), size)?;
-
-        let supervisor = Supervisor::start(&layout, Plan::all(&settings, &programs.node))?;
-        let testnet = Testnet::around(supervisor, programs.clone(), settings, params.spacing_seconds);
-        let network = OwnNetwork { layout, testnet, _lock: lock, _dir: dir };
-        network.testnet.wait_for_nodes(interrupts, &mut |_| {})?;
-        network.testnet.connect(interrupts, &mut |_| {})?;
-        Ok(network)
-    }
-
-    pub fn check(&mut self) -> Result<(), Error> {
-        self.testnet.supervisor().check(None)
-    }
-}
-
-impl Drop for OwnNetwork {
-    fn drop(&mut self) {
-        // If the directory is kept, it must not say that the network runs.
-        for path in [self.layout.state(), self.layout.condition()] {
-            let _ = files::remove_if_there(&path);
-        }
-    }
-}
-
-/// Rules as `up` makes them, but every block has the same target, which fits the hash rate of everybody together. So
-/// this is the race of the textbook: the probability that the next block is the attacker's never changes.
-fn params(make: &Make) -> Result<Params, Error> {
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and far below 2^64")]
-    let (seconds, hashes) = (make.spacing.ceil() as u32, (make.hashrate as f64 * make.spacing) as u64);
-    let params = rules::fresh(make.hashrate, seconds)?;
-    Ok(Params { half_life_seconds: None, limit: rules::easiest_target(hashes, 1), ..params })
-}
+#[expect(deprecated, reason = "released paths keep working")]
+pub use deprecated::{Make, OwnNetwork};
+mod deprecated;
 
 #[cfg(test)]
 mod tests;

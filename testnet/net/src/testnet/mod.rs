@@ -83,9 +83,26 @@ impl Testnet {
     /// Starts a network, and returns when it is ready.
     pub fn start_with(programs: Programs, options: Options) -> Result<Testnet, Error> {
         let (_sender, interrupts) = Interrupts::channel();
-        let testnet = Testnet::launch(programs, options, &interrupts, &mut |_| {})?;
-        testnet.wait_for_nodes(&interrupts, &mut |_| {})?;
-        testnet.connect(&interrupts, &mut |_| {})?;
+        Testnet::start_quietly(programs, options, &interrupts)
+    }
+
+    /// The same in a temporary directory, which lives as long as the network. It may hold a network already.
+    pub(crate) fn start_in(
+        dir: TemporaryDir,
+        programs: Programs,
+        options: Options,
+        interrupts: &Interrupts,
+    ) -> Result<Testnet, Error> {
+        let options = Options { dir: Some(dir.path().to_owned()), ..options };
+        let mut testnet = Testnet::start_quietly(programs, options, interrupts)?;
+        testnet.temporary_dir = Some(dir);
+        Ok(testnet)
+    }
+
+    fn start_quietly(programs: Programs, options: Options, interrupts: &Interrupts) -> Result<Testnet, Error> {
+        let testnet = Testnet::launch(programs, options, interrupts, &mut |_| {})?;
+        testnet.wait_for_nodes(interrupts, &mut |_| {})?;
+        testnet.connect(interrupts, &mut |_| {})?;
         Ok(testnet)
     }
 

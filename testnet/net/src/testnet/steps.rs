@@ -16,6 +16,7 @@ use super::controls::no_such_wallet;
 use super::{Options, Testnet};
 use crate::files::{Error, TemporaryDir};
 use crate::network::{MAX_NODES, Person, Programs, Wallet, people};
+use crate::terminal::Interrupts;
 
 /// The hash rate that sets the difficulty, in H/s. A block then takes a few thousand hashes.
 const EASY_HASHRATE: u64 = 1_000;
@@ -33,7 +34,6 @@ impl Testnet {
 
         let dir = TemporaryDir::new("testnet", false)?;
         let options = Options {
-            dir: Some(dir.path().to_owned()),
             nodes: Some(nodes),
             hashrate: Some(0),
             made_for: Some(EASY_HASHRATE),
@@ -41,9 +41,8 @@ impl Testnet {
             ..Options::default()
         };
 
-        let mut net = Testnet::start_with(Programs::find()?, options)?;
-        net.temporary_dir = Some(dir);
-        Ok(net)
+        let (_sender, interrupts) = Interrupts::channel();
+        Testnet::start_in(dir, Programs::find()?, options, &interrupts)
     }
 
     /// Every network has `alice` and `bob`, who start with coins, and `miner`, who receives the rewards.
