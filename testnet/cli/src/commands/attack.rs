@@ -1,10 +1,9 @@
 //! `testnet attack`: the 51 % attack, on a network made for it or on a running one.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args as ClapArgs;
-use tally_net::attack::race::{self, Setting};
-use tally_net::attack::{AttackNetworkConfig, AttackScreen, CallRoom, Outcome, Pace, Series};
+use tally_net::attack::{self, AttackContext, AttackNetworkConfig, AttackScreen, Outcome, Pace, Series};
 use tally_net::files::{Error, Layout};
 use tally_net::network::Programs;
 use tally_net::terminal::{Interrupts, number_in, pass_or_fail, print_json, print_line, tell_line};
@@ -82,23 +81,39 @@ pub fn run(args: &AttackArgs) -> Result<(), Error> {
     if let Some(runs) = args.repeat {
         return series(args, runs, terms, &programs, &interrupts);
     }
+
     let mut screen = AttackScreen::new(args.json, args.auto);
     let outcome = match &args.dir {
-        Some(dir) => {
-            let layout = Layout::open(Some(dir))?;
-            layout.check().map_err(|error| error.with_hint("remove it, or start the network with --trust-dir"))?;
-            layout.require_running()?;
-            require_one_chain(&layout)?;
-            let (programs, interrupts, screen) = (&programs, &interrupts, &mut screen);
-            let look_after = &mut || Ok(());
-            let (steps, client) = (args.steps, Client::of(&layout).ok());
-            let room: CallRoom<'_> =
-                &|state| client.as_ref().map_or(Ok(Pace::default()), |room| room.report_attack(state));
-            race::run(Setting { layout: &layout, programs, interrupts, screen, look_after, room, terms, steps })?
-        }
+        Some(dir) => on_running_network(dir, args, terms, &mut screen, &programs, &interrupts)?,
         None => on_own_network(args, terms, &mut screen, &programs, &interrupts)?,
     };
     if args.json { print_json(&outcome) } else { Ok(()) }
+}
+
+fn on_running_network(
+    dir: &Path,
+    args: &AttackArgs,
+    terms: Terms,
+    screen: &mut AttackScreen,
+    programs: &Programs,
+    interrupts: &Interrupts,
+) -> Result<Outcome, Error> {
+    let layout = Layout::open(Some(dir))?;
+    layout.check().map_err(|error| error.with_hint("remove it, or start the network with --trust-dir"))?;
+    layout.require_running()?;
+    require_one_chain(&layout)?;
+
+    let room = Client::of(&layout).ok();
+    attack::run(AttackContext {
+        layout: &layout,
+        programs,
+        interrupts,
+        screen,
+        look_after: &mut || Ok(()),
+        room: &|state| room.as_ref().map_or(Ok(Pace::default()), |room| room.report_attack(state)),
+        terms,
+        steps: args.steps,
+    })
 }
 
 /// The honest miners must work on one chain. The race waits for nodes that will agree by themselves.
@@ -132,13 +147,12 @@ fn on_own_network(
         say(&format!("the network stays in {}", shell::word(net.layout.dir())));
     }
 
-    let look_after = &mut || net.supervisor().check(None);
-    race::run(Setting {
+    attack::run(AttackContext {
         layout: &net.layout,
         programs,
         interrupts,
         screen,
-        look_after,
+        look_after: &mut || net.supervisor().check(None),
         room: &|_| Ok(Pace::default()),
         terms,
         steps: false,

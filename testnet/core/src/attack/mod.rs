@@ -2,10 +2,12 @@
 //! herself. When Bob has shipped the goods and her chain has more work, she publishes it. And the states of all attacks
 //! as JSON, also of those that only a simulated network has.
 //!
-//! This only decides and tells. `testnet attack` carries the attack out with real nodes, and the playground with
-//! simulated ones: both look at the chains ([`AttackState::see`]), ask for the next [`Step`], and do it. The race must be
-//! the one of the theory, so it needs a sharp start: all honest nodes get the payment at the same moment, and the
-//! attacker's miner starts at that moment.
+//! This module only decides and reports. `testnet attack` carries the attack out with real nodes, and the playground
+//! with simulated ones. Both pass the chains to [`AttackState::see`], and the same conditions tell them when the next
+//! phase is due. The playground cannot wait in a loop, so it asks for one [`Step`] at a time.
+//!
+//! The race must be the one of the theory, so it needs a sharp start: all honest nodes get the payment at the same
+//! moment, and the attacker's miner starts at that moment.
 
 pub mod formula;
 
@@ -249,22 +251,19 @@ impl AttackState {
 
     /// Decides what follows from the chains as they are now.
     pub fn next_step(&mut self) -> Step {
-        let has_confirmations = self.confirmations_seen >= self.terms.confirmations;
-        let is_ahead = self.chains.work > self.chains.honest.1 && !self.blocks.is_empty();
         let next = match self.phase {
             Phase::Preparing => Phase::Paying,
-            Phase::Paying | Phase::Mining if has_confirmations => Phase::Shipped,
-            Phase::Shipped if is_ahead => Phase::Publishing,
+            Phase::Paying | Phase::Mining if self.has_enough_confirmations() => Phase::Shipped,
+            Phase::Shipped if self.attacker_has_more_work() => Phase::Publishing,
             Phase::Publishing => return if self.is_decided() { Step::Judge } else { Step::Wait },
             Phase::Done => return Step::Wait,
-            _ if self.honest_blocks >= self.attacker_blocks.saturating_add(self.terms.give_up_at) => {
-                return Step::Judge;
-            }
+            _ if self.attacker_is_too_far_behind() => return Step::Judge,
             _ => return Step::Wait,
         };
         if next > self.allowed {
             return Step::Ask(next);
         }
+
         match next {
             Phase::Shipped => {
                 self.ship();
@@ -278,9 +277,25 @@ impl AttackState {
         }
     }
 
-    /// If an honest block comes at the last moment, the race goes on in public. If even the attacker's own node has
-    /// left her chain, the others were faster.
-    fn is_decided(&self) -> bool {
+    /// Whether the merchant has seen the confirmations that he waits for.
+    pub fn has_enough_confirmations(&self) -> bool {
+        self.confirmations_seen >= self.terms.confirmations
+    }
+
+    /// Whether the honest nodes would switch to the attacker's branch if they saw it.
+    pub fn attacker_has_more_work(&self) -> bool {
+        let (_, honest_work) = self.chains.honest;
+        self.chains.work > honest_work && !self.blocks.is_empty()
+    }
+
+    /// Whether the attacker gives up.
+    pub fn attacker_is_too_far_behind(&self) -> bool {
+        self.honest_blocks >= self.attacker_blocks.saturating_add(self.terms.give_up_at)
+    }
+
+    /// Whether one branch has won after the attacker has published hers. If an honest block comes at the last moment,
+    /// the race goes on in public. If even the attacker's own node has left her chain, the others were faster.
+    pub fn is_decided(&self) -> bool {
         let has_left = self.chains.blocks.first() != self.blocks.first();
         self.chains.published == Some(true) || (self.chains.published == Some(false) && has_left)
     }
@@ -301,7 +316,8 @@ impl AttackState {
         self.tell(Phase::Mining, Said::new("story.mining", terms));
     }
 
-    fn ship(&mut self) {
+    /// The merchant ships the goods.
+    pub fn ship(&mut self) {
         let counts = json!({
             "confirmations": self.confirmations_seen,
             "honest": self.honest_blocks,
@@ -312,10 +328,11 @@ impl AttackState {
 
     /// Whether the merchant has shipped the goods.
     pub fn has_shipped(&self) -> bool {
-        self.phase >= Phase::Shipped && self.payment.is_some() && self.confirmations_seen >= self.terms.confirmations
+        self.phase >= Phase::Shipped && self.payment.is_some() && self.has_enough_confirmations()
     }
 
-    fn publish(&mut self) {
+    /// The attacker publishes her branch.
+    pub fn publish(&mut self) {
         let counts = json!({ "own": self.attacker_blocks, "honest": self.honest_blocks });
         let story = if self.attacker_blocks > self.honest_blocks {
             Said::new("story.longer", counts)

@@ -2,7 +2,7 @@
 
 #![expect(deprecated, reason = "these items name each other")]
 
-use super::AttackNetworkConfig;
+use super::{AttackContext, AttackNetworkConfig, AttackReporter, Outcome};
 use crate::files::{Error, Layout};
 use crate::network::Programs;
 use crate::terminal::Interrupts;
@@ -10,6 +10,17 @@ use crate::testnet::Testnet;
 
 #[deprecated(note = "the type is `AttackNetworkConfig`")]
 pub type Make = AttackNetworkConfig;
+
+#[deprecated(note = "the type is `AttackReporter`")]
+pub type Record<'a> = AttackReporter<'a>;
+
+#[deprecated(note = "the type is `AttackContext`")]
+pub type Setting<'a> = AttackContext<'a>;
+
+#[deprecated(note = "the function is `attack::run`")]
+pub fn run(setting: Setting<'_>) -> Result<Outcome, Error> {
+    super::run(setting)
+}
 
 #[deprecated(note = "`AttackNetworkConfig::start` returns a `Testnet`")]
 pub struct OwnNetwork {

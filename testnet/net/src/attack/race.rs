@@ -1,5 +1,5 @@
-//! Carries out the attack on real nodes. [`AttackState`](tally_testnet_core::attack::AttackState) says what to do next, as it
-//! does for the simulated nodes of the playground.
+//! Carries out each step of [`double_spend`](super::double_spend) on real nodes, in the order of that story.
+//! [`AttackState`] decides when a step is due, as it does for the simulated nodes of the playground.
 //!
 //! The race needs a sharp start. The payment goes to all honest nodes at the same moment, and the attacker's miner
 //! starts at that moment. Miners include a new payment at once, except in the half second after they got new work, so
@@ -11,18 +11,16 @@
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
-use tally_primitives::address::Address;
-use tally_primitives::encode;
-use tally_primitives::hash::Txid;
-use tally_primitives::transaction::{MAX_ENCODED_SIZE, Transaction};
+use serde_json::json;
 use tally_rpc::client::Client;
-use tally_testnet_core::attack::{AttackersNode, PRICE_TALLY, Phase, Step, Terms};
+use tally_testnet_core::attack::{AttackState, AttackersNode, Phase, Terms};
 use tally_testnet_core::languages::Said;
 
 use super::nodes::{Attacker, AttackersDir, Honest, Tip, longest_disconnected};
+use super::outcome::Outcome;
+use super::payments::{Payments, SignedPayment};
+use super::reporter::{AttackReporter, CallRoom};
 use super::screen::AttackScreen;
-use super::{CallRoom, Outcome, Record};
 use crate::files::{Error, Layout, PEOPLE};
 use crate::network::{Programs, Settings, State, Wallet, rules};
 use crate::terminal::Interrupts;
@@ -37,17 +35,19 @@ const CALM_LIMIT: Duration = Duration::from_secs(30);
 /// How long the attacker's coins may take to get into a block.
 const COINS_LIMIT: Duration = Duration::from_secs(60);
 
-const LOOK_EVERY: Duration = Duration::from_millis(30);
+const POLL_EVERY: Duration = Duration::from_millis(30);
 
 /// Between two questions to the wallet or the nodes before the race.
 const ASK_EVERY: Duration = Duration::from_millis(200);
 
-pub struct Setting<'a> {
+/// What an attack needs from its caller.
+pub struct AttackContext<'a> {
+    /// The directory of the running network.
     pub layout: &'a Layout,
     pub programs: &'a Programs,
     pub interrupts: &'a Interrupts,
     pub screen: &'a mut AttackScreen,
-    /// Looks after the honest network, if the attack has started it.
+    /// Supervises the honest nodes, unless another process does. Its error ends the attack.
     pub look_after: &'a mut dyn FnMut() -> Result<(), Error>,
     pub room: CallRoom<'a>,
     pub terms: Terms,
@@ -55,318 +55,392 @@ pub struct Setting<'a> {
     pub steps: bool,
 }
 
-/// Attacks. An attack that fails is a result, not an error.
-pub fn run(setting: Setting<'_>) -> Result<Outcome, Error> {
-    let dir = AttackersDir::take(setting.layout)?;
-    let mut record = Record::new(setting.layout, setting.terms, setting.room);
-    let result = Race::prepare(setting, dir, &mut record).and_then(Race::run);
-    if let Err(error) = &result {
-        record.now.end_early(match error {
-            Error::Interrupted => json!(Said::plain("story.stopped")),
-            other => json!(other.to_string()),
-        });
-        // The first error matters more than one about the record.
-        let _ = record.sync();
-    }
-    result
+/// What the attacker does after a stretch of the race.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Decision {
+    Continue,
+    GiveUp,
 }
 
-struct Race<'a, 'r> {
-    setting: Setting<'a>,
-    record: &'r mut Record<'a>,
+/// Both sides of a running attack. Dropping it stops the attacker's node and her miner.
+pub(super) struct Race<'a, 'r> {
+    context: AttackContext<'a>,
+    reporter: &'r mut AttackReporter<'a>,
     settings: Settings,
+    /// The honest nodes as they ran at the start.
+    processes: State,
     honest: Honest,
     attacker: Attacker,
-    payments: Payments,
-    /// The attacker's hash rate at full pace, in H/s.
-    rate: f64,
-    /// The share of that rate at which her miner works.
+    /// The hash rates at full pace, in H/s.
+    honest_rate: f64,
+    attacker_rate: f64,
+    /// The share of her rate at which the attacker's miner works.
     speed: f64,
-    mines: bool,
-    /// The tips of the merchant's node and of the attacker's at the last look.
+    is_racing: bool,
+    /// The tips of the merchant's node and of the attacker's at the last poll.
     honest_tip: Option<Tip>,
-    own_tip: Option<Tip>,
-    began: Instant,
-    /// The lines of the story that people have seen.
-    told: usize,
+    attacker_tip: Option<Tip>,
+    paid_at: Instant,
+    /// How many lines of the story the screen has shown.
+    shown_lines: usize,
 }
 
 impl<'a, 'r> Race<'a, 'r> {
-    fn prepare(setting: Setting<'a>, dir: AttackersDir, record: &'r mut Record<'a>) -> Result<Race<'a, 'r>, Error> {
-        record.sync()?;
-        let settings = Settings::of_existing(setting.layout)?;
-        let state = State::of_running(setting.layout)?;
-        let honest = Honest::find(setting.layout, &state)?;
-        let others_rate = honest.hash_rate()?;
-        let speed = record.pace.speed;
-        if others_rate <= 0.0 || speed <= 0.0 {
-            return Err(Error::NobodyMines { dir: setting.layout.dir().to_owned() });
-        }
+    /// Starts the attacker's node, and returns when it has the chain of the honest nodes.
+    pub(super) fn prepare(
+        context: AttackContext<'a>,
+        dir: AttackersDir,
+        reporter: &'r mut AttackReporter<'a>,
+    ) -> Result<Race<'a, 'r>, Error> {
+        let AttackContext { layout, programs, interrupts, terms, .. } = context;
+        reporter.sync()?;
+
+        let settings = Settings::of_existing(layout)?;
+        let processes = State::of_running(layout)?;
+        let honest = Honest::find(layout, &processes)?;
+
         // The nodes report their limits at the present pace.
-        let others_rate = others_rate / speed;
-        let rate = others_rate * setting.terms.share / (1.0 - setting.terms.share);
-        wait_for_agreement(&honest, setting.layout, setting.interrupts)?;
+        let present_rate = honest.hash_rate()?;
+        let speed = reporter.pace.speed;
+        if present_rate <= 0.0 || speed <= 0.0 {
+            return Err(Error::NobodyMines { dir: layout.dir().to_owned() });
+        }
+        let honest_rate = present_rate / speed;
+        let attacker_rate = honest_rate * terms.share / (1.0 - terms.share);
+
+        wait_for_agreement(&honest, layout, interrupts)?;
 
         let mut report = |said: Said| {
-            setting.screen.tell(&said.to_string())?;
-            record.now.tell(Phase::Preparing, said);
-            record.sync()
+            context.screen.tell(&said.to_string())?;
+            reporter.now.tell(Phase::Preparing, said);
+            reporter.sync()
         };
-        let mut attacker =
-            Attacker::start(setting.layout, dir, setting.programs, &honest, setting.interrupts, &mut report)?;
+        let mut attacker = Attacker::start(layout, dir, programs, &honest, interrupts, &mut report)?;
         attacker.link(&honest)?;
-        attacker.follow(&honest, setting.interrupts, &mut report)?;
-        let rpc = attacker.node.client.url().to_owned();
-        record.now.node = Some(AttackersNode { name: attacker.node.name.clone(), rpc });
-        let told = record.now.story.len();
+        attacker.follow(&honest, interrupts, &mut report)?;
 
-        let wallet = Wallet::of(&setting.programs.wallet, setting.layout, PEOPLE[0]).by_way_of(&state.nodes, 0);
-        let payments = sign_payments(&wallet, &settings.bob, &attacker, setting.interrupts)?;
-        attacker.cut_off(&honest, setting.interrupts)?;
-        attacker.node.ask(|client| client.send_raw_transaction(&payments.conflict.hex))?;
-        let mut race = Race {
-            setting,
-            record,
+        let rpc = attacker.node.client.url().to_owned();
+        reporter.now.node = Some(AttackersNode { name: attacker.node.name.clone(), rpc });
+        Ok(Race {
+            shown_lines: reporter.now.story.len(),
+            context,
+            reporter,
             settings,
+            processes,
             honest,
             attacker,
-            payments,
-            rate,
+            honest_rate,
+            attacker_rate,
             speed,
-            mines: false,
+            is_racing: false,
             honest_tip: None,
-            own_tip: None,
-            began: Instant::now(),
-            told,
-        };
-        race.introduce(others_rate)?;
-        Ok(race)
+            attacker_tip: None,
+            paid_at: Instant::now(),
+        })
     }
 
-    fn introduce(&mut self, others_rate: f64) -> Result<(), Error> {
-        let probability = self.record.now.probability_by_theory;
+    /// If the wallet has just paid somebody, it may select change that no block contains yet. The attacker's node does
+    /// not know that coin, so this waits for the next block.
+    pub(super) fn sign_conflicting_payments(&self) -> Result<Payments, Error> {
+        let wallet = Wallet::of(&self.context.programs.wallet, self.context.layout, PEOPLE[0]);
+        let wallet = wallet.by_way_of(&self.processes.nodes, 0);
+
+        let end = Instant::now() + COINS_LIMIT;
+        loop {
+            let payments = Payments::sign(&wallet, &self.settings.bob)?;
+            let conflict = std::slice::from_ref(&payments.to_attacker.hex);
+            let verdicts = self.attacker.node.ask(|client| client.test_mempool_accept(conflict))?;
+
+            // After the time limit the node itself reports the error.
+            if verdicts.iter().all(|verdict| verdict.allowed) || Instant::now() >= end {
+                return Ok(payments);
+            }
+            self.context.interrupts.pause(ASK_EVERY)?;
+        }
+    }
+
+    pub(super) fn disconnect_attacker(&mut self) -> Result<(), Error> {
+        self.attacker.cut_off(&self.honest, self.context.interrupts)
+    }
+
+    pub(super) fn send_to_attacker(&self, payment: &SignedPayment) -> Result<(), Error> {
+        self.attacker.node.ask(|client| client.send_raw_transaction(&payment.hex)).map(drop)
+    }
+
+    /// Shows the hash rates of both sides, and the probability that the attack succeeds.
+    pub(super) fn announce_odds(&mut self) -> Result<(), Error> {
+        let probability = self.state().probability_by_theory;
         let chance = json!({ "probability": format!("{probability:.4}") });
         // The theory holds if every block has the same target.
-        let chance = if rules::load(self.setting.layout)?.half_life_seconds.is_none() {
+        let chance = if rules::load(self.context.layout)?.half_life_seconds.is_none() {
             Said::new("story.chance", chance)
         } else {
             Said::new("story.chance-changes", chance)
         };
+
         let values = json!({
-            "rate": hashes(others_rate),
+            "rate": hashes(self.honest_rate),
             "nodes": self.honest.nodes.len(),
-            "own": hashes(self.rate),
-            "percent": format!("{:.0}", 100.0 * self.setting.terms.share),
+            "own": hashes(self.attacker_rate),
+            "percent": format!("{:.0}", 100.0 * self.context.terms.share),
             "height": self.attacker.node.tip()?.height,
             "chance": chance,
         });
-        let story = Said::new("story.begin", values);
-        self.record.now.tell(Phase::Preparing, story);
+        self.state_mut().tell(Phase::Preparing, Said::new("story.begin", values));
         self.show()
     }
 
-    fn run(mut self) -> Result<Outcome, Error> {
-        loop {
-            self.look()?;
-            let step = self.record.now.next_step();
-            self.show()?;
-            match step {
-                Step::Wait => self.setting.interrupts.pause(LOOK_EVERY)?,
-                Step::Ask(next) => self.ask_for(next)?,
-                Step::Pay => self.pay()?,
-                Step::Publish => self.attacker.link(&self.honest)?,
-                Step::Judge => return self.conclude(),
-            }
-        }
-    }
-
-    fn pay(&mut self) -> Result<(), Error> {
-        let fork = self.wait_for_calm()?;
-        self.began = Instant::now();
-        self.honest.send(&self.payments.payment.hex)?;
-        self.mines = true;
-        self.mine()?;
-        self.record.now.start_at(fork.height, fork.hash);
-        self.record.now.paid(&self.payments.payment.transaction, &self.payments.conflict.transaction);
-        Ok(())
-    }
-
     /// Waits until all honest nodes have had the same tip for a moment, and the attacker's node has it too.
-    fn wait_for_calm(&mut self) -> Result<Tip, Error> {
+    pub(super) fn wait_for_common_tip(&mut self) -> Result<Tip, Error> {
         let end = Instant::now() + CALM_LIMIT;
         let mut since = Instant::now();
         let mut fork = self.attacker.node.tip()?;
+
         loop {
-            self.check()?;
+            self.supervise()?;
             if let Some(tip) = self.honest.common_tip()? {
                 if tip.hash != fork.hash {
                     self.attacker.move_to(self.honest.merchants(), &tip)?;
-                    (fork, since) = (tip, Instant::now());
+                    fork = tip;
+                    since = Instant::now();
                 }
                 if since.elapsed() >= CALM || Instant::now() >= end {
                     return Ok(fork);
                 }
             } else if Instant::now() >= end + CALM_LIMIT {
-                return Err(no_agreement(self.setting.layout, 2 * CALM_LIMIT));
+                return Err(no_agreement(self.context.layout, 2 * CALM_LIMIT));
             }
-            self.setting.interrupts.pause(LOOK_EVERY)?;
+            self.context.interrupts.pause(POLL_EVERY)?;
         }
     }
 
-    /// Looks at both chains, unless the race has not begun or is over.
-    fn look(&mut self) -> Result<(), Error> {
-        self.check()?;
-        let now = &self.record.now;
-        let Some(fork) = now.fork_height.filter(|_| now.phase < Phase::Done) else {
+    pub(super) fn send_to_honest_nodes(&mut self, payment: &SignedPayment) -> Result<(), Error> {
+        self.paid_at = Instant::now();
+        self.honest.send(&payment.hex)
+    }
+
+    /// Starts the attacker's miner. Both branches are counted from `fork`.
+    pub(super) fn start_private_branch(&mut self, fork: &Tip, payments: &Payments) -> Result<(), Error> {
+        self.is_racing = true;
+        self.restart_miner()?;
+
+        self.state_mut().start_at(fork.height, fork.hash);
+        self.state_mut().paid(&payments.to_merchant.transaction, &payments.to_attacker.transaction);
+        self.poll_tips()
+    }
+
+    pub(super) fn mine_until_payment_is_confirmed(&mut self) -> Result<Decision, Error> {
+        self.mine_until(AttackState::has_enough_confirmations, Phase::Shipped)
+    }
+
+    pub(super) fn ship_goods(&mut self) -> Result<(), Error> {
+        self.state_mut().ship();
+        self.show()
+    }
+
+    pub(super) fn mine_until_attacker_has_more_work(&mut self) -> Result<Decision, Error> {
+        self.mine_until(AttackState::attacker_has_more_work, Phase::Publishing)
+    }
+
+    /// Follows both branches until `is_due` holds and the lecturer has allowed the `next` phase. The attacker may lose
+    /// her lead while the lecturer talks, so the condition is tested again afterwards.
+    fn mine_until(&mut self, is_due: fn(&AttackState) -> bool, next: Phase) -> Result<Decision, Error> {
+        loop {
+            if is_due(self.state()) {
+                if next <= self.state().allowed {
+                    return Ok(Decision::Continue);
+                }
+                self.wait_for_lecturer(next)?;
+            } else if self.state().attacker_is_too_far_behind() {
+                return Ok(Decision::GiveUp);
+            } else {
+                self.context.interrupts.pause(POLL_EVERY)?;
+            }
+            self.poll_tips()?;
+        }
+    }
+
+    /// Publishes the attacker's branch: her node offers it to its peers, as every node would.
+    pub(super) fn reconnect_attacker(&mut self) -> Result<(), Error> {
+        self.state_mut().publish();
+        self.show()?;
+        self.attacker.link(&self.honest)
+    }
+
+    /// Usually the attacker's branch wins. But honest blocks at the last moment may still overtake it.
+    pub(super) fn wait_until_one_branch_wins(&mut self) -> Result<(), Error> {
+        self.poll_tips()?;
+        while !self.state().is_decided() {
+            self.context.interrupts.pause(POLL_EVERY)?;
+            self.poll_tips()?;
+        }
+        Ok(())
+    }
+
+    /// Ends the race, and asks the merchant's node which of the two payments its chain contains.
+    pub(super) fn ask_for_verdict(mut self, payments: &Payments) -> Result<Outcome, Error> {
+        let seconds = self.paid_at.elapsed().as_secs_f64();
+        self.is_racing = false;
+        self.attacker.stop_mining();
+
+        let node = self.honest.merchants();
+        let payment = payments.to_merchant.txid;
+        let conflict = payments.to_attacker.txid;
+        let confirmations = node.confirmations(&payment)?;
+        let double_spent = confirmations == 0 && node.confirmations(&conflict)? > 0;
+        let tips = node.ask(Client::chain_tips)?;
+        let asked = node.name.clone();
+
+        let state = self.state_mut();
+        let gave_up = state.phase < Phase::Publishing;
+        let reorg_depth = double_spent.then(|| longest_disconnected(&tips, state.fork_height.unwrap_or_default()));
+        state.chains.confirmations = confirmations;
+        let verdict = state.conclude(&asked, reorg_depth, seconds);
+
+        self.show()?;
+        self.wait_for_lecturer(Phase::Done)?;
+
+        let state = self.state();
+        Ok(Outcome { verdict, terms: state.terms, gave_up, shipped: state.has_shipped(), payment, conflict, asked })
+    }
+}
+
+/// What all steps share: polling the nodes, showing the race, and keeping to the lecturer's pace.
+impl Race<'_, '_> {
+    fn state(&self) -> &AttackState {
+        &self.reporter.now
+    }
+
+    fn state_mut(&mut self) -> &mut AttackState {
+        &mut self.reporter.now
+    }
+
+    /// Updates the state from the tips of both branches, and shows it. Before and after the race it only supervises.
+    fn poll_tips(&mut self) -> Result<(), Error> {
+        self.supervise()?;
+        let AttackState { fork_height: Some(fork), payment: Some(payment), phase, .. } = *self.state() else {
             return Ok(());
         };
-        let mut chains = now.chains.clone();
-        let honest = self.honest.merchants().tip()?;
-        if self.honest_tip.replace(honest) != Some(honest) {
-            chains.honest = (honest.height, honest.work);
-            chains.confirmations = self.honest.merchants().confirmations(&self.payments.payment.txid)?;
+        if phase == Phase::Done {
+            return Ok(());
         }
-        let own = self.attacker.node.tip()?;
-        if self.own_tip.replace(own) != Some(own) {
-            (chains.blocks, chains.work) = (self.attacker.blocks_above(fork, &own)?, own.work);
+
+        let mut chains = self.state().chains.clone();
+        let honest_tip = self.honest.merchants().tip()?;
+        if self.honest_tip.replace(honest_tip) != Some(honest_tip) {
+            chains.honest = (honest_tip.height, honest_tip.work);
+            chains.confirmations = self.honest.merchants().confirmations(&payment)?;
         }
-        chains.published = match now.blocks.first() {
-            Some(first) if now.phase == Phase::Publishing => self.honest.have(first.height, &first.hash)?,
+
+        let attacker_tip = self.attacker.node.tip()?;
+        if self.attacker_tip.replace(attacker_tip) != Some(attacker_tip) {
+            chains.blocks = self.attacker.blocks_above(fork, &attacker_tip)?;
+            chains.work = attacker_tip.work;
+        }
+
+        chains.published = match self.state().blocks.first() {
+            Some(first) if phase == Phase::Publishing => self.honest.have(first.height, &first.hash)?,
             _ => Some(false),
         };
-        self.record.now.see(chains);
-        if !self.record.now.has_begun() {
-            self.move_start(&honest)?;
+
+        self.state_mut().see(chains);
+        if !self.state().has_begun() {
+            self.move_fork(&honest_tip)?;
         }
         self.show()
     }
 
     /// An honest block came without the payment. The attacker builds on it when all honest nodes have it: of two blocks
     /// found at the same moment, one will be abandoned.
-    fn move_start(&mut self, tip: &Tip) -> Result<(), Error> {
+    fn move_fork(&mut self, tip: &Tip) -> Result<(), Error> {
         if self.honest.have(tip.height, &tip.hash)? != Some(true) {
             return Ok(());
         }
+
         self.attacker.catch_up(self.honest.merchants(), tip)?;
         // If the attacker found a block before this one arrived, her node stays on her own, and the race has begun.
         if self.attacker.node.block_at(tip.height)? == Some(tip.hash) {
-            self.record.now.start_at(tip.height, tip.hash);
+            self.state_mut().start_at(tip.height, tip.hash);
         }
         Ok(())
     }
 
-    /// Fails if a program that the race needs has ended.
-    fn check(&mut self) -> Result<(), Error> {
-        (self.setting.look_after)()?;
-        self.keep_pace()?;
+    /// Follows the pace of the control room. Fails if a program that the race needs has ended.
+    fn supervise(&mut self) -> Result<(), Error> {
+        (self.context.look_after)()?;
+
+        self.reporter.sync()?;
+        let before = std::mem::replace(&mut self.speed, self.reporter.pace.speed);
+        if before.total_cmp(&self.speed).is_ne() {
+            self.restart_miner()?;
+        }
+
         self.attacker.check()
     }
 
-    /// Asks an honest node how it ended.
-    fn conclude(mut self) -> Result<Outcome, Error> {
-        let seconds = self.began.elapsed().as_secs_f64();
-        self.mines = false;
-        self.attacker.stop_mining();
-        let asked = self.honest.merchants();
-        let (payment, conflict) = (self.payments.payment.txid, self.payments.conflict.txid);
-        let now = &mut self.record.now;
-        let gave_up = now.phase < Phase::Publishing;
-        now.chains.confirmations = asked.confirmations(&payment)?;
-        let double_spent = now.chains.confirmations == 0 && asked.confirmations(&conflict)? > 0;
-        let tips = asked.ask(Client::chain_tips)?;
-        let replaced = double_spent.then(|| longest_disconnected(&tips, now.fork_height.unwrap_or_default()));
-        let verdict = now.conclude(&asked.name, replaced, seconds);
-        let asked = asked.name.clone();
-        self.show()?;
-        self.ask_for(Phase::Done)?;
-        let now = &self.record.now;
-        Ok(Outcome { verdict, terms: now.terms, gave_up, shipped: now.has_shipped(), payment, conflict, asked })
-    }
-
     fn show(&mut self) -> Result<(), Error> {
-        let now = &self.record.now;
-        for line in &now.story[self.told..] {
-            self.setting.screen.tell(&line.to_string())?;
+        let story = &self.reporter.now.story;
+        for line in &story[self.shown_lines..] {
+            self.context.screen.tell(&line.to_string())?;
         }
-        self.told = now.story.len();
-        if self.record.has_changed() {
-            self.record.sync()?;
+        self.shown_lines = story.len();
+
+        if self.reporter.has_changed() {
+            self.reporter.sync()?;
         }
-        self.setting.screen.show(&self.record.now)
+        self.context.screen.show(&self.reporter.now)
     }
 
     /// In a lesson, waits until somebody says that the next phase may begin.
-    fn ask_for(&mut self, next: Phase) -> Result<(), Error> {
-        if self.setting.steps {
-            return if next == Phase::Done { Ok(()) } else { self.wait_for_the_room(next) };
+    pub(super) fn wait_for_lecturer(&mut self, next: Phase) -> Result<(), Error> {
+        if self.context.steps {
+            return if next == Phase::Done { Ok(()) } else { self.wait_for_control_room(next) };
         }
+
         let what = match next {
             Phase::Shipped => "Bob ships the goods",
             Phase::Publishing => "Alice publishes her chain",
             Phase::Done => "end, and stop everything that was started",
             _ => "Alice pays Bob, and her miner starts in private",
         };
-        if self.setting.screen.ask(what)? {
-            while !self.setting.screen.is_answered()? {
-                self.look()?;
-                self.setting.interrupts.pause(LOOK_EVERY)?;
+        if self.context.screen.ask(what)? {
+            while !self.context.screen.is_answered()? {
+                self.poll_tips()?;
+                self.context.interrupts.pause(POLL_EVERY)?;
             }
         }
-        self.record.now.allow(next);
+
+        self.state_mut().allow(next);
         Ok(())
     }
 
     /// The room pauses the honest miners as soon as it gets `waits_for`.
-    fn wait_for_the_room(&mut self, next: Phase) -> Result<(), Error> {
-        let before = self.record.pace.steps;
-        self.record.now.waits_for = Some(next);
-        self.mine()?;
-        self.record.sync()?;
-        while self.record.pace.steps == before {
-            self.look()?;
-            self.setting.interrupts.pause(LOOK_EVERY)?;
+    fn wait_for_control_room(&mut self, next: Phase) -> Result<(), Error> {
+        let before = self.reporter.pace.steps;
+        self.state_mut().waits_for = Some(next);
+        self.restart_miner()?;
+        self.reporter.sync()?;
+
+        while self.reporter.pace.steps == before {
+            self.poll_tips()?;
+            self.context.interrupts.pause(POLL_EVERY)?;
         }
-        self.record.now.allow(next);
-        self.record.sync()?;
-        self.mine()
+
+        self.state_mut().allow(next);
+        self.reporter.sync()?;
+        self.restart_miner()
     }
 
-    fn keep_pace(&mut self) -> Result<(), Error> {
-        self.record.sync()?;
-        let before = std::mem::replace(&mut self.speed, self.record.pace.speed);
-        if before.total_cmp(&self.speed).is_ne() { self.mine() } else { Ok(()) }
-    }
-
-    /// Starts the attacker's miner again at the present pace. Mining has no memory, so this loses nothing.
-    fn mine(&mut self) -> Result<(), Error> {
+    /// Stops the attacker's miner, and starts it at the present pace unless the race is paused. Mining has no memory,
+    /// so this loses nothing.
+    fn restart_miner(&mut self) -> Result<(), Error> {
         self.attacker.stop_mining();
-        let rate = self.rate * self.speed;
-        if !self.mines || self.record.now.waits_for.is_some() || rate <= 0.0 {
+
+        let rate = self.attacker_rate * self.speed;
+        if !self.is_racing || self.state().is_waiting() || rate <= 0.0 {
             return Ok(());
         }
-        let miner = self.setting.programs.miner()?;
-        self.attacker.mine(miner, &self.settings.alice, rate)
-    }
-}
-
-/// Signs both payments. If the wallet has just paid somebody, it may select change that no block contains yet. The
-/// attacker's node does not know that coin, so this waits for the next block.
-fn sign_payments(
-    wallet: &Wallet<'_>,
-    merchant: &Address,
-    attacker: &Attacker,
-    interrupts: &Interrupts,
-) -> Result<Payments, Error> {
-    let end = Instant::now() + COINS_LIMIT;
-    loop {
-        let payments = Payments::sign(wallet, merchant)?;
-        let conflict = std::slice::from_ref(&payments.conflict.hex);
-        let verdicts = attacker.node.ask(|client| client.test_mempool_accept(conflict))?;
-        // After the time limit the node itself reports the error.
-        if verdicts.iter().all(|verdict| verdict.allowed) || Instant::now() >= end {
-            return Ok(payments);
-        }
-        interrupts.pause(ASK_EVERY)?;
+        self.attacker.mine(self.context.programs.miner()?, &self.settings.alice, rate)
     }
 }
 
@@ -392,59 +466,5 @@ fn no_agreement(layout: &Layout, waited: Duration) -> Error {
     layout.not_in_sync(waited, "the nodes do not agree on a tip: are links cut?".to_owned())
 }
 
-/// A signed transaction that no node knows yet.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Signed {
-    txid: Txid,
-    hex: String,
-    transaction: Transaction,
-}
-
-/// Two payments that spend the same coin. A chain can contain only one of them.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Payments {
-    /// To the merchant.
-    payment: Signed,
-    /// Back to the attacker.
-    conflict: Signed,
-}
-
-impl Payments {
-    /// Signs both payments. The wallet selects coins by the amount alone, so the second payment usually spends the same
-    /// ones. If it does not, the attacker pays herself everything, and that includes the coin.
-    fn sign(wallet: &Wallet<'_>, merchant: &Address) -> Result<Payments, Error> {
-        let price = PRICE_TALLY.to_string();
-        let payment = Signed::by(wallet, merchant, &price)?;
-
-        // In the explorer, a new address would look like a stranger.
-        let input = payment.transaction.inputs.first().ok_or_else(|| dry_run_failed("it has no input".to_owned()))?;
-        let own = Address::new(merchant.prefix.clone(), input.witness.policy.hash());
-        let conflict = Signed::by(wallet, &own, &price)?;
-        let conflict = if payment.conflicts_with(&conflict) { conflict } else { Signed::by(wallet, &own, "max")? };
-        if payment.conflicts_with(&conflict) {
-            return Ok(Payments { payment, conflict });
-        }
-        Err(dry_run_failed("it does not spend the same coin twice".to_owned()))
-    }
-}
-
-impl Signed {
-    fn by(wallet: &Wallet<'_>, to: &Address, amount: &str) -> Result<Signed, Error> {
-        let answer: Value = wallet
-            .ask(&["send", &to.to_string(), amount, "--again", "--dry-run", "--json"])
-            .map_err(Error::without_code)?;
-        let hex = answer["hex"].as_str().unwrap_or_default().to_owned();
-        let transaction: Transaction = encode::decode_hex(&hex, MAX_ENCODED_SIZE)
-            .map_err(|error| dry_run_failed(format!("cannot read its transaction: {error}")))?;
-        Ok(Signed { txid: transaction.txid(), hex, transaction })
-    }
-
-    fn conflicts_with(&self, other: &Signed) -> bool {
-        let spends = |coin| other.transaction.inputs.iter().any(|input| input.outpoint == coin);
-        self.txid != other.txid && self.transaction.inputs.iter().any(|input| spends(input.outpoint))
-    }
-}
-
-fn dry_run_failed(reason: String) -> Error {
-    Error::Wallet { command: "wallet send --dry-run".to_owned(), reason }
-}
+#[expect(deprecated, reason = "released paths keep working")]
+pub use super::deprecated::{Setting, run};

@@ -8,7 +8,7 @@ use tally_testnet_core::attack::formula::{probability, terms};
 use tally_testnet_core::attack::{AttackState, Coins, Phase, Terms, Verdict};
 
 use super::nodes::longest_disconnected;
-use super::{Outcome, Pace, Record, Series, screen};
+use super::{AttackReporter, Outcome, Pace, Series, screen};
 use crate::files::{Error, Layout};
 use crate::terminal::Colours;
 
@@ -99,7 +99,7 @@ fn the_record_is_only_written_after_changes() {
         reported.borrow_mut().push(state.map(|state| state.phase));
         if reported.borrow().len() == 1 { Err(Error::Interrupted) } else { Ok(Pace { speed: 0.5, steps: 1 }) }
     };
-    let mut record = Record::new(&layout, terms(0.6, 3, None), &room);
+    let mut record = AttackReporter::new(&layout, terms(0.6, 3, None), &room);
     record.sync().expect("written");
     let read = || std::fs::read_to_string(layout.attack()).expect("there");
     let value: serde_json::Value = serde_json::from_str(&read()).expect("JSON");
