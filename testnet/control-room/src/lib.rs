@@ -21,6 +21,7 @@
 //! | [`explorers`] | the nodes' explorers below the room's address |
 //! | [`server`] | the HTTP routes |
 //! | [`room`] | [`ControlRoom`], which `testnet up` opens |
+//! | [`monitor`] | what the room does in each round of the testnet's loop |
 //! | [`remote`] | `testnet watch`: the page for nodes that run elsewhere |
 
 pub mod access;
@@ -30,6 +31,7 @@ mod explorers;
 mod hub;
 mod journal;
 mod money;
+mod monitor;
 mod observe;
 pub mod remote;
 mod room;

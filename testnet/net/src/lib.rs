@@ -15,7 +15,7 @@
 //! | [`network`] | what a network consists of: its rules, people, wallets and settings |
 //! | [`nodes`] | starts nodes, supervises them, and links them |
 //! | [`cleanup`] | stops and deletes a network |
-//! | [`testnet`] | a running network as one value, which starts, controls and stops it |
+//! | [`testnet`] | a running network as one value, which starts, supervises, controls and stops it |
 //! | [`attack`] | the 51 % attack on real processes |
 
 pub mod attack;

@@ -1,11 +1,13 @@
-//! A running network as one value. `launch.rs` starts it, this file supervises and stops it, and `controls.rs` has
-//! what one can do to it. `steps.rs` has the short forms for tests, which wait for their effect.
+//! A running network as one value. `launch.rs` starts it, `supervision.rs` keeps it running, and this file has its
+//! state and stops it. `controls.rs` has what one can do to it. `steps.rs` has the short forms for tests, which wait
+//! for their effect.
 
 mod claim;
 mod controls;
 mod launch;
 pub(crate) mod progress;
 mod steps;
+mod supervision;
 mod survey;
 mod switch;
 
@@ -23,6 +25,7 @@ use tally_testnet_core::topology::{self, Link};
 use tally_testnet_core::words::{counted, whole};
 
 use crate::cleanup::delete_all;
+use crate::files::holder::{Holder, StopRequest};
 use crate::files::{Error, Layout, TemporaryDir, remove_all, remove_if_there, save_json};
 use crate::network::{NodeState, Person, Programs, Settings, State, people, wallets};
 use crate::nodes::homes::{Traversal, calls};
@@ -34,6 +37,7 @@ pub use claim::Claim;
 pub use controls::MINE_LIMIT;
 pub use launch::Options;
 pub use steps::{Participant, SentPayment};
+pub use supervision::Monitor;
 pub use survey::Survey;
 
 /// Between two looks while nodes behind routers meet, which may take seconds.
@@ -325,6 +329,19 @@ impl Testnet {
         names.extend(others.iter().map(String::as_str));
         wallets::configure(&self.layout, &names, &wallets::endpoints(&self.layout, &state))?;
         Ok(state)
+    }
+
+    /// Tells other commands and running controls that the network stops. Returns what becomes of its chain. Only
+    /// [`Testnet::stop`] may follow.
+    pub fn announce_stop(&self) -> StopRequest {
+        let is_temporary = lock(&self.claim).as_ref().is_some_and(|claim| claim.is_temporary);
+        let request = if is_temporary { Some(StopRequest::DeleteNetwork) } else { StopRequest::load(&self.layout) };
+
+        // If this fails, an `up --detach` at this very moment takes the network for running.
+        let _ = Holder::save(&self.layout, None);
+        self.cancel_controls();
+
+        request.unwrap_or(StopRequest::KeepChain)
     }
 
     /// Makes controls that still work return soon. Only [`Testnet::stop`] may follow.

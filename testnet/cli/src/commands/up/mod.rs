@@ -2,23 +2,24 @@
 
 mod again;
 mod detach;
+mod monitor;
 mod output;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args as ClapArgs, ValueEnum};
 use tally_class::ClassPlan;
-use tally_net::files::holder::{Holder, StopRequest};
+use tally_net::files::holder::Holder;
 use tally_net::files::{Error, Layout};
 use tally_net::network::{IndexEngine, MAX_NODES, Programs, rules};
 use tally_net::routers::Router;
 use tally_net::terminal::{Interrupts, warnings};
-use tally_net::testnet::{Options, Survey, Testnet};
+use tally_net::testnet::{Options, Testnet};
 use tally_net::web::{CertificateArgs, THIS_MACHINE, parse_url};
 use tally_process::help::{self, Groups};
 use tally_process::listen::ListenAddress;
@@ -32,6 +33,7 @@ use tally_web::site::SiteUrl;
 
 use super::status::Report;
 use super::{DirArgs, parse_hash_rate};
+use monitor::TerminalMonitor;
 use output::Output;
 
 /// The options that `testnet up -h` only names.
@@ -187,15 +189,6 @@ impl UpArgs {
     }
 }
 
-/// Between two rounds of supervision while a node starts, or somebody uses the control room.
-const BUSY_PAUSE: Duration = Duration::from_millis(100);
-
-/// The same at other times. The terminal is drawn this often.
-const IDLE_PAUSE: Duration = Duration::from_millis(500);
-
-/// How often the nodes are asked if no control room follows their events.
-const ASK_EVERY: Duration = Duration::from_secs(2);
-
 /// A later `up` may let others look, and the certificate should name the addresses that they use then.
 const EVERYWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
 
@@ -223,14 +216,14 @@ pub fn run(args: &UpArgs) -> Result<(), Error> {
     let net = Testnet::launch_in(claim, programs, args.options(), &interrupts, &mut |note| output.say(note))?;
 
     let mut run = Run { room: None, net: Arc::new(net), interrupts, warnings: warnings(), output };
-    let result = match run.start(args).and_then(|()| run.keep_running(args.for_seconds)) {
+    let result = match run.start(args).and_then(|()| run.show_network(args.for_seconds)) {
         Err(Error::Interrupted) => Ok(()),
         result => result,
     };
     let result = run.net.layout.require_in_place().and(result);
 
     // After an error, only the error is shown.
-    let stopped = run.stop(result.is_ok(), args.delete);
+    let stopped = run.stop(result.is_ok());
     result.and(stopped).inspect_err(|error| run.output.log_failure(error))
 }
 
@@ -244,19 +237,22 @@ fn note_about_network_above(layout: &Layout) -> Option<String> {
     ))
 }
 
+/// A network that was launched, with its control room and its output.
 struct Run {
     room: Option<ControlRoom>,
     net: Arc<Testnet>,
     interrupts: Interrupts,
-    /// Of the control room's server.
+    /// The warnings of the control room's server.
     warnings: Receiver<String>,
     output: Output,
 }
 
 impl Run {
+    /// Returns when the network is ready.
     fn start(&mut self, args: &UpArgs) -> Result<(), Error> {
         self.net.wait_for_nodes(&self.interrupts, &mut |text| self.output.progress(text))?;
-        // Before the nodes are linked, so that the room sees their first blocks arrive.
+
+        // The room opens before the nodes are linked, so that it sees their first blocks arrive.
         if !args.no_web {
             let room = self.open_room(args)?;
             if args.from.is_some() {
@@ -266,10 +262,18 @@ impl Run {
         }
 
         let survey = self.net.connect(&self.interrupts, &mut |text| self.output.progress(text))?;
-        let report = self.report(&survey);
-        let page = self.room.as_ref().map(ControlRoom::page);
+        if let Some(room) = &self.room {
+            room.show_state(&survey.state);
+        }
         Holder::save(&self.net.layout, Some(again::values_of(&self.net, args)?))?;
-        self.output.ready(&self.net, &report, page.as_deref())?;
+
+        self.print_ready(&Report::new(&self.net.layout, &survey), args)
+    }
+
+    /// Says what the user can do now. With `--detach`, the command returns after this.
+    fn print_ready(&mut self, report: &Report, args: &UpArgs) -> Result<(), Error> {
+        let page = self.room.as_ref().map(ControlRoom::page);
+        self.output.ready(&self.net, report, page.as_deref())?;
 
         self.output.class(self.room.as_ref().and_then(ControlRoom::class));
         if args.closed && page.is_some() {
@@ -281,14 +285,6 @@ impl Run {
             self.output.notice(&format!("no browser was opened: {error}"));
         }
         self.output.detach(&self.net.layout)
-    }
-
-    /// Shows a survey on the page, and returns it for the terminal.
-    fn report(&self, survey: &Survey) -> Report {
-        if let Some(room) = &self.room {
-            room.show_state(&survey.state);
-        }
-        Report::new(&self.net.layout, survey)
     }
 
     /// Opens the control room at its last address, so that a page that is still open finds it again. If another program
@@ -340,89 +336,36 @@ impl Run {
         }))
     }
 
-    /// Looks after the network until Ctrl-C, or until the time is over.
-    fn keep_running(&mut self, seconds: Option<u64>) -> Result<(), Error> {
-        let end = seconds.and_then(|seconds| Instant::now().checked_add(Duration::from_secs(seconds)));
-        let mut survey = self.net.survey();
-        let mut report = self.report(&survey);
-        let mut asked = Instant::now();
-        let mut drawn = Instant::now();
-        let mut known_people = Vec::new();
+    /// Shows the network in the terminal and in the control room, until Ctrl-C or until the time is over.
+    fn show_network(&mut self, seconds: Option<u64>) -> Result<(), Error> {
+        let limit = seconds.map(Duration::from_secs);
+        let mut terminal = TerminalMonitor {
+            output: &mut self.output,
+            layout: &self.net.layout,
+            room: self.room.as_ref(),
+            warnings: &self.warnings,
+            report: None,
+        };
 
-        while self.wait_for_round(end) {
-            self.show_news()?;
-
-            let processes = self.net.processes();
-            let people = self.net.people();
-            let has_changed = processes != survey.processes || people != known_people;
-            if has_changed && let Some(room) = &self.room {
-                room.network_changed(&processes, &people);
-            }
-            known_people = people;
-            if !has_changed && drawn.elapsed() < IDLE_PAUSE {
-                continue;
-            }
-
-            let mut fresh = self.room.as_ref().and_then(|room| room.survey(&processes));
-            if fresh.is_none() && (has_changed || asked.elapsed() >= ASK_EVERY) {
-                fresh = Some(self.net.survey());
-                asked = Instant::now();
-            }
-            if let Some(fresh) = fresh.filter(|fresh| has_changed || *fresh != survey) {
-                self.net.save_condition(&fresh.state);
-                report = self.report(&fresh);
-                survey = Survey { processes, ..fresh };
-            }
-
-            self.output.refresh(&report);
-            drawn = Instant::now();
+        match self.room.as_ref() {
+            Some(mut room) => self.net.keep_running(limit, &self.interrupts, &mut [&mut room, &mut terminal]),
+            None => self.net.keep_running(limit, &self.interrupts, &mut [&mut terminal]),
         }
-        Ok(())
-    }
-
-    /// Waits for the next round of supervision. False after Ctrl-C, or if the time is over.
-    fn wait_for_round(&self, end: Option<Instant>) -> bool {
-        let is_busy = !self.net.is_settled() || self.room.as_ref().is_some_and(ControlRoom::is_in_use);
-        let pause = if is_busy { BUSY_PAUSE } else { IDLE_PAUSE };
-        let pause = end.map_or(pause, |end| end.saturating_duration_since(Instant::now()).min(pause));
-        !self.interrupts.wait(pause) && end.is_none_or(|end| Instant::now() < end)
-    }
-
-    fn show_news(&mut self) -> Result<(), Error> {
-        let notices = self.net.tick()?;
-        for line in self.warnings.try_iter().chain(notices.iter().map(ToString::to_string)) {
-            self.output.notice(&line);
-        }
-
-        let Some(room) = &self.room else { return Ok(()) };
-        notices.into_iter().for_each(|said| room.say(said));
-        self.output.class(room.class());
-        if let Some(notice) = room.tick() {
-            self.output.notice(&notice);
-        }
-        for line in room.journal() {
-            self.output.event(&line);
-        }
-        Ok(())
     }
 
     /// Stops all nodes. Another Ctrl-C kills them.
-    fn stop(&mut self, announced: bool, is_temporary: bool) -> Result<(), Error> {
-        if announced {
+    fn stop(&mut self, prints: bool) -> Result<(), Error> {
+        if prints {
             self.output.notice("stopping all nodes");
         }
 
-        let request = if is_temporary { Some(StopRequest::DeleteNetwork) } else { StopRequest::load(&self.net.layout) };
-        // If this fails, an `up --detach` at this very moment takes the network for running.
-        let _ = Holder::save(&self.net.layout, None);
-
-        // First the room: no control may start anything now, and an attack must end before the nodes that it attacks.
-        self.net.cancel_controls();
+        let request = self.net.announce_stop();
+        // The room closes first, because an attack must end before the nodes that it attacks.
         self.room = None;
         self.net.stop(|| self.interrupts.wait(Duration::ZERO))?;
 
-        if announced {
-            self.output.finish(&self.net.layout, request.unwrap_or(StopRequest::KeepChain));
+        if prints {
+            self.output.finish(&self.net.layout, request);
         }
         Ok(())
     }
