@@ -148,7 +148,6 @@ const EDGES: [(&str, &[&str], &[&str]); 37] = [
             "tally-primitives",
             "tally-process",
             "tally-rpc",
-            "tally-tls",
             "tally-web",
             "tally-testnet-core",
             "tally-net",

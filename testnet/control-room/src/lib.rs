@@ -21,6 +21,7 @@
 //! | [`explorers`] | the nodes' explorers below the room's address |
 //! | [`server`] | the HTTP routes |
 //! | [`room`] | [`ControlRoom`], which `testnet up` opens |
+//! | [`listen`] | the room's address and certificate, if the user names none |
 //! | [`monitor`] | what the room does in each round of the testnet's loop |
 //! | [`remote`] | `testnet watch`: the page for nodes that run elsewhere |
 
@@ -30,6 +31,7 @@ mod controls;
 mod explorers;
 mod hub;
 mod journal;
+mod listen;
 mod money;
 mod monitor;
 mod observe;

@@ -12,6 +12,7 @@
 //! | [`queue`] | what waits for a connection |
 //! | [`stranger`] | a peer that offers a fraudulent payment |
 //! | [`bridge`] | drives the class, and connects it to the network's nodes |
+//! | [`plan`] | the class of a testnet, and its port |
 //! | [`join`] | the page that phones open |
 //! | [`relay`] | `testnet relay`, for a Wi-Fi that isolates devices |
 //! | [`link`] | the lecturer's connection to a relay |
@@ -20,6 +21,7 @@
 pub mod bridge;
 mod join;
 pub mod link;
+mod plan;
 mod queue;
 pub mod relay;
 mod stranger;

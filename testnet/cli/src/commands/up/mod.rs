@@ -5,7 +5,6 @@ mod detach;
 mod monitor;
 mod output;
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
@@ -16,7 +15,7 @@ use clap::{Args as ClapArgs, ValueEnum};
 use tally_class::ClassPlan;
 use tally_net::files::holder::Holder;
 use tally_net::files::{Error, Layout};
-use tally_net::network::{IndexEngine, MAX_NODES, Programs, rules};
+use tally_net::network::{IndexEngine, MAX_NODES, Programs};
 use tally_net::routers::Router;
 use tally_net::terminal::{Interrupts, warnings};
 use tally_net::testnet::{Options, Testnet};
@@ -26,9 +25,8 @@ use tally_process::listen::ListenAddress;
 use tally_process::shell;
 use tally_process::testnet::elsewhere::Record;
 use tally_process::testnet::running_above;
-use tally_room::access::{self, ControlFile};
+use tally_room::access;
 use tally_room::{ControlRoom, Opening};
-use tally_tls::certificate::{CertificateFiles, addresses_of};
 use tally_web::site::SiteUrl;
 
 use super::status::Report;
@@ -189,12 +187,6 @@ impl UpArgs {
     }
 }
 
-/// A later `up` may let others look, and the certificate should name the addresses that they use then.
-const EVERYWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
-
-/// The port of a class, if it is free.
-const CLASS_PORT: u16 = 8080;
-
 pub fn run(args: &UpArgs) -> Result<(), Error> {
     if args.detach && !args.in_background {
         return detach::start();
@@ -237,6 +229,28 @@ fn note_about_network_above(layout: &Layout) -> Option<String> {
     ))
 }
 
+fn open_control_room(net: &Arc<Testnet>, args: &UpArgs) -> Result<ControlRoom, Error> {
+    let class = args.class.clone().map(|name| ClassPlan::for_testnet(net, name, args.relay.clone()));
+    let mut opening = Opening {
+        is_closed: args.closed,
+        certificate: args.certificate.files(),
+        public: args.public_url.clone(),
+        class: class.transpose()?,
+    };
+    if args.tls {
+        opening.enable_tls(&net.layout)?;
+    }
+
+    let room = match args.web {
+        Some(web) => ControlRoom::open(web.or(THIS_MACHINE), opening, net)?,
+        None => ControlRoom::open_at_usual_address(&opening, net)?,
+    };
+    if args.from.is_some() {
+        room.resume()?;
+    }
+    Ok(room)
+}
+
 /// A network that was launched, with its control room and its output.
 struct Run {
     room: Option<ControlRoom>,
@@ -254,11 +268,7 @@ impl Run {
 
         // The room opens before the nodes are linked, so that it sees their first blocks arrive.
         if !args.no_web {
-            let room = self.open_room(args)?;
-            if args.from.is_some() {
-                room.resume()?;
-            }
-            self.room = Some(room);
+            self.room = Some(open_control_room(&self.net, args)?);
         }
 
         let survey = self.net.connect(&self.interrupts, &mut |text| self.output.progress(text))?;
@@ -285,55 +295,6 @@ impl Run {
             self.output.notice(&format!("no browser was opened: {error}"));
         }
         self.output.detach(&self.net.layout)
-    }
-
-    /// Opens the control room at its last address, so that a page that is still open finds it again. If another program
-    /// uses that address now, takes a free one, unless the user chose one.
-    fn open_room(&self, args: &UpArgs) -> Result<ControlRoom, Error> {
-        let certificate = match args.certificate.files() {
-            None if args.tls => {
-                let name = args.public_url.as_ref().map(|url| url.host_in_certificate().to_owned());
-                let hosts: Vec<String> = addresses_of(EVERYWHERE).into_iter().chain(name).collect();
-                Some(CertificateFiles::own(self.net.layout.dir(), "Tallystick testnet", &hosts)?)
-            }
-            files => files,
-        };
-        let public = args.public_url.clone();
-        let opening = Opening { is_closed: args.closed, certificate, public, class: self.class(args)? };
-        let open = |address| ControlRoom::open(address, opening.clone(), &self.net);
-        if let Some(web) = args.web {
-            return open(web.or(THIS_MACHINE));
-        }
-        // Phones remember their seats by the address of the page, so it should be the same next week.
-        if args.class.is_some() && args.relay.is_none() {
-            let usual = SocketAddr::from((Ipv4Addr::UNSPECIFIED, CLASS_PORT));
-            return match open(usual) {
-                Err(Error::Web { .. }) => open(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0))),
-                opened => opened,
-            };
-        }
-        match ControlFile::last_address(&self.net.layout).map(open) {
-            None => open(THIS_MACHINE),
-            Some(Err(Error::Web { .. })) => {
-                // A page that is still open may have sent the token to that program. Without the file, there will be a
-                // new token.
-                tally_net::files::remove_if_there(&self.net.layout.room())?;
-                open(THIS_MACHINE)
-            }
-            Some(opened) => opened,
-        }
-    }
-
-    fn class(&self, args: &UpArgs) -> Result<Option<ClassPlan>, Error> {
-        let Some(name) = args.class.clone() else { return Ok(None) };
-        Ok(Some(ClassPlan {
-            name,
-            params: rules::load(&self.net.layout)?,
-            people: self.net.people(),
-            nodes: self.net.settings.nodes.into(),
-            hashes_per_second: self.net.settings.made_for_hashrate,
-            relay: args.relay.clone(),
-        }))
     }
 
     /// Shows the network in the terminal and in the control room, until Ctrl-C or until the time is over.
