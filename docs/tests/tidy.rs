@@ -546,6 +546,18 @@ fn network_and_simulator_import_no_school() {
     }
 }
 
+/// The rest of the control room must be readable without the course.
+#[test]
+fn one_module_of_the_control_room_imports_the_class() {
+    let mut complaints = Vec::new();
+    for file in workspace::files("testnet/control-room/src", &["rs"]) {
+        if !file.path.starts_with("testnet/control-room/src/class/") {
+            complaints.extend(uses(&file, ["tally_class", "tally_class_core"]));
+        }
+    }
+    assert_none("the class's crates outside the control room's module `class`", &complaints);
+}
+
 /// Git for Windows checks out a link as a text file that contains the link's target.
 #[test]
 fn the_repository_has_no_symbolic_links() {

@@ -1,14 +1,10 @@
 //! Carries out the controls, for the page and for the subcommands.
 
-mod phones;
-
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
-use tally_class::ClassBridge;
-use tally_class_core::{Command, End};
 use tally_net::attack::Pace;
 use tally_net::files::Error;
 use tally_net::nodes::{delay, raw_block};
@@ -25,19 +21,19 @@ use tally_rpc::client::{Client, ClientError};
 use tally_rpc::mining::BlockTemplate;
 use tally_stage::model;
 use tally_stage::room::Parties;
-use tally_testnet_core::answer::{Answer, Pair, Verdict};
+use tally_testnet_core::answer::{Answer, Verdict};
 use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::{Action, read_amount};
 use tally_testnet_core::refusal::Refusal;
-use tally_testnet_core::topology::Link;
 
 use crate::attack::{AttackProcess, attack_runs, is_running};
+use crate::class::Class;
 use crate::hub::Hub;
 
 pub struct Controls {
     pub net: Arc<Testnet>,
     pub hub: Arc<Hub>,
-    pub bridge: Option<Arc<ClassBridge>>,
+    pub class: Option<Class>,
     pub attack: AttackProcess,
     pub miner_speed: Mutex<MinerSpeed>,
 }
@@ -50,11 +46,13 @@ pub struct MinerSpeed {
 }
 
 impl Controls {
-    /// Carries out a control. Those for nodes work on the phones of a class too, by their nicknames.
+    /// Carries out a control. If there is a class, it takes those that concern its phones.
     pub fn run(&self, action: &Action) -> Result<Answer, Error> {
         self.hub.note_use();
         let were_cut = self.net.supervisor().wiring().cut.clone();
-        let answer = self.dispatch(action);
+
+        let class_answer = self.class.as_ref().and_then(|class| class.control(action));
+        let answer = class_answer.unwrap_or_else(|| self.dispatch(action));
         self.show_network();
 
         // Only afterwards, so that the page shows the healed links before the reorg.
@@ -64,22 +62,15 @@ impl Controls {
         answer
     }
 
-    #[expect(clippy::too_many_lines, reason = "it has an arm for each control")]
     fn dispatch(&self, action: &Action) -> Result<Answer, Error> {
         match action {
-            Action::Mine { node, blocks } => match self.seat(node) {
-                Some(seat) => self.mine_on_phone(node, seat),
-                None => self.mine(node, blocks.unwrap_or(1)),
-            },
+            Action::Mine { node, blocks } => self.mine(node, blocks.unwrap_or(1)),
             Action::Pay { from, to, amount, node } => self.pay(from, to, amount, node.as_deref()),
             Action::Limit { node, rate } => self.limit(node, *rate),
-            Action::Cut { a, b } if self.has_phone(a, b) => self.between(a, b, Command::Cut),
             Action::Cut { a, b } => Ok(self.net.set_cut(&[self.net.link(a, b)?], true)),
-            Action::Slow { a, b, seconds } if self.has_phone(a, b) => self.slow_phone(a, b, delay(*seconds)?),
             Action::Slow { a, b, seconds } => self.net.slow(self.net.link(a, b)?, delay(*seconds)?),
-            Action::Heal { a: Some(a), b: Some(b) } if self.has_phone(a, b) => self.between(a, b, Command::Heal),
-            Action::Heal { a: Some(a), b: Some(b) } => Ok(self.heal(self.net.link(a, b)?)),
-            Action::Heal { a: None, b: None } => Ok(self.heal_all()),
+            Action::Heal { a: Some(a), b: Some(b) } => Ok(self.net.set_cut(&[self.net.link(a, b)?], false)),
+            Action::Heal { a: None, b: None } => Ok(self.net.heal_links()),
             Action::Heal { .. } => Err(Refusal::plain("refusal.one-end").into()),
             Action::Partition { side } => self.partition(side),
             Action::Kill { node } => self.net.kill(node),
@@ -110,21 +101,14 @@ impl Controls {
                 self.hub.with(|room, now_ms| room.reopen_missions(missions, now_ms))?;
                 Ok(Answer::Done {})
             }
-            Action::Ask { question, answers, story } => self.change_class(Command::Ask {
-                text: question.clone(),
-                answers: answers.clone(),
-                story: story.clone(),
-            }),
-            Action::Answer { right, reason } => {
-                self.change_class(Command::Answer { right: *right, reason: reason.clone() })
-            }
-            Action::Lock { locked } => self.change_class(Command::Lock(*locked)),
-            Action::Tap { taps } => self.change_class(Command::Taps(*taps)),
-            Action::Arm { side } => self.arm(side),
-            Action::Mute { name } => self.mute(name),
-            Action::Coins { amount } => self.give_coins(amount),
-            Action::Cheat { forged: false } => self.cheat(),
-            Action::Cheat { forged: true } => self.forge(),
+            Action::Ask { .. }
+            | Action::Answer { .. }
+            | Action::Lock { .. }
+            | Action::Tap { .. }
+            | Action::Arm { .. }
+            | Action::Mute { .. }
+            | Action::Coins { .. }
+            | Action::Cheat { .. } => Err(Refusal::plain("refusal.no-class").into()),
             Action::Share { .. }
             | Action::Selfish { .. }
             | Action::StopSelfish {}
@@ -203,26 +187,14 @@ impl Controls {
         });
     }
 
-    /// One link between two nodes also ends a split of the class.
-    fn heal(&self, link: Link) -> Answer {
-        let of_phones = self.change_links(Command::Heal(End::Node(link.to), End::Node(link.from)));
-        with_links(self.net.set_cut(&[link], false), of_phones)
-    }
-
-    fn heal_all(&self) -> Answer {
-        let of_phones = self.change_links(Command::HealAll);
-        with_links(self.net.heal_links(), of_phones)
-    }
-
-    /// Splits the class too, even if `side` names no phone: phones would carry blocks from one side to the other.
     fn partition(&self, side: &[String]) -> Result<Answer, Error> {
-        let side = side.iter().map(|name| self.end(name)).collect::<Result<BTreeSet<End>, Error>>()?;
-        let between = self.net.links_across(|node| side.contains(&End::Node(node)));
-        if between.is_empty() && side.iter().all(|end| matches!(end, End::Node(_))) {
+        let side = side.iter().map(|name| Ok(self.net.node(name)?.0)).collect::<Result<BTreeSet<usize>, Error>>()?;
+        let between = self.net.links_across(|node| side.contains(&node));
+        if between.is_empty() {
             return Err(Refusal::plain("refusal.one-side").into());
         }
-        let answer = self.net.set_cut(&between, true);
-        Ok(with_links(answer, self.change_links(Command::Partition(side))))
+
+        Ok(self.net.set_cut(&between, true))
     }
 
     /// Shows the processes and the links as they are now.
@@ -326,8 +298,8 @@ impl Controls {
     fn tell_miners(&self, miners: MinerSpeed) {
         let speed = if miners.is_held { 0.0 } else { miners.pace.speed };
         self.hub.with(|room, now_ms| room.speed(speed, now_ms));
-        if let Some(bridge) = &self.bridge {
-            bridge.set_speed(speed);
+        if let Some(class) = &self.class {
+            class.set_speed(speed);
         }
         self.net.set_speed(speed, miners.is_held);
     }
@@ -411,12 +383,4 @@ fn check_payment(clients: &[(String, Client)], payment: &Transaction) -> Result<
     let judge = |(name, client): &(String, Client)| Some((name.clone(), client.test_mempool_accept(&text).ok()?));
     let (node, verdicts) = clients.iter().find_map(judge).ok_or_else(|| Error::bad("no node answers"))?;
     Ok(Answer::Checked(Verdict { node, reason: verdicts.into_iter().next().and_then(|verdict| verdict.reject_reason) }))
-}
-
-/// Adds to the links that an answer lists as cut or healed.
-fn with_links(mut answer: Answer, more: Vec<Pair>) -> Answer {
-    if let Answer::Cut { cut: links } | Answer::Healed { healed: links } = &mut answer {
-        links.extend(more);
-    }
-    answer
 }

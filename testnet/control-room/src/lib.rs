@@ -16,6 +16,7 @@
 //! | [`observe`] | feeds that state from the nodes |
 //! | [`money`] | feeds it with the people's coins |
 //! | [`attack`] | the attack that the room starts, and what an attack reports |
+//! | [`class`] | the phones of a class: all that the control room knows of the course |
 //! | [`controls`] | carries out each control |
 //! | [`scene`] | undoes what a scene of the page has changed |
 //! | [`explorers`] | the nodes' explorers below the room's address |
@@ -27,6 +28,7 @@
 
 pub mod access;
 mod attack;
+mod class;
 mod controls;
 mod explorers;
 mod hub;

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
-use tally_class::{ClassBridge, ClassPlan};
 use tally_net::files::{self, Error, Layout};
 use tally_net::network::{Person, Settings, State, people, rules};
 use tally_net::testnet::{Survey, Testnet};
@@ -20,6 +19,7 @@ use tally_web::site::SiteUrl;
 
 use crate::access::{self, ControlFile};
 use crate::attack::AttackProcess;
+use crate::class::{Class, ClassPlan};
 use crate::controls::Controls;
 use crate::hub::Hub;
 use crate::money::Money;
@@ -55,30 +55,31 @@ impl ControlRoom {
             let supervisor = net.supervisor();
             (supervisor.state(), supervisor.links())
         };
+
         let dir = layout.clone();
         let hub = Hub::new(setup(layout, settings, &state, links)?, move |node| Auth::CookieFile(dir.cookie(node)));
-        let bridge = class.map(|plan| ClassBridge::open(plan, hub.clock, layout)).transpose()?;
-        if let Some(bridge) = &bridge {
-            bridge.set_network(&state.nodes, &bridge.plan.people);
-        }
+        let class = class.map(|plan| Class::open(plan, net, &hub, &state.nodes)).transpose()?;
         let controls = Arc::new(Controls {
             net: Arc::clone(net),
             hub: Arc::clone(&hub),
-            bridge: bridge.clone(),
+            class,
             attack: AttackProcess::default(),
             miner_speed: Mutex::default(),
         });
+
         let token = access::lasting_token(layout)?;
         let certificate = certificate.map(|files| access::open_certificate(files, layout)).transpose()?;
         let fingerprint = certificate.as_ref().map(ServerCertificate::fingerprint);
         let server = Server::start(address, &controls, &token, is_closed, certificate, public.clone())?;
+
         let public = public.map(|url| url.to_string());
         let file = ControlFile { web: server.url().to_owned(), token, certificate: fingerprint, public };
-        if let Some(bridge) = bridge {
-            bridge.set_address(&file.for_others());
+        if let Some(class) = &controls.class {
+            class.set_server_address(&file.for_others());
         }
         file.save(layout)?;
         let room = ControlRoom { controls, file, server: Some(server) };
+
         hub.set_nodes(&state.nodes);
         observe(&hub, state.nodes.len());
         let money = Money::new(hub, layout.clone(), programs.wallet.clone(), rules::load(layout)?);
@@ -97,25 +98,22 @@ impl ControlRoom {
 
     /// Where phones join, and whether they can run a node. `None` until a relay has accepted the class.
     pub fn class(&self) -> Option<(String, bool)> {
-        self.controls
-            .bridge
-            .as_ref()
-            .filter(|bridge| bridge.was_open())
-            .map(|bridge| (bridge.address(), bridge.program.is_some()))
+        let class = self.controls.class.as_ref()?;
+        Some((class.address()?, class.phones_can_run_nodes()))
     }
 
     /// Call this when nodes started, ended, or changed their addresses, or when people came.
     pub fn network_changed(&self, state: &State, people: &[Person]) {
         let wallets = wallet_views(people, state.nodes.len());
         self.controls.hub.with(|room, _| room.set_wallets(wallets));
-        if let Some(bridge) = &self.controls.bridge {
-            bridge.set_network(&state.nodes, people);
+        if let Some(class) = &self.controls.class {
+            class.set_network(&state.nodes, people);
         }
     }
 
     /// Whether a page, a program or a class uses the room.
     pub fn is_in_use(&self) -> bool {
-        self.controls.hub.is_in_use() || self.controls.bridge.is_some()
+        self.controls.hub.is_in_use() || self.controls.class.is_some()
     }
 
     /// A survey from the nodes' events, which is free while they agree. `None` if a running node must be asked.
@@ -145,7 +143,10 @@ impl ControlRoom {
     pub fn tick(&self) -> Option<String> {
         let controls = &self.controls;
         controls.mend();
-        controls.tell_date();
+        if let Some(class) = &controls.class {
+            class.send_date();
+        }
+
         if controls.attack.is_killed(&controls.net.layout) {
             controls.forget_unfinished_attack();
         }

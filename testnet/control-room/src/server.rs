@@ -22,7 +22,6 @@ use futures_util::stream;
 use maud::{DOCTYPE, PreEscaped, html};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tally_class::bridge::MAX_PHONES;
 use tally_net::files::Error;
 use tally_primitives::hash::BlockHash;
 use tally_stage::page as stage;
@@ -44,6 +43,7 @@ use super::access::has_token;
 use super::controls::{self, Controls};
 use super::explorers::{self, Audience, ForwardedLinks};
 use super::visitors::Visitors;
+use crate::class;
 use crate::hub::Hub;
 use crate::scene::{OpenPage, PageId, Scene};
 
@@ -209,10 +209,13 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
     let Ok(listener) = tokio::net::TcpListener::from_std(listener) else {
         return;
     };
-    let (hub, token, hosts) = (app.hub.clone(), Arc::clone(&app.token), app.hosts.clone());
+    let hub = Arc::clone(&app.hub);
+    let token = Arc::clone(&app.token);
+    let hosts = app.hosts.clone();
     let door = app.door.clone();
-    let bridge = app.controls.as_ref().and_then(|controls| controls.bridge.clone());
+    let class = app.controls.as_ref().and_then(|controls| controls.class.clone());
     tokio::spawn(watch_scene(app.clone()));
+
     let routes = Router::new()
         .merge(router_assets().route_layer(map_request_with_state(app.clone(), notice_loading)))
         .route("/api/state", get(state))
@@ -230,13 +233,17 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
         None => routes,
     };
     // Phones have no token, and see nothing of the control room.
-    let routes = bridge.iter().fold(routes, |routes, bridge| routes.merge(tally_class::routes(bridge.clone())));
+    let routes = match &class {
+        Some(class) => routes.merge(class.routes()),
+        None => routes,
+    };
     let routes = protect_site(routes, hosts);
-    // While phones load the page, each has some more connections.
-    let connections = CONNECTIONS + if bridge.is_some() { 2 * MAX_PHONES } else { 0 };
+
+    let connections = CONNECTIONS + if class.is_some() { class::CONNECTIONS } else { 0 };
     let server = WebServer::new(Limited::new(listener, connections).with_idle_limit(IDLE_LIMIT))
         .encrypted(encryption)
         .keep_room(KEPT_PLACES, move |headers| has_token(headers, &token));
+
     // Never resolves: the server ends when this function is dropped.
     let serving = server.serve(routes, pending());
     let flushing = async {
@@ -245,21 +252,16 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
             hub.flush();
         }
     };
-    let looking_after_class = async {
-        match bridge {
-            Some(bridge) => {
-                if let Some(relay) = bridge.plan.relay.clone() {
-                    tokio::spawn(tally_class::link::keep(Arc::clone(&bridge), relay));
-                }
-                bridge.run(|change| hub.with(change)).await;
-            }
+    let running_class = async {
+        match class {
+            Some(class) => class.run().await,
             None => pending().await,
         }
     };
     tokio::select! {
         () = serving => {}
         () = flushing => {}
-        () = looking_after_class => {}
+        () = running_class => {}
     }
 }
 

@@ -123,7 +123,7 @@ fn fixture_at(script: &str, is_closed: bool, public: Option<&str>) -> Fixture {
     let controls = Arc::new(Controls {
         net: Arc::new(Testnet::around(supervisor, programs, settings, 1)),
         hub: Hub::new(setup, |_| Auth::None),
-        bridge: None,
+        class: None,
         attack: AttackProcess::default(),
         miner_speed: Mutex::default(),
     });
@@ -224,6 +224,22 @@ fn anybody_may_read_the_page_and_the_state() {
     let state: Value = serde_json::from_str(&state).expect("JSON");
     assert_eq!((status, &state["network"]["name"]), (200, &json!("t")));
     assert!(!state.to_string().contains(TOKEN));
+}
+
+#[test]
+fn controls_of_a_class_need_one() {
+    let fixture = fixture("");
+    for action in [
+        json!({ "action": "ask", "question": "Why?", "answers": ["Yes", "No"] }),
+        json!({ "action": "lock", "locked": true }),
+        json!({ "action": "arm", "side": ["Mia"] }),
+        json!({ "action": "mute", "name": "Mia" }),
+        json!({ "action": "coins", "amount": "1" }),
+        json!({ "action": "cheat", "forged": true }),
+    ] {
+        let (_, answer) = fixture.post(&format!("x-tally-token: {TOKEN}\r\n"), &action.to_string());
+        assert!(answer.contains("refusal.no-class"), "{action}: {answer}");
+    }
 }
 
 #[test]
