@@ -3,9 +3,8 @@
 
 use std::convert::Infallible;
 use std::future::pending;
-use std::iter;
 use std::net::{SocketAddr, TcpListener};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use axum::body::{Body, Bytes, to_bytes};
@@ -541,13 +540,20 @@ pub fn router_assets<S: Clone + Send + Sync + 'static>() -> Router<S> {
         )
         .route(page::STYLESHEET, get(page::stylesheet))
         .route(STYLE, get(|| async { page::css(stage::STYLES) }));
-    scripts().fold(router, |router, (name, text)| {
+    SERVED_SCRIPTS.iter().fold(router, |router, Script { name, text }| {
         router.route(&format!("/{name}"), get(move || async move { page::javascript(text) }))
     })
 }
 
-fn scripts() -> impl Iterator<Item = (&'static str, &'static str)> {
-    SCRIPTS.into_iter().chain(stage::SCRIPTS)
+/// All scripts are served side by side, whatever folders they come from. A test shows that none is refused.
+static SERVED_SCRIPTS: LazyLock<Vec<Script>> = LazyLock::new(|| {
+    let flatten = |script: Script| Some(Script { text: script.with_flat_imports("./").ok()?, name: script.name });
+    scripts().into_iter().filter_map(flatten).collect()
+});
+
+fn scripts() -> Vec<Script> {
+    let own = SCRIPTS.map(|(name, text)| Script::new(name, text));
+    own.into_iter().chain(stage::scripts()).collect()
 }
 
 fn frame() -> Frame<'static> {
@@ -557,11 +563,11 @@ fn frame() -> Frame<'static> {
 /// The whole page in one file, for a frame in somebody else's page. Its script is [`EMBEDDED`], which gets the events
 /// by messages.
 fn embedded() -> Result<String, String> {
-    let scripts: Vec<Script> = iter::once(EMBEDDED)
-        .chain(stage::SCRIPTS)
-        .map(|(name, text)| Script { name: name.to_owned(), text: text.to_owned() })
-        .collect();
-    let script = join(&scripts, EMBEDDED.0)?;
+    let (name, text) = EMBEDDED;
+    let mut scripts = stage::scripts();
+    scripts.push(Script::new(name, text));
+    let script = join(&scripts, name)?;
+
     let page = html! {
         (DOCTYPE)
         html lang="en" {

@@ -13,7 +13,7 @@
 //! | [`model`] | the JSON that the page gets |
 //! | [`room`] | what the page shows, as state |
 //! | [`page`] | HTML, scripts and styles |
-//! | [`scripts`] | one script made of many modules |
+//! | [`scripts`] | prepares the scripts for a browser: one by one, or joined |
 
 pub mod model;
 pub mod page;

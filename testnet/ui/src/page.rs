@@ -17,14 +17,16 @@ use maud::{Markup, html};
 use serde_json::Value;
 use tally_testnet_core::languages::{FILES, Language};
 
-macro_rules! scripts {
-    ($($name:literal)+) => {
-        // `page/en.js` and `page/de.js` only re-export these files, for the tests in Node.js.
-        [$(($name, include_str!(concat!("page/", $name)))),+, ("en.js", FILES[0].1), ("de.js", FILES[1].1)]
+use crate::scripts::Script;
+
+/// Pairs each path below `page` with the file's text.
+macro_rules! files {
+    ($($path:literal)+) => {
+        [$(($path, include_str!(concat!("page/", $path)))),+]
     };
 }
 
-pub const SCRIPTS: [(&str, &str); 65] = scripts![
+const SCRIPTS: &[(&str, &str)] = &files![
     // Receives events and redraws what they change; switches between the views; the first screen.
     "page.js" "views.js" "welcome.js"
     // What the page knows; what the audience must have time to read; from the state to what is shown.
@@ -68,6 +70,13 @@ pub const STYLES: &str = concat!(
     include_str!("page/class.css"),
     include_str!("page/lecture.css")
 );
+
+/// All modules of the page, with the words of each language.
+pub fn scripts() -> Vec<Script> {
+    let own = SCRIPTS.iter().map(|(path, text)| Script::new(path, text));
+    let languages = FILES.iter().map(|(code, text)| Script::new(&format!("{code}.js"), text));
+    own.chain(languages).collect()
+}
 
 pub fn content() -> Markup {
     html! {

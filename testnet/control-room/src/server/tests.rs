@@ -21,6 +21,7 @@ use tally_rpc::token::{Claims, TokenKey};
 use tally_stage::model::NetworkView;
 use tally_stage::page::content;
 use tally_stage::room::Setup;
+use tally_stage::scripts::Script;
 use tally_testnet_core::attack::{AttackState, Phase};
 use tally_testnet_core::languages::Said;
 use tungstenite::client::IntoClientRequest;
@@ -38,11 +39,16 @@ mod explorers;
 fn the_server_has_all_scripts_once() {
     // axum panics on two routes with one path.
     let _router: axum::Router = router_assets();
-    for (name, text) in scripts() {
+
+    let fixture = fixture("");
+    let scripts = scripts();
+    for Script { name, .. } in &scripts {
+        let (status, text) = fixture.get(&format!("/{name}"));
+        assert_eq!(status, 200, "{name}: {text}");
+
         for line in text.lines().filter(|line| line.starts_with("import ")) {
             let from = line.split('"').nth(1).unwrap_or_else(|| panic!("{name}: {line}"));
-            let target = from.strip_prefix("./").unwrap_or(from);
-            assert!(scripts().any(|(name, _)| name == target), "{name} imports {from}");
+            assert!(scripts.iter().any(|script| from == format!("./{}", script.name)), "{name} imports {from}");
         }
     }
 }

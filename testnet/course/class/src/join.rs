@@ -12,7 +12,6 @@ use maud::{DOCTYPE, Markup, html};
 use tally_class_core::frames::MAX_FRAME_BYTES;
 use tally_primitives::hash::sha256;
 use tally_stage::model::Reached;
-use tally_stage::page::SCRIPTS as STAGE_SCRIPTS;
 use tally_stage::scripts::{Script, join};
 use tally_testnet_core::languages::Language;
 use tally_web::page;
@@ -40,8 +39,9 @@ const SCRIPTS: &[(&str, &str)] =
 static WHOLE_SCRIPT: LazyLock<String> = LazyLock::new(|| whole_script().unwrap_or_default());
 
 fn whole_script() -> Result<String, String> {
-    let script = |(name, text): &(&str, &str)| Script { name: (*name).to_owned(), text: (*text).to_owned() };
-    join(&SCRIPTS.iter().chain(&STAGE_SCRIPTS).map(script).collect::<Vec<_>>(), "join.js")
+    let own = SCRIPTS.iter().map(|(name, text)| Script::new(name, text));
+    let all: Vec<Script> = own.chain(tally_stage::page::scripts()).collect();
+    join(&all, "join.js")
 }
 
 /// The page. `place` is the path below which its socket is.

@@ -22,10 +22,7 @@ const NAME: &str = "Tallystick playground";
 /// Makes one HTML file of the stage, the playground's own scripts and styles, and the compiled module, which is in
 /// gzip.
 pub fn assemble(own: &[Script], styles: &[Script], module: &[u8]) -> Result<String, String> {
-    let mut all: Vec<Script> = stage::SCRIPTS
-        .iter()
-        .map(|(name, text)| Script { name: (*name).to_owned(), text: (*text).to_owned() })
-        .collect();
+    let mut all = stage::scripts();
     if let Some(twice) = own.iter().find(|script| all.iter().any(|known| known.name == script.name)) {
         return Err(format!("the stage has a script {} too: choose another name", twice.name));
     }

@@ -1,19 +1,28 @@
-use super::{SCRIPTS, STYLES, content};
+use std::collections::BTreeSet;
+
+use super::{STYLES, content, scripts};
+use crate::scripts::{Script, join};
 
 #[test]
 fn every_import_has_a_script() {
-    for (name, text) in SCRIPTS {
-        for line in text.lines().filter(|line| line.starts_with("import ")) {
-            let from = line.split('"').nth(1).unwrap_or_else(|| panic!("{name}: {line}"));
-            let target = from.strip_prefix("./").unwrap_or(from);
-            assert!(SCRIPTS.iter().any(|(name, _)| *name == target), "{name} imports {from}");
-        }
+    let scripts = scripts();
+    for script in &scripts {
+        assert_eq!(join(&scripts, &script.name).err(), None);
+    }
+}
+
+/// A browser knows a script only by its file name.
+#[test]
+fn scripts_have_different_names() {
+    let mut names = BTreeSet::new();
+    for script in scripts() {
+        assert!(names.insert(script.name.clone()), "two folders have a {}", script.name);
     }
 }
 
 #[test]
 fn scripts_never_write_html() {
-    for (name, text) in SCRIPTS {
+    for Script { name, text } in scripts() {
         for word in [
             "innerHTML",
             "outerHTML",
@@ -33,17 +42,7 @@ fn scripts_never_write_html() {
 
 #[test]
 fn scripts_and_styles_are_tidy() {
-    let styles = [
-        ("details.css", include_str!("details.css")),
-        ("stage.css", include_str!("stage.css")),
-        ("question.css", include_str!("question.css")),
-        ("welcome.css", include_str!("welcome.css")),
-        ("class.css", include_str!("class.css")),
-        ("first.css", include_str!("first.css")),
-        ("tales.css", include_str!("tales.css")),
-        ("lecture.css", include_str!("lecture.css")),
-    ];
-    for (name, text) in SCRIPTS.into_iter().chain(styles) {
+    for Script { name, text } in scripts().into_iter().chain([Script::new("a style sheet", STYLES)]) {
         assert!(!text.contains('\t') && !text.lines().any(|line| line.ends_with(' ')), "{name} is untidy");
     }
     assert!(STYLES.len() > 10_000);
@@ -52,7 +51,7 @@ fn scripts_and_styles_are_tidy() {
 #[test]
 fn every_element_that_scripts_need_exists() {
     let page = content().into_string();
-    for (name, text) in SCRIPTS {
+    for Script { name, text } in scripts() {
         for part in text.split("byId(\"").skip(1) {
             let id = part.split('"').next().expect("it has a first part");
             assert!(page.contains(&format!("id=\"{id}\"")), "{name} looks for {id}");
@@ -64,7 +63,7 @@ fn every_element_that_scripts_need_exists() {
 /// So a simulated network can use the same page.
 #[test]
 fn no_script_knows_where_the_network_is() {
-    for (name, text) in SCRIPTS {
+    for Script { name, text } in scripts() {
         for word in ["fetch(", "EventSource", "/api/", "X-Tally-Token"] {
             assert!(!text.contains(word), "{name} has {word}");
         }

@@ -4,14 +4,10 @@ use tally_stage::scripts::Script;
 
 use super::import_map;
 
-fn script(name: &str, text: &str) -> Script {
-    Script { name: name.to_owned(), text: text.to_owned() }
-}
-
 #[test]
 fn an_import_map_has_every_script() {
-    let text = "import { B, two as other } from \"./b.js\";\nnew B(other);\n";
-    let map = import_map(&[script("a.js", text), script("b.js", "")]).expect("a map");
+    let text = "import { B, two as other } from \"../two/b.js\";\nnew B(other);\n";
+    let map = import_map(&[Script::new("one/a.js", text), Script::new("two/b.js", "")]).expect("a map");
     let address = map["imports"]["a.js"].as_str().expect("an address");
     let code = address.strip_prefix("data:text/javascript;base64,").expect("a data URL");
     let code = String::from_utf8(STANDARD.decode(code).expect("base64")).expect("text");
@@ -21,5 +17,5 @@ fn an_import_map_has_every_script() {
 
 #[test]
 fn other_forms_of_imports_are_refused() {
-    assert!(import_map(&[script("a.js", "import \"./b.js\";\n")]).is_err());
+    assert!(import_map(&[Script::new("a.js", "import \"./b.js\";\n")]).is_err());
 }
