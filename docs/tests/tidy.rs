@@ -558,6 +558,22 @@ fn one_module_of_the_control_room_imports_the_class() {
     assert_none("the class's crates outside the control room's module `class`", &complaints);
 }
 
+/// A browser gets only the file name of an import, so it does not notice a wrong folder. Editors and Node.js do.
+#[test]
+fn imports_of_scripts_lead_to_files() {
+    let mut complaints = Vec::new();
+    for file in workspace::files("testnet", &["js"]) {
+        let folder = workspace::root().join(&file.path).with_file_name("");
+        let imports = [" from \"", "import(\""].into_iter().flat_map(|start| file.text.split(start).skip(1));
+        for path in imports.filter_map(|rest| rest.split('"').next()) {
+            if path.starts_with('.') && !folder.join(path).is_file() {
+                complaints.push(format!("{}: {path}", file.path));
+            }
+        }
+    }
+    assert_none("imports of files that do not exist", &complaints);
+}
+
 /// Git for Windows checks out a link as a text file that contains the link's target.
 #[test]
 fn the_repository_has_no_symbolic_links() {

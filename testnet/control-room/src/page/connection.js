@@ -1,7 +1,7 @@
 // The connection to a running `testnet up`. No other module knows HTTP, addresses and the token.
 
-import { memory } from "./memory.js";
-import { say } from "./words.js";
+import { memory } from "../../../ui/src/page/memory.js";
+import { say } from "../../../ui/src/page/words.js";
 
 const TOKEN = "tallystick-token";
 /** An address on this server, which may be below a path. */
@@ -30,7 +30,7 @@ export function takeToken() {
     return storage.getItem(TOKEN);
 }
 
-/** @typedef {import("./page.js").Source} Source */
+/** @typedef {import("../../../ui/src/page/page.js").Source} Source */
 
 /** @implements {Source} */
 export class Connection {
@@ -108,7 +108,7 @@ export class Connection {
     /**
      * @param {string} action
      * @param {object} [body]
-     * @returns {Promise<import("./page.js").Answer>}
+     * @returns {Promise<import("../../../ui/src/page/page.js").Answer>}
      */
     control(action, body = {}, isOfScene = false) {
         const json = JSON.stringify({ action, ...body });
@@ -123,7 +123,7 @@ export class Connection {
         return this.sceneRequests;
     }
 
-    /** @returns {Promise<import("./page.js").Answer>} */
+    /** @returns {Promise<import("../../../ui/src/page/page.js").Answer>} */
     async send(method, path, body = null, moreHeaders = {}) {
         const headers = { "Content-Type": "application/json", "X-Tally-Token": this.token ?? "", ...moreHeaders };
         try {
@@ -144,7 +144,7 @@ export class Connection {
 
     /**
      * @param {string} hash
-     * @returns {Promise<import("./page.js").RawBlock | null>}
+     * @returns {Promise<import("../../../ui/src/page/page.js").RawBlock | null>}
      */
     async block(hash) {
         try {

@@ -5,12 +5,12 @@
 //     {ready: true}                                          {events: […]} from then on, the state first; {lost: true} when the network has ended
 //     {id, control: {action, …}} and {id, block: HASH}       {id, answer}, with the server's JSON
 
-import { byId } from "./dom.js";
-import { drawButtons } from "./notes.js";
-import { Page } from "./page.js";
-import { say } from "./words.js";
+import { byId } from "../../../ui/src/page/dom.js";
+import { drawButtons } from "../../../ui/src/page/notes.js";
+import { Page } from "../../../ui/src/page/page.js";
+import { say } from "../../../ui/src/page/words.js";
 
-/** @typedef {import("./page.js").Source} Source */
+/** @typedef {import("../../../ui/src/page/page.js").Source} Source */
 
 /** @implements {Source} */
 class Owner {
@@ -39,7 +39,7 @@ class Owner {
     /**
      * @param {string} action
      * @param {object} [body]
-     * @returns {Promise<import("./page.js").Answer>}
+     * @returns {Promise<import("../../../ui/src/page/page.js").Answer>}
      */
     async control(action, body = {}) {
         const answer = await this.ask({ control: { action, ...body } });
@@ -48,7 +48,7 @@ class Owner {
 
     /**
      * @param {string} hash
-     * @returns {Promise<import("./page.js").RawBlock | null>}
+     * @returns {Promise<import("../../../ui/src/page/page.js").RawBlock | null>}
      */
     async block(hash) {
         const answer = await this.ask({ block: hash });

@@ -4,8 +4,8 @@
 //     {count|a block|# blocks}    a form for each plural of the language, in the order of `FORMS`; # is the number
 //     [Alice](red)                a part in a colour of the stage, for `parts`
 
-import { de } from "./de.js";
-import { en } from "./en.js";
+import { de } from "../../../core/src/languages/de.js";
+import { en } from "../../../core/src/languages/en.js";
 import { memory } from "./memory.js";
 
 /** @typedef {keyof typeof en} Key */

@@ -1,8 +1,8 @@
 // Looks inside a node: its last messages, its chain, its mempool and its peers.
 
-import { byId, duration, html, setAttribute, setText, short } from "./dom.js";
-import { amount, person } from "./money.js";
-import { fixed, refusal, say, told } from "./words.js";
+import { byId, duration, html, setAttribute, setText, short } from "../../../../ui/src/page/dom.js";
+import { amount, person } from "../../../../ui/src/page/money.js";
+import { fixed, refusal, say, told } from "../../../../ui/src/page/words.js";
 
 const REFRESH_MS = 500;
 /** `docs/build` puts this page beside the book, under this name. Elsewhere there is no book to link to. */
@@ -19,7 +19,7 @@ const TABS = {
 export class Inside {
     /**
      * @param {import("./simulation.js").Simulation} simulation
-     * @param {import("./page.js").Page} page
+     * @param {import("../../../../ui/src/page/page.js").Page} page
      */
     constructor(simulation, page) {
         this.simulation = simulation;
@@ -108,7 +108,7 @@ export class Inside {
     }
 }
 
-/** @type {Record<string, import("./words.js").Key>} */
+/** @type {Record<string, import("../../../../ui/src/page/words.js").Key>} */
 const TAB_NAMES = { chain: "inside.chain", mempool: "inside.mempool", peers: "inside.peers" };
 
 /** The chain's last blocks are never all of it, so its height says more. */

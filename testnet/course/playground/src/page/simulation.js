@@ -5,7 +5,7 @@ import { Thread } from "./thread.js";
 /** Between two messages, the page's clock goes on by itself for at most this time. */
 const AHEAD_MS = 300;
 
-/** @typedef {import("./page.js").Source} Source */
+/** @typedef {import("../../../../ui/src/page/page.js").Source} Source */
 
 /** @implements {Source} */
 export class Simulation {

@@ -1,2 +1,0 @@
-// For Node.js and editors. Browsers receive the file that this one names.
-export { de } from "../../../core/src/languages/de.js";

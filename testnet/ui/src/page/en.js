@@ -1,2 +1,0 @@
-// For Node.js and editors. Browsers receive the file that this one names.
-export { en } from "../../../core/src/languages/en.js";
