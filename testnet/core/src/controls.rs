@@ -10,7 +10,7 @@
 //! 4. `testnet/control-room/src/controls.rs`: carry it out on the `Testnet`. The compiler shows the place.
 //! 5. `testnet/sim/src/play/actions.rs`: add a row at the end of `FORMS`, and carry it out on simulated nodes. Links
 //!    can contain it then. Without a row, the playground refuses it.
-//! 6. Give people a way to it: a button, as for each node in `testnet/ui/src/page/nodes.js`, or a subcommand in
+//! 6. Give people a way to it: a button, as for each node in `testnet/ui/src/page/details/nodes.js`, or a subcommand in
 //!    `testnet/cli/src/commands/mod.rs`. Python has it already, as `net.control(…)`.
 //!
 //! Names and fields are promises. `testnet/course/playground/tests/released.rs` has those of released versions, and

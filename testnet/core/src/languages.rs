@@ -1,5 +1,5 @@
 //! The words of the pages, the missions and the worksheets. Each language has one file, which the scripts of the page
-//! read too: `languages/en.js`. What a text may contain is explained in `testnet/ui/src/page/words.js`.
+//! read too: `languages/en.js`. What a text may contain is explained in `testnet/ui/src/page/common/words.js`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

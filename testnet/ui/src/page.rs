@@ -5,18 +5,16 @@
 //! `textContent`, so no text can become HTML. They are modules. `page.js` accepts events from any source: who owns the
 //! network adds a script that connects the two.
 
-mod class;
-mod first;
-mod lecture;
-mod missions;
-mod question;
-mod tales;
+mod course;
 mod welcome;
 
 use maud::{Markup, html};
 use serde_json::Value;
 use tally_testnet_core::languages::{FILES, Language};
 
+use self::course::class::{self, question};
+use self::course::demos::{first, tales};
+use self::course::{lecture, missions};
 use crate::scripts::Script;
 
 /// Pairs each path below `page` with the file's text.
@@ -26,49 +24,66 @@ macro_rules! files {
     };
 }
 
+/// The one list of the page's scripts. Everything that serves or packs them follows it.
 const SCRIPTS: &[(&str, &str)] = &files![
     // Receives events and redraws what they change; switches between the views; the first screen.
     "page.js" "views.js" "welcome.js"
+
     // What the page knows; what the audience must have time to read; from the state to what is shown.
-    "state.js" "moments.js" "show.js"
-    // Competing branches; what happens, and where each payment is, in words.
-    "histories.js" "sentence.js" "money.js"
-    // The stage: blocks and nodes; where the nodes are, hundreds of them, a chosen one, cutting links, the attacker.
-    "chain.js" "network.js" "places.js" "dots.js" "chosen.js" "knife.js" "attacker.js"
-    // Coins, and the one that an attacker spends twice.
-    "coins.js" "doublespend.js"
+    "state/state.js" "state/moments.js" "state/show.js"
+    // Competing branches, and the whole tree; what happens, and where each payment is, in words.
+    "state/histories.js" "state/branches.js" "state/sentence.js" "state/money.js"
+
+    // Blocks, and a block's content; the buttons.
+    "stage/chain.js" "stage/opened.js" "stage/bar.js"
+    // Nodes: where they are, hundreds of them, a chosen one, cutting links.
+    "stage/network.js" "stage/places.js" "stage/dots.js" "stage/chosen.js" "stage/knife.js"
     // What moves between nodes, and when it arrives; people in the network, and their money.
-    "pulses.js" "arrivals.js" "people.js" "story.js"
-    // Guided scenes, those that need a simulated network, two figures; buttons, a block's content.
-    "card.js" "play.js" "scenes.js" "lessons.js" "spread.js" "signals.js" "bar.js" "opened.js"
-    // A question for the hall, its votes and its pictures; the button that goes on.
-    "question.js" "votes.js" "sketch.js" "foot.js"
-    // The first steps: a hash, a signature, a chain that breaks; their questions, a node's reasons, the bytes of a
-    // block, SHA-256.
-    "hashing.js" "signing.js" "breaking.js" "guess.js" "refusals.js" "rawblock.js" "sha256.js"
+    "stage/pulses.js" "stage/arrivals.js" "stage/people.js" "stage/story.js"
+    // Coins, an attacker, and the coin that it spends twice.
+    "stage/coins.js" "stage/attacker.js" "stage/doublespend.js"
+
+    // Facts and news, the tree of blocks, nodes, links, figures.
+    "details/head.js" "details/tree.js" "details/nodes.js" "details/links.js" "details/meters.js"
+    // Payments, the attack, forms.
+    "details/payments.js" "details/race.js" "details/controls.js"
+
+    // Elements and text; a person's circle; what the browser remembers; how to say a sentence, and a node's reasons.
+    "common/dom.js" "common/face.js" "common/memory.js" "common/words.js" "common/refusals.js"
+    // The bytes of a block, and their hash.
+    "common/rawblock.js" "common/sha256.js"
+
+    // Tasks for people who try things out.
+    "course/missions.js"
+    // Guided scenes, those that need a simulated network, and what a scene can use.
+    "course/scenes/scenes.js" "course/scenes/lessons.js" "course/scenes/play.js"
+    // The card that tells a scene, and the button that goes on.
+    "course/scenes/card.js" "course/scenes/foot.js"
+    // The pictures beside a question, and two figures.
+    "course/scenes/sketch.js" "course/scenes/spread.js" "course/scenes/signals.js"
+    // The first steps: a hash, a signature, a chain that breaks, and their questions.
+    "course/demos/hashing.js" "course/demos/signing.js" "course/demos/breaking.js" "course/demos/guess.js"
     // How nodes at home call each other, and how a block overtakes others.
-    "tales.js"
-    // Tasks for people who try things out; the phones of a class.
-    "missions.js" "class.js"
-    // A lecture: its plan, the choice of one, the lecturer's window and this page's end of the line to it, the keys.
-    "lecture.js" "plan.js" "plans.js" "notes.js" "desk.js" "clicker.js"
-    // The details: facts and news, the tree of blocks, nodes, links, figures, payments, the attack, forms.
-    "head.js" "branches.js" "tree.js" "nodes.js" "links.js" "meters.js" "payments.js" "race.js" "controls.js"
-    // Helpers for elements and text; a person's circle; what the browser remembers; how to say a sentence.
-    "dom.js" "face.js" "memory.js" "words.js"
+    "course/demos/tales.js"
+    // The phones of a class; a question for the hall, and its votes.
+    "course/class/class.js" "course/class/question.js" "course/class/votes.js"
+    // A lecture, its plan, and the choice of one.
+    "course/lecture/lecture.js" "course/lecture/plan.js" "course/lecture/plans.js"
+    // The lecturer's window, this page's end of the line to it, and the keys.
+    "course/lecture/notes.js" "course/lecture/desk.js" "course/lecture/clicker.js"
 ];
 
 /// The styles, after those of all pages.
 pub const STYLES: &str = concat!(
-    include_str!("page/details.css"),
-    include_str!("page/stage.css"),
-    include_str!("page/question.css"),
+    include_str!("page/details/details.css"),
+    include_str!("page/stage/stage.css"),
+    include_str!("page/course/class/question.css"),
     include_str!("page/welcome.css"),
-    include_str!("page/first.css"),
-    include_str!("page/tales.css"),
-    include_str!("page/missions.css"),
-    include_str!("page/class.css"),
-    include_str!("page/lecture.css")
+    include_str!("page/course/demos/first.css"),
+    include_str!("page/course/demos/tales.css"),
+    include_str!("page/course/missions.css"),
+    include_str!("page/course/class/class.css"),
+    include_str!("page/course/lecture/lecture.css")
 );
 
 /// All modules of the page, with the words of each language.

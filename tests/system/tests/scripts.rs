@@ -8,7 +8,7 @@ use tally_system::require;
 #[test]
 fn the_scripts_pass_their_tests() {
     for folder in ["ui/src", "course/playground/src", "course/class"] {
-        let files = workspace::files(&format!("testnet/{folder}/page/tests"), &["js"]);
+        let files = workspace::files(&format!("testnet/{folder}/page"), &["js"]);
         let tests: Vec<String> =
             files.into_iter().map(|file| file.path).filter(|path| path.ends_with(".test.js")).collect();
         assert!(!tests.is_empty(), "{folder}");

@@ -1,7 +1,7 @@
 // The connection to a running `testnet up`. No other module knows HTTP, addresses and the token.
 
-import { memory } from "../../../ui/src/page/memory.js";
-import { say } from "../../../ui/src/page/words.js";
+import { memory } from "../../../ui/src/page/common/memory.js";
+import { say } from "../../../ui/src/page/common/words.js";
 
 const TOKEN = "tallystick-token";
 /** An address on this server, which may be below a path. */

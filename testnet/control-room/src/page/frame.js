@@ -5,10 +5,10 @@
 //     {ready: true}                                          {events: […]} from then on, the state first; {lost: true} when the network has ended
 //     {id, control: {action, …}} and {id, block: HASH}       {id, answer}, with the server's JSON
 
-import { byId } from "../../../ui/src/page/dom.js";
-import { drawButtons } from "../../../ui/src/page/notes.js";
+import { byId } from "../../../ui/src/page/common/dom.js";
+import { drawButtons } from "../../../ui/src/page/course/lecture/notes.js";
 import { Page } from "../../../ui/src/page/page.js";
-import { say } from "../../../ui/src/page/words.js";
+import { say } from "../../../ui/src/page/common/words.js";
 
 /** @typedef {import("../../../ui/src/page/page.js").Source} Source */
 

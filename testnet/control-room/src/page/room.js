@@ -1,9 +1,9 @@
 // Connects the page to a running network.
 
 import { Connection, takeToken } from "./connection.js";
-import { isForNotes } from "../../../ui/src/page/notes.js";
+import { isForNotes } from "../../../ui/src/page/course/lecture/notes.js";
 import { Page } from "../../../ui/src/page/page.js";
-import { say } from "../../../ui/src/page/words.js";
+import { say } from "../../../ui/src/page/common/words.js";
 
 // All pages of our servers have this frame, and the others speak English.
 document.querySelector("header.site nav a").textContent = say("page.control-room");

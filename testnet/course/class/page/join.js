@@ -1,12 +1,12 @@
 // The page that a phone opens to join a class. It connects the class, the node, the screens and the owner's taps.
 // Phones that cannot run a node still vote.
 
-import { byId, onceAFrame, setText } from "../../../ui/src/page/dom.js";
+import { byId, onceAFrame, setText } from "../../../ui/src/page/common/dom.js";
 import { Phone } from "./phone.js";
 import { redraw } from "./redraw.js";
 import { draw } from "./screens.js";
 import { Connection, findSeat, keepSeat } from "./seat.js";
-import { choose, language, say } from "../../../ui/src/page/words.js";
+import { choose, language, say } from "../../../ui/src/page/common/words.js";
 
 /** As in testnet/course/class/core/src/words.rs. */
 const VERSION = 1;

@@ -1,9 +1,9 @@
 // The phone's pictures. A filled circle is a person, and its edge is a history. Only the owner has eyes. A dashed edge
 // waits, or is searched for.
 
-import { svg } from "../../../ui/src/page/dom.js";
-import { face, faceColour, initial } from "../../../ui/src/page/face.js";
-import { figure, say } from "../../../ui/src/page/words.js";
+import { svg } from "../../../ui/src/page/common/dom.js";
+import { face, faceColour, initial } from "../../../ui/src/page/common/face.js";
+import { figure, say } from "../../../ui/src/page/common/words.js";
 
 const NOTCHES = 100_000_000;
 const WIDTH = 350;

@@ -1,11 +1,11 @@
 // The screens of the phone. Each shows one thing, and has its buttons at the bottom. A button names its action with
 // `data-do`; join.js carries it out.
 
-import { html, svg } from "../../../ui/src/page/dom.js";
-import { initial } from "../../../ui/src/page/face.js";
+import { html, svg } from "../../../ui/src/page/common/dom.js";
+import { initial } from "../../../ui/src/page/common/face.js";
 import { alone, arriving, called, checking, coins, columns, cutOff, feast } from "./pictures.js";
 import { finder, meeting, network, portrait, refusing, reorg, transfer, voter, zeros } from "./pictures.js";
-import { LANGUAGES, figure, language, say } from "../../../ui/src/page/words.js";
+import { LANGUAGES, figure, language, say } from "../../../ui/src/page/common/words.js";
 
 /** The four largest that the owner can pay are offered. */
 const AMOUNTS = [0.1, 0.2, 0.5, 1, 2, 5, 10];

@@ -1,6 +1,6 @@
 // The phone's seat in the class: what the browser keeps, and the connection, which comes back after every sleep.
 
-import { memory } from "../../../ui/src/page/memory.js";
+import { memory } from "../../../ui/src/page/common/memory.js";
 
 const MEMORY = "tallystick-seat";
 const HERE_MS = 5000;

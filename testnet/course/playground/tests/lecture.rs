@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tally_playground::Playground;
 
-const PLAN: &str = include_str!("../../../ui/src/page/plans/90.en.md");
+const PLAN: &str = include_str!("../../../ui/src/page/course/lecture/plans/90.en.md");
 
 /// The height of the block with each payment, in the order of the payments. Null: it is in no block that counts.
 fn heights(playground: &mut Playground, until_ms: u64) -> Vec<(String, Value)> {

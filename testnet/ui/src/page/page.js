@@ -1,38 +1,38 @@
 // The page. It receives events, keeps their content (state.js), and lets each part redraw what changed, at most once in
 // each animation frame. It does not know where the events come from.
 
-import { byId, html, onceAFrame, setAttribute, setText } from "./dom.js";
-import { Bar } from "./bar.js";
-import { Breaking } from "./breaking.js";
-import { Card } from "./card.js";
-import { Chain } from "./chain.js";
-import { ClassView } from "./class.js";
-import { Controls } from "./controls.js";
-import { Desk } from "./desk.js";
-import { DoubleSpend } from "./doublespend.js";
-import { Foot } from "./foot.js";
-import { Hashing } from "./hashing.js";
-import { drawHead, drawNews } from "./head.js";
-import { Lecture } from "./lecture.js";
-import { keep, kept } from "./memory.js";
-import { Clock, Shares } from "./meters.js";
-import { Missions } from "./missions.js";
-import { Network } from "./network.js";
-import { Nodes } from "./nodes.js";
-import { Opened } from "./opened.js";
-import { Payments } from "./payments.js";
-import { Pulses } from "./pulses.js";
-import { Question } from "./question.js";
-import { Race } from "./race.js";
-import { show } from "./show.js";
-import { Signing } from "./signing.js";
-import { Room } from "./state.js";
-import { Story } from "./story.js";
-import { tales } from "./tales.js";
-import { Tree, branchesInWords, legend } from "./tree.js";
+import { byId, html, onceAFrame, setAttribute, setText } from "./common/dom.js";
+import { Bar } from "./stage/bar.js";
+import { Breaking } from "./course/demos/breaking.js";
+import { Card } from "./course/scenes/card.js";
+import { Chain } from "./stage/chain.js";
+import { ClassView } from "./course/class/class.js";
+import { Controls } from "./details/controls.js";
+import { Desk } from "./course/lecture/desk.js";
+import { DoubleSpend } from "./stage/doublespend.js";
+import { Foot } from "./course/scenes/foot.js";
+import { Hashing } from "./course/demos/hashing.js";
+import { drawHead, drawNews } from "./details/head.js";
+import { Lecture } from "./course/lecture/lecture.js";
+import { keep, kept } from "./common/memory.js";
+import { Clock, Shares } from "./details/meters.js";
+import { Missions } from "./course/missions.js";
+import { Network } from "./stage/network.js";
+import { Nodes } from "./details/nodes.js";
+import { Opened } from "./stage/opened.js";
+import { Payments } from "./details/payments.js";
+import { Pulses } from "./stage/pulses.js";
+import { Question } from "./course/class/question.js";
+import { Race } from "./details/race.js";
+import { show } from "./state/show.js";
+import { Signing } from "./course/demos/signing.js";
+import { Room } from "./state/state.js";
+import { Story } from "./stage/story.js";
+import { tales } from "./course/demos/tales.js";
+import { Tree, branchesInWords, legend } from "./details/tree.js";
 import { looks, views } from "./views.js";
 import { Welcome } from "./welcome.js";
-import { language, parts, say, translate } from "./words.js";
+import { language, parts, say, translate } from "./common/words.js";
 
 /**
  * The network behind the page: carries out the controls, and reads blocks. Whoever owns it passes its events to
@@ -93,7 +93,7 @@ import { language, parts, say, translate } from "./words.js";
  * @typedef {object} Step
  * @property {() => boolean} forward Does what a clicker wants. Returns false after the last step.
  * @property {() => void} [open] Called when the view is shown.
- * @property {(shown: import("./show.js").Shown) => void} [follow] Called when the network has changed.
+ * @property {(shown: import("./state/show.js").Shown) => void} [follow] Called when the network has changed.
  */
 
 const TICK_MS = 250;
@@ -154,7 +154,7 @@ export class Page {
     makeStage(source) {
         const { room } = this;
         this.controls = new Controls(room, source);
-        /** Everything on the stage is drawn from this. @type {import("./show.js").Shown | null} */
+        /** Everything on the stage is drawn from this. @type {import("./state/show.js").Shown | null} */
         this.shown = null;
         this.network = new Network(room, this.controls);
         this.pulses = new Pulses(this.network, room);
@@ -276,7 +276,7 @@ export class Page {
 
     /**
      * Call this when the connection is lost.
-     * @param {import("./words.js").Key} why
+     * @param {import("./common/words.js").Key} why
      */
     lost(why = "error.lost") {
         this.why = why;

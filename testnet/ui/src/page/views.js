@@ -1,9 +1,9 @@
 // Switches between the views (the stage, the details, and "Break a chain"), between light and dark colours, and between
 // languages.
 
-import { byId, setAttribute } from "./dom.js";
-import { memory } from "./memory.js";
-import { choose, language } from "./words.js";
+import { byId, setAttribute } from "./common/dom.js";
+import { memory } from "./common/memory.js";
+import { choose, language } from "./common/words.js";
 
 /**
  * Switches between the views. The address names one: #details, or #NAME=… with more for the view. All other addresses

@@ -1,12 +1,12 @@
 // The playground's first screen says what this is, and leads to a payment and to the attack. The screen behind it
 // leads to everything else.
 
-import { byId, html, setAttribute, setText, svg } from "./dom.js";
-import { person } from "./money.js";
-import { figureOf } from "./people.js";
-import { coin } from "./sketch.js";
+import { byId, html, setAttribute, setText, svg } from "./common/dom.js";
+import { person } from "./state/money.js";
+import { figureOf } from "./stage/people.js";
+import { coin } from "./course/scenes/sketch.js";
 import { changeLanguage } from "./views.js";
-import { language, say } from "./words.js";
+import { language, say } from "./common/words.js";
 
 /** Alice, four computers, and Bob. */
 const PLACES = [
@@ -47,8 +47,8 @@ function picture() {
 /** It is one of the steps of page.js. */
 export class Welcome {
     /**
-     * @param {import("./state.js").Room} room
-     * @param {import("./card.js").Card} card
+     * @param {import("./state/state.js").Room} room
+     * @param {import("./course/scenes/card.js").Card} card
      */
     constructor(room, card) {
         this.room = room;

@@ -1,8 +1,8 @@
 // Looks inside a node: its last messages, its chain, its mempool and its peers.
 
-import { byId, duration, html, setAttribute, setText, short } from "../../../../ui/src/page/dom.js";
-import { amount, person } from "../../../../ui/src/page/money.js";
-import { fixed, refusal, say, told } from "../../../../ui/src/page/words.js";
+import { byId, duration, html, setAttribute, setText, short } from "../../../../ui/src/page/common/dom.js";
+import { amount, person } from "../../../../ui/src/page/state/money.js";
+import { fixed, refusal, say, told } from "../../../../ui/src/page/common/words.js";
 
 const REFRESH_MS = 500;
 /** `docs/build` puts this page beside the book, under this name. Elsewhere there is no book to link to. */
@@ -108,7 +108,7 @@ export class Inside {
     }
 }
 
-/** @type {Record<string, import("../../../../ui/src/page/words.js").Key>} */
+/** @type {Record<string, import("../../../../ui/src/page/common/words.js").Key>} */
 const TAB_NAMES = { chain: "inside.chain", mempool: "inside.mempool", peers: "inside.peers" };
 
 /** The chain's last blocks are never all of it, so its height says more. */

@@ -1,14 +1,14 @@
 // The labs: a question, a theory, and an experiment that measures a little more with each answer. They have a worker of
 // their own, so the network does not change.
 
-import { byId, html, setAttribute, setText } from "../../../../ui/src/page/dom.js";
+import { byId, html, setAttribute, setText } from "../../../../ui/src/page/common/dom.js";
 import { Diagram } from "./plot.js";
 import { Thread } from "./thread.js";
-import { figure, refusal, say } from "../../../../ui/src/page/words.js";
+import { figure, refusal, say } from "../../../../ui/src/page/common/words.js";
 
 /**
  * The texts of each lab: its name and question, what one sees in the diagram, the slider, and the axes. @type
- * {Record<string, Record<string, import("../../../../ui/src/page/words.js").Key>>}
+ * {Record<string, Record<string, import("../../../../ui/src/page/common/words.js").Key>>}
  */
 const LABS = {
     "double-spend": {
@@ -47,7 +47,7 @@ const LABS = {
 
 /**
  * The lines and dots that have an ordinary word as their name. The others are formulas. @type {Record<string,
- * import("../../../../ui/src/page/words.js").Key>}
+ * import("../../../../ui/src/page/common/words.js").Key>}
  */
 const SERIES = { theory: "lab.theory", measured: "lab.measured", honest: "lab.honest" };
 

@@ -6,8 +6,8 @@ export const PAGE_BYTES = 65_536;
 
 /**
  * A refusal. Only the page knows the reader's language, so this names the text.
- * @param {import("../../../../ui/src/page/words.js").Key} key
- * @param {import("../../../../ui/src/page/words.js").Values} [values]
+ * @param {import("../../../../ui/src/page/common/words.js").Key} key
+ * @param {import("../../../../ui/src/page/common/words.js").Values} [values]
  */
 export const refuse = (key, values = {}) => ({ error: key, error_said: { key, values } });
 
@@ -36,7 +36,7 @@ export const refuse = (key, values = {}) => ({ error: key, error_said: { key, va
  * @property {number} look_at_ms The moment that the link shows.
  * @property {Action[]} actions What the link says that is still to be done.
  *
- * @typedef {import("../../../../ui/src/page/words.js").Said} Said
+ * @typedef {import("../../../../ui/src/page/common/words.js").Said} Said
  * @typedef {{ at_ms: number, text: string, text_said?: Said }} Action
  * @typedef {{ link: string, actions: Action[] }} Link The present world, and what was done in it.
  * @typedef {Record<string, any>} Settings

@@ -1,10 +1,10 @@
 // Starts the playground: the stage, a network in a worker, and what only a simulated network can do.
 
 import { read } from "./address.js";
-import { byId, setText } from "../../../../ui/src/page/dom.js";
+import { byId, setText } from "../../../../ui/src/page/common/dom.js";
 import { Inside } from "./inside.js";
 import { Labs } from "./labs.js";
-import { isForNotes } from "../../../../ui/src/page/notes.js";
+import { isForNotes } from "../../../../ui/src/page/course/lecture/notes.js";
 import { Page } from "../../../../ui/src/page/page.js";
 import { someSeed } from "./presets.js";
 import { SettingsForm } from "./settings.js";
@@ -12,7 +12,7 @@ import { Address, Sharing } from "./sharing.js";
 import { Simulation } from "./simulation.js";
 import { Time } from "./time.js";
 import { Trouble } from "./trouble.js";
-import { refusal, say, translate } from "../../../../ui/src/page/words.js";
+import { refusal, say, translate } from "../../../../ui/src/page/common/words.js";
 
 /** Views without the network. What they ask it about must not change in the meantime. */
 const STEPS = new Set(["hash", "signature", "break", "doors", "overtake"]);

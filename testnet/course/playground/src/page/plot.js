@@ -1,7 +1,7 @@
 // A diagram of a lab: lines for theories, dots with their intervals for what was measured.
 
-import { html, setAttribute, svg } from "../../../../ui/src/page/dom.js";
-import { figure, say } from "../../../../ui/src/page/words.js";
+import { html, setAttribute, svg } from "../../../../ui/src/page/common/dom.js";
+import { figure, say } from "../../../../ui/src/page/common/words.js";
 
 /** The space around the lines, if a line of text is 16 high. */
 const EDGE = { left: 48, right: 14, top: 10, bottom: 46 };

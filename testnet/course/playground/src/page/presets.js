@@ -1,6 +1,6 @@
 // Examples for the form of a new network, and lists of hash rates.
 
-/** @type {[import("../../../../ui/src/page/words.js").Key, Record<string, string | number>][]} */
+/** @type {[import("../../../../ui/src/page/common/words.js").Key, Record<string, string | number>][]} */
 export const PRESETS = [
     ["preset.classroom", { nodes: 10, spacing: 10, place: "constant", delay: 100, payments: 12, rates: "equal" }],
     ["preset.world", { nodes: 60, spacing: 30, place: "regions", payments: 30, rates: "pools" }],

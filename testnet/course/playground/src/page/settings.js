@@ -1,9 +1,9 @@
 // The form for a new network.
 
-import { reply } from "../../../../ui/src/page/controls.js";
-import { byId, html } from "../../../../ui/src/page/dom.js";
+import { reply } from "../../../../ui/src/page/details/controls.js";
+import { byId, html } from "../../../../ui/src/page/common/dom.js";
 import { PRESETS, sharesOf, someSeed } from "./presets.js";
-import { refusal, say } from "../../../../ui/src/page/words.js";
+import { refusal, say } from "../../../../ui/src/page/common/words.js";
 
 export class SettingsForm {
     /** @param {import("./simulation.js").Simulation} simulation */

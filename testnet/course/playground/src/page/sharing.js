@@ -1,9 +1,9 @@
 // Links to a moment. A link has all that a network is made of, so it works without a server.
 
 import { addressOf, beginningOf, read, withRests } from "./address.js";
-import { reply } from "../../../../ui/src/page/controls.js";
-import { byId, setText } from "../../../../ui/src/page/dom.js";
-import { refusal, say } from "../../../../ui/src/page/words.js";
+import { reply } from "../../../../ui/src/page/details/controls.js";
+import { byId, setText } from "../../../../ui/src/page/common/dom.js";
+import { refusal, say } from "../../../../ui/src/page/common/words.js";
 
 export class Sharing {
     /** @param {import("./simulation.js").Simulation} simulation */
@@ -56,7 +56,7 @@ export class Sharing {
 export class Address {
     /**
      * @param {import("./simulation.js").Simulation} simulation
-     * @param {import("../../../../ui/src/page/lecture.js").Lecture} lecture
+     * @param {import("../../../../ui/src/page/course/lecture/lecture.js").Lecture} lecture
      */
     constructor(simulation, lecture) {
         this.simulation = simulation;

@@ -1,6 +1,6 @@
 // A worker with a module of its own, and the questions that wait for its answers.
 
-import { say } from "../../../../ui/src/page/words.js";
+import { say } from "../../../../ui/src/page/common/words.js";
 
 const OVER = { error: say("trouble.over") };
 

@@ -1,7 +1,7 @@
 // The row with the network's time: pause, speeds, and a slider over the whole past.
 
-import { byId, duration, html, setAttribute, setText, svg } from "../../../../ui/src/page/dom.js";
-import { say, told } from "../../../../ui/src/page/words.js";
+import { byId, duration, html, setAttribute, setText, svg } from "../../../../ui/src/page/common/dom.js";
+import { say, told } from "../../../../ui/src/page/common/words.js";
 
 /** The keys move by this much. */
 const KEY_MS = 10_000;
@@ -14,7 +14,7 @@ const USES_SPACE = "button, a, summary";
 export class Time {
     /**
      * @param {import("./simulation.js").Simulation} simulation
-     * @param {import("../../../../ui/src/page/state.js").Room} room
+     * @param {import("../../../../ui/src/page/state/state.js").Room} room
      */
     constructor(simulation, room) {
         this.simulation = simulation;

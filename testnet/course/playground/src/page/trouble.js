@@ -1,7 +1,7 @@
 // Reports a failure of the network, and offers ways to go on.
 
-import { byId, duration, setText } from "../../../../ui/src/page/dom.js";
-import { say } from "../../../../ui/src/page/words.js";
+import { byId, duration, setText } from "../../../../ui/src/page/common/dom.js";
+import { say } from "../../../../ui/src/page/common/words.js";
 
 export class Trouble {
     /**

@@ -1,0 +1,390 @@
+// The scenes for a lecture. Each tells a story: it prepares the network, asks the audience, shows what happens, and
+// says why. Those that only a simulated network can show are in lessons.js. play.js has what a scene can use.
+
+import { MERCHANT, THIEF } from "../../stage/attacker.js";
+import { mean } from "../../common/dom.js";
+import { LESSONS } from "./lessons.js";
+import { COLOUR, person, whereIs } from "../../state/money.js";
+import { inOrder } from "../../stage/places.js";
+import { historiesSketch, luckSketch, paymentSketch, waitingSketch } from "./sketch.js";
+import { percent, say } from "../../common/words.js";
+
+/**
+ * @typedef {object} Scene
+ * @property {string} id The address `#scene=ID` opens the scene.
+ * @property {string} title
+ * @property {string[]} needs The controls that it uses.
+ * @property {object} [world] The settings of the network in which it plays. Without them: the present one.
+ * @property {boolean} [isAboutMoney] Then nobody may pay in the background.
+ * @property {(play: import("./play.js").Play, isJoined: boolean) => Promise<any>} play
+ */
+
+/**
+ * The first half of the running nodes. Neighbours have neighbouring numbers, so each half stays connected. Except on a
+ * map, it is the left half of the picture.
+ */
+export function leftHalf(room) {
+    const running = inOrder(room.running);
+    return running.slice(0, Math.floor(running.length / 2)).map((node) => node.name);
+}
+
+/** These nodes' share of the hash rate. */
+function shareOf(room, indices) {
+    const rate = (list) => list.reduce((sum, node) => sum + (node.limit ?? 0), 0);
+    const all = rate(room.running);
+    return all > 0 ? rate(indices.map((index) => room.nodes.get(index))) / all : 0;
+}
+
+const placeOf = ({ room, picture }, txid) => whereIs(room.payments.get(txid), room, picture);
+const isOne = (play) => play.picture.branches.length === 1;
+const isUneven = ({ picture: { branches } }) => branches.length === 2 && branches[0].work !== branches[1].work;
+
+/** In all scenes the first person pays the second one. */
+const couple = (room) => room.wallets.slice(0, 2).map(({ name }) => name);
+
+/** The histories that compete now, for a sketch. Call `ending` when one of them has won. */
+function rivals(play, txid = null) {
+    const { room, picture } = play;
+    const base = picture.branches[0].height - picture.branches[0].length;
+    const place = txid && placeOf(play, txid);
+    const lanes = picture.branches.map(({ tip, tone, length, nodes }) => {
+        const people = txid
+            ? room.wallets
+                  .slice(0, 2)
+                  .filter(({ node }) => nodes.includes(node))
+                  .map(({ name }) => name)
+            : [];
+        return { tip, tone, length, people, coin: place?.tone === tone ? place.height : null };
+    });
+    const ending = () => {
+        const [{ blocks, height }] = play.picture.branches;
+        const winner = lanes.findIndex(({ tip }) => blocks.has(tip));
+        const dropped = lanes
+            .filter((_, index) => index !== winner)
+            .map((lane) => ({ ...lane, people: [], isDropped: true }));
+        const waitsAgain = Boolean(txid) && placeOf(play, txid).state !== "in";
+        return {
+            winner,
+            figure: historiesSketch(
+                base,
+                [{ ...lanes[winner], people: [], length: height - base }, ...dropped],
+                waitsAgain,
+            ),
+        };
+    };
+    return { figure: historiesSketch(base, lanes), ending };
+}
+
+/** @type {Scene} */
+const payment = {
+    id: "payment",
+    title: say("scene.payment"),
+    needs: ["pay", "speed"],
+    isAboutMoney: true,
+    play: async (play) => {
+        const { room } = play;
+        await play.calm();
+        const answers = [say("scene.payment.once"), say("scene.payment.block"), say("scene.payment.agrees")];
+        await play.ask({
+            story: say("scene.payment.begin"),
+            question: say("scene.payment.ask"),
+            answers,
+            go: say("scene.payment.go"),
+            figure: paymentSketch(couple(room)),
+        });
+        play.tell(say("scene.payment.spreads"));
+        const txid = await play.pay();
+        await play.until(() => room.payments.get(txid).nodes.length >= room.tellers.length);
+        await play.arrival();
+        play.tell(say("scene.payment.waits"));
+        await play.next(say("scene.mine"));
+        play.tell(say("scene.payment.mines", { spacing: play.spacing }));
+        await play.hold(false);
+        await play.until(() => placeOf(play, txid).state === "in");
+        const { height } = placeOf(play, txid);
+        await play.linger();
+        await play.result(1, say("scene.payment.why", { height }), {
+            figure: historiesSketch(height - 1, [
+                { tone: "good", length: 1, coin: height, people: couple(room).slice(1) },
+            ]),
+        });
+    },
+};
+
+/**
+ * Two real miners rarely find a block within the same millisecond. So the halves cannot hear each other for a moment,
+ * which the audience does not see.
+ */
+async function findTwoAtOnce(play) {
+    const { room } = play;
+    const side = leftHalf(room);
+    const other = room.tellers.find((node) => !side.includes(node.name));
+    room.hidesCuts = true;
+    await play.control("partition", { side });
+    await Promise.all([play.control("mine", { node: side[0] }), play.control("mine", { node: other.name })]);
+    const isDivided = ({ branches }) =>
+        branches.length > 1 && branches.reduce((sum, branch) => sum + branch.nodes.length, 0) === room.running.length;
+    await play.control("heal");
+    await play.until(() => isDivided(play.picture) && [...room.links.values()].every((link) => link.state !== "cut"));
+    await play.arrival();
+}
+
+/** @type {Scene} */
+const fork = {
+    id: "fork",
+    title: say("scene.fork"),
+    needs: ["speed", "partition", "mine", "heal"],
+    play: async (play) => {
+        const { room } = play;
+        await play.calm();
+        play.tell(say("scene.fork.begin", { height: play.picture.branches[0].height + 1 }));
+        await play.next(say("scene.fork.go"));
+        await findTwoAtOnce(play);
+        const sides = play.picture.branches.map(({ tone, nodes }) => ({
+            colour: COLOUR[tone],
+            share: percent(shareOf(room, nodes)),
+        }));
+        const { figure, ending } = rivals(play);
+        play.tell(say("scene.fork.both"));
+        await play.next(say("question.ask"));
+        // By now the nodes have called each other again.
+        room.hidesCuts = false;
+        room.touch("links");
+        const answers = [...sides.map(({ colour }) => person(colour)), say("scene.both")];
+        await play.ask({
+            story: say("scene.fork.both"),
+            question: say("scene.fork.ask"),
+            answers,
+            go: say("scene.mine"),
+            figure,
+        });
+        play.tell(say("scene.fork.mines"));
+        await play.hold(false);
+        await play.until(() => isOne(play));
+        const end = ending();
+        await play.linger();
+        await play.result(end.winner, say("scene.fork.why", sides[end.winner]), { figure: end.figure });
+    },
+};
+
+/** Each half writes a history, until only one has the payment and one has more work. Returns the payment. */
+async function payInOneHalf(play) {
+    await play.control("partition", { side: leftHalf(play.room) });
+    play.tell(say("scene.split.pays"));
+    const txid = await play.pay();
+    await play.hold(false);
+    await play.until(() => placeOf(play, txid).state === "only" && isUneven(play));
+    await play.hold(true);
+    await play.arrival();
+    return txid;
+}
+
+/** @type {Scene} */
+const split = {
+    id: "split",
+    title: say("scene.split"),
+    needs: ["partition", "pay", "heal", "speed"],
+    isAboutMoney: true,
+    play: async (play) => {
+        await play.calm();
+        play.tell(say("scene.split.begin"));
+        await play.next(say("scene.split.go"));
+        const txid = await payInOneHalf(play);
+        const home = play.room.wallets[0].node;
+        const share = shareOf(play.room, play.picture.groups.find((group) => group.includes(home)) ?? []);
+        await play.next(say("question.ask"));
+        const { figure, ending } = rivals(play, txid);
+        const answers = [say("scene.split.alice"), say("scene.split.bob")];
+        await play.ask({
+            story: say("scene.split.only"),
+            question: say("scene.split.ask"),
+            answers,
+            go: say("scene.split.heal"),
+            figure,
+        });
+        await play.control("heal");
+        play.tell(say("scene.split.meet"));
+        // A block may have come at the last moment, and the halves are equal.
+        await play.until(() => play.picture.groups.length === 1 && (isOne(play) || !isUneven(play)));
+        await play.calm();
+        const isBobs = placeOf(play, txid).state === "in";
+        const end = ending();
+        const luck =
+            Math.abs(share - 0.5) < 0.01
+                ? say("scene.split.luck")
+                : say("scene.split.chance", { share: percent(share) });
+        await play.linger();
+        if (isBobs) return play.result(1, `${say("scene.split.why.bob")} ${luck}`, { figure: end.figure });
+        // The next block makes this answer wrong, so it leaves the screen first.
+        await play.result(0, `${say("scene.split.why.alice")} ${luck}`, { figure: end.figure, go: say("scene.mine") });
+        play.tell(say("scene.split.waits"));
+        await play.hold(false);
+        await play.until(() => placeOf(play, txid).state === "in");
+        return play.tell(say("scene.split.later", { height: placeOf(play, txid).height }));
+    },
+};
+
+/** From this probability on, an attack "usually" succeeds. */
+const USUALLY = 0.5;
+
+/** Both histories at the end of an attack. */
+function raceSketch({ attack: { verdict, fork_height: base, payment: txid }, payments, blocks }) {
+    const hasWon = verdict.double_spent;
+    const coin = blocks.get(payments.get(txid)?.blocks[0])?.height ?? base + 1;
+    const honest = {
+        tone: "a",
+        length: hasWon ? verdict.reorg_depth : verdict.honest_blocks,
+        coin,
+        people: [MERCHANT],
+        isDropped: hasWon,
+    };
+    const hers = {
+        tone: "red",
+        length: verdict.attacker_blocks,
+        people: [THIEF],
+        hasGoods: hasWon,
+        isDropped: !hasWon,
+    };
+    return historiesSketch(
+        base,
+        [honest, hers].filter(({ length }) => length > 0),
+    );
+}
+
+/** Waits for the lecturer, and lets the next phase of the attack begin. */
+async function beginPhase(play, phase) {
+    const { room } = play;
+    // Somebody else may go on, in another window.
+    const isOver = () => room.attack?.waits_for !== phase;
+    const ask = (text, button) => {
+        play.tell(text);
+        return play.next(button, isOver);
+    };
+    // A block that was on its way may still arrive, so the texts follow the attack.
+    const now = () => room.attack ?? {};
+    if (phase === "paying") await ask(say("scene.attack.paying"), say("scene.attack.paying.go"));
+    if (phase === "shipped")
+        await ask(() => say("scene.attack.ship", { n: now().confirmations_seen }), say("scene.attack.ship.go"));
+    if (phase === "publishing") {
+        const counts = () => say("scene.attack.publish", { n: now().attacker_blocks, others: now().honest_blocks });
+        await ask(counts, say("scene.attack.publish.go"));
+        // The nodes would decide within milliseconds, so they hear of her blocks only after a pause.
+        room.published = room.attack?.started_ms ?? null;
+        room.touch("attack");
+        await ask(say("scene.attack.valid"), say("break.ask"));
+    }
+    if (!isOver()) await play.control("go_on");
+}
+
+/**
+ * The attack against a merchant who waits for some confirmations.
+ * @returns {Pick<Scene, "needs" | "isAboutMoney" | "play">}
+ */
+const attackWith = (share, confirmations) => ({
+    needs: ["attack", "go_on"],
+    isAboutMoney: true,
+    play: async (play, isJoined) => {
+        const { room } = play;
+        if (!isJoined) {
+            const story = say("scene.attack.begin", { share: percent(share), n: confirmations });
+            const answers = [say("scene.attack.never"), say("scene.attack.sometimes"), say("scene.attack.usually")];
+            await play.ask({
+                story,
+                question: say("scene.attack.ask"),
+                answers,
+                go: say("scene.attack.start"),
+                figure: paymentSketch([THIEF, MERCHANT], true),
+            });
+            const before = room.attack?.started_ms;
+            await play.control("attack", { share, confirmations, steps: true });
+            play.tell(say("scene.attack.copies"));
+            await play.until(() => room.attack && room.attack.started_ms !== before);
+        }
+        while (room.attack && room.attack.phase !== "done") {
+            const step = room.attack.waits_for;
+            play.pace(1);
+            if (step) await beginPhase(play, step);
+            // The more confirmations, the longer the race.
+            play.pace(confirmations);
+            play.tell(() => {
+                const { phase, allowed, honest_blocks: others, attacker_blocks: hers } = room.attack ?? {};
+                if (phase === "preparing")
+                    return allowed === "paying" ? say("scene.attack.pays") : say("scene.attack.copies");
+                return say("scene.attack.race", { others, hers });
+            });
+            await play.until(
+                () =>
+                    !room.attack ||
+                    room.attack.phase === "done" ||
+                    (room.attack.waits_for && room.attack.waits_for !== step),
+            );
+        }
+        const verdict = room.attack?.verdict;
+        if (!verdict) return play.result(null, say("scene.attack.stopped"));
+        const what = verdict.double_spent
+            ? say("scene.attack.won", { hers: verdict.attacker_blocks, n: verdict.reorg_depth })
+            : say("scene.attack.lost");
+        const theory = verdict.probability_by_theory;
+        const figure = raceSketch(room);
+        const lesson = verdict.double_spent ? say("scene.attack.safe") : say("scene.attack.kept");
+        if (!play.card.isAsking) return play.result(null, lesson);
+        await play.linger(lesson);
+        const reason = `${what} ${say("scene.attack.theory", { share: percent(theory) })}`;
+        return play.result(theory >= USUALLY ? 2 : 1, reason, { figure });
+    },
+});
+
+/** @type {Scene} */
+const attack = { id: "attack", title: say("scene.attack"), ...attackWith(0.6, 2) };
+
+/** @type {Scene} */
+const patience = { id: "patience", title: say("scene.patience"), ...attackWith(0.3, 6) };
+
+/** Enough blocks for a figure. A real network would take too long. */
+const LUCKY = 50;
+/** With fewer late blocks, their average says little. */
+const FEW = 10;
+
+/** @type {Scene} */
+const luck = {
+    id: "luck",
+    title: say("scene.luck"),
+    needs: [],
+    play: async (play) => {
+        const { room, spacing } = play;
+        const answers = [say("scene.luck.now"), say("scene.luck.always"), say("scene.luck.twice")];
+        const figure = waitingSketch(play.picture.height, spacing);
+        await play.ask({
+            story: say("scene.luck.begin", { spacing }),
+            question: say("scene.luck.ask"),
+            answers,
+            go: say("scene.luck.go"),
+            figure,
+        });
+        play.pace(60);
+        play.tell(() => say("scene.luck.collects", { n: room.intervals.seconds.length }), "intervals");
+        await play.until(() => room.intervals.seconds.length >= (room.source.pace ? LUCKY : 1));
+        const { expected_seconds: expected, seconds: all } = room.intervals;
+        const long = all.filter((value) => value > expected).map((value) => value - expected);
+        const bars =
+            long.length > 0
+                ? luckSketch({ n: all.length, mean: mean(all) }, { n: long.length, mean: mean(long) }, expected)
+                : null;
+        await play.result(
+            1,
+            long.length < FEW ? `${say("scene.luck.why")} ${say("scene.luck.few")}` : say("scene.luck.why"),
+            { figure: bars, chart: "intervals" },
+        );
+    },
+};
+
+const SCENES = [payment, fork, split, attack, patience, luck, ...LESSONS];
+
+/**
+ * The scenes that a network can show.
+ * @param {import("../../page.js").Source} source
+ * @param {(action: string) => boolean} can
+ * @returns {Scene[]}
+ */
+export const scenesFor = (source, can) =>
+    SCENES.filter(({ needs, world }) => needs.every((control) => can(control)) && (!world || source.world));

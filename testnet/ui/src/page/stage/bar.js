@@ -1,0 +1,50 @@
+// The bar at the bottom of the stage, with the actions that a lecturer needs most. Above it, a real network shows its
+// state, and the ways to the tour and the attack.
+
+import { byId, setAttribute, setText } from "../common/dom.js";
+import { leftHalf } from "../course/scenes/scenes.js";
+import { say } from "../common/words.js";
+
+export class Bar {
+    /**
+     * @param {import("../state/state.js").Room} room
+     * @param {import("../details/controls.js").Controls} controls
+     * @param {import("../course/scenes/card.js").Card} card
+     */
+    constructor(room, controls, card) {
+        this.room = room;
+        this.controls = controls;
+        const click = (id, act) => byId(id).addEventListener("click", act);
+        click("do-pay", () => card.show(byId("pay").hidden ? "pay" : "scene"));
+        click("do-split", () => this.ask("partition", { side: leftHalf(room) }));
+        click("do-heal", () => this.ask("heal"));
+        click("do-attack", () => card.start("attack"));
+        click("watch-tour", () => card.start("payment", "showing"));
+        click("watch-attack", () => card.start("attack", "showing"));
+        click("do-scenes", () => card.menu());
+        this.speeds = /** @type {HTMLButtonElement[]} */ ([...document.querySelectorAll("#speeds button")]);
+        for (const button of this.speeds)
+            button.addEventListener("click", () => this.ask("speed", { factor: Number(button.value) }));
+        for (const id of ["do-pay", "do-split", "do-heal", "do-attack", "watch-tour", "watch-attack"])
+            /** @type {HTMLButtonElement} */ (byId(id)).disabled = !controls.allowed;
+        for (const button of this.speeds) button.disabled = !controls.allowed;
+    }
+
+    /** The bar shows only errors. The stage shows the effect of a successful action. */
+    ask(action, body = {}) {
+        return this.controls.send(action, body, byId("network-answer"));
+    }
+
+    draw() {
+        const { condition } = this.room;
+        byId("live").hidden = condition.length === 0;
+        setText(byId("condition"), condition.map(({ said }) => say(said.key, said.values)).join(" "));
+
+        const links = [...this.room.links.values()];
+        const isCut = links.some((link) => link.state === "cut");
+        byId("do-heal").hidden = !isCut && !links.some((link) => link.delay_ms);
+        byId("do-split").hidden = isCut;
+        for (const button of this.speeds)
+            setAttribute(button, "aria-pressed", String(Number(button.value) === this.room.speed));
+    }
+}

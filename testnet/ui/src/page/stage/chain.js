@@ -1,0 +1,296 @@
+// The chain at the top of the stage. The newest blocks are at the right, and each history that nodes follow has a lane
+// and a colour. The element of a block stays the same until the block leaves the picture, so that the stylesheet can
+// move it smoothly.
+
+import { THIEF } from "./attacker.js";
+import { arrange, byId, keepRows, mark, setAttribute, setText, sizeOf, svg } from "../common/dom.js";
+import { person } from "../state/money.js";
+import { clipped } from "./people.js";
+import { say } from "../common/words.js";
+
+/** Sizes in the unit of the stage (see `sizeOf`). Three lanes need smaller blocks than two. */
+const ROOMY = { block: 96, gap: 26, lane: 134, top: 38, text: 40 };
+const TIGHT = { block: 78, gap: 22, lane: 94, top: 12, text: 34 };
+const HEIGHT = 292;
+/** The space for the text beside the newest blocks. */
+const LABELS = 360;
+/** On a phone there is no space for text beside a single history. */
+const NARROW = 900;
+/** A block has room for so many letters, and for some more if they are narrower. */
+const LETTERS = { wide: 6, narrow: 9 };
+
+export class Chain {
+    /**
+     * @param {import("../state/state.js").Room} room
+     * @param {(hash: string) => void} open
+     */
+    constructor(room, open) {
+        this.room = room;
+        this.box = byId("chain");
+        this.world = svg("g", { class: "world" });
+        this.labels = svg("g", { class: "labels" });
+        this.next = svg("g", { class: "next" });
+        this.drawing = svg(
+            "svg",
+            { role: "group", "aria-label": say("chain.label") },
+            this.world,
+            this.next,
+            this.labels,
+        );
+        this.box.append(this.drawing);
+        this.blocks = new Map();
+        this.origin = null;
+        this.width = 1792;
+        const chosen = (event) => event.target.closest("[data-block]")?.dataset.block;
+        this.drawing.addEventListener("click", (event) => {
+            if (chosen(event)) open(chosen(event));
+        });
+        this.drawing.addEventListener("keydown", (event) => {
+            if (!chosen(event) || (event.key !== "Enter" && event.key !== " ")) return;
+            event.preventDefault();
+            open(chosen(event));
+        });
+        this.makeNext();
+    }
+
+    /** Reads the available width. Returns whether the drawing must change. */
+    fit() {
+        const { width } = sizeOf(this.box);
+        if (width === 0 || width === this.width) return false;
+        this.width = width;
+        return true;
+    }
+
+    /** @param {import("../state/show.js").Shown} picture */
+    draw(picture) {
+        const { room } = this;
+        setAttribute(this.drawing, "viewBox", `0 0 ${this.width} ${HEIGHT}`);
+        const labels = this.width < NARROW ? 210 : LABELS;
+        const columns = (size) => Math.max(2, Math.floor((this.width - labels + size.gap) / (size.block + size.gap)));
+        const highest = highestShown(picture, columns(ROOMY));
+        const lowest = Math.max(0, highest - columns(ROOMY));
+        const placed = [...picture.places].map(([hash, place]) => ({ block: room.blocks.get(hash), ...place }));
+        const shown = placed.filter(({ block }) => block.height >= lowest && block.height <= highest);
+        this.lanes = shown.reduce((most, { lane }) => Math.max(most, lane + 1), 1);
+        this.size = this.lanes > 2 ? TIGHT : ROOMY;
+        this.origin ??= lowest;
+        const base = Math.max(0, highest - columns(this.size) + 1);
+        this.shift = (base - this.origin) * (this.size.block + this.size.gap);
+        this.world.style.transform = `translateX(${-this.shift}px)`;
+        setAttribute(this.drawing, "class", base > 0 ? "long" : null);
+        const keep = new Set(shown.map(({ block }) => block.hash));
+        keepRows(this.blocks, (hash) => keep.has(hash));
+        for (const one of shown) this.place(one, picture);
+        // Screen readers and the keyboard follow this order.
+        arrange(
+            this.world,
+            shown
+                .sort((a, b) => a.block.height - b.block.height || a.lane - b.lane)
+                .map(({ block }) => this.blocks.get(block.hash).root),
+        );
+        this.highest = highest;
+        this.right = this.x(highest) - this.shift + this.size.block;
+        this.drawNext(picture);
+        this.drawLabels(picture);
+    }
+
+    x(height) {
+        return (height - this.origin) * (this.size.block + this.size.gap) + 3;
+    }
+
+    y(lane) {
+        return this.lanes === 1 ? (HEIGHT - this.size.block) / 2 : this.size.top + lane * this.size.lane;
+    }
+
+    place({ block, lane, tone }, picture) {
+        const { size } = this;
+        let drawn = this.blocks.get(block.hash);
+        if (!drawn) {
+            drawn = this.make(block);
+            this.blocks.set(block.hash, drawn);
+        }
+        const [x, y] = [this.x(block.height), this.y(lane)];
+        const parent = picture.places.get(block.prev);
+        const rise = parent ? this.y(parent.lane) - y : null;
+        const key = `${x} ${y} ${size.block} ${rise}`;
+        if (drawn.key !== key) {
+            drawn.key = key;
+            drawn.root.style.transform = `translate(${x}px, ${y}px)`;
+            setAttribute(drawn.inner, "transform", `scale(${size.block / ROOMY.block})`);
+            setAttribute(drawn.link, "d", link(rise, size));
+        }
+        const secret = block.private ? " secret" : "";
+        const shown = tone === "plain" ? (picture.tints.get(block.hash) ?? tone) : tone;
+        setAttribute(
+            drawn.root,
+            "class",
+            `cube t-${shown}${secret}${block.hash === picture.found?.hash ? " found" : ""}`,
+        );
+        const miner = this.minerOf(block);
+        setText(drawn.miner, clipped(miner, LETTERS.narrow));
+        setAttribute(drawn.miner, "textLength", miner.length > LETTERS.wide ? 84 : null);
+        setAttribute(drawn.root, "data-tone", shown);
+        const payments = Math.max(0, (block.transactions ?? 1) - 1);
+        setAttribute(drawn.coin, "hidden", payments > 0 ? null : "");
+        setAttribute(
+            drawn.root,
+            "aria-label",
+            say("chain.block", { height: block.height, miner: miner || "?", n: payments }),
+        );
+    }
+
+    /** Nodes have numbers, and phones the nicknames of their owners. */
+    minerOf({ height, miner }) {
+        const { room } = this;
+        if (height === 0) return "";
+        if (room.phoneCalled(miner)) return miner;
+        if (room.attack && miner === room.attackersName) return person(THIEF);
+        return /\d$/.test(miner ?? "") ? say("chain.miner", { node: mark(miner) }) : mark(miner);
+    }
+
+    make(block) {
+        const path = svg("path", { class: "link" });
+        const digits = String(block.height).length;
+        const height = svg(
+            "text",
+            { class: "height", x: 48, y: 56, "font-size": [40, 40, 40, 40, 36, 30][digits] ?? 28 },
+            String(block.height),
+        );
+        const miner = svg("text", { class: "miner", x: 48, y: 82, "font-size": 21, lengthAdjust: "spacingAndGlyphs" });
+        const coin = svg("circle", { class: "coin", cx: 92, cy: 5, r: 14 });
+        const inner = svg("g", {}, svg("rect", { class: "face", width: 96, height: 96, rx: 16 }), miner, height, coin);
+        const root = svg(
+            "g",
+            { "data-block": block.hash, "data-height": block.height, tabindex: 0, role: "button" },
+            path,
+            inner,
+        );
+        // A block appears only once, although its element moves, or is shown again with the stage.
+        const settle = () => root.setAttribute("data-seen", "");
+        if (document.body.matches(".still, .busy") || byId("stage").hidden) settle();
+        else root.addEventListener("animationend", settle, { once: true });
+        return { root, inner, link: path, coin, miner, key: "" };
+    }
+
+    /**
+     * The next block, which all miners search for. While histories compete it is not drawn, because each has its own
+     * next block.
+     */
+    makeNext() {
+        this.nextText = svg("text", { class: "height", x: 48, y: 63, "font-size": 44 }, "?");
+        this.nextCoin = svg("circle", { class: "coin", cx: 92, cy: 5, r: 14 });
+        const face = svg("rect", { class: "face", width: 96, height: 96, rx: 16 });
+        this.next.append(svg("path", { class: "link", d: link(0, ROOMY) }), face, this.nextText, this.nextCoin);
+    }
+
+    drawNext(picture) {
+        const isAlone = picture.branches.length === 1;
+        const place = picture.places.get(picture.branches[0]?.tip);
+        setAttribute(this.next, "hidden", isAlone && place ? null : "");
+        if (!isAlone || !place) return;
+        this.next.style.transform = `translate(${this.right + this.size.gap}px, ${this.y(place.lane)}px)`;
+        this.waiting = [...this.room.nodes.values()].reduce(
+            (most, node) => Math.max(most, node.running ? node.mempool : 0),
+            0,
+        );
+        setAttribute(this.nextCoin, "hidden", this.waiting > 0 ? null : "");
+        setAttribute(this.next, "class", this.room.speed === 0 ? "next still" : "next");
+        setText(this.nextText, this.room.speed === 0 ? "Ⅱ" : "?");
+    }
+
+    /**
+     * Writes beside each competing history how long it is, which nodes follow it, and whether it has the most work, and
+     * beside a single one what comes next.
+     */
+    drawLabels(picture) {
+        const branches = picture.branches.length > 1 ? picture.branches.slice(0, this.lanes) : [];
+        const key = JSON.stringify([
+            this.highest,
+            branches.map((one) => [one.tone, one.work, one.length, one.nodes, one.secret, one.brokenRule]),
+            this.right,
+            this.lanes,
+            this.waiting,
+            this.room.speed,
+        ]);
+        if (key === this.key) return;
+        this.key = key;
+        const most = Math.max(...branches.map((one) => one.work));
+        const isTie = branches.filter((one) => one.work === most).length > 1;
+        const x = Math.min(this.right + 30, this.width - (this.width < NARROW ? 200 : LABELS - 10));
+        const isNarrow = this.width < NARROW;
+        const lines =
+            branches.length === 0
+                ? isNarrow
+                    ? []
+                    : [this.nextInWords(picture)]
+                : branches.map((branch) => {
+                      const y = this.y(laneOf(picture, branch)) + this.size.block / 2;
+                      const hidden = Math.max(0, branch.height - this.highest);
+                      const who =
+                          hidden > 0
+                              ? `${this.followers(branch)} · ${say("chain.hidden", { n: hidden })}`
+                              : this.followers(branch);
+                      const ahead = !isTie && branch.work === most ? [say("chain.ahead")] : [];
+                      const verdict = branch.brokenRule ? [say("chain.refused", { rule: branch.brokenRule })] : ahead;
+                      const rows = [say("chain.length", { n: branch.length }), who, ...verdict];
+                      const top = y + 26 - 15 * rows.length;
+                      return svg(
+                          "g",
+                          { class: `t-${branch.tone}`, "data-label": branch.tone },
+                          ...rows.map((text, row) =>
+                              svg("text", { class: row === 0 ? "work" : "who", x, y: top + 30 * row }, text),
+                          ),
+                      );
+                  });
+        this.labels.replaceChildren(...lines);
+    }
+
+    nextInWords(picture) {
+        const x = this.right + this.size.gap + this.size.block + 24;
+        const y = this.y(picture.branches[0] ? laneOf(picture, picture.branches[0]) : 0) + this.size.block / 2;
+        const what =
+            this.waiting > 0
+                ? say("chain.waiting", { n: this.waiting })
+                : this.room.speed === 0
+                  ? say("chain.paused")
+                  : say("chain.who");
+        return svg(
+            "g",
+            { class: "t-plain" },
+            svg("text", { class: "work", x, y: y - 4 }, say("chain.next")),
+            svg("text", { class: "who", x, y: y + 30 }, what),
+        );
+    }
+
+    followers(branch) {
+        if (branch.secret) return say("chain.secret");
+        if (branch.tone === "red" && branch.nodes.length === 0) return say("chain.attacker");
+        const count = branch.nodes.length;
+        if (count === 0) return say("chain.nobody");
+        if (branch.nodes.some((index) => this.room.nodes.get(index).phone)) return say("nodes.many", { n: count });
+        const numbers = branch.nodes.map((index) => index + 1);
+        const isRun = count > 2 && numbers.at(-1) - numbers[0] === count - 1;
+        const list = isRun ? `${numbers[0]}–${numbers.at(-1)}` : numbers.join(", ");
+        return list.length > 9 ? say("nodes.many", { n: count }) : say("chain.nodes", { n: count, list });
+    }
+}
+
+/**
+ * The highest block that is drawn. If one history is far ahead, its newest blocks are left out, so that the tips of the
+ * others stay in the picture.
+ */
+function highestShown({ branches, places }, columns) {
+    const tips = branches.map((branch) => branch.height);
+    const highest = Math.max(0, ...tips);
+    return places.size === 0 ? 0 : Math.min(highest, Math.min(...tips) + Math.floor(columns / 2));
+}
+
+const laneOf = (picture, branch) => picture.places.get(branch.tip)?.lane ?? 0;
+
+/** The line from a block to the block before it, which may be in another lane. */
+function link(rise, { block, gap }) {
+    if (rise === null) return "";
+    const middle = block / 2;
+    if (rise === 0) return `M0 ${middle} H${-gap}`;
+    return `M0 ${middle} C${-gap * 0.9} ${middle} ${-gap * 0.1} ${middle + rise} ${-gap} ${middle + rise}`;
+}

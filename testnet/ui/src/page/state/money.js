@@ -1,0 +1,138 @@
+// Writes people, amounts, and the state of a payment as short texts.
+
+import { mark } from "../common/dom.js";
+import { extendsTip } from "./histories.js";
+import { language, say } from "../common/words.js";
+
+/** Notches in a TALLY. A notch is the smallest unit. */
+export const NOTCHES = 100_000_000;
+const MOST_PARTS = 8;
+/** No line ends inside of a range. */
+const TO = "\u2060–\u2060";
+const LIST = new Intl.ListFormat(language);
+
+/** "Alice" for "alice". Without a name, the other text. */
+export const person = (name, otherwise = say("payment.somebody")) =>
+    name ? name[0].toUpperCase() + name.slice(1) : otherwise;
+
+/** An amount such as 997.50. It leaves out digits as small as fees, so that it can be read from a distance. */
+export const amount = (notches) =>
+    notches === null || notches === undefined
+        ? "…"
+        : (notches / NOTCHES).toLocaleString(language, {
+              minimumFractionDigits: 2,
+              maximumFractionDigits: notches % 1_000_000 && notches < NOTCHES ? 8 : 2,
+          });
+
+/** "Alice → Bob", or "Alice → Bob and 2 more". */
+export function title({ from, to, more }) {
+    const receiver = person(to, say("payment.address"));
+    return `${person(from)} → ${more > 0 ? say("payment.more", { who: receiver, n: more }) : receiver}`;
+}
+
+/** "Alice → Bob 2.50", if the amount is known. */
+export const titleWithAmount = (payment) => `${title(payment)} ${payment.amount ? amount(payment.amount) : ""}`;
+
+/** The names of the colours, for texts. */
+export const COLOUR = {
+    a: say("colour.a"),
+    b: say("colour.b"),
+    c: say("colour.c"),
+    red: say("colour.red"),
+    plain: "",
+    lost: "",
+};
+
+/**
+ * The state of a payment.
+ * @typedef {object} Place
+ * @property {"waits" | "in" | "only" | "back" | "lost"} state
+ * @property {string} text
+ * @property {string} tone The colour of the history that contains it; "gold" while it waits.
+ * @property {number | null} height
+ */
+
+/**
+ * @param {any} payment
+ * @param {import("./state.js").Room} room
+ * @param {import("./histories.js").Picture} picture
+ * @returns {Place}
+ */
+export function whereIs(payment, room, picture) {
+    const blocks = (payment.blocks ?? []).map((hash) => room.blocks.get(hash)).filter(Boolean);
+    const living = picture.branches.filter((branch) => !branch.secret);
+    const having = living.filter((branch) => blocks.some((block) => branch.blocks.has(block.hash)));
+    const block = blocks.find((one) => having[0]?.blocks.has(one.hash));
+    if (having.length > 0 && having.length === living.length) {
+        const height = block.height;
+        const confirmations = 1 + Math.min(...living.map((branch) => branch.height)) - height;
+        return { state: "in", text: say("payment.in", { height, n: confirmations }), tone: "good", height };
+    }
+    if (having.length > 0) {
+        const { tone } = having[0];
+        const missing = living.filter((branch) => !having.includes(branch)).flatMap((branch) => branch.nodes);
+        const reader = room.wallets.find((wallet) => wallet.name === payment.to && missing.includes(wallet.node));
+        const values = { height: block.height, colour: COLOUR[tone], who: person(reader?.name) };
+        return {
+            state: "only",
+            text: reader ? say("payment.only.but", values) : say("payment.only", values),
+            tone,
+            height: block.height,
+        };
+    }
+    const dropped = blocks.filter((one) => !extendsTip(one, living));
+    return underWay(payment, room, dropped, payment.height ?? null);
+}
+
+/**
+ * For a payment that no current history contains, or one in a block that is too old to be known here.
+ * @returns {Place}
+ */
+function underWay(payment, room, blocks, height) {
+    const waits = payment.nodes.length;
+    const running = room.tellers.length;
+    const dropped = blocks[0]?.height;
+    if (waits > 0) {
+        const known = waits < running ? ` ${say("payment.known", { waits, running })}` : "";
+        const text = dropped === undefined ? say("payment.waits") : say("payment.back", { height: dropped });
+        return { state: dropped === undefined ? "waits" : "back", text: text + known, tone: "gold", height: null };
+    }
+    if (height !== null) return { state: "in", text: say("payment.old", { height }), tone: "good", height };
+    const lost = (text) => /** @type {Place} */ ({ state: "lost", text, tone: "lost", height: dropped ?? null });
+    if (payment.gone === "replaced") return lost(say("payment.replaced"));
+    // A payment whose block was dropped waits again, unless its coin was spent in the meantime. That is what an
+    // attacker does.
+    if (["evicted", "expired"].includes(payment.gone)) return lost(say("payment.forgotten"));
+    if (dropped !== undefined) return lost(say("payment.lost", { height: dropped, who: person(payment.from) }));
+    if (payment.gone === "conflict") return lost(say("payment.conflict", { who: person(payment.from) }));
+    return lost(say("payment.gone"));
+}
+
+/** A list of nodes by their numbers, such as "1–4 and 7". */
+export function nodesInWords(room, indices) {
+    const phones = indices.filter((index) => room.nodes.get(index)?.phone).length;
+    if (phones > 0)
+        return say("nodes.and-phones", {
+            list: nodesInWords(
+                room,
+                indices.filter((index) => !room.nodes.get(index)?.phone),
+            ),
+            n: phones,
+        });
+    const numbers = indices.map((index) => Number(mark(room.name(index)))).sort((a, b) => a - b);
+    const runs = [];
+    for (const number of numbers) {
+        const last = runs.at(-1);
+        if (last && last.at(-1) === number - 1) last.push(number);
+        else runs.push([number]);
+    }
+    const parts = runs.flatMap((run) => (run.length > 2 ? [`${run[0]}${TO}${run.at(-1)}`] : run.map(String)));
+    // Nobody could read a longer list at a glance.
+    return parts.length > MOST_PARTS ? say("nodes.many", { n: numbers.length }) : LIST.format(parts);
+}
+
+/** A miner's name in the reader's language; null if nobody knows it. */
+export function minerName(name) {
+    if (name === "attacker") return say("race.attacker");
+    return name === "unknown" ? null : name;
+}
