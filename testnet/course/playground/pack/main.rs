@@ -62,3 +62,6 @@ fn read_all(folder: &Path, extension: &str) -> Result<Vec<Script>, String> {
 fn cannot<'a>(action: &'a str, path: &'a Path) -> impl FnOnce(io::Error) -> String + 'a {
     move |error| format!("cannot {action} {}: {error}", path.display())
 }
+
+#[cfg(test)]
+mod tests;
