@@ -10,7 +10,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`topology`] | which nodes are linked |
-//! | [`words`] | counts, amounts and hashes for people |
+//! | [`words`] | counts for people |
 //! | [`coins`] | a person's coins, as real and simulated wallets report them |
 //! | [`languages`] | all sentences, in each language |
 //! | [`state`] | whether the nodes agree, and whether blocks come |

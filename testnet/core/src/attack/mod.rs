@@ -16,12 +16,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 use tally_primitives::flow::rounded;
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::human::ShortId;
 use tally_primitives::pow::Work;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 
 use crate::languages::Said;
-use crate::words::short;
 
 /// The state of an attack. Blocks are counted from the fork.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -307,8 +307,8 @@ impl AttackState {
         (self.payment, self.conflict) = (Some(payment), Some(conflict));
         let ids = json!({
             "price": PRICE_TALLY,
-            "payment": short(&payment.to_string()),
-            "conflict": short(&conflict.to_string()),
+            "payment": ShortId::WIDE.of(payment),
+            "conflict": ShortId::WIDE.of(conflict),
         });
         self.tell(Phase::Paying, Said::new("story.paid", ids));
         let terms =

@@ -12,6 +12,7 @@ use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
+use tally_primitives::human::HashRate;
 use tally_rpc::client::Client;
 use tally_testnet_core::attack::{AttackState, AttackersNode, Phase, Terms};
 use tally_testnet_core::languages::Said;
@@ -179,9 +180,9 @@ impl<'a, 'r> Race<'a, 'r> {
         };
 
         let values = json!({
-            "rate": hashes(self.honest_rate),
+            "rate": HashRate::new(self.honest_rate).to_string(),
             "nodes": self.honest.nodes.len(),
-            "own": hashes(self.attacker_rate),
+            "own": HashRate::new(self.attacker_rate).to_string(),
             "percent": format!("{:.0}", 100.0 * self.context.terms.share),
             "height": self.attacker.node.tip()?.height,
             "chance": chance,
@@ -442,11 +443,6 @@ impl Race<'_, '_> {
         }
         self.attacker.mine(self.context.programs.miner()?, &self.settings.alice, rate)
     }
-}
-
-/// A hash rate for people, from H/s.
-fn hashes(rate: f64) -> String {
-    if rate >= 1e6 { format!("{:.2} MH/s", rate / 1e6) } else { format!("{:.0} kH/s", rate / 1e3) }
 }
 
 /// Waits until the honest nodes are at one tip. If the network is partitioned, the attacker's links would heal it, and

@@ -7,11 +7,12 @@ use std::time::Instant;
 
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
+use tally_primitives::human::ShortId;
 use tally_primitives::units::Amount;
 use tally_process::lines::{is_capable, say};
 use tally_process::signs;
 use tally_testnet_core::attack::{AttackState, Coins, Phase};
-use tally_testnet_core::words::{counted, short};
+use tally_testnet_core::words::counted;
 
 use crate::files::Error;
 use crate::terminal::{Colours, Screen, Size, clock, tell_line, written};
@@ -246,7 +247,7 @@ fn draw_coins(now: &AttackState, coins: &Coins, has_won: Option<bool>) -> [Strin
     let back: Vec<String> = coins.back.iter().map(|value| coin(conflict, value)).collect();
     let arrow = |corner: char, state, outputs: String, txid: Option<Txid>| {
         let line = if state == CoinState::Lost { '╌' } else { '─' };
-        format!("  {corner}{line}►{outputs:<34} {}", short(&txid.unwrap_or_default().to_string()))
+        format!("  {corner}{line}►{outputs:<34} {}", ShortId::WIDE.of(txid.unwrap_or_default()))
     };
     let inputs = if coins.inputs == 1 { "one coin".to_owned() } else { counted(coins.inputs, "coin") };
     [

@@ -14,6 +14,7 @@ use tally_net::network::wallets::balances;
 use tally_net::terminal::{Colours, Screen, Size, clock, print_line, to_json};
 use tally_net::testnet::Testnet;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::human::ShortId;
 use tally_primitives::units::Height;
 use tally_process::home::usual_testnet;
 use tally_process::lines::{self, is_capable};
@@ -22,7 +23,6 @@ use tally_process::shell;
 use tally_process::system::is_background_job;
 use tally_process::tally::commands_in;
 use tally_testnet_core::state::{Agreement, Mining, NetworkState, Sentence};
-use tally_testnet_core::words::short;
 
 use super::detach;
 use crate::commands::status::{self, Report, common_tip};
@@ -260,7 +260,7 @@ impl Output {
         let height = at_tip.first().and_then(|node| node.height).unwrap_or_default();
         let (together, count) = (at_tip.len(), report.nodes.len());
         let time = clock(self.started.elapsed());
-        self.log.line(&format!("{time}  height {height}  {}  {together}/{count} nodes", short(&tip.to_string())));
+        self.log.line(&format!("{time}  height {height}  {}  {together}/{count} nodes", ShortId::WIDE.of(tip)));
     }
 
     fn draw(&mut self) {
