@@ -5,6 +5,7 @@ mod book;
 mod checks;
 mod command_lines;
 mod manifests;
+mod node;
 mod reference;
 mod site;
 mod tidy;

@@ -1,0 +1,83 @@
+//! The layers of `node/core/src/node`: parts that own their state, and above them the methods of `Node`.
+
+use tally_docs::{markdown, rust, workspace};
+
+const FOLDER: &str = "node/core/src/node";
+
+/// The lowest module that may use `Node`. The modules before it in the map are the parts.
+const FIRST_WITH_NODE: &str = "handlers";
+
+/// The types that hold the state of the parts, each with its file.
+const STATE: [(&str, &str); 11] = [
+    ("peers/mod.rs", "PeerTable"),
+    ("peers/mod.rs", "Peer"),
+    ("peers/bans.rs", "BanList"),
+    ("peers/operator.rs", "Redial"),
+    ("discovery/mod.rs", "Discovery"),
+    ("inbound.rs", "InboundPeers"),
+    ("sync/mod.rs", "ChainSync"),
+    ("relay/mod.rs", "TransactionRelay"),
+    ("relay/blocks.rs", "BlockRelay"),
+    ("serve.rs", "RequestQueues"),
+    ("serve.rs", "ServeQueue"),
+];
+
+/// The modules in the tables at the top of `mod.rs`, lowest first.
+fn map() -> Vec<String> {
+    let opening = rust::opening_comment(&workspace::read(&format!("{FOLDER}/mod.rs")));
+    let first_cells = opening.lines().filter_map(|line| line.trim().strip_prefix('|')?.split('|').next());
+    first_cells.flat_map(markdown::inline_code).collect()
+}
+
+/// The modules and items of `crate::node` that the code names, with their lines. `depth` counts from `node`.
+fn names_in_node(source: &str, depth: usize) -> Vec<(usize, String)> {
+    // Rewrite the paths as if `node` were the crate.
+    let code = rust::code_only(source).replace("crate::", "other::").replace("other::node::", "crate::");
+    rust::names_at_top(&code, depth)
+}
+
+#[test]
+fn the_map_of_the_node_names_every_module() {
+    let mut declared = rust::declared_modules(&rust::code_only(&workspace::read(&format!("{FOLDER}/mod.rs"))));
+    declared.sort();
+
+    let mut mapped = map();
+    mapped.sort();
+    assert_eq!(mapped, declared);
+}
+
+#[test]
+fn modules_of_the_node_import_only_from_below() {
+    let map = map();
+    let level = |name: &str| map.iter().position(|module| module == name);
+    // `Node` and the other items of `mod.rs` are not in the map.
+    let level_of_node = level(FIRST_WITH_NODE).expect("the map names the handlers");
+
+    let mut complaints = Vec::new();
+    for file in workspace::files(FOLDER, &["rs"]) {
+        let path = file.path[FOLDER.len() + 1..].trim_end_matches(".rs").trim_end_matches("/mod");
+        let Some(own) = path.split('/').next().and_then(level) else {
+            continue;
+        };
+
+        for (line, name) in names_in_node(&file.text, path.split('/').count()) {
+            if level(&name).unwrap_or(level_of_node) > own {
+                complaints.push(format!("{}:{line}: {} imports {name}, which is above it", file.path, map[own]));
+            }
+        }
+    }
+    assert!(complaints.is_empty(), "imports against the map in {FOLDER}/mod.rs:\n{}", complaints.join("\n"));
+}
+
+#[test]
+fn parts_of_the_node_have_private_fields() {
+    for (file, name) in STATE {
+        let code = rust::code_only(&workspace::read(&format!("{FOLDER}/{file}")));
+        let Some((_, rest)) = code.split_once(&format!("struct {name} {{")) else {
+            panic!("{FOLDER}/{file} does not declare {name}");
+        };
+
+        let fields = rest.split('}').next().unwrap_or(rest);
+        assert!(rust::lines_with_word(fields, "pub").is_empty(), "{name} has a public field: add a method instead");
+    }
+}
