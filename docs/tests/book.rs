@@ -247,7 +247,7 @@ fn options_exist() {
 /// The last column of the tables names the tests of each defence, so a defence without a test fails here.
 #[test]
 fn the_tests_against_hostile_peers_exist() {
-    let page = workspace::read("node/README.md");
+    let page = workspace::read("node/INTERNALS.md");
     let code: String = workspace::files("", &["rs"]).into_iter().map(|file| file.text).collect();
     let mut named = 0;
     let mut missing = Vec::new();
