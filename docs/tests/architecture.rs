@@ -54,6 +54,23 @@ fn everything_that_architecture_names_exists() {
 }
 
 #[test]
+fn the_page_has_every_crate() {
+    let page = workspace::read("ARCHITECTURE.md");
+    let mut missing = workspace::members();
+    missing.retain(|folder| !page.contains(&format!("`{folder}`")));
+    assert!(missing.is_empty(), "ARCHITECTURE.md lacks {missing:?}");
+}
+
+#[test]
+fn each_main_folder_says_what_to_read_first() {
+    for folder in ["node", "wallet", "miner", "shared", "testnet", "benches", "docs", "tests"] {
+        let readme = workspace::read(&format!("{folder}/README.md"));
+        let advice = readme.lines().take(20).find(|line| line.starts_with("Read first: "));
+        assert!(advice.is_some_and(|line| !markdown::links(line).is_empty()), "{folder}/README.md names no file");
+    }
+}
+
+#[test]
 fn the_picture_has_every_crate() {
     let picture = workspace::read("docs/src/images/architecture.svg");
     let missing: Vec<String> = workspace::members().into_iter().filter(|folder| !picture.contains(&**folder)).collect();

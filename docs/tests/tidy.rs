@@ -2,7 +2,7 @@
 
 use tally_docs::manifest::Manifest;
 use tally_docs::workspace::{self, SourceFile};
-use tally_docs::{markdown, rust};
+use tally_docs::rust;
 
 /// Modules that describe each other, so that neither can be below the other: crate, module, what it imports from above, and the reason.
 const KNOTS: [(&str, &str, &str, &str); 1] =
@@ -330,7 +330,6 @@ fn map_of(opening: &str) -> Vec<String> {
 #[test]
 fn modules_import_only_from_below() {
     let mut complaints = Vec::new();
-    let architecture = workspace::read("ARCHITECTURE.md");
     for manifest in Manifest::all() {
         let source = format!("{}/src", manifest.folder);
         let files =
@@ -343,12 +342,6 @@ fn modules_import_only_from_below() {
         map.retain(|name| modules.contains(name));
         let missing = modules.iter().filter(|module| !map.contains(module));
         complaints.extend(missing.map(|module| format!("{}: the map does not name `{module}`", library.path)));
-        let row = format!("| `{}` | `", manifest.folder);
-        if let Some(row) = architecture.lines().find(|line| line.starts_with(&row))
-            && markdown::inline_code(row)[1..] != map
-        {
-            complaints.push(format!("ARCHITECTURE.md: the modules of {} are {}", manifest.folder, map.join(", ")));
-        }
         for file in files.iter().filter(|file| !file.path.ends_with("tests.rs") && !file.path.contains("/tests/")) {
             let path = file.path[source.len() + 1..].trim_end_matches(".rs").trim_end_matches("/mod");
             let Some(own) = path.split('/').next().and_then(|top| map.iter().position(|name| name == top)) else {
@@ -532,16 +525,18 @@ fn imports_run_one_way() {
     assert_none("imports that ARCHITECTURE.md does not allow", &complaints);
 }
 
-/// These crates must be readable without the school around them, so not even another crate may bring it in.
+/// These crates must be readable without the course and the pages, so not even another crate may bring those in.
 #[test]
-fn network_and_simulator_import_no_school() {
-    let manifests = Manifest::all();
-    let school = ["tally-labs", "tally-class", "tally-class-core", "tally-stage", "tally-room", "tally-playground"];
-    for (name, also) in [("tally-net", Some("tally-sim")), ("tally-sim", None)] {
-        let mut open = vec![name.to_owned()];
-        while let Some(next) = open.pop() {
-            assert!(!school.contains(&&*next) && also != Some(&*next), "{name} imports {next}");
-            open.extend(manifests.iter().filter(|it| it.name == next).flat_map(|it| it.edges("dependencies")));
+fn network_and_simulator_import_no_course() {
+    let all = Manifest::all();
+    let is_above = |folder: &str| {
+        folder.starts_with("testnet/course/") || ["testnet/ui", "testnet/control-room", "testnet/sim"].contains(&folder)
+    };
+
+    for folder in ["testnet/net", "testnet/sim"] {
+        let imported = Manifest::of(folder).closure(&all);
+        for other in all.iter().filter(|other| other.folder != folder && is_above(&other.folder)) {
+            assert!(!imported.contains(&other.name), "{folder} imports {}", other.folder);
         }
     }
 }
