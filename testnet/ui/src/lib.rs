@@ -12,8 +12,8 @@
 //! |---|---|
 //! | [`model`] | the JSON that the page gets |
 //! | [`room`] | what the page shows, as state |
-//! | [`page`] | HTML, scripts and styles |
 //! | [`scripts`] | prepares the scripts for a browser: one by one, or joined |
+//! | [`page`] | HTML, scripts and styles |
 
 pub mod model;
 pub mod page;
