@@ -171,3 +171,13 @@ fn a_tip_found_during_the_handshake_is_not_missed() {
     });
     assert!(told);
 }
+
+#[test]
+fn a_long_user_agent_is_cut_between_characters() {
+    let mut bench = Bench::new();
+    let peer = bench.connect(Direction::Inbound);
+    let version = Version { user_agent: "a".repeat(63) + "é", ..bench.version() };
+
+    bench.receive(peer, Message::Version(Box::new(version)));
+    assert_eq!(kinds(&bench.sent_to(peer)), [MessageKind::Version, MessageKind::VersionAck]);
+}

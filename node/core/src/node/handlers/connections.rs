@@ -133,8 +133,8 @@ impl Node {
             return;
         };
 
-        // Printable ASCII: every character is a byte.
-        version.user_agent.truncate(MAX_USER_AGENT_KEPT);
+        // The decoder accepts only ASCII, but a driver may pass a message that it has built itself.
+        version.user_agent.truncate(version.user_agent.floor_char_boundary(MAX_USER_AGENT_KEPT));
         if let Err(violation) = peer.on_version(version.clone()) {
             return self.punish(id, *violation);
         }
