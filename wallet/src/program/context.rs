@@ -24,6 +24,7 @@ use tally_wire::peer_address::PeerAddress;
 use super::args::{Consent, Global};
 use super::event_printer::print_events;
 use super::formats::{self, first_line};
+use super::notices::note_new_certificate;
 use super::prompt::PassphraseSource;
 use super::{Notices, ProgramError};
 use crate::events::EventSink;
@@ -330,8 +331,7 @@ impl Context {
 
         let entries = if self.config.rpc.is_empty() { self.usual_nodes(params) } else { self.named_nodes() };
         let endpoints = entries.iter().map(|entry| endpoint(entry, params, &self.notices)).collect::<Result<_, _>>()?;
-        let on_new_certificate = |text: &str| Notices::default().note(text);
-        Ok(Nodes::Rpc(Box::new(RpcNodes::new(endpoints, params, self.events(), on_new_certificate))))
+        Ok(Nodes::Rpc(Box::new(RpcNodes::new(endpoints, params, self.events(), note_new_certificate))))
     }
 
     /// This machine's own node if it runs, else the nodes of the wallet's local testnet.

@@ -1,12 +1,15 @@
 //! What the program says beside a result: warnings, notes and progress, on standard error.
 
 use std::cell::RefCell;
+use std::collections::VecDeque;
 use std::fmt::Display;
 use std::io::{self, IsTerminal};
 use std::rc::Rc;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use tally_primitives::printable::one_line;
+use tally_primitives::sync::lock;
 use tally_process::lines;
 
 /// Where the notices of a command go. Clones share that place.
@@ -41,6 +44,34 @@ impl Notices {
         let outer = self.collected.replace(Some(Vec::new()));
         let result = work();
         (result, self.collected.replace(outer).unwrap_or_default())
+    }
+}
+
+/// Prints the note about a certificate that the wallet trusts for the first time. If the file of known certificates
+/// cannot be written, a contract with `--every` finds the same certificate new in each round.
+pub(super) fn note_new_certificate(text: &str) {
+    static PRINTED: Mutex<RecentNotes> = Mutex::new(RecentNotes(VecDeque::new()));
+
+    if lock(&PRINTED).insert(text) {
+        Notices::default().note(text);
+    }
+}
+
+/// The last few notes, so that a server with ever new certificates cannot fill the memory.
+struct RecentNotes(VecDeque<String>);
+
+impl RecentNotes {
+    const MAX: usize = 16;
+
+    /// Returns whether the note is new.
+    fn insert(&mut self, text: &str) -> bool {
+        if self.0.iter().any(|known| known == text) {
+            return false;
+        }
+
+        self.0.push_front(text.to_owned());
+        self.0.truncate(Self::MAX);
+        true
     }
 }
 
@@ -93,3 +124,6 @@ impl Drop for Progress {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

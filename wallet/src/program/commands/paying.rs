@@ -93,8 +93,9 @@ pub(super) struct StoredPayment {
 /// A wallet that is in sync with the chain, and that no other process can pay with.
 pub(super) struct Session<'a> {
     pub context: &'a Context,
-    pub online: OnlineWallet,
+    /// It comes before the nodes, so that it is released before their connections close.
     pub lock: FileLock,
+    pub online: OnlineWallet,
     pub snapshot: Snapshot,
     pub consent: Consent,
 }
