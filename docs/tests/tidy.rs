@@ -1,8 +1,8 @@
 //! Style as a test: what CONTRIBUTING asks for and neither rustfmt nor clippy can see.
 
 use tally_docs::manifest::Manifest;
-use tally_docs::workspace::{self, SourceFile};
 use tally_docs::rust;
+use tally_docs::workspace::{self, SourceFile};
 
 /// Modules that describe each other, so that neither can be below the other: crate, module, what it imports from above, and the reason.
 const KNOTS: [(&str, &str, &str, &str); 1] =

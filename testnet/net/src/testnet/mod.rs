@@ -1,4 +1,4 @@
-//! A running network as one value. `launch.rs` starts it, `supervision.rs` keeps it running, and this file has its
+//! A running network as one value. `launch.rs` starts it, `run_loop.rs` keeps it running, and this file has its
 //! state and stops it. `controls.rs` has what one can do to it. `steps.rs` has the short forms for tests, which wait
 //! for their effect.
 
@@ -6,8 +6,8 @@ mod claim;
 mod controls;
 mod launch;
 pub(crate) mod progress;
+mod run_loop;
 mod steps;
-mod supervision;
 mod survey;
 mod switch;
 
@@ -36,8 +36,8 @@ use progress::{LastAnswers, STALL_LIMIT, Starting, Wait, describe_sync};
 pub use claim::Claim;
 pub use controls::MINE_LIMIT;
 pub use launch::Options;
+pub use run_loop::Monitor;
 pub use steps::{Participant, SentPayment};
-pub use supervision::Monitor;
 pub use survey::Survey;
 
 /// Between two looks while nodes behind routers meet, which may take seconds.
@@ -61,7 +61,7 @@ pub struct Testnet {
     pub settings: Settings,
     spacing_seconds: u32,
     supervisor: Mutex<Supervisor>,
-    /// Locked for a whole round of supervision.
+    /// Locked for a whole round of run_loop.
     upkeep: Mutex<Upkeep>,
     watch: Mutex<Watch>,
     /// What `state.json` and `condition.json` hold.

@@ -1,4 +1,5 @@
-//! The loop that keeps a network running. It restarts nodes that crash, and tells monitors what has changed.
+//! The loop that keeps a network running. In each round the [`Supervisor`](crate::nodes::Supervisor) restarts nodes that
+//! have crashed, and the monitors learn what has changed.
 
 use std::time::{Duration, Instant};
 
