@@ -1,8 +1,18 @@
-//! The program `wallet`, apart from the library: it parses the command line, runs the command, and prints its result or one line of error. `tally`
-//! runs it too. The library may not import anything from here.
+//! The program `wallet`: it parses the command line, runs the command, and prints the result. `tally` runs it too. The
+//! library may not import anything from here.
 //!
-//! Every failure of the program: its line of text, its exit code, and what to do about it where that is not obvious. Such a hint is one line below
-//! the error.
+//! This file has every failure of the program: its line of text, its exit code, and a hint where one helps.
+//!
+//! | modules | what |
+//! |---|---|
+//! | [`args`], `context` | the command line as typed; the settings that follow from it |
+//! | [`commands`], [`show`] | one file for each command; `tally show` |
+//! | `recipients`, `spreadsheet`, [`ids`] | read recipients, CSV files and short ids |
+//! | `local`, `person` | the wallets of a local testnet's people |
+//! | `event_printer` | the words for the library's events, such as a payment that has left the mempool |
+//! | `notices`, [`prompt`] | write warnings and progress to standard error; ask questions |
+//! | [`formats`], `table`, `flow` | text files and QR codes; tables; the drawing of a transaction |
+//! | [`wait`] | `--wait` |
 
 pub mod args;
 pub mod commands;

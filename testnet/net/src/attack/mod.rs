@@ -40,38 +40,42 @@ pub use race::AttackContext;
 pub use reporter::{AttackReporter, CallRoom, Pace, attack_waits};
 pub use screen::AttackScreen;
 
-/// The five steps of the attack, as in `docs/src/attack.md`. Before them, Alice's node is a peer of the honest nodes,
-/// and has the same chain.
+/// The five steps of the attack, as in `docs/src/attack.md`. The attacker is Alice, and the merchant is Bob. Before the
+/// first step, her node is a peer of the honest nodes, and has the same chain.
+///
+/// In a lesson, the race pauses before each phase until the lecturer continues it. One pause is here, and the others
+/// are in the calls that end a phase.
 fn double_spend(mut race: Race<'_, '_>) -> Result<Outcome, Error> {
-    // 1. Alice signs two transactions that spend the same coin: one pays Bob, the other pays herself. Her node
-    // disconnects and keeps the second.
+    // 1. The attacker signs two transactions that spend the same coin: one pays the merchant, the other pays herself.
+    // Her node disconnects and keeps the second.
     let payments = race.sign_conflicting_payments()?;
     race.disconnect_attacker()?;
-    race.send_to_attacker(&payments.to_attacker)?;
-    race.announce_odds()?;
+    race.send_to_attackers_node(&payments.to_attacker)?;
+    race.show_odds()?;
 
-    // 2. The honest nodes receive the transaction to Bob. Alice's miner starts on the same block as theirs.
+    // 2. The honest nodes receive the transaction to the merchant. Her miner starts on the same block as theirs, and
+    // moves up with them until one of their blocks contains that transaction or she finds a block.
     race.wait_for_lecturer(Phase::Paying)?;
-    let fork = race.wait_for_common_tip()?;
+    let common_block = race.copy_honest_chain_to_attacker()?;
     race.send_to_honest_nodes(&payments.to_merchant)?;
-    race.start_private_branch(&fork, &payments)?;
+    race.start_private_branch(&common_block, &payments)?;
 
-    // 3. Two branches grow, and no branch can contain both transactions. Alice gives up if she falls too far behind.
-    if race.mine_until_payment_is_confirmed()? == Decision::GiveUp {
-        return race.ask_for_verdict(&payments);
+    // 3. Two branches grow, and no branch can contain both transactions. She gives up if she falls too far behind.
+    if race.watch_until_payment_is_confirmed()? == Decision::GiveUp {
+        return race.stop_and_get_verdict(&payments);
     }
 
-    // 4. Bob's node reports enough confirmations, and he ships the goods.
+    // 4. The merchant's node reports enough confirmations, and he ships the goods.
     race.ship_goods()?;
 
-    // 5. As soon as Alice's branch has more work, her node connects again. The others download her blocks and
-    // reorganise. The transaction to Bob cannot return to the mempool, because its coin is spent.
-    if race.mine_until_attacker_has_more_work()? == Decision::GiveUp {
-        return race.ask_for_verdict(&payments);
+    // 5. As soon as her branch has more work, her node connects again. The others download her blocks and reorganise,
+    // unless honest blocks overtake her first. The transaction to the merchant is then lost, because its coin is spent.
+    if race.watch_until_attacker_has_more_work()? == Decision::GiveUp {
+        return race.stop_and_get_verdict(&payments);
     }
     race.reconnect_attacker()?;
     race.wait_until_one_branch_wins()?;
-    race.ask_for_verdict(&payments)
+    race.stop_and_get_verdict(&payments)
 }
 
 /// Attacks a running network. An attack that fails is a result, not an error.

@@ -164,12 +164,12 @@ impl<'a, 'r> Race<'a, 'r> {
         self.attacker.cut_off(&self.honest, self.context.interrupts)
     }
 
-    pub(super) fn send_to_attacker(&self, payment: &SignedPayment) -> Result<(), Error> {
+    pub(super) fn send_to_attackers_node(&self, payment: &SignedPayment) -> Result<(), Error> {
         self.attacker.node.ask(|client| client.send_raw_transaction(&payment.hex)).map(drop)
     }
 
     /// Shows the hash rates of both sides, and the probability that the attack succeeds.
-    pub(super) fn announce_odds(&mut self) -> Result<(), Error> {
+    pub(super) fn show_odds(&mut self) -> Result<(), Error> {
         let probability = self.state().probability_by_theory;
         let chance = json!({ "probability": format!("{probability:.4}") });
         // The theory holds if every block has the same target.
@@ -191,8 +191,9 @@ impl<'a, 'r> Race<'a, 'r> {
         self.show()
     }
 
-    /// Waits until all honest nodes have had the same tip for a moment, and the attacker's node has it too.
-    pub(super) fn wait_for_common_tip(&mut self) -> Result<Tip, Error> {
+    /// Waits until all honest nodes have had the same tip for a moment. The attacker's node is disconnected, so it gets
+    /// their blocks over RPC.
+    pub(super) fn copy_honest_chain_to_attacker(&mut self) -> Result<Tip, Error> {
         let end = Instant::now() + CALM_LIMIT;
         let mut since = Instant::now();
         let mut fork = self.attacker.node.tip()?;
@@ -230,8 +231,8 @@ impl<'a, 'r> Race<'a, 'r> {
         self.poll_tips()
     }
 
-    pub(super) fn mine_until_payment_is_confirmed(&mut self) -> Result<Decision, Error> {
-        self.mine_until(AttackState::has_enough_confirmations, Phase::Shipped)
+    pub(super) fn watch_until_payment_is_confirmed(&mut self) -> Result<Decision, Error> {
+        self.watch_until(AttackState::has_enough_confirmations, Phase::Shipped)
     }
 
     pub(super) fn ship_goods(&mut self) -> Result<(), Error> {
@@ -239,13 +240,13 @@ impl<'a, 'r> Race<'a, 'r> {
         self.show()
     }
 
-    pub(super) fn mine_until_attacker_has_more_work(&mut self) -> Result<Decision, Error> {
-        self.mine_until(AttackState::attacker_has_more_work, Phase::Publishing)
+    pub(super) fn watch_until_attacker_has_more_work(&mut self) -> Result<Decision, Error> {
+        self.watch_until(AttackState::attacker_has_more_work, Phase::Publishing)
     }
 
     /// Follows both branches until `is_due` holds and the lecturer has allowed the `next` phase. The attacker may lose
     /// her lead while the lecturer talks, so the condition is tested again afterwards.
-    fn mine_until(&mut self, is_due: fn(&AttackState) -> bool, next: Phase) -> Result<Decision, Error> {
+    fn watch_until(&mut self, is_due: fn(&AttackState) -> bool, next: Phase) -> Result<Decision, Error> {
         loop {
             if is_due(self.state()) {
                 if next <= self.state().allowed {
@@ -279,7 +280,7 @@ impl<'a, 'r> Race<'a, 'r> {
     }
 
     /// Ends the race, and asks the merchant's node which of the two payments its chain contains.
-    pub(super) fn ask_for_verdict(mut self, payments: &Payments) -> Result<Outcome, Error> {
+    pub(super) fn stop_and_get_verdict(mut self, payments: &Payments) -> Result<Outcome, Error> {
         let seconds = self.paid_at.elapsed().as_secs_f64();
         self.is_racing = false;
         self.attacker.stop_mining();

@@ -34,24 +34,25 @@ use crate::program::{Context, Result, spreadsheet};
 
 /// Pays the recipients on the command line.
 ///
-/// The wallet keeps each payment as an [order](crate::orders): what the owner wants to pay, and the transactions that
-/// were signed for it. At most one transaction of an order can confirm.
+/// An [order](crate::orders) is the wallet's record of one intended payment, with all transactions that were signed for
+/// it. At most one of them can confirm.
 pub(super) fn send(context: &Context, args: &Send) -> Result<Printed> {
-    // The wallet stays locked from here on, so that no other process selects the same coins.
+    // The session locks the wallet until the broadcast is over, so that no other process selects the same coins. The
+    // instruction has the recipients, amounts and options of the command line.
     let (mut session, mut instruction) = open_and_sync(context, args)?;
 
-    // 1. Find the order (idempotency). A command with the same `--purpose`, or one that is repeated after a crash,
-    // means the earlier order and must not pay twice. Any other command begins a new order.
+    // 1. Find the order. A command with an earlier one's idempotency key (`--purpose`), or one that is repeated after a
+    // crash, means the earlier order and must not pay twice. If that is in doubt, the owner is asked.
     let order = match find_order(&session, &mut instruction)? {
         FoundOrder::AlreadySent(receipt) => return confirming::report_earlier(session, &receipt, args.wait),
-        FoundOrder::Unpaid(order) => order,
+        FoundOrder::ToPay(order) => order,
     };
 
-    // 2. Select coins that cover the amounts and the fee. The rest comes back to the wallet as change.
-    let draft = select_coins(&mut session, instruction, order, &args.paying.fee)?;
+    // 2. Choose a fee rate, and select coins that cover the amounts and the fee. The rest returns as change.
+    let unsigned = select_coins(&mut session, instruction, order, &args.paying.fee)?;
 
-    // 3. Sign. The transaction is only in memory, and stays there unless the owner agrees to its amounts and fee.
-    let signed = session.sign(draft)?;
+    // 3. Sign. The transaction stays in memory unless the owner agrees to its amounts and fee, or has passed `--yes`.
+    let signed = session.sign(unsigned)?;
     if args.paying.consent.dry_run {
         return Ok(signed.into_preview().print(context));
     }
@@ -61,9 +62,11 @@ pub(super) fn send(context: &Context, args: &Send) -> Result<Printed> {
     // the next command sends this same transaction again.
     let stored = session.store(approved)?;
 
-    // 5. Broadcast it, and record the node's answer in the wallet file.
+    // 5. Broadcast it, and record the node's answer or its lack. A transaction that needs the signatures of other
+    // wallets is only printed.
     let sent = session.broadcast(stored)?;
 
+    // Release the lock and print the result. With `--wait`, follow the order until it has enough confirmations.
     Ok(confirming::report(session, sent, args.wait))
 }
 

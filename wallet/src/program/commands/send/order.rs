@@ -11,7 +11,7 @@ use crate::program::{Result, prompt};
 pub(super) enum FoundOrder {
     /// The order has a transaction, and needs no other.
     AlreadySent(Box<Receipt>),
-    Unpaid(UnpaidOrder),
+    ToPay(UnpaidOrder),
 }
 
 /// The order that the next transaction pays.
@@ -68,7 +68,7 @@ pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -
             notices.say(format_args!("Order {order} has the same recipients and amounts. It is {status}."));
             if prompt::ask_either("Do you mean that payment, or a second one?", ["that", "second"])? == "second" {
                 request.intent = Intent::Again;
-                return Ok(FoundOrder::Unpaid(UnpaidOrder::New { conflicts_with: None, coins }));
+                return Ok(FoundOrder::ToPay(UnpaidOrder::New { conflicts_with: None, coins }));
             }
             step = review.retry(order, &caller);
         }
@@ -81,11 +81,11 @@ pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -
 
     Ok(match ask_about_substitute(session, &caller, step)? {
         Step::Report(receipt) => FoundOrder::AlreadySent(receipt),
-        Step::Begin { conflicts_with } => FoundOrder::Unpaid(UnpaidOrder::New { conflicts_with, coins }),
+        Step::Begin { conflicts_with } => FoundOrder::ToPay(UnpaidOrder::New { conflicts_with, coins }),
         Step::Sign(id) => {
             let is_new_agreement = wallet.book.is_new_agreement(wallet.book.order(id)?, request, named_coins);
             let coins = if is_new_agreement { coins } else { CoinChoice::AsBefore };
-            FoundOrder::Unpaid(UnpaidOrder::Existing { id, coins })
+            FoundOrder::ToPay(UnpaidOrder::Existing { id, coins })
         }
     })
 }

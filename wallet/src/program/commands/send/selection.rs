@@ -1,5 +1,5 @@
 //! Step 2 of a payment: selects its coins, and writes the summary that the owner agrees to. The algorithm is in
-//! [`selection`](crate::payments::selection).
+//! [`tally_wallet_core::selection`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
