@@ -248,6 +248,8 @@ fn options_exist() {
 #[test]
 fn the_tests_against_hostile_peers_exist() {
     let page = workspace::read("node/INTERNALS.md");
+    let (_, page) = page.split_once("## Hostile peers").expect("the page has this heading");
+
     let code: String = workspace::files("", &["rs"]).into_iter().map(|file| file.text).collect();
     let mut named = 0;
     let mut missing = Vec::new();
