@@ -296,7 +296,7 @@ fn refusals_have_exit_codes_and_reasons() {
         (&["cut", "node-2", "node-4"], 2, "no link between node-2 and node-4; node-2 is linked to node-1, node-3\n"),
         (&["partition", "node-1", "node-2", "node-3", "node-4"], 2, "a partition has two sides"),
         (&["heal", "node-1"], 2, "required arguments"),
-        (&["limit", "node-1", "fast"], 2, "expected hashes a second"),
+        (&["limit", "node-1", "fast"], 2, "expected a hash rate"),
         (&["pay", "1", "--from", "eve"], 2, "there is no wallet \"eve\"; there are alice, bob, miner"),
         (&["pay", "1", "--to", "nobody"], 2, "error: "),
         (&["pay", "20000000"], 3, "error: "),
