@@ -6,8 +6,8 @@ import { Engine } from "./engine.js";
 import { Machine } from "./machine.js";
 
 const MEGABYTE = 2 ** 20;
-/** Snapshots may take this much, and less on a computer with less than 6 GB. */
-const MOST_SNAPSHOTS = 192 * MEGABYTE;
+/** Snapshots may take this much, and less on a computer with less than 4 GB. */
+const MOST_SNAPSHOTS = 128 * MEGABYTE;
 const SNAPSHOTS_A_GIGABYTE = 32 * MEGABYTE;
 /** For browsers that do not say how much memory there is. */
 const USUAL_GIGABYTES = 4;
