@@ -183,8 +183,8 @@ fn lesson(class: &Class, page: &str, namespace: Option<&str>) {
         tabs.iter().for_each(|tab| tab.sees("rest", "node ", "Knoten "));
         let loaded = "performance.getEntries().reduce((sum, one) => sum + (one.encodedBodySize ?? 0), 0)";
         let loaded = tabs[0].browser.eval(loaded).as_u64().unwrap();
-        // testnet/phones allows 850 kB for the node.
-        assert!((10_000..150_000).contains(&loaded), "the page has {loaded} bytes");
+        // testnet/phones allows 870 kB for the node.
+        assert!((10_000..130_000).contains(&loaded), "the page has {loaded} bytes");
         mine(class, &tabs, "node-1");
         vote(class, &tabs);
         pay(class, &tabs);
