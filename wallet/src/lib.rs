@@ -1,16 +1,19 @@
-//! The wallet: keys, coins, payments. It trusts a node with what is in the chain, and with nothing else. Light mode checks headers and filters
-//! itself, but needs one honest peer, and trusts the miners that the blocks with the most work are valid.
+//! The wallet: keys, coins, payments. It trusts a node with what is in the chain, and with nothing else. Light mode
+//! checks headers and filters itself, but needs one honest peer, and trusts the miners that the blocks with the most
+//! work are valid.
 //!
 //! This crate is the inside of a program. Its API may change in any version.
 //!
-//! **Forbids** any knowledge of the node's inside: it speaks JSON-RPC (`tally-rpc`) or the peer protocol (`tally-wire`), and imports no crate of the
-//! node. The library does not know the program around it: command line, questions, hints and exit codes are in [`program`] alone, and only few
-//! modules touch files or connections (`docs/tests/tidy.rs` lists them). Secrets are erased from memory when dropped, and are in no debugging text,
+//! **Forbids** any knowledge of the node's inside: it speaks JSON-RPC (`tally-rpc`) or the peer protocol
+//! (`tally-wire`), and imports no crate of the node. The library does not know the program around it: command line,
+//! questions, hints and exit codes are in [`program`] alone, and only few modules touch files or connections
+//! (`docs/tests/tidy.rs` lists them). Secrets are erased from memory when dropped, and are in no debugging text,
 //! message or argument.
 //!
 //! # Map
 //!
-//! The first four modules are in the crate `tally-wallet-core`, which phones run too. Each module imports only from those before it in this table.
+//! The first four modules are in the crate `tally-wallet-core`, which phones run too. Each module imports only from
+//! those before it in this table.
 //!
 //! | module | what |
 //! |---|---|

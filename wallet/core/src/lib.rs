@@ -1,8 +1,9 @@
-//! The part of the wallet that only computes: from backup words to keys, from coins to a signed payment. The wallet's program runs it, and so does a phone
-//! in a browser.
+//! The wallet's keys, coins and orders: from the recovery phrase to keys, and from coins to a signed transaction. The
+//! wallet's program runs it, and so does a phone in a browser.
 //!
-//! **Forbids** files, connections and the terminal. The caller brings coins and stores what must last. Secrets are erased from memory when dropped, and are in
-//! no debugging text, message or argument.
+//! **Forbids** files, connections and the terminal. The caller brings coins and stores what must last. The crate asks
+//! the system only for the randomness of a new recovery phrase, and for the date (`UnixTime::now`). Secrets are erased
+//! from memory when dropped, and are in no debugging text, message or argument.
 //!
 //! # Example
 //!

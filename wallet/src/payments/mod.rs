@@ -1,5 +1,5 @@
-//! An open wallet: its file, its keys and its network together. An [`OnlineWallet`] is a wallet with the nodes that it asks. Commands that need the chain work
-//! on one, and so do swaps and channels.
+//! An open wallet: its file, its keys and its network together. An [`OnlineWallet`] is a wallet with the nodes that it
+//! asks. Commands that need the chain work on one, and so do swaps and channels.
 
 pub mod addresses;
 mod ancestors;
@@ -120,7 +120,8 @@ impl Wallet {
         (self.cache, self.addresses, self.ledger) =
             Cache::load(&self.file.path, &self.account, &self.params.genesis_hash(), &self.params.address_prefix);
 
-        // An old copy of the file may be beside a newer cache. Addresses that the cache saw paid must not be given out again.
+        // An old copy of the file may be beside a newer cache. Addresses that the cache saw paid must not be given out
+        // again.
         let mut used = ChangeSet::default();
         for keychain in Keychain::ALL {
             used.merge(ChangeSet::used(keychain, self.ledger.used_count(keychain)));
@@ -186,12 +187,14 @@ impl Wallet {
         self.ledger.used_addresses().chain(waiting).collect()
     }
 
-    /// The coins that may be spent now: mature, not spent by an unconfirmed payment, not frozen, and safe from replacement by others.
+    /// The coins that may be spent now: mature, not spent by an unconfirmed payment, not frozen, and safe from
+    /// replacement by others.
     pub fn spendable(&self, snapshot: &Snapshot) -> Vec<OwnedCoin> {
         snapshot.spendable(self.params.coinbase_maturity, &self.file.state().frozen)
     }
 
-    /// Coins of the wallet that may not be spent now. Coins that its own payments have spent are gone, and do not count.
+    /// Coins of the wallet that may not be spent now. Coins that its own payments have spent are gone, and do not
+    /// count.
     pub fn withheld(&self, snapshot: &Snapshot) -> Withheld {
         let state = self.file.state();
         let open = snapshot.spendable(self.params.coinbase_maturity, &BTreeSet::new());

@@ -195,7 +195,8 @@ impl Wallet {
         })
     }
 
-    /// Inserts the transactions that no node has into the history: first those that will be sent again, and in the order of their times those that are gone.
+    /// Inserts the transactions that no node has into the history: first those that will be sent again, and in the
+    /// order of their times those that are gone.
     pub(super) fn add_absent(&self, snapshot: &mut Snapshot) {
         let mut ended = self.file.state().ended.clone();
         ended.extend(snapshot.changes.ended.iter().filter_map(|(txid, new)| Some((*txid, new.clone()?))));

@@ -1,4 +1,5 @@
-//! Drives the [state machine of the orders](crate::orders::Book::handle): turns commands and answers into its events, and carries out its effects.
+//! Drives the [state machine of the orders](crate::orders::Book::handle): turns commands and answers into its events,
+//! and carries out its effects.
 //!
 //! A new attempt takes three steps: the wallet file gets it, a node gets it, and the file gets the answer.
 //!
@@ -126,7 +127,8 @@ impl OnlineWallet {
         self.broadcast(lock, stored)
     }
 
-    /// Sends payments of this wallet to itself, and stops at the first error. Calls `on_accepted` after each one that a node accepts.
+    /// Sends payments of this wallet to itself, and stops at the first error. Calls `on_accepted` after each one that a
+    /// node accepts.
     pub fn send_transfers(
         &mut self,
         lock: &FileLock,
@@ -230,7 +232,8 @@ impl OnlineWallet {
         })
     }
 
-    /// A node also refuses a transaction that it has just put into a block. So a refusal counts only after another look.
+    /// A node also refuses a transaction that it has just put into a block. So a refusal counts only after another
+    /// look.
     fn submit(&mut self, txid: Txid) -> Result<(), NodesError> {
         let OnlineWallet { wallet, nodes } = self;
         let is_unsent = |parent: &Txid| !wallet.view.has(parent) && wallet.review().to_send().contains(parent);
@@ -260,7 +263,8 @@ impl Wallet {
         Ok(self.store(lock, &ChangeSet::default())?)
     }
 
-    /// The order with this transaction. A transaction that another copy of the wallet has made gets a new order, in memory.
+    /// The order with this transaction. A transaction that another copy of the wallet has made gets a new order, in
+    /// memory.
     pub fn import(&mut self, transaction: &Transaction, answer: Answer) -> Result<OrderId> {
         let terms = self.terms_of(transaction);
         self.handle(Event::Import { transaction: transaction.clone(), terms, time: UnixTime::now(), answer })?;

@@ -1,5 +1,5 @@
-//! Asks the nodes what the orders need to know: where their transactions are, which of their coins are missing, and who has spent these instead.
-//! This file only collects facts. [`crate::orders`] draws the conclusions.
+//! Asks the nodes what the orders need to know: where their transactions are, which of their coins are missing, and who
+//! has spent these instead. This file only collects facts. [`crate::orders`] draws the conclusions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,8 @@ use crate::sources::{MAX_ADDRESSES, Nodes, NodesError, Result, read_coins, read_
 /// A search reads at most this many transactions. Most addresses are used only once.
 pub(super) const MAX_READ: usize = 200;
 
-/// The history and the coins of locks that are not the wallet's addresses: policies, swept keys, and people who paid the wallet.
+/// The history and the coins of locks that are not the wallet's addresses: policies, swept keys, and people who paid
+/// the wallet.
 #[derive(Default)]
 struct Foreign {
     records: BTreeMap<Txid, Record>,
@@ -27,7 +28,8 @@ struct Foreign {
 }
 
 impl Wallet {
-    /// Reads the stored orders, and finds out what the chain and the mempool say about them. Returns what to send again.
+    /// Reads the stored orders, and finds out what the chain and the mempool say about them. Returns what to send
+    /// again.
     pub(super) fn observe(&mut self, nodes: &mut Nodes, snapshot: &Snapshot) -> super::Result<Vec<Effect>> {
         let row_of = |lock: &LockHash| self.addresses.path_of(lock).map(|path| path.keychain);
         let mut book = self.file.state().upgraded_book(row_of, &self.params.address_prefix);
@@ -99,7 +101,8 @@ impl Wallet {
         Ok(found.records.into_values().collect())
     }
 
-    /// In light mode: the confirmed transactions that spend other people's coins, where an ancestor that the peers lack spends them too.
+    /// In light mode: the confirmed transactions that spend other people's coins, where an ancestor that the peers lack
+    /// spends them too.
     fn search_filters(&self, nodes: &mut Nodes, book: &Book, view: &mut View, tip: Height) -> Vec<Transaction> {
         let Some(client) = nodes.light_client() else { return Vec::new() };
         let is_visible = |txid: &Txid| book.graph().get(txid).is_some_and(|paid| self.touches(paid));
@@ -129,7 +132,8 @@ impl Wallet {
         transaction.inputs.iter().map(lock_of).chain(paid).any(|lock| self.addresses.contains(&lock))
     }
 
-    /// Asks about the locks that stored transactions spend from, unless the wallet's own history has those transactions.
+    /// Asks about the locks that stored transactions spend from, unless the wallet's own history has those
+    /// transactions.
     fn ask_about_foreign(
         &self,
         nodes: &mut Nodes,

@@ -170,8 +170,8 @@ impl Context {
         }
     }
 
-    /// The context of another wallet, which a state file names. The network and nodes of the command line belong to its own wallet. Those of
-    /// the other one are in the settings beside it.
+    /// The context of another wallet, which a state file names. The network and nodes of the command line belong to its
+    /// own wallet. Those of the other one are in the settings beside it.
     pub fn for_wallet(&self, wallet: &Path) -> Result<Context, ProgramError> {
         let is_same = is_same_file(wallet, &self.wallet);
         let (network, mut config) = match is_same {
@@ -269,8 +269,8 @@ impl Context {
         Wallet::new(closed.open(passphrase.as_ref()).ok()?, params, self.events()).ok()
     }
 
-    /// Makes the error about a mistyped address show how addresses of the wallet's own network begin. Addresses are read before the wallet is
-    /// opened, so that nobody types a passphrase in vain.
+    /// Makes the error about a mistyped address show how addresses of the wallet's own network begin. Addresses are
+    /// read before the wallet is opened, so that nobody types a passphrase in vain.
     pub fn with_own_prefix(&self, error: ProgramError) -> ProgramError {
         let ProgramError::Address(AddressError::Malformed { text, .. }) = &error else { return error };
         let closed = Closed::read(&self.wallet).ok();
@@ -469,7 +469,8 @@ fn endpoint(entry: &RpcEntry, params: &Params, notices: &Notices) -> Result<Endp
     Ok(Endpoint { url, auth })
 }
 
-/// The client reads an ordinary file itself, and again when the node has written a new cookie. A pipe can be read only once.
+/// The client reads an ordinary file itself, and again when the node has written a new cookie. A pipe can be read only
+/// once.
 fn cookie(path: &Path) -> Result<Auth, ContextError> {
     let is_ordinary = |found: fs::Metadata| found.is_dir() || (found.is_file() && found.len() <= MAX_COOKIE_BYTES);
     if fs::metadata(path).map_or(true, is_ordinary) {
@@ -501,7 +502,8 @@ pub(super) fn is_this_machine(url: &str) -> bool {
 /// A node of this machine accepts a connection at once.
 const CONNECT_LIMIT: Duration = Duration::from_millis(500);
 
-/// This machine's own node, or where it would run: its default data directory says where it answers, and how to be let in.
+/// This machine's own node, or where it would run: its default data directory says where it answers, and how to be let
+/// in.
 pub(super) struct OwnNode {
     directory: PathBuf,
     /// Its configuration file; empty if there is none.
@@ -520,7 +522,8 @@ impl OwnNode {
         OwnNode { directory: moved.filter(runs_there).unwrap_or_else(|| usual.to_owned()), settings }
     }
 
-    /// Where it answers, if it runs. After a crash its file is still there, so this tries to connect. An address of another machine is never used.
+    /// Where it answers, if it runs. After a crash its file is still there, so this tries to connect. An address of
+    /// another machine is never used.
     pub fn url(&self) -> Option<String> {
         let node = NodeFile::read(&self.directory)?;
         let address = &node.rpc_to_call();
@@ -528,7 +531,8 @@ impl OwnNode {
         answers.then(|| node.rpc_url())
     }
 
-    /// What a node of this machine at `url` wants. A password lasts longer than a cookie, so only the very node gets it.
+    /// What a node of this machine at `url` wants. A password lasts longer than a cookie, so only the very node gets
+    /// it.
     pub fn auth(&self, url: &str) -> Auth {
         let setting = |key: &str| Some(self.settings.get(key)?.as_str()?.to_owned());
         let account = setting("rpc-user").zip(setting("rpc-password"));
@@ -551,7 +555,8 @@ pub enum ConfigError {
     Unwritable(#[from] FileError),
 }
 
-/// The settings beside a wallet, `FILE.toml`: its network and its nodes. They contain no secret but an account at a proxy, and people may edit them.
+/// The settings beside a wallet, `FILE.toml`: its network and its nodes. They contain no secret but an account at a
+/// proxy, and people may edit them.
 ///
 /// ```toml
 /// network = "network.toml"          # or mainnet, testnet, devnet; files relative to this one
@@ -651,10 +656,11 @@ impl Config {
         Ok(config)
     }
 
-    /// Writes the settings of the wallet `wallet`. Paths below its directory are written relative to it, so that the whole directory can move.
+    /// Writes the settings of the wallet `wallet`. Paths below its directory are written relative to it, so that the
+    /// whole directory can move.
     ///
-    /// If the file has the same settings already, it stays as it is. If it has others, its old text is kept below the new settings as a comment: the
-    /// owner may have written notes there, or nodes that they need again.
+    /// If the file has the same settings already, it stays as it is. If it has others, its old text is kept below the
+    /// new settings as a comment: the owner may have written notes there, or nodes that they need again.
     pub fn save(&self, wallet: &Path) -> Result<(), ConfigError> {
         let directory = folder_of(wallet);
         let path = Config::path_for(wallet);
@@ -716,7 +722,8 @@ fn read(path: &Path) -> Result<Option<(String, Config)>, ConfigError> {
     let path = path.to_owned();
     let text = match read_text(&path, MAX_SETTINGS_BYTES) {
         Ok(text) => text,
-        // A link that leads nowhere is no missing file: perhaps a disk is missing, and with it the proxy that hides the wallet.
+        // A link that leads nowhere is no missing file: perhaps a disk is missing, and with it the proxy that hides the
+        // wallet.
         Err(error) if error.kind() == io::ErrorKind::NotFound && !path.is_symlink() => return Ok(None),
         Err(source) => return Err(ConfigError::Unreadable { path, source }),
     };

@@ -245,7 +245,8 @@ pub(super) fn warn_of_drops(
     drops
 }
 
-/// Shows the summary and asks, unless there is nothing to ask. Afterwards the summary is empty if the owner has seen it.
+/// Shows the summary and asks, unless there is nothing to ask. Afterwards the summary is empty if the owner has seen
+/// it.
 pub(super) fn agree(notices: &Notices, summary: &mut String, question: &str, consent: Consent) -> Result<()> {
     if consent.yes || consent.dry_run {
         return Ok(());

@@ -1,6 +1,6 @@
-//! An unconfirmed payment can be replaced by another one that spends the same coins (replace-by-fee). Nodes accept the new one only if it pays a
-//! higher fee, and only one of the two can ever be confirmed. `wallet bump` makes the same payment again, and `wallet cancel` pays the coins to the
-//! wallet itself.
+//! An unconfirmed payment can be replaced by another one that spends the same coins (replace-by-fee). Nodes accept the
+//! new one only if it pays a higher fee, and only one of the two can ever be confirmed. `wallet bump` makes the same
+//! payment again, and `wallet cancel` pays the coins to the wallet itself.
 //!
 //! `wallet speed-up` leaves the payment as it is: the wallet spends what it brought, to itself, with a fee that is enough for both (child pays for
 //! parent). Miners can include the child only together with its parent. So this works for payments from others as well.
@@ -77,7 +77,8 @@ impl<'a> Replacing<'a> {
         &self.options.paying.fee
     }
 
-    /// Plans the new payment. A fee rate that the owner named is kept or refused. An estimate is raised as far as nodes demand.
+    /// Plans the new payment. A fee rate that the owner named is kept or refused. An estimate is raised as far as nodes
+    /// demand.
     fn plan(&self, request: &Request, coins: &[OwnedCoin]) -> Result<(Payment, ChosenRate), WalletError> {
         let (payment, least) = plan_replacement(request, coins, &self.to_beat)?;
         if least == request.rate {
@@ -100,7 +101,8 @@ impl<'a> Replacing<'a> {
     }
 }
 
-/// The coins that the payment spends, and others that it could add. Fails if they are somebody else's, or if this wallet alone cannot spend them.
+/// The coins that the payment spends, and others that it could add. Fails if they are somebody else's, or if this
+/// wallet alone cannot spend them.
 fn find_coins(
     online: &mut OnlineWallet,
     snapshot: &Snapshot,
@@ -127,15 +129,16 @@ fn find_coins(
     Ok((spent, spendable))
 }
 
-/// Confirmed coins that the payment does not spend. Unconfirmed ones might depend on what the replacement throws out of the mempool.
+/// Confirmed coins that the payment does not spend. Unconfirmed ones might depend on what the replacement throws out of
+/// the mempool.
 fn others(wallet: &Wallet, snapshot: &Snapshot, waiting: &WaitingPayment) -> Vec<OwnedCoin> {
     let mut coins = wallet.spendable(snapshot);
     coins.retain(|coin| coin.height.is_some() && !spends(&waiting.transaction, coin.outpoint));
     coins
 }
 
-/// The higher fee comes from the change and from other coins. If these are not enough, and after `send … max`, only the recipient's amount is left.
-/// If the wallet has paid only itself, the fee comes from that payment first.
+/// The higher fee comes from the change and from other coins. If these are not enough, and after `send … max`, only the
+/// recipient's amount is left. If the wallet has paid only itself, the fee comes from that payment first.
 pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let txid = options.change.payment.resolve(context)?;
     let consent = options.change.paying.consent;
@@ -200,7 +203,8 @@ fn if_short<T>(
     }
 }
 
-/// The same request, but one recipient gets what is left: the one who got that before (`max`), else the one who gets the most.
+/// The same request, but one recipient gets what is left: the one who got that before (`max`), else the one who gets
+/// the most.
 fn from_payment_of(request: &Request, max_to: Option<LockHash>) -> Request {
     let mut request = request.clone();
     let last = request.recipients.iter_mut().max_by_key(|recipient| (Some(recipient.to) == max_to, recipient.amount));
@@ -220,7 +224,8 @@ fn explain(error: WalletError, is_from_payment: bool) -> WalletError {
     }
 }
 
-/// The change output of a payment. A payment with a single output has none: if that output is the wallet's own, the wallet paid itself.
+/// The change output of a payment. A payment with a single output has none: if that output is the wallet's own, the
+/// wallet paid itself.
 fn change_of(
     wallet: &mut Wallet,
     waiting: &WaitingPayment,
@@ -243,7 +248,8 @@ fn change_of(
     Ok(None)
 }
 
-/// Whether nobody else receives anything: after `wallet cancel` and `wallet coins merge`, and if the owner has paid an address of this wallet.
+/// Whether nobody else receives anything: after `wallet cancel` and `wallet coins merge`, and if the owner has paid an
+/// address of this wallet.
 fn pays_itself(wallet: &mut Wallet, waiting: &WaitingPayment, spendable: &SpendableCoins) -> Result<bool, WalletError> {
     for output in &waiting.transaction.outputs {
         if output.lock != spendable.change_to && wallet.path_of(&output.lock)?.is_none() {
@@ -341,8 +347,8 @@ fn replace(old: Replacing<'_>) -> Result<Printed> {
         let all = Request::all_to(old.spendable.change_to, old.rate.rate, old.fee().limit());
         old.plan(&Request { must_spend, input_size, ..all }, &[])
     };
-    // All coins of the payment. One of them would be enough to make this payment impossible, but not an earlier one that it has replaced:
-    // `wallet bump` may have added the very coin.
+    // All coins of the payment. One of them would be enough to make this payment impossible, but not an earlier one
+    // that it has replaced: `wallet bump` may have added the very coin.
     let planned = match plan(old.spent.clone()) {
         // They cannot pay the fee: another coin helps.
         Err(WalletError::Payment(PaymentError::Selection(_))) => {
