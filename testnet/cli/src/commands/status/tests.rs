@@ -114,8 +114,8 @@ fn narrow_terminals_keep_every_number() {
     let mut report = report();
     report.nodes[0].pid = Some(4_194_303);
     let all = table(&report, Colours::new(false));
-    assert!(all.iter().any(|line| line.chars().count() > 78));
-    for (columns, address) in [(78, " 127.0.0.1:40001 "), (74, " 127.0.0.1:40001 "), (67, " :40001 ")] {
+    assert!(all.iter().any(|line| line.chars().count() > 80));
+    for (columns, address) in [(80, " 127.0.0.1:40001 "), (76, " 127.0.0.1:40001 "), (67, " :40001 ")] {
         let table = table_within(&report, Colours::new(false), columns);
         assert!(table.iter().all(|line| line.chars().count() <= columns), "{table:#?}");
         assert!(table[1].contains(address) && table[1].ends_with("  4194303"), "{table:#?}");
