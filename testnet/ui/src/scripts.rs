@@ -9,7 +9,7 @@
 
 use std::collections::BTreeSet;
 
-/// What `export` may stand before.
+/// The keywords that may follow `export`.
 const DECLARATIONS: [&str; 5] = ["const ", "function ", "function* ", "async function ", "class "];
 
 /// A module.

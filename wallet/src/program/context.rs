@@ -722,8 +722,8 @@ fn read(path: &Path) -> Result<Option<(String, Config)>, ConfigError> {
     let path = path.to_owned();
     let text = match read_text(&path, MAX_SETTINGS_BYTES) {
         Ok(text) => text,
-        // A link that leads nowhere is no missing file: perhaps a disk is missing, and with it the proxy that hides the
-        // wallet.
+        // A missing file is fine, but a broken link is an error: it may lead to a disk that is not mounted, with
+        // settings that name the proxy that hides the wallet.
         Err(error) if error.kind() == io::ErrorKind::NotFound && !path.is_symlink() => return Ok(None),
         Err(source) => return Err(ConfigError::Unreadable { path, source }),
     };

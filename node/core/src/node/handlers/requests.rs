@@ -219,7 +219,8 @@ impl Node {
         self.chain.height_of(hash).is_some_and(|height| height.get().saturating_add(depth) < tip)
     }
 
-    /// The answer, and how many filters were made for it. It may be empty: a wallet on a replaced branch is no liar.
+    /// The answer, and how many filters were made for it. It may be empty, because an honest wallet can ask about a
+    /// branch that a reorg has replaced.
     fn filters_for(&mut self, request: &FilterRequest) -> (Message, u64) {
         let made_before = self.chain.filters_made();
         let answer = if request.headers_only { self.filter_headers(request) } else { self.filters(request) };

@@ -20,7 +20,8 @@ fn pump(node: &mut Node, store: &MemoryStore) {
 
 #[test]
 fn transactions_wait_for_the_end_of_a_reorganisation() {
-    let (params, store) = (params(), MemoryStore::new());
+    let params = params();
+    let store = MemoryStore::new();
     let mut node = Node::new(NodeConfig::default(), params.clone(), Box::new(store.clone()), 1, now()).unwrap();
     pump(&mut node, &store);
     let branch = |count, number| branch_on(&params, &params.genesis().header, Height::GENESIS, count, number);

@@ -45,7 +45,8 @@ fn a_large_change_is_urgent() {
 
 #[test]
 fn a_sudden_change_is_told_soon() {
-    let (now, mut random) = (Timestamp::from_seconds(1_000), Random::new(1));
+    let now = Timestamp::from_seconds(1_000);
+    let mut random = Random::new(1);
     let mut filter = PeerFeeFilter::default();
     assert_eq!(filter.tell(rate(1_024), false, now, &mut random), Some(rate(1_024)));
     assert_eq!((filter.tell(rate(1_024), false, now, &mut random), filter.next_at), (None, None), "nothing can change");
