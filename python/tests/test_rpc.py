@@ -136,6 +136,8 @@ def test_answers_have_their_types(net: Network) -> None:
         ("getblocktemplate", ()),
         ("getmininginfo", ()),
         ("getnetworkhashps", ()),
+        ("getmempoolqueue", ()),
+        ("setblockcap", ()),
         ("setmininglimit", (0,)),
         ("submitblock", (node.rpc.getblock(tip, 0),)),
         ("getaddresshistory", (query,)),

@@ -372,6 +372,31 @@ class Chunk(TypedDict):
     txs: list[str]
 
 
+class QueuedTransaction(TypedDict):
+    """A transaction of a `QueuedBlock`, with the fee rate of its chunk."""
+
+    txid: str
+    feerate: int
+
+
+class QueuedBlock(TypedDict):
+    """A block of a `MempoolQueue`. It lists its first 100 transactions."""
+
+    count: int
+    bytes: int
+    maxfeerate: int
+    minfeerate: int
+    transactions: list[QueuedTransaction]
+
+
+class MempoolQueue(TypedDict):
+    """The answer to `getmempoolqueue`."""
+
+    size: int
+    blockcap: int | None
+    blocks: list[QueuedBlock]
+
+
 class SavedMempool(TypedDict):
     """The answer to `savemempool`."""
 
@@ -863,6 +888,10 @@ class Rpc:
         """Size of the mempool, its limit and least fee rate."""
         return self("getmempoolinfo")
 
+    def getmempoolqueue(self) -> MempoolQueue:
+        """The mempool as the blocks that would confirm it, if no other transactions came."""
+        return self("getmempoolqueue")
+
     @overload
     def getrawmempool(self, verbose: Literal[False] = False) -> list[str]: ...
 
@@ -974,6 +1003,10 @@ class Rpc:
     def getstratuminfo(self) -> StratumInfo:
         """The Stratum server's miners: shares, hash rates, blocks."""
         return self("getstratuminfo")
+
+    def setblockcap(self, size: int | None = None) -> None:
+        """Limits the bytes of transactions in the blocks that this node builds. None removes the limit."""
+        self("setblockcap", size)
 
     def setmininglimit(self, hashespersec: float | None = None) -> OwnMiner:
         """Changes the highest hash rate of the node's own miner: 0 pauses it, None removes the limit."""

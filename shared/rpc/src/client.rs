@@ -25,7 +25,7 @@ use crate::chain::{BlockInfo, BlockchainInfo, ChainTip, DeploymentsInfo, HeaderI
 use crate::error::{INVALID_ADDRESS_OR_KEY, RpcError};
 use crate::fate::{Found, TransactionFate};
 use crate::jsonrpc::{Request, Response};
-use crate::mempool::{FeeEstimate, MempoolEntry, MempoolInfo};
+use crate::mempool::{FeeEstimate, MempoolEntry, MempoolInfo, MempoolQueue};
 use crate::mining::{BlockTemplate, MiningInfo, OwnMiner, TemplateRequest};
 use crate::network::{NetworkInfo, PeerInfo};
 use crate::node_file::{self, NodeFile};
@@ -429,6 +429,7 @@ calls! {
     mempool_info() -> MempoolInfo = "getmempoolinfo" [];
     mempool_ids() -> Vec<Txid> = "getrawmempool" [false];
     mempool_entry(txid: &Txid) -> MempoolEntry = "getmempoolentry" [txid];
+    mempool_queue() -> MempoolQueue = "getmempoolqueue" [];
     estimate_fee(blocks: u32) -> FeeEstimate = "estimatesmartfee" [blocks];
     transaction(txid: &Txid) -> TransactionInfo = "getrawtransaction" [txid, 1];
     transaction_fate(txid: &Txid, output: Option<u32>) -> TransactionFate = "gettransactionfate" [txid, output];
@@ -453,6 +454,8 @@ calls! {
     generate(blocks: u32, to: &Address) -> Vec<BlockHash> = "generatetoaddress" [blocks, to];
     /// Hashes a second, 0 to rest, `None` for no limit. Returns what the miner does now.
     set_mining_limit(limit: Option<f64>) -> OwnMiner = "setmininglimit" [limit];
+    /// Bytes of transactions, `None` for no cap.
+    set_block_cap(bytes: Option<u64>) -> () = "setblockcap" [bytes];
 
     /// Returns how many seconds the node's date is ahead of the machine's clock now.
     set_clock_ahead(seconds: u32) -> u64 = "setclockahead" [seconds];

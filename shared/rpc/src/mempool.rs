@@ -104,6 +104,78 @@ pub struct MempoolChunk {
     pub txs: Vec<Txid>,
 }
 
+/// `getmempoolqueue`: the mempool as the blocks that would confirm it, if no other transactions came.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct MempoolQueue {
+    /// The number of transactions in the mempool. The blocks of a large mempool have fewer.
+    pub size: u64,
+    /// The most bytes of transactions that this node puts into a block, if `setblockcap` has set that.
+    pub blockcap: Option<u64>,
+    /// The next block first.
+    pub blocks: Vec<QueuedBlock>,
+}
+
+/// A block of a [`MempoolQueue`]. Each fee rate is that of a whole chunk.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct QueuedBlock {
+    /// The number of its transactions.
+    pub count: u64,
+    /// Their encoded bytes.
+    pub bytes: u64,
+    /// The fee rate of its first transaction.
+    pub maxfeerate: FeeRate,
+    /// The fee rate of its last transaction.
+    pub minfeerate: FeeRate,
+    /// The first [`QueuedBlock::LISTED`] of them, the highest fee rate first.
+    pub transactions: Vec<QueuedTransaction>,
+}
+
+/// A transaction of a [`QueuedBlock`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct QueuedTransaction {
+    /// Its id.
+    pub txid: Txid,
+    /// The fee rate of its chunk.
+    pub feerate: FeeRate,
+}
+
+impl MempoolQueue {
+    /// A queue with these fields.
+    pub fn new(size: u64, blockcap: Option<u64>, blocks: Vec<QueuedBlock>) -> MempoolQueue {
+        MempoolQueue { size, blockcap, blocks }
+    }
+
+    /// Whether some transactions do not fit into the next block.
+    pub fn is_congested(&self) -> bool {
+        self.blocks.len() > 1
+    }
+}
+
+impl QueuedBlock {
+    /// A block lists at most this many transactions.
+    pub const LISTED: usize = 100;
+
+    /// A block with all these transactions, the highest fee rate first.
+    pub fn new(mut transactions: Vec<QueuedTransaction>, bytes: u64) -> QueuedBlock {
+        let count = transactions.len() as u64;
+        let maxfeerate = transactions.first().map_or(FeeRate::ZERO, |first| first.feerate);
+        let minfeerate = transactions.last().map_or(FeeRate::ZERO, |last| last.feerate);
+
+        transactions.truncate(Self::LISTED);
+        QueuedBlock { count, bytes, maxfeerate, minfeerate, transactions }
+    }
+}
+
+impl QueuedTransaction {
+    /// A transaction with these fields.
+    pub fn new(txid: Txid, feerate: FeeRate) -> QueuedTransaction {
+        QueuedTransaction { txid, feerate }
+    }
+}
+
 /// `savemempool`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedMempool {

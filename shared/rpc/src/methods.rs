@@ -152,10 +152,11 @@ methods! {
         Operator "verifychain" [optional("checklevel"), optional("nblocks")] "Checks the last `nblocks` blocks of the store again (default 6; 0 means all), at a level from 0 to 4."
     }
     Mempool {
-        Read "estimatesmartfee" [required("conf_target"), optional("estimate_mode")] "The fee rate with which a transaction should confirm within `conf_target` blocks."
+        Read "estimatesmartfee" [required("conf_target"), optional("estimate_mode")] "The fee rate with which a transaction should confirm within `conf_target` blocks. While the next block is full, it is at least that block's median rate."
         Read "getmempoolcluster" [required("txid")] "The transactions of its cluster (those connected to it as parents or children), in the order of mining."
         Read "getmempoolentry" [required("txid")] "One unconfirmed transaction: fees, size, ancestors and descendants."
         Read "getmempoolinfo" [] "Size of the mempool, its limit and its minimum fee rate."
+        Read "getmempoolqueue" [] "The mempool as the next blocks, up to 16 or 4 MB: the fee rates of each, and its first 100 transactions. `blockcap` is what `setblockcap` has set."
         Read "getrawmempool" [optional("verbose")] "Ids of all unconfirmed transactions, or their entries."
         Operator "savemempool" [] "Saves the mempool and the fee estimator's record for the next start."
         Wallet "testmempoolaccept" [required("rawtxs"), optional("maxfeerate")] "Checks whether the mempool would accept these transactions together, without adding them. One may spend outputs of those before it, and is refused if it conflicts with them."
@@ -187,6 +188,7 @@ methods! {
         Read "getmininginfo" [] "Difficulty, hash rate, the node's own miner."
         Read "getnetworkhashps" [optional("nblocks"), optional("height")] "The network's hash rate, estimated from the last blocks' work and times."
         Read "getstratuminfo" [] "The Stratum server's miners: shares, hash rates, blocks."
+        Operator "setblockcap" [optional("size")] "Limits the bytes of transactions in the blocks that this node builds, until it restarts; null removes the limit. The package with the highest fee rate always gets in. Like Bitcoin Core's `-blockmaxweight`, it is not a consensus rule."
         Mining "setmininglimit" [optional("hashespersec")] "Limits the hash rate of the node's own miner: 0 pauses it, null removes the limit. Returns what `getmininginfo` has as `miner`."
         Mining "submitblock" [required("hexdata"), optional("dummy")] "Adds a block to the chain. Returns null, or why it is refused."
     }

@@ -13,7 +13,7 @@
 //!
 //! Transactions that spend each other's outputs form a *cluster*. Each cluster is kept in the order in which a miner
 //! earns most, split into *chunks* that are best mined together. The best chunks are mined first, and the worst are
-//! evicted first.
+//! evicted first. [`queue`] cuts that order into the next blocks.
 
 pub mod accept;
 pub(crate) mod cluster;
@@ -21,6 +21,7 @@ pub mod estimate;
 mod follow;
 pub mod package;
 pub mod pool;
+pub mod queue;
 mod replace;
 
 use std::ops::Deref;
@@ -82,6 +83,7 @@ pub struct Mempool {
     removed: RemovedTransactions,
     /// The chain's tip for which everything here is valid.
     tip: BlockHash,
+    block_cap: Option<usize>,
 }
 
 impl Deref for Mempool {
@@ -101,6 +103,7 @@ impl Mempool {
             estimator: Estimator::default(),
             removed: RemovedTransactions::default(),
             tip,
+            block_cap: None,
         }
     }
 

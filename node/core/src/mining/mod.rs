@@ -7,7 +7,7 @@ use std::iter;
 use std::sync::Arc;
 
 use tally_consensus::subsidy::subsidy;
-use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
+use tally_primitives::block::{Block, Header};
 use tally_primitives::filter_commitment::FilterCommitment;
 use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot, Wtxid};
 use tally_primitives::merkle;
@@ -20,6 +20,8 @@ use crate::input::WallClock;
 use crate::mempool::cluster::{Cluster, Set, compare_rates};
 use crate::mempool::pool::{ALONE, ChunkKey, Pool};
 use crate::mempool::{Entry, Mempool};
+
+pub use crate::mempool::queue::RESERVED_SIZE;
 
 /// A block without its coinbase and its proof of work.
 #[derive(Debug, Clone)]
@@ -43,11 +45,8 @@ pub struct BlockTemplate {
     pub transactions: Vec<Entry>,
 }
 
-/// Bytes reserved for the header, the number of transactions, and a coinbase with about twenty outputs.
-pub const RESERVED_SIZE: usize = 1_088;
-
 impl BlockTemplate {
-    /// The block on top of the chain's tip that pays most.
+    /// The block on top of the chain's tip that pays most, within the mempool's [cap](Mempool::block_cap).
     ///
     /// It has only a coinbase while a long reorganisation is under way, since the mempool's transactions were checked
     /// for another tip.
@@ -56,7 +55,7 @@ impl BlockTemplate {
         let height = tip.height.next();
         let bits = chain.next_bits();
         let transactions = match mempool.is_in_step(chain) {
-            true => select(mempool, MAX_BLOCK_SIZE - RESERVED_SIZE),
+            true => select(mempool, mempool.next_block_room()),
             false => Vec::new(),
         };
         let fees = transactions.iter().map(|transaction| transaction.fee);
@@ -119,6 +118,7 @@ struct Origin {
     tip: BlockHash,
     /// The changes of the mempool, if it is in step with the chain.
     changes: Option<u64>,
+    block_room: usize,
     clock: WallClock,
     second: u32,
 }
@@ -133,8 +133,13 @@ impl TemplateCache {
         build: impl FnOnce() -> BlockTemplate,
     ) -> Arc<BlockTemplate> {
         let changes = mempool.is_in_step(chain).then_some(mempool.changes);
-        let origin =
-            Origin { tip: chain.tip().hash, changes, clock: chain.clock(), second: chain.date(now).as_seconds() };
+        let origin = Origin {
+            tip: chain.tip().hash,
+            changes,
+            block_room: mempool.block_room(),
+            clock: chain.clock(),
+            second: chain.date(now).as_seconds(),
+        };
         self.0.take_if(|(last, _)| *last != origin);
         Arc::clone(&self.0.get_or_insert_with(|| (origin, Arc::new(build()))).1)
     }

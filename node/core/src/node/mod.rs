@@ -353,6 +353,11 @@ impl Node {
         template
     }
 
+    /// Limits the bytes of transactions in templates: see [`Mempool::block_cap`].
+    pub fn set_block_cap(&mut self, bytes: Option<usize>) {
+        self.mempool.set_block_cap(bytes);
+    }
+
     /// How far the times of the newest blocks are behind the date, because a local testnet leaves out its pauses.
     pub fn clock_behind_seconds(&self) -> u32 {
         self.network_clock.map_or(0, |clock| clock.seconds_behind)

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use tally_consensus::subsidy::subsidy;
 use tally_node_core::mempool::RelayPolicy;
+use tally_node_core::mempool::queue::QueuedBlock;
 use tally_node_core::mining::TemplateCache;
 use tally_node_core::testing::{allocations, lock_of, mine_template, now, outputs_of, pay_on, rich_key, split};
 use tally_primitives::block::MAX_BLOCK_SIZE;
-use tally_primitives::units::{Amount, Height, Timestamp};
+use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 
 use super::Bench;
 
@@ -132,4 +133,64 @@ fn a_child_pays_for_its_parent() {
     assert_eq!(payer_at, Some(1));
     assert!(place(child.txid()).is_some() && place(rich_child.txid()).is_some(), "their parent is paid for now");
     bench.audit();
+}
+
+/// Sends one payment for each fee, each from a coin of its own. All have the same size.
+fn send_payments(bench: &mut Bench, fees: &[u64]) -> usize {
+    let params = bench.chain.chain.params().clone();
+    let mut size = 0;
+    for (coin, fee) in allocations(&params).iter().zip(fees) {
+        size = bench.send(&pay_on(&params, coin, *fee)).unwrap().size;
+    }
+    size
+}
+
+#[test]
+fn a_cap_leaves_the_cheapest_payments_waiting() {
+    let mut bench = bench();
+    let mut cache = TemplateCache::default();
+    let mut fees = |bench: &Bench| cache.get(&bench.chain.chain, &bench.pool, bench.now, || bench.template()).fees();
+    let size = send_payments(&mut bench, &[1_000, 5_000, 2_000, 4_000, 3_000]);
+    assert_eq!(fees(&bench), Amount::from_notches(15_000));
+
+    bench.pool.set_block_cap(Some(2 * size + 10));
+    assert_eq!(fees(&bench), Amount::from_notches(9_000));
+
+    let fees_of =
+        |block: QueuedBlock<'_>| Vec::from_iter(block.transactions.iter().map(|it| it.entry.fee.to_notches()));
+    let queue: Vec<Vec<u64>> = bench.pool.queue().map(fees_of).collect();
+    assert_eq!(queue, [vec![5_000, 4_000], vec![3_000, 2_000], vec![1_000]]);
+
+    bench.pool.set_block_cap(None);
+    assert_eq!(fees(&bench), Amount::from_notches(15_000));
+    assert_eq!(bench.pool.queue().count(), 1);
+}
+
+#[test]
+fn the_best_package_is_mined_however_large() {
+    let mut bench = bench();
+    let params = bench.chain.chain.params().clone();
+    send_payments(&mut bench, &[2_000]);
+    let parent = split(&params, &allocations(&params)[1], 50, 3_000);
+    let child = pay_on(&params, &outputs_of(&parent)[0], 90_000);
+    bench.send(&parent).unwrap();
+    bench.send(&child).unwrap();
+
+    bench.pool.set_block_cap(Some(300));
+
+    let mined = Vec::from_iter(bench.template().transactions.iter().map(|entry| entry.txid));
+    assert_eq!(mined, [parent.txid(), child.txid()]);
+    assert_eq!(Vec::from_iter(bench.pool.queue().map(|block| block.transactions.len())), [2, 1]);
+}
+
+#[test]
+fn a_full_next_block_raises_the_advised_rate() {
+    let mut bench = bench();
+    let size = send_payments(&mut bench, &[1_000, 5_000, 2_000, 4_000, 3_000]);
+    assert_eq!(bench.pool.advised_rate(6), None, "everything fits into the next block");
+
+    bench.pool.set_block_cap(Some(3 * size));
+
+    assert_eq!(bench.pool.advised_rate(6), Some(FeeRate::of(Amount::from_notches(4_000), size)));
+    assert_eq!(bench.pool.estimate(6), None, "no block has confirmed anything yet");
 }

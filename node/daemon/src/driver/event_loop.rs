@@ -94,6 +94,7 @@ impl EventLoop {
     /// Runs a call, and replies only after its result is stored.
     fn run_call(&mut self, now: Timestamp, task: Task) -> Result<(), Halt> {
         let reply = task(&mut self.core, now);
+        self.publisher.publish_block_cap(self.core.node.mempool().block_cap());
 
         let has_committed = self.pump()?;
         if has_committed {

@@ -21,6 +21,7 @@ pub(super) struct Publisher {
     work: watch::Sender<WorkStamp>,
     status: watch::Sender<ChainStatus>,
     status_published_at: Instant,
+    block_cap: Option<usize>,
 }
 
 /// The reading side of a [`Publisher`].
@@ -39,6 +40,7 @@ impl Publisher {
             work: watch::Sender::new(WorkStamp { tip: chain.tip().hash, sequence: 0, clock: chain.clock() }),
             status: watch::Sender::new(ChainStatus::of(chain)),
             status_published_at: Instant::now(),
+            block_cap: None,
         }
     }
 
@@ -75,6 +77,14 @@ impl Publisher {
             work.sequence += 1;
             true
         });
+    }
+
+    /// Wakes the miners if somebody has changed the cap, because their templates are too large or too small.
+    pub fn publish_block_cap(&mut self, block_cap: Option<usize>) {
+        if self.block_cap != block_cap {
+            self.block_cap = block_cap;
+            self.work.send_modify(|work| work.sequence += 1);
+        }
     }
 
     pub fn publish_status(&mut self, chain: &Chain) {
@@ -134,7 +144,7 @@ impl ChainStatus {
 pub struct WorkStamp {
     /// When the tip changes, work on the old template is lost.
     pub tip: BlockHash,
-    /// Counts changes of the mempool and of the clock. After one, a new template may have more fees or another time.
+    /// Counts changes of the mempool, the block cap and the clock. After one, a new template may have more fees or another time.
     pub sequence: u64,
     /// The node refuses blocks that are too far ahead of this clock.
     pub clock: WallClock,

@@ -33,7 +33,7 @@ fn only_the_owner_may_change_the_node() {
     let limited = rights("read wallet mining pages");
     let refused: Vec<_> = METHODS.iter().map(|method| method.name).filter(|method| !limited.allow(method)).collect();
     let changing = "invalidateblock reconsiderblock verifychain savemempool addnode disconnectnode getarrivals \
-        setban setclockahead stop";
+        setban setblockcap setclockahead stop";
     assert_eq!(refused.join(" "), changing);
     assert!(METHODS.iter().all(|method| Rights::all().allow(method.name)));
 }

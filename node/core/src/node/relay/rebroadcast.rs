@@ -22,7 +22,9 @@ const HOPS_PER_ROUND: u64 = 3;
 impl TransactionRelay {
     /// Begins a round if a new block of this size had room, and the last round is over.
     pub fn rebroadcast(&mut self, block_bytes: usize, mempool: &Mempool, now: Timestamp, random: &mut Random) {
-        let has_room = block_bytes * 10 <= MAX_BLOCK_SIZE * 9;
+        // A node with a cap expects the same of other miners.
+        let full_bytes = mempool.block_cap().unwrap_or(MAX_BLOCK_SIZE);
+        let has_room = block_bytes * 10 <= full_bytes * 9;
         if !has_room || self.rebroadcasts.round_ends.is_some_and(|end| now < end) {
             return;
         }

@@ -10,6 +10,7 @@ use tally_consensus::error::RuleId;
 use tally_kernels::{Prepared, kernel};
 use tally_node_core::chain::store::BlockStatus;
 use tally_node_core::chain::{BlockFate, Chain, ChainError};
+use tally_node_core::mempool::queue::MAX_BLOCK_ROOM;
 use tally_node_core::mining::BlockTemplate as CoreTemplate;
 use tally_primitives::address::Address;
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
@@ -112,6 +113,17 @@ pub(super) fn setmininglimit(context: &Context, arguments: &Arguments) -> Result
     miner.set_limit(limit).map_err(|error| RpcError::invalid_parameter(error.to_string()))?;
     tracing::info!(limit, "the miner has a new limit");
     json_of(&miner.read())
+}
+
+pub(super) async fn setblockcap(context: &Context, arguments: &Arguments) -> Result<Value> {
+    let bytes: Option<usize> = arguments.optional("size")?;
+    if let Some(bytes) = bytes.filter(|bytes| !(1..=MAX_BLOCK_ROOM).contains(bytes)) {
+        let message = format!("size must be from 1 to {MAX_BLOCK_ROOM} bytes, not {bytes}; null removes the cap");
+        return Err(RpcError::invalid_parameter(message));
+    }
+
+    context.node.call(move |core, _| core.node.set_block_cap(bytes)).await?;
+    Ok(Value::Null)
 }
 
 /// The longest duration of a long poll, so that the template's time stays current.

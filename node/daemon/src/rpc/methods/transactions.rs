@@ -20,7 +20,8 @@ use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{MISC_ERROR, RpcError, VERIFY_ERROR};
 use tally_rpc::jsonrpc;
 use tally_rpc::mempool::{
-    EntryFees, FeeEstimate, MempoolChunk, MempoolCluster, MempoolEntry, MempoolInfo, RawMempool, SavedMempool,
+    EntryFees, FeeEstimate, MempoolChunk, MempoolCluster, MempoolEntry, MempoolInfo, MempoolQueue, QueuedBlock,
+    QueuedTransaction, RawMempool, SavedMempool,
 };
 use tally_rpc::rules::Refusal;
 use tally_rpc::transaction::{
@@ -184,6 +185,10 @@ const MAX_LISTED: usize = 25;
 /// Number of entries that `getrawmempool` describes in one turn of the node's thread, which takes about 1 ms.
 const DESCRIBED_AT_A_TIME: usize = 500;
 
+/// `getmempoolqueue` ends after this many blocks, or when they have this many bytes.
+const MAX_QUEUED_BLOCKS: usize = 16;
+const MAX_QUEUED_BYTES: usize = 4 * MAX_BLOCK_SIZE;
+
 /// Default maximum fee rate in notches per 1,000 bytes, which protects against typing mistakes.
 const DEFAULT_MAX_FEE_RATE: u64 = 10_000_000;
 
@@ -208,6 +213,21 @@ pub(super) async fn getmempoolinfo(context: &Context) -> Result<Value> {
         }
     });
     json_of(&info.await?)
+}
+
+pub(super) async fn getmempoolqueue(context: &Context) -> Result<Value> {
+    let queue = context.node.call(|core, _| {
+        let mempool = core.node.mempool();
+        let count = (MAX_QUEUED_BYTES / mempool.block_room()).min(MAX_QUEUED_BLOCKS);
+
+        let blocks = mempool.queue().take(count).map(|block| {
+            let transactions =
+                block.transactions.iter().map(|queued| QueuedTransaction::new(queued.entry.txid, queued.rate));
+            QueuedBlock::new(transactions.collect(), block.bytes as u64)
+        });
+        MempoolQueue::new(mempool.len() as u64, mempool.block_cap().map(|cap| cap as u64), blocks.collect())
+    });
+    json_of(&queue.await?)
 }
 
 pub(super) async fn getrawmempool(context: &Context, arguments: &Arguments) -> Result<RawMempool> {
@@ -309,7 +329,7 @@ pub(super) async fn estimatesmartfee(context: &Context, arguments: &Arguments) -
     let estimate = context.node.call(move |core, now| {
         let mempool = core.node.mempool();
         // A full mempool refuses lower rates, even if they were enough before.
-        mempool.estimate(blocks).map(|rate| rate.max(mempool.min_fee_rate(now)))
+        mempool.advised_rate(blocks).map(|rate| rate.max(mempool.min_fee_rate(now)))
     });
     let feerate = estimate.await?;
     let errors = match feerate {

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::mempool::Entry;
-use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_primitives::flow::{self, CoinState};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
@@ -32,6 +31,8 @@ pub(super) struct MempoolPage {
     fees: Amount,
     memory: usize,
     min_fee_rate: FeeRate,
+    /// The bytes of transactions that this node puts into a block.
+    block_room: usize,
     /// Highest fee rates first.
     histogram: Vec<Bar>,
     /// Highest fee rates first.
@@ -93,6 +94,7 @@ impl MempoolPage {
             fees: sum(order.iter().map(|entry| entry.fee)),
             memory: picture.memory,
             min_fee_rate: picture.min_fee_rate,
+            block_room: picture.block_room,
             top: order.iter().take(LISTED).map(row).collect(),
             histogram: histogram(&picture.waiting),
         }
@@ -170,13 +172,13 @@ impl MempoolPage {
                                 }
                                 td.number { (parts::grouped(bar.transactions as u64)) }
                                 td.number { (parts::grouped(bar.bytes as u64)) }
-                                td.number { (format!("{:.2}", bar.bytes_from_here as f64 / MAX_BLOCK_SIZE as f64)) }
+                                td.number { (format!("{:.2}", bar.bytes_from_here as f64 / self.block_room as f64)) }
                             }
                         }
                     }
                 }
             }
-            p.faint { "Miners take the highest fee rates first. “Blocks to here” is the number of full blocks that this bar and all bars above it fill." }
+            p.faint { "Miners take the highest fee rates first. “Blocks to here” is the number of full blocks that this bar and all bars above it fill. This node puts " (parts::grouped(self.block_room as u64)) " bytes of transactions into a block." }
         }
     }
 
@@ -217,6 +219,7 @@ pub(super) struct Picture {
     pub(super) waiting: Vec<Entry>,
     pub(super) memory: usize,
     pub(super) min_fee_rate: FeeRate,
+    block_room: usize,
     stamp: WorkStamp,
     taken: Instant,
     cost: Duration,
@@ -268,6 +271,7 @@ fn take(core: &Core, now: Timestamp, stamp: WorkStamp) -> Picture {
         waiting: mempool.entries().cloned().collect(),
         memory: mempool.memory_usage(),
         min_fee_rate: mempool.min_fee_rate(now),
+        block_room: mempool.block_room(),
         stamp,
         taken: began,
         cost: began.elapsed(),

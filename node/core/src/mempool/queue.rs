@@ -1,0 +1,101 @@
+//! The mempool as a queue of blocks: which transactions would miners confirm first, if no others came?
+//!
+//! The chunks are taken in the order of their fee rates, and a block ends at the first chunk that does not fit. This is
+//! a forecast. A real template also fills the last bytes of a block with smaller transactions from further back.
+
+use std::iter;
+
+use tally_primitives::block::MAX_BLOCK_SIZE;
+use tally_primitives::units::FeeRate;
+
+use crate::mempool::{Entry, Mempool};
+
+/// Bytes reserved for the header, the number of transactions, and a coinbase with about twenty outputs.
+pub const RESERVED_SIZE: usize = 1_088;
+
+/// The bytes of transactions that a block of the largest size holds.
+pub const MAX_BLOCK_ROOM: usize = MAX_BLOCK_SIZE - RESERVED_SIZE;
+
+/// A block of the queue. It has at least one transaction.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct QueuedBlock<'a> {
+    /// The highest fee rate first, and parents before their children.
+    pub transactions: Vec<QueuedTransaction<'a>>,
+    pub bytes: usize,
+}
+
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct QueuedTransaction<'a> {
+    pub entry: &'a Entry,
+    /// That of its chunk, so a child that pays for its parent raises the parent's.
+    pub rate: FeeRate,
+}
+
+impl QueuedBlock<'_> {
+    /// The fee rate of the byte in the middle.
+    pub fn median_rate(&self) -> FeeRate {
+        let mut bytes = 0;
+        for transaction in &self.transactions {
+            bytes += transaction.entry.size;
+            if 2 * bytes >= self.bytes {
+                return transaction.rate;
+            }
+        }
+        FeeRate::ZERO
+    }
+}
+
+impl Mempool {
+    /// The most bytes of transactions that this node's miners put into a block, if its operator wants small blocks. It
+    /// is not a consensus rule: the node accepts larger blocks from others.
+    pub fn block_cap(&self) -> Option<usize> {
+        self.block_cap
+    }
+
+    pub fn set_block_cap(&mut self, bytes: Option<usize>) {
+        self.block_cap = bytes.map(|bytes| bytes.clamp(1, MAX_BLOCK_ROOM));
+    }
+
+    /// The bytes of transactions that a template holds: the cap, or else what the consensus rules allow.
+    pub fn block_room(&self) -> usize {
+        self.block_cap.unwrap_or(MAX_BLOCK_ROOM)
+    }
+
+    /// The room of the next block. The best chunk gets in even if it is larger than the cap. Otherwise no fee could
+    /// ever confirm it.
+    pub(crate) fn next_block_room(&self) -> usize {
+        let best_chunk = self.chunks.first().map_or(0, |chunk| chunk.size as usize);
+        self.block_room().max(best_chunk).min(MAX_BLOCK_ROOM)
+    }
+
+    /// The next blocks, the first one first. Only those that the caller takes cost time.
+    pub fn queue(&self) -> impl Iterator<Item = QueuedBlock<'_>> {
+        let room = self.block_room();
+        let mut chunks = self.chunks.iter().peekable();
+
+        iter::from_fn(move || {
+            let mut block = QueuedBlock { transactions: Vec::new(), bytes: 0 };
+            while let Some(chunk) =
+                chunks.next_if(|chunk| block.bytes == 0 || block.bytes + chunk.size as usize <= room)
+            {
+                let entries = self.chunk_numbers(chunk).into_iter().filter_map(|number| self.entry(number));
+                block.transactions.extend(entries.map(|entry| QueuedTransaction { entry, rate: chunk.rate() }));
+                block.bytes += chunk.size as usize;
+            }
+            (block.bytes > 0).then_some(block)
+        })
+    }
+
+    /// The fee rate to offer for a confirmation within this many blocks; `None` if nothing suggests one.
+    ///
+    /// [`Mempool::estimate`] knows only past blocks, so it is too low when a rush begins. While the next block is full,
+    /// the advice is therefore at least that block's median rate.
+    pub fn advised_rate(&self, blocks: u32) -> Option<FeeRate> {
+        let is_full = self.bytes() > self.block_room();
+        let next_block = if is_full { self.queue().next() } else { None };
+
+        self.estimate(blocks).max(next_block.map(|block| block.median_rate()))
+    }
+}
