@@ -37,6 +37,9 @@ pub enum Role {
     GuessedChange,
 }
 
+/// The memo of the background payments that `testnet crowd` makes. Pictures of the mempool mark all other payments.
+pub const CROWD_MEMO: &[u8] = b"crowd";
+
 /// People type amounts that are multiples of 0.001 TALLY. Change is what a fee leaves, and is seldom one.
 const ROUND_NOTCHES: u64 = 100_000;
 

@@ -29,12 +29,14 @@ use tally_testnet_core::refusal::Refusal;
 use crate::attack::{AttackProcess, attack_runs, is_running};
 use crate::class::Class;
 use crate::hub::Hub;
+use crate::rush_hour::RushHour;
 
 pub struct Controls {
     pub net: Arc<Testnet>,
     pub hub: Arc<Hub>,
     pub class: Option<Class>,
     pub attack: AttackProcess,
+    pub rush_hour: Arc<RushHour>,
     pub miner_speed: Mutex<MinerSpeed>,
 }
 
@@ -91,6 +93,10 @@ impl Controls {
                 self.set_speed(*factor)?;
                 Ok(Answer::Speed { factor: *factor, obstacles: self.net.obstacles() })
             }
+            // The crowd begins with a block on demand, which would change the race.
+            Action::Crowd { on: true } if is_running(&self.net.layout) => Err(attack_runs()),
+            Action::Crowd { on: true } => self.rush_hour.begin(),
+            Action::Crowd { on: false } => Ok(self.rush_hour.end()),
             Action::Offer { block, header, coinbase, payments } => {
                 let clients = self.hub.clients();
                 let changed = model::change_block(find_block(&clients, *block)?, header, coinbase, payments);
@@ -165,10 +171,14 @@ impl Controls {
     }
 
     fn mine(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
+        // The crowd pays between any two blocks, so the caller must ask again for the others.
+        let blocks = if self.rush_hour.is_on() { blocks.min(1) } else { blocks };
+
         let answer = self.net.generate(name, blocks)?;
         if let Answer::Mined { hash, blocks, .. } = answer {
             self.hub.with(|room, _| room.ordered(hash, blocks));
         }
+        self.rush_hour.pay_after_block_of(name);
         Ok(answer)
     }
 

@@ -16,6 +16,7 @@
 //! | [`observe`] | feeds that state from the nodes |
 //! | [`money`] | feeds it with the people's coins |
 //! | [`attack`] | the attack that the room starts, and what an attack reports |
+//! | [`rush_hour`] | small blocks, and a crowd that keeps paying |
 //! | [`class`] | the phones of a class: all that the control room knows of the course |
 //! | [`controls`] | carries out each control |
 //! | [`scene`] | undoes what a scene of the page has changed |
@@ -39,6 +40,7 @@ mod monitor;
 mod observe;
 pub mod remote;
 mod room;
+mod rush_hour;
 mod scene;
 mod server;
 pub mod visitors;

@@ -201,6 +201,7 @@ impl<'a> Session<'a> {
         self.has_traffic |= event.topic() == Some(Topic::Transactions);
         match &event {
             Event::BlockConnected { hash, .. } => self.untraced.push_back((PulseKind::Block, hash.to_string())),
+            Event::TransactionAccepted { txid, .. } if self.is_crowd_payment(txid) => {}
             Event::TransactionAccepted { txid, .. } => self.untraced.push_back((PulseKind::Payment, txid.to_string())),
             _ => {}
         }
@@ -355,6 +356,7 @@ impl<'a> Session<'a> {
         }
         let entries: BTreeMap<Txid, MempoolEntry> = self.client.call("getrawmempool", vec![json!(true)])?;
         let mut entries: Vec<(Txid, MempoolEntry)> = entries.into_iter().collect();
+        entries.retain(|(txid, _)| !self.is_crowd_payment(txid));
         entries.sort_by_key(|(_, entry)| entry.time);
         for (txid, entry) in entries.iter().rev().take(PAYMENTS_AT_ONCE).rev() {
             let size = u32::try_from(entry.vsize).unwrap_or(u32::MAX);
@@ -362,6 +364,10 @@ impl<'a> Session<'a> {
             self.observer.hub.with(|room, now_ms| room.waiting(node, *txid, entry.fees.base, size, now_ms));
         }
         Ok(())
+    }
+
+    fn is_crowd_payment(&self, txid: &Txid) -> bool {
+        self.observer.hub.with(|room, _| room.is_crowd_payment(txid))
     }
 
     fn wants(&self, hash: &BlockHash, height: Height) -> bool {

@@ -24,6 +24,7 @@ use crate::controls::Controls;
 use crate::hub::Hub;
 use crate::money::Money;
 use crate::observe::observe;
+use crate::rush_hour::RushHour;
 use crate::server::Server;
 
 /// An open control room. Dropping it closes it.
@@ -64,6 +65,7 @@ impl ControlRoom {
             hub: Arc::clone(&hub),
             class,
             attack: AttackProcess::default(),
+            rush_hour: RushHour::new(net, &hub),
             miner_speed: Mutex::default(),
         });
 
@@ -150,7 +152,8 @@ impl ControlRoom {
         if controls.attack.is_killed(&controls.net.layout) {
             controls.forget_unfinished_attack();
         }
-        let said = controls.attack.failure(&controls.net.layout)?;
+        let rush_hour_end = || controls.rush_hour.take_end().then(|| Said::plain("done.no-crowd"));
+        let said = controls.attack.failure(&controls.net.layout).or_else(rush_hour_end)?;
         let text = said.to_string();
         self.say(said);
         Some(text)

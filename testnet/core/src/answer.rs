@@ -28,6 +28,15 @@ pub enum Answer {
     NotSigned {
         refused: String,
     },
+    /// A rush hour lasts until block `last_height`. `funding` is the payment that has just begun it.
+    Crowd {
+        block_cap: u32,
+        last_height: Height,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        funding: Option<Txid>,
+        #[serde(flatten)]
+        obstacles: Obstacles,
+    },
     Paid(Payment),
     Speed {
         factor: f64,

@@ -102,6 +102,8 @@ pub enum Action<Who = String> {
         /// The share of their hash rates, from 0 to 1.
         factor: f64,
     },
+    /// Begins or ends a rush hour: a crowd keeps paying, and miners build small blocks.
+    Crowd { on: bool },
     /// Submits a changed block to all nodes, to show their answers.
     Offer {
         /// The original block.
@@ -216,6 +218,7 @@ impl Action {
             }
             Action::Share { node, share } => ("done.share", json!({ "node": node, "share": share })),
             Action::Speed { factor } => return speed(*factor, answer),
+            Action::Crowd { .. } => return crowd(answer),
             Action::Cut { a, b } => ("done.cut", json!({ "a": a, "b": b })),
             Action::Slow { a, b, seconds } if *seconds <= 0.0 => ("done.quick", json!({ "a": a, "b": b })),
             Action::Slow { a, b, seconds } => ("done.slow", json!({ "a": a, "b": b, "seconds": figure(*seconds) })),
@@ -254,6 +257,15 @@ fn mined(answer: &Answer) -> Said {
         Answer::Mined { height, blocks: 1, .. } => Said::new("done.block", json!({ "height": height })),
         Answer::Mined { height, blocks, .. } => Said::new("done.blocks", json!({ "n": blocks, "height": height })),
         _ => Said::plain("done.a-block"),
+    }
+}
+
+fn crowd(answer: &Answer) -> Said {
+    match answer {
+        Answer::Crowd { block_cap, last_height, .. } => {
+            Said::new("done.crowd", json!({ "bytes": block_cap, "height": last_height }))
+        }
+        _ => Said::plain("done.no-crowd"),
     }
 }
 

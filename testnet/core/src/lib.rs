@@ -12,6 +12,7 @@
 //! | [`topology`] | which nodes are linked |
 //! | [`words`] | counts for people |
 //! | [`coins`] | a person's coins, as real and simulated wallets report them |
+//! | [`crowd`] | the payments of a rush hour |
 //! | [`languages`] | all sentences, in each language |
 //! | [`state`] | whether the nodes agree, and whether blocks come |
 //! | [`refusal`] | why a request is refused |
@@ -23,6 +24,7 @@ pub mod answer;
 pub mod attack;
 pub mod coins;
 pub mod controls;
+pub mod crowd;
 pub mod languages;
 pub mod refusal;
 pub mod state;

@@ -4,6 +4,7 @@ mod map_order;
 mod partition;
 mod parts;
 mod relay;
+mod rush_hour;
 mod sync;
 mod upgrades;
 mod worlds;

@@ -14,6 +14,7 @@ use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::RemovalReason;
+use tally_rpc::mempool::MempoolQueue;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::attack::{AttackState, Eclipse, SelfishPool};
 use tally_testnet_core::languages::Said;
@@ -54,6 +55,9 @@ pub struct Snapshot {
     /// The current eclipse. Only a simulated network has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub eclipse: Option<Eclipse>,
+    /// The current rush hour. Only a real network has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crowd: Option<CrowdView>,
     /// The progress of the missions, the easiest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missions: Vec<MissionView>,
@@ -108,6 +112,15 @@ pub struct NodeView {
     /// The part of the world in which it is, if that decides how long messages take.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
+}
+
+/// A rush hour. The crowd's payments are only in the queue, and not among the [`PaymentView`]s.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CrowdView {
+    /// It ends with this block.
+    pub last_height: Height,
+    /// The mempool of the first node that answers.
+    pub queue: MempoolQueue,
 }
 
 /// A class whose phones take part.
@@ -380,6 +393,8 @@ pub enum Event {
     Selfish { selfish: Option<SelfishPool> },
     /// The new state of the eclipse; null when the victim has honest peers again.
     Eclipse { eclipse: Option<Eclipse> },
+    /// The new state of the rush hour; null when it is over.
+    Crowd { crowd: Option<CrowdView> },
     /// News about the newest change of the rules.
     Rules { new_rules: Option<NewRules> },
     /// News about the class, such as its votes.

@@ -2,6 +2,7 @@
 //! produces snapshots and events. Times are arguments, in milliseconds since the Unix epoch.
 
 mod coins;
+mod crowd;
 mod gossip;
 pub mod missions;
 mod payments;
@@ -26,6 +27,7 @@ use crate::model::{
     ClassView, Event, Intervals, LinkState, LinkView, NetworkView, NewRules, NodeView, PulseKind, Share, Snapshot,
     WalletView,
 };
+use crowd::Crowd;
 use gossip::Gossip;
 use missions::Missions;
 use payments::{Owners, Payments};
@@ -107,6 +109,7 @@ pub struct Room {
     gossip: Gossip,
     payments: Payments,
     owners: Owners,
+    crowd: Crowd,
     attack: Option<AttackState>,
     /// The blocks that only the attacker has, and those that only the selfish miner has.
     private: Private,
@@ -268,6 +271,7 @@ impl Room {
                 return Some(Ask::Block(hash, height));
             }
             NodeEvent::TipChanged { new, height, reorg_depth, .. } => self.tip(node, new, height, reorg_depth),
+            NodeEvent::TransactionAccepted { txid, .. } if self.is_crowd_payment(&txid) => self.count_mempool(node, 1),
             NodeEvent::TransactionAccepted { txid, fee, size, .. } => self.accepted(node, txid, fee, size, now_ms),
             NodeEvent::TransactionRemoved { txid, reason } => self.removed(node, &txid, reason),
             NodeEvent::PeerConnected { .. } | NodeEvent::PeerDisconnected { .. } => return Some(Ask::State),
@@ -456,6 +460,7 @@ impl Room {
             class: self.class.clone(),
             selfish: self.selfish.clone(),
             eclipse: self.eclipse.clone(),
+            crowd: self.crowd.view.clone(),
             missions: self.missions.views.clone(),
         }
     }

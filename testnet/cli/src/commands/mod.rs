@@ -3,6 +3,7 @@
 
 mod attack;
 mod control;
+mod crowd;
 mod down;
 mod examine;
 mod guard;
@@ -45,6 +46,7 @@ use tally_testnet_core::words::whole;
 
 use attack::AttackArgs;
 use control::MineArgs;
+use crowd::CrowdArgs;
 use down::DownArgs;
 use examine::ExamineArgs;
 use logs::LogsArgs;
@@ -101,7 +103,7 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Args, Error> {
 const GROUPS: &Groups = &[
     ("Run a network", &["up", "status", "down", "reset", "save"]),
     ("Look inside", &["open", "logs", "rpc"]),
-    ("Pay and mine", &["pay", "person", "mine", "speed", "limit"]),
+    ("Pay and mine", &["pay", "person", "mine", "crowd", "speed", "limit"]),
     (
         "Break it and mend it",
         &["attack", "stop-attack", "partition", "cut", "slow", "heal", "kill", "start", "restart", "upgrade"],
@@ -212,6 +214,8 @@ Examples:
         #[command(flatten)]
         common: CommonArgs,
     },
+    /// Begin a rush hour, in which fees decide who waits, or end it
+    Crowd(CrowdArgs),
     /// Cut the link between two nodes until it is healed
     #[command(after_help = "\
 Examples:
@@ -337,6 +341,7 @@ pub fn run(args: Args) -> Result<(), Error> {
         Command::Open(args) => return open::run(&args),
         Command::Logs(args) => return logs::run(&args),
         Command::Rpc(args) => return rpc::run(&args),
+        Command::Crowd(args) => return crowd::run(&args),
         Command::Mine(args) => return control::mine(&args),
         Command::Pay { amount, from, to, common } => (Action::Pay { from, to, amount, node: None }, common),
         Command::Limit { node, rate, common } => (Action::Limit { node, rate: rate as f64 }, common),

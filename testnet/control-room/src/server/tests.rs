@@ -31,6 +31,7 @@ use crate::access::{ControlFile, same_token};
 use crate::attack::AttackProcess;
 use crate::controls::Controls;
 use crate::hub::Hub;
+use crate::rush_hour::RushHour;
 use crate::visitors;
 
 mod explorers;
@@ -126,9 +127,12 @@ fn fixture_at(script: &str, is_closed: bool, public: Option<&str>) -> Fixture {
         miner: address(3),
     };
     let supervisor = Supervisor::start(&layout, vec![]).expect("nothing to start");
+    let net = Arc::new(Testnet::around(supervisor, programs, settings, 1));
+    let hub = Hub::new(setup, |_| Auth::None);
     let controls = Arc::new(Controls {
-        net: Arc::new(Testnet::around(supervisor, programs, settings, 1)),
-        hub: Hub::new(setup, |_| Auth::None),
+        rush_hour: RushHour::new(&net, &hub),
+        net,
+        hub,
         class: None,
         attack: AttackProcess::default(),
         miner_speed: Mutex::default(),

@@ -206,7 +206,7 @@ impl Room {
         }
     }
 
-    fn count_mempool(&mut self, node: usize, change: i64) {
+    pub(super) fn count_mempool(&mut self, node: usize, change: i64) {
         self.change_node(node, |view| view.mempool = view.mempool.saturating_add_signed(change));
     }
 }

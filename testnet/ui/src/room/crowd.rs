@@ -1,0 +1,38 @@
+//! A rush hour. The page draws its queue, but the crowd's payments must not push those of people out of the list.
+
+use std::collections::BTreeSet;
+
+use tally_primitives::hash::Txid;
+
+use super::Room;
+use crate::model::{CrowdView, Event};
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Crowd {
+    pub(super) view: Option<CrowdView>,
+    /// Those of the last rush hour, which makes about 2,000. A reorg may bring any of them back into a mempool.
+    payments: BTreeSet<Txid>,
+}
+
+impl Room {
+    pub fn set_crowd(&mut self, view: Option<CrowdView>) {
+        if self.crowd.view != view {
+            self.crowd.view.clone_from(&view);
+            self.tell(Event::Crowd { crowd: view });
+        }
+    }
+
+    /// Call this before a node gets these payments.
+    pub fn hide_crowd_payments(&mut self, txids: impl IntoIterator<Item = Txid>) {
+        self.crowd.payments.extend(txids);
+    }
+
+    /// Call this before a new rush hour.
+    pub fn forget_crowd_payments(&mut self) {
+        self.crowd.payments.clear();
+    }
+
+    pub fn is_crowd_payment(&self, txid: &Txid) -> bool {
+        self.crowd.payments.contains(txid)
+    }
+}
