@@ -10,6 +10,7 @@ use tally_docs::programs;
 use tally_docs::workspace::{self, SourceFile};
 
 const SUMMARY: &str = "docs/src/SUMMARY.md";
+const BITCOIN: &str = "docs/src/bitcoin.md";
 
 /// The start of an answer, which the reader must open.
 const ANSWER: &str = "<details><summary>Answer</summary>";
@@ -325,5 +326,49 @@ fn the_rust_page_quotes_the_examples() {
     for quote in quotes {
         let indented = quote.trim_end().replace('\n', "\n    ");
         assert!(examples.iter().any(|example| example.text.contains(&indented)), "in no example:\n{quote}");
+    }
+}
+
+/// The cells of each row of the page's table whose heading begins with this text.
+fn table_rows<'a>(page: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
+    let table = page.lines().skip_while(|line| !line.starts_with(heading)).take_while(|line| line.starts_with('|'));
+    table.skip(2).map(|row| row.trim_matches('|').split('|').map(str::trim).collect()).collect()
+}
+
+/// `shared/consensus/tests/catalogue.rs` compares the catalogue's headings with the source.
+#[test]
+fn every_rule_is_compared_with_bitcoin_core() {
+    let catalogue = workspace::read("docs/src/rules.md");
+    let ids = catalogue.lines().filter_map(|line| line.strip_prefix("### "));
+    let links: Vec<String> = ids.map(|id| format!("[{id}](rules.md#{})", markdown::slug(id))).collect();
+    assert!(links.len() > 20, "the catalogue has only {} rules", links.len());
+
+    let page = workspace::read(BITCOIN);
+    let compared: Vec<&str> = table_rows(&page, "| rule |").iter().map(|row| row[0]).collect();
+    assert_eq!(links, compared, "the rules in {BITCOIN}");
+}
+
+#[test]
+fn the_bitcoin_page_shows_our_payment() {
+    let page = workspace::read(BITCOIN);
+    let rows = table_rows(&page, "| field |");
+    let (total, fields) = rows.split_last().expect("the page has this table");
+    let payment = workspace::read("docs/src/examples/payment.hex");
+
+    let mut rest = payment.trim();
+    for field in fields.iter().filter(|field| !field[1].is_empty()) {
+        let size: usize = field[2].parse().expect("a number of bytes");
+        let (digits, after) = rest.split_at(2 * size);
+        let shown = field[1].trim_matches('`');
+        let is_right = shown.strip_suffix('…').map_or(digits == shown, |start| digits.starts_with(start));
+        assert!(is_right, "{}: the page shows {shown}, and the payment has {digits}", field[0]);
+        rest = after;
+    }
+    assert_eq!(rest, "", "the table lacks the end of the payment");
+
+    // Our bytes, Taproot's bytes, and their weight.
+    for column in [2, 4, 5] {
+        let sum: usize = fields.iter().filter_map(|field| field[column].parse::<usize>().ok()).sum();
+        assert_eq!(total[column], sum.to_string(), "the total of column {column}");
     }
 }
