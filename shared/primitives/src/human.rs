@@ -147,6 +147,47 @@ pub fn approximate_duration(seconds: u64) -> String {
     }
 }
 
+/// The names of large numbers, largest first.
+const LARGE_NUMBERS: [(&str, f64); 4] = [("quadrillion", 1e15), ("trillion", 1e12), ("billion", 1e9), ("million", 1e6)];
+
+/// The mean time between random events, which may be tiny or huge. A negative number or NaN counts as 0.
+///
+/// ```
+/// use tally_primitives::human::mean_duration;
+///
+/// assert_eq!(mean_duration(0.02), "0.02 s");
+/// assert_eq!(mean_duration(61.4), "61 s");
+/// assert_eq!(mean_duration(5.3e15), "168 million years");
+/// ```
+pub fn mean_duration(seconds: f64) -> String {
+    let seconds = if seconds > 0.0 { seconds } else { 0.0 };
+    if seconds.is_infinite() {
+        return "forever".to_owned();
+    }
+
+    let Some(unit) = TIME_UNITS.iter().find(|unit| seconds >= 2.0 * unit.seconds as f64) else {
+        return format!("{} s", rounded(seconds));
+    };
+
+    // The limit is a little below the factor, because 999.5 million is rounded up to a billion.
+    let count = seconds / unit.seconds as f64;
+    match LARGE_NUMBERS.iter().find(|(_, factor)| count >= 0.9995 * factor) {
+        Some((name, factor)) => format!("{} {name} {}", rounded(count / factor), unit.short_name),
+        None => format!("{} {}", rounded(count), unit.short_name),
+    }
+}
+
+/// A whole number from 10 on. A smaller one gets two significant digits, without zeros at the end.
+fn rounded(number: f64) -> String {
+    const MAX_DECIMALS: u8 = 12;
+
+    let shows_two_digits = |decimals: &u8| number * 10_f64.powi(i32::from(*decimals)) >= 9.95;
+    let decimals = usize::from((0..MAX_DECIMALS).find(shows_two_digits).unwrap_or(MAX_DECIMALS));
+
+    let text = format!("{number:.decimals$}");
+    if decimals == 0 { text } else { text.trim_end_matches('0').trim_end_matches('.').to_owned() }
+}
+
 /// The largest unit that fits at least twice, with its count. "1 h" would be too rough for 119 minutes.
 fn largest_unit(count_of: impl Fn(u64) -> u64) -> Option<(u64, &'static TimeUnit)> {
     TIME_UNITS.iter().map(|unit| (count_of(unit.seconds), unit)).find(|(count, _)| *count >= 2)

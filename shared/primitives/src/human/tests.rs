@@ -1,6 +1,6 @@
 use serde_json::json;
 
-use super::{HashRate, ShortId, YEAR_SECONDS, approximate_duration, duration};
+use super::{HashRate, ShortId, YEAR_SECONDS, approximate_duration, duration, mean_duration};
 
 fn read(text: &str) -> Option<f64> {
     text.parse().ok().map(HashRate::per_second)
@@ -63,6 +63,33 @@ fn expected_time_is_rounded_to_the_nearest() {
     let texts = [1, 89, 90, 86_400, 3 * YEAR_SECONDS - 1].map(approximate_duration);
     assert_eq!(texts, ["about 1 second", "about 89 seconds", "about 2 minutes", "about 24 hours", "about 3 years"]);
     assert!(approximate_duration(u64::MAX).ends_with(" years"));
+}
+
+#[test]
+fn mean_times_may_be_tiny_or_huge() {
+    let year = YEAR_SECONDS as f64;
+    for (seconds, text) in [
+        (f64::NAN, "0 s"),
+        (-1.0, "0 s"),
+        (2.86e-8, "0.000000029 s"),
+        (0.005_714, "0.0057 s"),
+        (0.02, "0.02 s"),
+        (0.999, "1 s"),
+        (1.44, "1.4 s"),
+        (9.97, "10 s"),
+        (100.0, "100 s"),
+        (150.0, "2.5 min"),
+        (86_400.0, "24 h"),
+        (year, "365 days"),
+        (5_300.0 * year, "5300 years"),
+        (167.97e6 * year, "168 million years"),
+        (999.7e6 * year, "1 billion years"),
+        (4.36e9 * year, "4.4 billion years"),
+        (1.2e16 * year, "12 quadrillion years"),
+        (f64::INFINITY, "forever"),
+    ] {
+        assert_eq!(mean_duration(seconds), text);
+    }
 }
 
 #[test]
