@@ -213,7 +213,7 @@ fn bench_of_one_kernel_is_one_row() {
     let first = table.lines().next().unwrap_or_default();
     assert!(first.contains(" hashes a second (") && first.ends_with(" on 1 thread"), "{table}");
     // On a busy machine, a warning comes before the first empty line.
-    assert_eq!(table.lines().skip_while(|line| !line.is_empty()).count(), 7, "{table}");
+    assert_eq!(table.lines().skip_while(|line| !line.is_empty()).count(), 11, "{table}");
 }
 
 #[test]

@@ -156,8 +156,11 @@ Examples:
   miner bench
   miner bench --kernel scalar --kernel sha2 --threads 1 --seconds 5
   miner bench --kernel avx512 --threads 1 --seconds 5 --json
-  miner bench --versions off
+  miner bench --versions off --details
   miner bench --limit 25k --threads 2
+
+The time to a block is a mean: the hashes that a block takes, divided by the best hash rate. The local testnet has a \
+line if it runs and answers.
 
 Other programs change the absolute hash rates. The kernels are measured in turns, so compare their ratios. \
 The same run measures the processor's clock by a chain of dependent operations. Clock and CPU time give the \
@@ -166,7 +169,8 @@ cycles per hash. `of bound` compares a kernel with the best that its instruction
 With --json each line is an object: kernel, threads, versions, hashes, seconds, mhs, mhs_per_core, cpu_seconds, \
 mhs_per_cpu_second, ratio_to_scalar (to scalar on as many threads in this run, by CPU time; null without it), clock_ghz, \
 cycles_per_hash, share_of_bound, limit, over_limit (a fraction; both null without --limit), mhs_if_idle (an estimate \
-if the machine was busy, else null).";
+if the machine was busy, else null), seconds_to_block (at the rate of this line: bitcoin_2009, bitcoin_2024, and \
+testnet, which may be null).";
 
 #[derive(Args)]
 pub struct BenchArgs {
@@ -189,7 +193,10 @@ pub struct BenchArgs {
     /// Time for each kernel with each number of threads, in seconds [default: ten seconds for all together]
     #[arg(long, value_parser = parse_seconds)]
     pub seconds: Option<Duration>,
-    /// Print JSON, one object per line, instead of a table
+    /// Also show the table of all measurements [default: only in a pipe or a file]
+    #[arg(long)]
+    pub details: bool,
+    /// Print JSON, one object per line, instead of text
     #[arg(long)]
     pub json: bool,
 }

@@ -1,17 +1,21 @@
 //! `miner bench`: measures the kernels, each with each number of threads. They run in short turns, so that other programs
 //! slow down all of them alike. Both wall time and CPU time are measured, because only CPU time is fair on a busy machine.
 
-use std::io;
+mod block_times;
+
+use std::io::{self, IsTerminal};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tally_kernels::{BIP_320_MASK, CoinbaseWork, Engine, EngineConfig, Job, Kernel, Report, kernel};
 use tally_primitives::human::HashRate;
+use tally_primitives::pow::Target;
 use tally_process::system::process_cpu_seconds;
 use tally_process::table::Table;
 use tally_process::{lines, signs};
 
+use self::block_times::{BlockTimes, request_testnet_target};
 use super::args::BenchArgs;
 use super::print;
 use crate::error::MinerError;
@@ -23,9 +27,22 @@ pub(super) fn bench(args: &BenchArgs) -> Result<(), MinerError> {
             lines::draw(&format!("\r\x1b[K{}", signs::shown(line)));
         }
     };
-    let run = measure(args, show)?;
+
+    // The testnet has until the end of the measurement to answer.
+    let testnet_target = request_testnet_target();
+    let mut run = measure(args, show)?;
+    run.testnet_target = testnet_target.try_recv().ok();
     show("");
-    print(&if args.json { json_lines(&run, args.limit) } else { signs::shown(&report(&run, args.limit)).into_owned() })
+
+    if args.json {
+        return print(&json_lines(&run, args.limit));
+    }
+    let layout = match (io::stdout().is_terminal(), args.details) {
+        (true, false) => Layout::Summary,
+        (true, true) => Layout::Details,
+        (false, _) => Layout::Pipe,
+    };
+    print(&signs::shown(&report(&run, args.limit, layout)))
 }
 
 fn chosen_kernels(args: &BenchArgs) -> Result<Vec<&'static dyn Kernel>, MinerError> {
@@ -98,7 +115,8 @@ fn measure(args: &BenchArgs, show_progress: impl Fn(&str)) -> Result<Run, MinerE
     }
     clocks.sort_by(f64::total_cmp);
     let clock = clocks.get(clocks.len() / 2).copied().unwrap_or(f64::NAN);
-    Ok(Run { rows: contenders.into_iter().map(|contender| contender.measured).collect(), clock })
+    let rows = contenders.into_iter().map(|contender| contender.measured).collect();
+    Ok(Run { rows, clock, testnet_target: None })
 }
 
 #[derive(Clone, Debug)]
@@ -106,6 +124,14 @@ struct Run {
     rows: Vec<Measured>,
     /// The processor's clock during the run, in hertz.
     clock: f64,
+    /// The target of the local testnet's next block, if a node has reported it.
+    testnet_target: Option<Target>,
+}
+
+impl Run {
+    fn block_times(&self, row: &Measured) -> Option<BlockTimes> {
+        BlockTimes::at(row.mhs() * 1e6, self.testnet_target)
+    }
 }
 
 /// An engine that hashes only in its turn.
@@ -259,7 +285,7 @@ fn json_lines(run: &Run, limit: Option<f64>) -> String {
             "ratio_to_scalar": ratio_to_scalar(row, &run.rows), "clock_ghz": run.clock / 1e9,
             "cycles_per_hash": row.cycles_per_hash(run.clock), "share_of_bound": row.share_of_bound(run.clock),
             "limit": limit, "over_limit": limit.map(|limit| row.over_limit(limit)),
-            "mhs_if_idle": row.mhs_if_idle(limit),
+            "mhs_if_idle": row.mhs_if_idle(limit), "seconds_to_block": run.block_times(row),
         });
         text.push_str(&object.to_string());
         text.push('\n');
@@ -267,8 +293,21 @@ fn json_lines(run: &Run, limit: Option<f64>) -> String {
     text
 }
 
-/// The best hash rate, a bar for each kernel with that many threads, and all figures.
-fn report(run: &Run, limit: Option<f64>) -> String {
+/// The width of a usual terminal.
+const TERMINAL_COLUMNS: usize = 80;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Layout {
+    /// For a terminal, without the table.
+    Summary,
+    /// For a terminal, with a table that fits it.
+    Details,
+    /// With the whole table, because a script may read it.
+    Pipe,
+}
+
+/// The best hash rate, a bar for each kernel with that many threads, the time to a block, and the table.
+fn report(run: &Run, limit: Option<f64>, layout: Layout) -> String {
     let mut rows: Vec<&Measured> = run.rows.iter().collect();
     rows.sort_by(|a, b| b.threads.cmp(&a.threads).then(b.mhs().total_cmp(&a.mhs())));
     let Some(best) = rows.iter().max_by(|a, b| a.mhs().total_cmp(&b.mhs())) else { return String::new() };
@@ -286,15 +325,31 @@ fn report(run: &Run, limit: Option<f64>) -> String {
         lines.extend(rivals.iter().map(|row| format!("  {:<7} {:>6.1}  {}", row.kernel, row.mhs(), bar(row))));
         lines.push(String::new());
     }
-    lines.extend(table(run, &rows));
-    lines.push(String::new());
+
+    if let Some(times) = run.block_times(best) {
+        let finder = if limit.is_some() { "this hash rate" } else { "this processor" };
+        lines.push(format!("On average, {finder} alone would find a block"));
+        lines.extend(times.lines());
+        lines.push(String::new());
+    }
+
+    if layout != Layout::Summary {
+        lines.extend(table(run, &rows, layout));
+        lines.push(String::new());
+    }
+
     for (row, limit) in rows.iter().filter_map(|row| Some((row, limit?))) {
         let rate = HashRate::new(row.mhs() * 1e6);
         let over = 100.0 * row.over_limit(limit);
         lines.push(format!("{} on {} under the limit: {rate}, {over:+.2} %", row.kernel, threads(row.threads)));
     }
-    lines.push(format!("Clock: {:.2} GHz, by a chain of dependent operations\n", run.clock / 1e9));
-    lines.join("\n")
+
+    lines.push(if layout == Layout::Summary {
+        "Add --details for a table of all measurements.".to_owned()
+    } else {
+        format!("Clock: {:.2} GHz, by a chain of dependent operations", run.clock / 1e9)
+    });
+    lines.join("\n") + "\n"
 }
 
 /// Says what an idle machine would reach, if that is clearly more than the best row. Another row may be the best then.
@@ -319,14 +374,14 @@ fn threads(count: usize) -> String {
 }
 
 /// A line for each row, below the number of its threads. A column without any value is left out.
-fn table(run: &Run, rows: &[&Measured]) -> Vec<String> {
+fn table(run: &Run, rows: &[&Measured], layout: Layout) -> Vec<String> {
     let digits = |value: Option<f64>, digits: usize| value.map(|value| format!("{value:.digits$}"));
     let column = |title: [&str; 2], cell: &dyn Fn(&Measured) -> Option<String>| {
         let has_values = rows.iter().any(|row| cell(row).is_some());
         let cells = rows.iter().map(|row| cell(row).unwrap_or_else(|| "-".to_owned()));
         has_values.then(|| title.map(str::to_owned).into_iter().chain(cells).collect::<Vec<_>>())
     };
-    let columns = [
+    let mut columns: Vec<Vec<String>> = [
         column(["", "MH/s"], &|row| digits(Some(row.mhs()), 3)),
         column(["MH/s", "/core"], &|row| digits(Some(row.mhs_per_core()), 3)),
         column(["MH/CPU-", "second"], &|row| digits(row.mhs_per_cpu_second(), 3)),
@@ -336,22 +391,34 @@ fn table(run: &Run, rows: &[&Measured]) -> Vec<String> {
         column(["", "versions"], &|row| Some(row.versions.to_string())),
         column(["", "hashes"], &|row| Some(row.hashes.to_string())),
         column(["", "seconds"], &|row| digits(Some(row.seconds), 2)),
-    ];
+    ]
+    .into_iter()
+    .flatten()
+    .collect();
 
-    // The two lines of the heading come first. Kernels get the same room as in the bars.
-    let kernels = ["", ""].into_iter().chain(rows.iter().map(|row| row.kernel));
-    let cells = kernels.enumerate().map(|(index, kernel)| {
-        let values = columns.iter().flatten().map(|cells| cells[index].clone());
-        [format!("  {kernel:<7}")].into_iter().chain(values).collect::<Vec<_>>()
-    });
-    let mut body = Table::new(cells).align_right(|column| column > 0).with_gap(1).lines().into_iter();
+    // Many cores make the numbers long. The count of hashes is the longest, and follows from MH/s and seconds.
+    if layout == Layout::Details && align(rows, &columns).width() > TERMINAL_COLUMNS {
+        columns.retain(|cells| cells[1] != "hashes");
+    }
 
+    let mut body = align(rows, &columns).lines().into_iter();
     let mut lines: Vec<String> = body.by_ref().take(2).collect();
     for same_threads in rows.chunk_by(|one, next| one.threads == next.threads) {
         lines.push(threads(same_threads[0].threads));
         lines.extend(body.by_ref().take(same_threads.len()));
     }
     lines
+}
+
+/// Puts the kernels' names before the columns, each of which begins with the two lines of its heading.
+fn align(rows: &[&Measured], columns: &[Vec<String>]) -> Table {
+    let kernels = ["", ""].into_iter().chain(rows.iter().map(|row| row.kernel));
+    let cells = kernels.enumerate().map(|(index, kernel)| {
+        let values = columns.iter().map(|cells| cells[index].clone());
+        // Kernels get the same room as in the bars.
+        [format!("  {kernel:<7}")].into_iter().chain(values).collect::<Vec<_>>()
+    });
+    Table::new(cells).align_right(|column| column > 0).with_gap(1)
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ use tally_primitives::units::{Amount, Height};
 use tally_rpc::address::AddressValidity;
 use tally_rpc::auth;
 use tally_rpc::error::RpcError;
-use tally_rpc::mining::{BlockTemplate, TemplateTransaction};
+use tally_rpc::mining::{BlockTemplate, MiningInfo, NextBlock, TemplateTransaction};
 
 /// Every second hash meets it.
 pub const EASY: u32 = 0x207f_ffff;
@@ -226,6 +226,7 @@ fn call(shared: &Shared, method: &str, params: &Value) -> Option<Value> {
     match method {
         "validateaddress" => Some(validate_address(params[0].as_str().expect("an address"))),
         "getblocktemplate" => template(shared, params[0]["longpollid"].as_str()),
+        "getmininginfo" => Some(mining_info(&lock(shared))),
         "submitblock" => submit(shared, params[0].as_str().expect("hex")),
         other => panic!("the miner calls {other}"),
     }
@@ -238,6 +239,28 @@ fn validate_address(text: &str) -> Value {
         address: parsed.as_ref().ok().map(ToString::to_string),
         lock: parsed.as_ref().ok().map(|address| address.lock),
         error: parsed.err().map(|error| error.to_string()),
+    })
+}
+
+/// The tip is always easy, so that a test notices a caller who takes its target for that of the next block.
+fn mining_info(state: &State) -> Value {
+    let easy = CompactTarget::from_bits(EASY);
+    let easiest = easy.to_target().expect("a target");
+    let bits = CompactTarget::from_bits(state.bits);
+    let target = bits.to_target().expect("a target");
+
+    let height = Height::new(state.height + 1);
+    json!(MiningInfo {
+        blocks: Height::new(state.height),
+        bits: easy,
+        difficulty: 1.0,
+        target: easiest,
+        networkhashps: 0.0,
+        pooledtx: 0,
+        chain: Params::devnet().name,
+        next: NextBlock { height, bits, difficulty: target.difficulty(&easiest), target },
+        miner: None,
+        warnings: Vec::new(),
     })
 }
 

@@ -1,8 +1,10 @@
 use std::time::Duration;
 
+use serde_json::Value;
 use tally_kernels::{BIP_320_MASK, kernel};
+use tally_primitives::pow::CompactTarget;
 
-use super::{Measured, Run, clock, json_lines, measure, ratio_to_scalar, report, together};
+use super::{Layout, Measured, Run, clock, json_lines, measure, ratio_to_scalar, report, together};
 use crate::program::args::BenchArgs;
 
 /// A measurement on a machine with two cores.
@@ -19,6 +21,11 @@ fn row(kernel: &'static str, threads: usize, hashes: u64, seconds: f64, cpu_seco
         cpu_seconds,
         cycles_at_least,
     }
+}
+
+/// A run at 3 GHz, without a testnet.
+fn run_of(rows: Vec<Measured>) -> Run {
+    Run { rows, clock: 3e9, testnet_target: None }
 }
 
 #[test]
@@ -66,8 +73,16 @@ fn a_clock_runs() {
 #[test]
 fn the_kernels_are_measured_in_one_run() {
     let kernels: Vec<_> = kernel::all().iter().copied().filter(|kernel| kernel.is_available()).collect();
-    let (threads, seconds) = (vec![1, 2], Some(Duration::from_millis(50)));
-    let args = BenchArgs { kernel: Vec::new(), threads, versions: None, pin: false, limit: None, seconds, json: false };
+    let args = BenchArgs {
+        kernel: Vec::new(),
+        threads: vec![1, 2],
+        versions: None,
+        pin: false,
+        limit: None,
+        seconds: Some(Duration::from_millis(50)),
+        details: false,
+        json: false,
+    };
     let rows = measure(&args, |_| {}).unwrap().rows;
     let names: Vec<(&str, usize)> = rows.iter().map(|row| (row.kernel, row.threads)).collect();
     let expected: Vec<(&str, usize)> =
@@ -87,13 +102,13 @@ fn over_limit_is_a_fraction_of_the_limit() {
 fn a_busy_machine_gets_a_warning() {
     // One thread happens to be ahead, but two would be on an idle machine.
     let rows = vec![row("fast", 1, 9_000_000, 1.0, Some(0.9)), row("fast", 2, 5_000_000, 1.0, Some(0.5))];
-    let run = Run { rows, clock: 3e9 };
+    let run = run_of(rows);
     let expected = "\
 9.0 million hashes a second (MH/s), with fast on 1 thread
 warning: the machine is busy: fast on 2 threads got 25 % of the CPU time.
 An idle machine would reach about 20.0 MH/s.
 ";
-    let text = report(&run, None);
+    let text = report(&run, None, Layout::Summary);
     assert!(text.starts_with(expected), "{text}");
     assert!(json_lines(&run, None).contains(r#""mhs_if_idle":20.0"#));
 }
@@ -106,8 +121,8 @@ fn other_reasons_for_little_cpu_time_get_no_warning() {
         ("a limit", row("fast", 2, 1_000, 1.0, Some(0.1)), Some(1_000.0)),
         ("unknown CPU time", row("fast", 2, 1_000, 1.0, None), None),
     ] {
-        let run = Run { rows: vec![row], clock: 3e9 };
-        assert!(!report(&run, limit).contains("warning"), "{reason}");
+        let run = run_of(vec![row]);
+        assert!(!report(&run, limit, Layout::Summary).contains("warning"), "{reason}");
         assert!(json_lines(&run, limit).contains(r#""mhs_if_idle":null"#), "{reason}");
     }
 }
@@ -125,9 +140,70 @@ fn the_first_line_has_the_best_hash_rate() {
   fast       8.0  ████████████████████████████████████████
   scalar     2.0  ██████████
 ";
-    let text = report(&Run { rows: rows.clone(), clock: 3e9 }, None);
+    let text = report(&run_of(rows.clone()), None, Layout::Pipe);
     assert!(text.starts_with(expected) && !text.contains("bound"), "{text}");
     let known = Measured { cycles_at_least: Some(300.0), cpu_seconds: Some(1.0), ..rows[2].clone() };
-    let text = report(&Run { rows: vec![known], clock: 3e9 }, None);
+    let text = report(&run_of(vec![known]), None, Layout::Pipe);
     assert!(text.contains("bound") && text.contains(" 80 % "), "{text}");
+}
+
+/// 70 MH/s at best, beside a testnet whose blocks take 1.4 million hashes.
+fn run_beside_a_testnet() -> Run {
+    let rows = vec![row("scalar", 2, 7_000_000, 1.0, None), row("fast", 2, 70_000_000, 1.0, None)];
+    let target = CompactTarget::from_bits(0x1e0c_0000).to_target().unwrap();
+    Run { testnet_target: Some(target), ..run_of(rows) }
+}
+
+#[test]
+fn the_time_to_a_block_follows_the_bars() {
+    let expected = "\
+70.0 million hashes a second (MH/s), with fast on 2 threads
+
+  fast      70.0  ████████████████████████████████████████
+  scalar     7.0  ████
+
+On average, this processor alone would find a block
+  of your testnet             every 0.02 s
+  of Bitcoin in January 2009  every 61 s
+  of Bitcoin in April 2024    every 168 million years
+
+Add --details for a table of all measurements.
+";
+    assert_eq!(report(&run_beside_a_testnet(), None, Layout::Summary), expected);
+
+    let alone = Run { testnet_target: None, ..run_beside_a_testnet() };
+    assert!(report(&alone, None, Layout::Summary).contains("a block\n  of Bitcoin in January 2009"));
+}
+
+#[test]
+fn each_json_line_has_its_own_block_times() {
+    let text = json_lines(&run_beside_a_testnet(), None);
+    let rows: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+
+    for (chain, seconds) in [("testnet", 0.019_973), ("bitcoin_2009", 61.357), ("bitcoin_2024", 5.300_5e15)] {
+        let ratio = |row: &Value| row["seconds_to_block"][chain].as_f64().unwrap() / seconds;
+        assert!((ratio(&rows[0]) - 10.0).abs() < 1e-3, "{chain}: {text}");
+        assert!((ratio(&rows[1]) - 1.0).abs() < 1e-4, "{chain}: {text}");
+    }
+
+    let alone = Run { testnet_target: None, ..run_beside_a_testnet() };
+    assert!(json_lines(&alone, None).contains(r#""testnet":null"#));
+}
+
+#[test]
+fn a_run_without_hashes_has_no_block_times() {
+    let run = run_of(vec![row("fast", 1, 0, 0.1, None)]);
+    assert!(!report(&run, Some(1.0), Layout::Summary).contains("block"));
+    assert!(json_lines(&run, Some(1.0)).contains(r#""seconds_to_block":null"#));
+}
+
+#[test]
+fn the_table_of_many_cores_fits_a_terminal() {
+    let on_many_cores =
+        |name, hashes| Measured { cores: 128, cycles_at_least: Some(60.0), ..row(name, 128, hashes, 5.0, Some(640.0)) };
+    let run = run_of(vec![on_many_cores("scalar", 1_600_000_000), on_many_cores("fast", 22_400_000_000)]);
+
+    let text = report(&run, None, Layout::Details);
+    assert!(text.contains("bound") && text.lines().all(|line| line.chars().count() <= 80), "{text}");
+    assert!(report(&run, None, Layout::Pipe).contains(" 22400000000 "));
 }
