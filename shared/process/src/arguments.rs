@@ -5,7 +5,9 @@
 use std::any::TypeId;
 use std::env;
 use std::ffi::OsString;
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
+use std::process;
 
 use clap::builder::{OsStr, PathBufValueParser, Resettable, StyledStr, TypedValueParser};
 use clap::error::ErrorKind;
@@ -14,7 +16,7 @@ use clap_complete::Shell;
 use tally_primitives::printable::{is_misleading, one_line};
 use tally_primitives::text::plain_hyphen;
 
-use crate::{help, home, shell, tally};
+use crate::{help, home, lines, shell, tally};
 
 /// Reads this process's command line. Wrong usage ends the program with code 2, and `--help` with code 0.
 pub fn parse<C: Parser>() -> C {
@@ -23,7 +25,41 @@ pub fn parse<C: Parser>() -> C {
 
 /// The same for a command line that begins with the program's name.
 pub fn parse_from<C: Parser>(arguments: impl IntoIterator<Item = OsString>) -> C {
-    try_parse(arguments).unwrap_or_else(|error| error.exit())
+    try_parse(arguments).unwrap_or_else(|error| exit(&error))
+}
+
+/// Ends the program after wrong usage or `--help`. On a terminal, wrong usage looks like every other error.
+pub fn exit(error: &Error) -> ! {
+    if is_help(error) || !error.use_stderr() || !io::stderr().is_terminal() {
+        error.exit();
+    }
+
+    lines::failure(&problem(error), Some(&advice(error)));
+    process::exit(error.exit_code())
+}
+
+/// What is wrong with a command line, as one line.
+pub fn problem(error: &Error) -> String {
+    let text = error.render().to_string();
+    let paragraph: Vec<&str> = text.lines().map(str::trim).take_while(|line| !line.is_empty()).collect();
+
+    let line = one_line(&paragraph.join(" "));
+    line.strip_prefix("error: ").unwrap_or(&line).to_owned()
+}
+
+/// A similar command or option if there is one, else the help of the command.
+fn advice(error: &Error) -> String {
+    let text = error.render().to_string();
+    let mut tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
+    if let Some(tip) = tips.find(|tip| tip.contains("exist")) {
+        return tip.to_owned();
+    }
+
+    let Some(usage) = text.lines().find_map(|line| line.strip_prefix("Usage: ")) else {
+        return "add --help to see what the command accepts".to_owned();
+    };
+    let command: Vec<&str> = usage.split(' ').take_while(|word| !word.starts_with(['[', '<', '-'])).collect();
+    format!("`{} --help` shows what the command accepts", command.join(" "))
 }
 
 /// Reads a command line that begins with the program's name.

@@ -72,7 +72,8 @@ fn with_pages(command: Command, built: &mut Command, arguments: &[OsString], wid
     let (short, long) = (short_page(built, &usage, width), long_page(built, &usage, width));
     let command = command.help_template("{before-help}").term_width(0).before_help(short).before_long_help(long);
     command.mut_subcommands(|inner| {
-        let is_named = arguments.iter().any(|word| word == inner.get_name());
+        let is_named =
+            arguments.iter().any(|word| word == inner.get_name() || inner.get_all_aliases().any(|alias| word == alias));
         match built.find_subcommand_mut(inner.get_name()).filter(|_| is_named) {
             Some(built) => with_pages(inner, built, arguments, width),
             None => inner,

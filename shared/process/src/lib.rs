@@ -16,10 +16,11 @@
 //! | [`disks`] | remembers which directories are on another disk, and notices when that is missing |
 //! | [`tally`] | the program that contains all others, and how it shows commands |
 //! | [`table`] | aligned columns of text |
+//! | [`wrap`] | breaks long lines between words on a terminal |
+//! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
 //! | [`help`] | the layout of `-h` and `--help` |
 //! | [`arguments`] | the command line and the environment |
 //! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
-//! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
 //! | [`testnet`] | finds the local testnet, checks its directory, and lists its people and running nodes |
 //! | [`threads`] | starts threads on a system that may refuse them |
 //! | [`lookup`] | looks up the names of hosts and of network interfaces |
@@ -54,3 +55,4 @@ pub mod table;
 pub mod tally;
 pub mod testnet;
 pub mod threads;
+pub mod wrap;

@@ -1,11 +1,12 @@
 //! Lines that a program prints about itself. If nobody can read them, they are lost and the program continues.
 
+use std::env;
 use std::io::{self, IsTerminal, Write};
 
 use tally_primitives::printable::one_line;
 
-use crate::arguments::variable;
 use crate::tally::commands_in;
+use crate::wrap;
 
 /// Begins the further lines of an error. Any other line break comes from quoted text, and becomes a space.
 const CONTINUED: &str = "\n  ";
@@ -60,12 +61,12 @@ pub fn note_slow_build(work: &str) {
 
 /// Prints without a line break at the end: for questions, and for progress bars that are drawn again.
 pub fn draw(text: &str) {
-    let _ = io::stderr().write_all(text.as_bytes());
+    let _ = io::stderr().write_all(wrap::for_stderr(text).as_bytes());
 }
 
 /// Whether an output is a terminal that understands escape sequences. Those of editors say that they do not.
 pub fn is_capable(output: &impl IsTerminal) -> bool {
-    output.is_terminal() && variable("TERM").is_none_or(|kind| kind != "dumb")
+    output.is_terminal() && env::var_os("TERM").is_none_or(|kind| kind != "dumb")
 }
 
 /// An output for programs that continue when nobody reads it. What cannot be written is lost without an error.

@@ -14,7 +14,7 @@ use tally_process::lines::{self, is_capable};
 use tally_process::log::{Log, dropped_lines};
 use tally_process::table::{self, Table};
 use tally_process::tally::commands_in;
-use tally_process::{arguments, signals};
+use tally_process::{arguments, signals, wrap};
 use terminal_size::{Height, Width, terminal_size_of};
 use tracing::Level;
 
@@ -93,7 +93,7 @@ impl Write for Warning {
 
 /// Prints a line about work in progress. A closed output is an error, which ends the work.
 pub fn tell_line(line: &str) -> Result<(), Error> {
-    written(writeln!(io::stdout(), "{line}"))
+    written(writeln!(io::stdout(), "{}", wrap::for_stdout(line)))
 }
 
 pub fn written(result: io::Result<()>) -> Result<(), Error> {
@@ -185,11 +185,11 @@ impl<W: Write> Screen<W> {
         Screen { out, header: Vec::new(), drawn: 0, size: None }
     }
 
-    /// Prints lines that stay, in place of the drawn ones.
+    /// Prints lines that stay, in place of the drawn ones. They are wrapped for the terminal on standard output.
     pub fn print(&mut self, lines: &[String]) -> io::Result<()> {
         let mut text = self.rewind();
         for line in lines {
-            text.push_str(line);
+            text.push_str(&wrap::for_stdout(line));
             text.push('\n');
         }
         self.drawn = 0;
@@ -203,7 +203,7 @@ impl<W: Write> Screen<W> {
     /// lines.
     pub fn draw(&mut self, lines: &[String], size: Size) -> io::Result<()> {
         let mut text = if self.drawn > 0 && self.size != Some(size) {
-            format!("\x1b[2J\x1b[H{}\n", self.header.join("\n"))
+            format!("\x1b[2J\x1b[H{}\n", wrap::for_stdout(&self.header.join("\n")))
         } else {
             self.rewind()
         };

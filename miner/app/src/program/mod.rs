@@ -17,7 +17,7 @@ use tally_kernels::{EngineConfig, kernel};
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::params::Params;
 use tally_process::lines::{Lossy, is_capable};
-use tally_process::{arguments, lines, signals};
+use tally_process::{arguments, lines, signals, wrap};
 use tally_rpc::client::Auth;
 use terminal_size::{Width, terminal_size_of};
 
@@ -49,16 +49,18 @@ fn execute(cli: Cli) -> Result<(), MinerError> {
         Command::Solve { header } => print(&format!("{}\n", solve::solve(&header)?)),
         Command::Bench(args) => bench::bench(&args),
         Command::Kernels { json } => list_kernels(json),
-        Command::Completions { shell } => {
-            print(&String::from_utf8_lossy(&arguments::completions(shell, Cli::command(), "miner")))
-        }
+        Command::Completions { shell } => print_bytes(&arguments::completions(shell, Cli::command(), "miner")),
     }
 }
 
-/// Prints the whole output. It is not an error if the reader is gone (`| head`).
 fn print(text: &str) -> Result<(), MinerError> {
+    print_bytes(wrap::for_stdout(text).as_bytes())
+}
+
+/// Prints the whole output. It is not an error if the reader is gone (`| head`).
+fn print_bytes(bytes: &[u8]) -> Result<(), MinerError> {
     let mut out = io::stdout().lock();
-    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+    match out.write_all(bytes).and_then(|()| out.flush()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(MinerError::system("write the output")(error)),
         _ => Ok(()),
     }

@@ -15,7 +15,7 @@ use tally_tls::certificate::CertificateFiles;
 
 use super::config::Location;
 use super::config::settings::LocationArgs;
-use super::print;
+use super::{print, print_text};
 use crate::machine::{self, CommandError, Result, clock, random_bytes};
 use crate::rpc::access::accounts::Account;
 use crate::store::directory::belongs_to_node;
@@ -200,5 +200,5 @@ fn explain(file: &Path, key: &Path) -> Result<()> {
         Some(Err(error)) => format!("this node refuses it: {error}"),
         None => "this node refuses it: no token was made here".to_owned(),
     };
-    print(format!("{}\nmethods: {}\n{state}\n", describe(&claims), methods.join(" ")).as_bytes())
+    print_text(&format!("{}\nmethods: {}\n{state}\n", describe(&claims), methods.join(" ")))
 }

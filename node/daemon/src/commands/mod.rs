@@ -19,8 +19,7 @@ use clap::{Arg, CommandFactory, Parser, Subcommand};
 use tally_node_core::chain::ids;
 use tally_node_core::node::limits::PROTOCOL_VERSION;
 use tally_primitives::printable;
-use tally_process::arguments;
-use tally_process::lines;
+use tally_process::{arguments, lines, wrap};
 
 use crate::machine::{CommandError, Result, random_bytes};
 use crate::store::records::INDEX_VERSION;
@@ -95,7 +94,8 @@ pub const FORMATS: [(&str, u64); 3] = [
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     tally_process::threads::exit_when_refused();
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let cli = arguments::try_parse(arguments.clone()).unwrap_or_else(|error| name_variable(error, &arguments).exit());
+    let cli = arguments::try_parse(arguments.clone())
+        .unwrap_or_else(|error| arguments::exit(&name_variable(error, &arguments)));
     match execute(cli) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -152,6 +152,11 @@ fn print(bytes: &[u8]) -> Result<()> {
         }
         _ => Ok(()),
     }
+}
+
+/// The same for sentences, which a terminal gets wrapped.
+fn print_text(text: &str) -> Result<()> {
+    print(wrap::for_stdout(text).as_bytes())
 }
 
 fn print_json(value: &impl serde::Serialize) -> Result<()> {

@@ -16,7 +16,7 @@ use tally_process::{lines, shell, system_manager};
 
 use super::config::Location;
 use super::config::settings::{LocationArgs, StoreArgs};
-use super::{Bar, print, print_json, start_for_command};
+use super::{Bar, print_json, print_text, start_for_command};
 use crate::machine::{self, CommandError, Result, clock};
 use crate::store::damage::CheckReport;
 use crate::store::directory::{
@@ -251,7 +251,7 @@ pub fn check_store(args: &CheckArgs) -> Result<()> {
         print_json(&outcome)?;
     } else if outcome.ok {
         // A check that fails has counted nothing, and its zeros would look like an empty store.
-        print(describe(&outcome).as_bytes())?;
+        print_text(&describe(&outcome))?;
     }
     match (outcome.ok, outcome.problem) {
         (true, _) => Ok(()),
@@ -442,7 +442,7 @@ pub fn reindex(args: &ReindexArgs) -> Result<()> {
         return print_json(&outcome);
     }
     let (height, hash) = (tip.height.get(), tip.hash);
-    print(format!("{blocks} blocks in {seconds:.1} s, {unusable} of them unusable; tip {height} {hash}\n").as_bytes())
+    print_text(&format!("{blocks} blocks in {seconds:.1} s, {unusable} of them unusable; tip {height} {hash}\n"))
 }
 
 /// Refuses if the index is sound and a block cannot be read: a new index would end below that block.
@@ -570,7 +570,7 @@ fn show(head: &Head, json: bool, what: &str) -> Result<()> {
         return print_json(&CoinSet { block, height, coins, total, digest });
     }
     let text = format!("{what}: {coins} coins of {total} TALLY\nblock   {height} {block}\ndigest  {digest}\n");
-    print(text.as_bytes())
+    print_text(&text)
 }
 
 impl From<SnapshotError> for CommandError {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Parser, Subcommand};
 
-use super::try_parse;
+use super::{advice, problem, try_parse};
 
 #[derive(Debug, Parser)]
 struct Sample {
@@ -45,6 +45,28 @@ fn wrong_arguments_cannot_write_to_the_terminal() {
         assert!(text.contains("--peer") && !text.contains(['\u{1b}', '\r']), "{text:?}");
         assert!(!text.lines().any(|line| line.starts_with("hint:")), "{text:?}");
         assert!(text.contains("\n\nFor more information"), "{text:?}");
+    }
+}
+
+#[test]
+fn wrong_usage_has_a_problem_and_advice() {
+    let cases: [(&[&str], &str, &str); 3] = [
+        (&["--dry-rum"], "unexpected argument '--dry-rum' found", "a similar argument exists: '--dry-run'"),
+        (
+            &["read", "--xyz"],
+            "unexpected argument '--xyz' found",
+            "`sample read --help` shows what the command accepts",
+        ),
+        (
+            &["--peer", "x"],
+            "invalid value 'x' for '--peer <PEER>': invalid IP address syntax",
+            "add --help to see what the command accepts",
+        ),
+    ];
+    for (arguments, expected_problem, expected_advice) in cases {
+        let error = read(arguments).unwrap_err();
+        assert_eq!(problem(&error), expected_problem);
+        assert_eq!(advice(&error), expected_advice);
     }
 }
 
