@@ -145,10 +145,12 @@ pub enum Command {
     /// Move all coins of another recovery phrase, wallet file or private keys into this wallet
     Sweep(sweep::Sweep),
     /// List the transactions, newest first
+    #[command(alias = "transactions")]
     History(history::HistoryArgs),
     /// Show the inputs, outputs and fee of a transaction
     Transaction(transaction::TransactionArgs),
     /// List the coins (UTXOs), freeze some, or merge small ones
+    #[command(aliases = ["utxos", "utxo"])]
     Coins(coins::CoinsArgs),
     /// Export all transactions for accounting
     Dump(history::DumpArgs),

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::error::ContextKind;
 use tally_primitives::names::Name;
+use tally_primitives::printable::one_line;
 use tally_process::arguments;
 use tally_process::shell::{self, take_option};
 use tally_process::system::is_own;
@@ -173,9 +174,49 @@ pub fn other_testnets(error: &ProgramError, words: &[OsString]) -> Option<String
     })
 }
 
-/// The hint for `wallet balance alice`.
+/// Changes `wallet balance bob` into `wallet --wallet bob balance`. Returns `error`, which the parser has found in
+/// `words`, unless that is about the name of a wallet in a command that only reads.
+pub fn name_as_option(error: clap::Error, words: &[OsString]) -> Result<Vec<OsString>, clap::Error> {
+    let is_wallet = |name: &String| Path::new(name).is_file() || testnet::wallet_of(name).is_some();
+    let Some(name) = unexpected_word(&error).filter(is_wallet) else { return Err(error) };
+
+    // The same word may also be the value of an option.
+    let found = (1..words.len()).filter(|index| words[*index] == *name).find_map(|index| {
+        let rest = [&words[..index], &words[index + 1..]].concat();
+        let arguments = arguments::try_parse::<Arguments>(rest.clone()).ok()?;
+        only_reads(&arguments.command).then_some((rest, arguments.global.wallet))
+    });
+    let Some((mut rest, wallet)) = found else { return Err(error) };
+
+    // A wallet from the environment is only a default.
+    let is_option = |word: &OsString| ["-w", "--wallet"].iter().any(|start| word.to_string_lossy().starts_with(*start));
+    match wallet.filter(|_| rest.iter().skip(1).any(is_option)) {
+        Some(wallet) if wallet == Path::new(&name) => {}
+        Some(wallet) => {
+            let problem = format!("'{name}' and --wallet {} are two wallets: name only one", shell::word(wallet));
+            return Err(clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, one_line(&problem)));
+        }
+        None => rest.insert(1, format!("--wallet={name}").into()),
+    }
+    Ok(rest)
+}
+
+/// Whether a name alone may choose the wallet. A command that pays or changes something needs `--wallet`.
+fn only_reads(command: &Command) -> bool {
+    match command {
+        Command::Balance | Command::History(_) | Command::Addresses(_) => true,
+        Command::Coins(options) => options.action.is_none(),
+        _ => false,
+    }
+}
+
+fn unexpected_word(error: &clap::Error) -> Option<String> {
+    error.get(ContextKind::InvalidArg).or(error.get(ContextKind::InvalidSubcommand)).map(ToString::to_string)
+}
+
+/// The hint for `wallet address alice`.
 pub fn usage_hint(error: &clap::Error, words: &[OsString]) -> Option<String> {
-    let word = error.get(ContextKind::InvalidArg).or(error.get(ContextKind::InvalidSubcommand))?.to_string();
+    let word = unexpected_word(error)?;
     testnet::wallet_of(&word)?;
 
     let mut words = words.to_vec();

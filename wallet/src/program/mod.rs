@@ -37,6 +37,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
+use clap::{Arg, Args};
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::encode::DecodeError;
 use tally_primitives::names::Name;
@@ -44,7 +45,7 @@ use tally_primitives::printable::one_line;
 use tally_primitives::units::Amount;
 use tally_process::system::forbid_core_dumps;
 use tally_process::testnet::LocalTestnet;
-use tally_process::{arguments, lines};
+use tally_process::{arguments, lines, shell};
 use tally_rpc::error::FORBIDDEN;
 
 use crate::contracts::ContractError;
@@ -63,7 +64,7 @@ use crate::payments::selection::SelectionError;
 use crate::policies::PolicyUseError;
 use crate::sources::light::LightError;
 use crate::sources::{NodesError, TOO_CONNECTED};
-use args::Arguments;
+use args::{Arguments, Global};
 use commands::{Printed, SweepError};
 use prompt::PromptError;
 
@@ -80,8 +81,12 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     // Before the first secret is read: no core dump may contain one.
     forbid_core_dumps();
 
-    let words: Vec<OsString> = arguments.into_iter().collect();
-    let arguments = match arguments::try_parse::<Arguments>(words.clone()) {
+    let mut words: Vec<OsString> = arguments.into_iter().collect();
+    let parsed = arguments::try_parse::<Arguments>(words.clone()).or_else(|error| {
+        words = local::name_as_option(error, &words)?;
+        arguments::try_parse::<Arguments>(words.clone())
+    });
+    let arguments = match parsed {
         Ok(arguments) => arguments,
         Err(error) => return wrong_usage(&error, &words),
     };
@@ -96,7 +101,8 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let fail = |error: &ProgramError| fail(error, if error.order_hint().is_some() { &advised } else { &typed }, &words);
     match commands::run_in(&context, arguments.command) {
         Ok(mut printed) => {
-            let written = writeln!(io::stdout().lock(), "{}", printed.as_str());
+            let command = with_typed_options(&advised, &words);
+            let written = writeln!(io::stdout().lock(), "{}", printed.for_stdout(&command));
             // A caller that has died does not learn the exit code either.
             if !written.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::BrokenPipe) {
                 printed.note_printed();
@@ -106,6 +112,21 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         }
         Err(error) => fail(&error),
     }
+}
+
+/// Adds the options of this command line that say how to open the wallet and how to reach its network.
+fn with_typed_options(command: &str, words: &[OsString]) -> String {
+    let global = Global::augment_args(clap::Command::new("wallet"));
+    let with_values = global.get_arguments().filter(|option| option.get_action().takes_values());
+
+    let mut command = command.to_owned();
+    let mut words = words.to_vec();
+    for name in with_values.filter_map(Arg::get_long).filter(|name| *name != "wallet") {
+        while let Some(value) = shell::take_option(&mut words, &format!("--{name}")) {
+            command.push_str(&format!(" --{name} {}", shell::word(value)));
+        }
+    }
+    command
 }
 
 fn fail(error: &ProgramError, command: &str, words: &[OsString]) -> ExitCode {
@@ -150,9 +171,9 @@ fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
             let _ = error.print();
         }
         _ => {
+            lines::say(&format!("error: {}", arguments::problem(error)));
+
             let text = error.render().to_string();
-            let paragraph: Vec<&str> = text.lines().take_while(|line| !line.trim().is_empty()).map(str::trim).collect();
-            lines::say(&one_line(&paragraph.join(" ")));
             let mut tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
             match local::usage_hint(error, words).as_deref().or(tips.find(|tip| tip.contains("similar"))) {
                 Some(hint) => lines::say(&format!("hint: {}", one_line(hint))),

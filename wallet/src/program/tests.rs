@@ -3,7 +3,7 @@ use tally_primitives::units::Amount;
 use tally_process::system::forbid_core_dumps;
 
 use super::ProgramError;
-use super::for_wallet;
+use super::{for_wallet, with_typed_options};
 use crate::files::wallet_file::FileError;
 use crate::payments::WalletError;
 use crate::payments::plan::PaymentError;
@@ -25,6 +25,14 @@ fn a_crash_leaves_no_core_dump() {
 fn hints_are_for_the_named_wallet() {
     let hint = for_wallet("`wallet balance` shows it, `wallet restore` makes it again", "wallet --wallet a.wallet");
     assert_eq!(hint, "`wallet --wallet a.wallet balance` shows it, `wallet restore` makes it again");
+}
+
+#[test]
+fn advice_repeats_the_typed_nodes_and_network() {
+    let typed = "wallet -w a --rpc one send bob 1 --yes --network=n.toml --rpc two --cookie a~b --background";
+    let words: Vec<_> = typed.split(' ').map(Into::into).collect();
+    let expected = "wallet --wallet a --rpc one --rpc two --cookie \"a~b\" --network n.toml";
+    assert_eq!(with_typed_options("wallet --wallet a", &words), expected);
 }
 
 #[test]

@@ -4,6 +4,7 @@ mod bad_input;
 mod changes;
 mod crashes;
 mod files;
+mod first_hour;
 mod gaps;
 mod gone;
 mod http;

@@ -76,10 +76,11 @@ fn words_in(text: &str) -> String {
     words.join(" ")
 }
 
-/// The transaction that was sent: the id stands last.
+/// The transaction that was sent.
 #[track_caller]
 fn sent_in(text: &str) -> String {
-    text.trim_end().rsplit_once("Sent in transaction ").expect(text).1.to_owned()
+    let (_, rest) = text.rsplit_once("Sent in transaction ").expect(text);
+    rest.lines().next().expect(text).to_owned()
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
 use clap::{Args, Subcommand};
 use serde::Serialize;
@@ -82,23 +83,42 @@ pub(super) fn show_balance(context: &Context) -> Result<Printed> {
         }
         result => result?,
     };
-    let lines = [
-        ("confirmed", confirmed),
-        ("pending", pending),
-        ("immature", immature),
-        ("spendable", spendable),
-        ("frozen", frozen),
-    ];
-    let own = lines.map(|(name, amount)| format!("{name:<9}  {amount:>17} TALLY")).join("\n");
-    let held = policies.iter().map(|policy| {
-        let pending = match policy.pending {
-            Amount::ZERO => String::new(),
-            pending => format!(", {pending} pending"),
-        };
-        format!("\n{:<9}  {:>17} TALLY{pending}  (policy)", policy.name, policy.confirmed)
-    });
-    let text = own + &held.collect::<String>();
-    Ok(Printed::new(context, &ShownBalance { confirmed, pending, immature, spendable, frozen, policies }, text))
+
+    let balance = ShownBalance { confirmed, pending, immature, spendable, frozen, policies };
+    let all = balance.rows(|_| true).join("\n");
+    let mut filled = balance.rows(|amount| amount > Amount::ZERO);
+    if filled.is_empty() {
+        filled.push(balance_row("spendable", spendable));
+    }
+    Ok(Printed::new(context, &balance, all).on_terminal(filled.join("\n")))
+}
+
+impl ShownBalance {
+    /// The rows with an amount that `is_shown` accepts.
+    fn rows(&self, is_shown: fn(Amount) -> bool) -> Vec<String> {
+        let own = [
+            ("confirmed", self.confirmed),
+            ("pending", self.pending),
+            ("immature", self.immature),
+            ("spendable", self.spendable),
+            ("frozen", self.frozen),
+        ];
+        let own = own.into_iter().filter(|(_, amount)| is_shown(*amount));
+        let mut rows: Vec<String> = own.map(|(name, amount)| balance_row(name, amount)).collect();
+
+        for policy in self.policies.iter().filter(|policy| is_shown(policy.confirmed) || is_shown(policy.pending)) {
+            let pending = match policy.pending {
+                Amount::ZERO => String::new(),
+                pending => format!(", {pending} pending"),
+            };
+            rows.push(format!("{}{pending}  (policy)", balance_row(&policy.name, policy.confirmed)));
+        }
+        rows
+    }
+}
+
+fn balance_row(name: impl Display, amount: Amount) -> String {
+    format!("{name:<9}  {amount:>17} TALLY")
 }
 
 #[derive(Serialize)]

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use serde_json::{Value, json};
 use tally_primitives::hash::Txid;
-use tally_process::{lines, signals};
+use tally_process::{lines, signals, wrap};
 
 use super::paying::{Sent, Session};
 use super::{Printed, Reported, sent_in, to_json};
@@ -49,7 +49,7 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
     let waiter = report_interruption(context, order, &report, waiter);
     if !context.json {
         // Printing the result reports a closed output.
-        let _ = writeln!(io::stdout(), "{}", sent.text(context));
+        let _ = writeln!(io::stdout(), "{}", wrap::for_stdout(&sent.text(context)));
     }
 
     // Nothing can change a settled order, and its receipt may be in the archive.

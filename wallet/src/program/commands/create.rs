@@ -127,19 +127,17 @@ pub(super) fn create(context: &Context, options: &Create) -> Result<Printed> {
         }
     };
     let words = backup.words.reveal();
-    let text = format!(
-        "{begin}.\n\n\
-         Write this recovery phrase on paper, in this order. Anybody who has it can take the money. If you lose\n\
-         the file or forget its passphrase, only `{} restore` with this phrase brings the money back.\n\n\
-         {}{extension}\nThe first address: {address}",
-        typed("wallet"),
-        in_rows(&words)
+    let warning = format!(
+        "Write this recovery phrase on paper, in this order. Anybody who has it can take the money. If you lose\n\
+         the file or forget its passphrase, only `{} restore` with this phrase brings the money back.",
+        typed("wallet")
     );
-    Ok(Printed::new(
-        context,
-        &Made { file, network, words: Some(words), address, synced: None, rests: Vec::new() },
-        text,
-    ))
+    let rest = format!("{}{extension}\nThe first address: {address}", in_rows(&words));
+    let text = format!("{begin}.\n\n{warning}\n\n{rest}");
+    let terminal_text = format!("{begin}.\n\n{}\n\n{rest}", warning.replace('\n', " "));
+
+    let made = Made { file, network, words: Some(words), address, synced: None, rests: Vec::new() };
+    Ok(Printed::new(context, &made, text).on_terminal(terminal_text))
 }
 
 fn watched(text: &str, params: &Params) -> Result<KeySource> {

@@ -155,7 +155,7 @@ pub(super) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
     let names = [time, "height", "txid", "amount", "fee", "balance", "label", "recipient", "memo"];
     let mut lines = vec![names.join(separator(options.format))];
     lines.extend(rows.iter().map(|row| row.to_csv(options.format)));
-    Ok(Printed::new(context, &rows, for_spreadsheets(lines.join("\n"))))
+    Ok(Printed { is_data: true, ..Printed::new(context, &rows, for_spreadsheets(lines.join("\n"))) })
 }
 
 /// The balance before the first entry. A node that began with a snapshot lacks older transactions, not their coins.

@@ -29,12 +29,16 @@ pub mod swap;
 pub mod sweep;
 pub mod transaction;
 
+use std::borrow::Cow;
+use std::io::{self, IsTerminal};
+
 use clap::CommandFactory;
 use clap_complete::Shell;
 use serde::Serialize;
 use tally_primitives::hash::Txid;
 use tally_primitives::printable;
-use tally_process::arguments;
+use tally_process::tally::commands_in;
+use tally_process::{arguments, wrap};
 
 use super::args::{Arguments, Command};
 use super::context::{Context, command_for};
@@ -48,6 +52,9 @@ use partial::PartialCommand;
 
 pub use sweep::SweepError;
 
+/// An advised command names a transaction by this many digits of its id.
+const ADVISED_DIGITS: usize = 8;
+
 /// For [`Printed::done`].
 fn sent_in(transactions: impl IntoIterator<Item = Txid>) -> Option<String> {
     let lines: Vec<String> = transactions.into_iter().map(|txid| format!("sent in transaction {txid}")).collect();
@@ -57,6 +64,12 @@ fn sent_in(transactions: impl IntoIterator<Item = Txid>) -> Option<String> {
 #[derive(Debug)]
 pub struct Printed {
     text: String,
+    /// JSON, CSV and scripts are the same on a terminal.
+    is_data: bool,
+    /// What a terminal gets instead of the text.
+    terminal_text: Option<String>,
+    /// A payment that the command has not waited for.
+    unconfirmed: Option<Txid>,
     /// What cannot be undone, and would happen twice if a script took an unprinted result for a failure.
     pub done: Option<String>,
     /// Why the result is not certain. The program ends with its exit code.
@@ -77,11 +90,18 @@ impl Printed {
     /// `report` is for programs, `text` for people, without a line break at the end. If the text names commands, `tally_process::tally` makes them right
     /// for this process; the user's own texts must stay as they are.
     fn new(context: &Context, report: &impl Serialize, text: impl Into<String>) -> Printed {
-        Printed::plain(if context.json { to_json(report) } else { text.into() })
+        match context.json {
+            true => Printed::plain(to_json(report)),
+            false => Printed { is_data: false, ..Printed::plain(text.into()) },
+        }
     }
 
     fn plain(text: String) -> Printed {
-        Printed { text, done: None, doubt: None, reported: None }
+        Printed { text, is_data: true, terminal_text: None, unconfirmed: None, done: None, doubt: None, reported: None }
+    }
+
+    fn on_terminal(self, text: String) -> Printed {
+        Printed { terminal_text: Some(text), ..self }
     }
 
     fn but(self, doubt: Option<ProgramError>) -> Printed {
@@ -101,6 +121,21 @@ impl Printed {
 
     pub fn as_str(&self) -> &str {
         &self.text
+    }
+
+    /// The result as standard output gets it. `command` begins a command for the same wallet and the same nodes.
+    pub(super) fn for_stdout(&self, command: &str) -> Cow<'_, str> {
+        if self.is_data || !io::stdout().is_terminal() {
+            return Cow::Borrowed(&self.text);
+        }
+
+        let mut text = self.terminal_text.as_ref().unwrap_or(&self.text).clone();
+        if let Some(txid) = self.unconfirmed {
+            let id = txid.to_string();
+            let advice = format!("\nTo see its confirmation: `{command} transaction {}`", &id[..ADVISED_DIGITS]);
+            text.push_str(&commands_in(&advice));
+        }
+        Cow::Owned(wrap::for_stdout(&text).into_owned())
     }
 }
 

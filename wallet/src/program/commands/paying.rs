@@ -370,7 +370,8 @@ impl Sent {
         let order = self.order.filter(|_| self.doubt.is_none() && !consent.dry_run);
         let notices = context.notices.clone();
         let reported = order.map(|order| Box::new(Reported { wallet: online.wallet, lock, order, notices }));
-        Printed { reported, ..self.print(context) }
+        let unconfirmed = (self.status == Some(Status::Pending)).then_some(self.txid);
+        Printed { reported, unconfirmed, ..self.print(context) }
     }
 
     pub fn is_draft(&self) -> bool {
