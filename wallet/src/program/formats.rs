@@ -43,6 +43,15 @@ pub fn read_text_file(path: &Path, max_bytes: u64) -> Result<Zeroizing<String>, 
     decode(path, bytes)
 }
 
+/// An argument that is a pasted text, the name of a file with that text, or `-` for standard input.
+pub fn read_pasted(argument: &str, max_bytes: u64) -> Result<String, ContextError> {
+    let path = Path::new(argument);
+    match argument == "-" || path.is_file() {
+        true => Ok(read_text_file(path, max_bytes)?.to_string()),
+        false => Ok(argument.to_owned()),
+    }
+}
+
 /// The first line of a file that holds a secret, with the spaces and the byte order mark around it: an earlier version may have taken them for a
 /// part of the secret. [`crate::keys::words`] removes them.
 pub fn first_line(path: &Path, notices: &Notices) -> Result<Zeroizing<String>, ContextError> {

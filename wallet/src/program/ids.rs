@@ -1,10 +1,11 @@
-//! Transaction ids as people type them: whole, only their start, or shortened as we print them (`c9a6da1e…`).
+//! Transaction ids as people type or paste them: whole, only their start, or as we shorten them (`c9a6da1e…`).
 
 use std::collections::BTreeSet;
 use std::str::FromStr;
 
 use tally_primitives::hash::Txid;
 use tally_primitives::human::ShortId;
+use tally_primitives::text::hex_digits;
 use tally_primitives::transaction::OutPoint;
 
 use super::{Context, Result};
@@ -51,6 +52,7 @@ impl FromStr for TypedTxid {
     type Err = IdError;
 
     fn from_str(text: &str) -> Result<TypedTxid, IdError> {
+        let text = hex_digits(text);
         if let Ok(txid) = text.parse() {
             return Ok(TypedTxid::Whole(txid));
         }
@@ -70,7 +72,7 @@ impl FromStr for TypedCoin {
 
     fn from_str(text: &str) -> Result<TypedCoin, IdError> {
         let (txid, index) = text.split_once(':').ok_or(IdError::NotACoin)?;
-        Ok(TypedCoin { txid: txid.parse()?, index: index.parse().map_err(|_| IdError::NotACoin)? })
+        Ok(TypedCoin { txid: txid.parse()?, index: index.trim().parse().map_err(|_| IdError::NotACoin)? })
     }
 }
 

@@ -11,7 +11,7 @@ fn find(text: &str) -> Result<Txid, IdError> {
 #[test]
 fn shortened_ids_can_be_pasted() {
     let wanted = txid("c9a6da1e");
-    for text in ["c9a6d", "C9A6D", "c9a6da1e...", "c9a6da…7777", &shorten(&wanted.to_string())] {
+    for text in ["c9a6d", "C9A6D", " 0xc9a6d\r\n", "c9a6da1e...", "c9a6da…7777", &shorten(&wanted.to_string())] {
         assert_eq!(find(text).unwrap(), wanted, "{text}");
     }
     let coin: TypedCoin = shorten(&format!("{wanted}:12")).parse().unwrap();

@@ -2,13 +2,14 @@
 
 mod blocks;
 mod coins;
+mod query;
 mod raw;
 mod source;
 mod transaction;
 mod waiting;
 mod way;
 
-use std::env;
+use std::ffi::OsString;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
@@ -27,6 +28,7 @@ use tally_rpc::fate::Found;
 
 use super::wait::{WaitArgs, WaitError};
 use super::{Code, ProgramError};
+use query::{Kind, Query};
 use source::{Source, SourceArgs};
 
 const MAX_ROWS: usize = 20;
@@ -47,12 +49,15 @@ Exit codes: 0 done, 1 not found, 2 wrong usage, 4 refused by the node, 5 no node
 #[derive(Debug, Parser)]
 #[command(name = "show", after_help = EXAMPLES)]
 pub struct ShowArgs {
-    /// A height, an id or its start, TXID:INDEX, a name, an address, `tip`, `mempool`, raw hex, or `-` for hex on
-    /// standard input [default: the last blocks]
+    /// A height, an id or its start, TXID:INDEX, a name, an address, `tip`, `mempool`, raw hex, a file with hex, or
+    /// `-` for standard input [default: the last blocks]
     what: Option<String>,
-    /// People also type `show block 5`.
+    /// People also type `show block 5`, and paste hex with spaces.
     #[arg(hide = true)]
-    second_word: Option<String>,
+    more_words: Vec<String>,
+    /// Print the block or the transaction in hex
+    #[arg(long, alias = "hex", hide = true, conflicts_with = "wait")]
+    raw: bool,
     #[command(flatten)]
     waiting: WaitArgs,
     /// Print JSON, with all amounts in notches
@@ -90,50 +95,60 @@ enum ShowError {
     Wallet(#[from] ProgramError),
 }
 
-pub fn main(args: &ShowArgs) -> ExitCode {
+/// `words` is the whole command line, which a hint may repeat.
+pub fn main(args: &ShowArgs, words: &[OsString]) -> ExitCode {
     let Err(error) = run(args).and_then(|shown| print(&shown, args.json)) else { return ExitCode::SUCCESS };
 
-    lines::failure(&error.to_string(), other_testnets(&error).as_deref().or(error.hint()));
+    lines::failure(&error.to_string(), other_testnets(&error, words).as_deref().or(error.hint()));
     ExitCode::from(error.exit_code() as u8)
 }
 
 /// If no testnet runs here: the same command line for each one that runs elsewhere.
-fn other_testnets(error: &ShowError) -> Option<String> {
+fn other_testnets(error: &ShowError, words: &[OsString]) -> Option<String> {
     let is_not_running = matches!(error, ShowError::Testnet(error) if error.is_not_running());
-    let words = Vec::from_iter(env::args_os().skip_while(|word| word != "show"));
-    is_not_running.then(|| elsewhere::hint(|dir| Some(format!("tally {}", elsewhere::with_dir(&words, dir)))))?
+    let words = words.get(1..)?;
+    is_not_running.then(|| elsewhere::hint(|dir| Some(format!("tally {}", elsewhere::with_dir(words, dir)))))?
 }
 
 fn run(args: &ShowArgs) -> Result<Shown> {
-    let what = match (args.what.as_deref(), args.second_word.as_deref()) {
-        (what, None) | (Some("block" | "tx" | "transaction" | "coin" | "address" | "person"), what) => what,
-        _ => return Err(ShowError::Usage("name one thing to show, as in `tally show 5`".to_owned())),
-    };
     let source = Source::choose(&args.source)?;
+    let words = Vec::from_iter(args.what.iter().chain(&args.more_words).cloned());
+    let query = query::read(&words, |name| source.testnet.as_ref()?.address_of(name))?;
+
     if args.waiting.wait.is_some() {
-        return waiting::wait_for(source, what, args.waiting);
+        let id = match query {
+            Query::Search { text, kind: Kind::Any | Kind::Transaction } => Some(query::as_id(&text)),
+            _ => None,
+        };
+        return waiting::wait_for(source, id.as_deref(), args.waiting);
     }
 
-    let Some(what) = what else { return blocks::overview(&source) };
-    if let Some(address) = source.testnet.as_ref().and_then(|testnet| testnet.address_of(what)) {
-        return coins::of_person(&source, &address, args.json);
+    let found = match query {
+        Query::Tip => Found::Block(source.node.best_block_hash()?),
+        Query::Search { text, kind } => search_for(kind, &source, &text)?,
+        _ if args.raw => return Err(raw::needs_bytes()),
+        Query::Overview => return blocks::overview(&source),
+        Query::Mempool => return blocks::mempool(&source),
+        Query::Person(address) => return coins::of_person(&source, &address, args.json),
+        Query::Raw(hex) => return raw::check(&source, &hex),
+    };
+    if args.raw {
+        return raw::bytes_of(&source, &found);
     }
 
-    match what {
-        "blocks" => blocks::overview(&source),
-        "mempool" => blocks::mempool(&source),
-        "tip" | "latest" => blocks::block(&source, &source.node.best_block_hash()?),
-        _ if raw::is_raw(what) => raw::check(&source, what),
-        _ => match search(&source, what)? {
-            Found::Block(hash) => blocks::block(&source, &hash),
-            Found::Transaction(txid) => transaction::whole(&source, &txid),
-            Found::Coin(coin) => transaction::coin(&source, coin),
-            Found::Address(address) => coins::of_address(&source, &address, args.json),
-        },
+    match found {
+        Found::Block(hash) => blocks::block(&source, &hash),
+        Found::Transaction(txid) => transaction::whole(&source, &txid),
+        Found::Coin(coin) => transaction::coin(&source, coin),
+        Found::Address(address) => coins::of_address(&source, &address, args.json),
     }
 }
 
 fn search(source: &Source, text: &str) -> Result<Found> {
+    search_for(Kind::Any, source, text)
+}
+
+fn search_for(kind: Kind, source: &Source, text: &str) -> Result<Found> {
     let found = match source.node.search(text) {
         Err(ClientError::Rpc(error)) if matches!(error.code, INVALID_ADDRESS_OR_KEY | INVALID_PARAMETER) => {
             let testnet = source.testnet.as_ref().filter(|_| text.chars().all(char::is_alphabetic));
@@ -143,11 +158,21 @@ fn search(source: &Source, text: &str) -> Result<Found> {
         answer => answer?,
     };
 
-    if let [only] = &found[..] {
-        return Ok(only.clone());
-    }
+    let is_wanted = |found: &&Found| match kind {
+        Kind::Any => true,
+        Kind::Block => matches!(found, Found::Block(_)),
+        Kind::Transaction => matches!(found, Found::Transaction(_) | Found::Coin(_)),
+    };
+    let wanted: Vec<&Found> = found.iter().filter(is_wanted).collect();
+    let problem = match wanted[..] {
+        [only] => return Ok(only.clone()),
+        [] if kind == Kind::Block => "is not a block. It fits",
+        [] => "is not a transaction. It fits",
+        _ => "fits several things. Give more digits",
+    };
+
     let list: Vec<String> = found.iter().map(Found::to_string).collect();
-    Err(ShowError::NotFound(format!("{text} fits several things. Give more digits:\n  {}", list.join("\n  "))))
+    Err(ShowError::NotFound(format!("{text} {problem}:\n  {}", list.join("\n  "))))
 }
 
 /// The search accepts an id in this form.

@@ -1,6 +1,4 @@
-//! A raw transaction or block, rule by rule. The node judges it, and neither keeps nor relays it.
-
-use std::io::{self, Read};
+//! Transactions and blocks in hex. The node judges a pasted one rule by rule, and neither keeps nor relays it.
 
 use serde_json::json;
 use tally_consensus::RuleId;
@@ -8,6 +6,7 @@ use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
 use tally_primitives::transaction::Transaction;
 use tally_process::signs;
+use tally_rpc::fate::Found;
 use tally_rpc::rules::{Known, Outcome, Refusal, RuleReport, Step};
 
 use super::blocks::summary;
@@ -15,41 +14,30 @@ use super::source::Source;
 use super::{Result, ShowError, Shown, short};
 use crate::program::flow::counted;
 
-/// A text with one or two digits more than an id is a mistyped id.
-const MIN_DIGITS: usize = 72;
-
-/// The largest block in hex, with room for line breaks.
-const MAX_INPUT_BYTES: u64 = 3 * MAX_BLOCK_SIZE as u64;
-
-pub fn is_raw(text: &str) -> bool {
-    let text = text.trim_start_matches('"');
-    text == "-" || text.bytes().take_while(u8::is_ascii_hexdigit).count() >= MIN_DIGITS
+/// For `--raw`: the bytes of a transaction or a block that the node has.
+pub fn bytes_of(source: &Source, found: &Found) -> Result<Shown> {
+    let hex: String = match found {
+        Found::Block(hash) => source.node.call("getblock", vec![json!(hash), json!(0)])?,
+        Found::Transaction(txid) => hex::encode(encode::encode(&source.node.transaction_fate(txid, None)?.transaction)),
+        Found::Coin(_) | Found::Address(_) => return Err(needs_bytes()),
+    };
+    Ok(Shown { json: json!({ "hex": hex }), lines: vec![hex] })
 }
 
-/// `text` is hex, or `-` for standard input.
-pub fn check(source: &Source, text: &str) -> Result<Shown> {
-    let mut hex = if text == "-" { read_input()? } else { text.to_owned() };
-    hex.retain(|sign| !sign.is_whitespace() && sign != '"');
-    let bytes = encode::from_hex(&hex).map_err(|error| ShowError::Usage(error.to_string()))?;
+pub fn needs_bytes() -> ShowError {
+    ShowError::Usage("--raw needs a height or an id, as in `tally show 5 --raw`".to_owned())
+}
+
+pub fn check(source: &Source, hex: &str) -> Result<Shown> {
+    let bytes = encode::from_hex(hex).map_err(|error| ShowError::Usage(error.to_string()))?;
 
     match (encode::decode(&bytes, MAX_BLOCK_SIZE), encode::decode(&bytes, MAX_BLOCK_SIZE)) {
-        (Ok(transaction), _) => check_transaction(source, &transaction, &hex),
-        (_, Ok(block)) => check_block(source, &block, &hex),
+        (Ok(transaction), _) => check_transaction(source, &transaction, hex),
+        (_, Ok(block)) => check_block(source, &block, hex),
         (Err(as_transaction), Err(as_block)) => Err(ShowError::Usage(format!(
             "these {} bytes are neither a transaction ({as_transaction}) nor a block ({as_block})",
             bytes.len()
         ))),
-    }
-}
-
-fn read_input() -> Result<String> {
-    let mut text = String::new();
-    match io::stdin().take(MAX_INPUT_BYTES).read_to_string(&mut text) {
-        Ok(size) if size as u64 == MAX_INPUT_BYTES => {
-            Err(ShowError::Usage("standard input is longer than any block".to_owned()))
-        }
-        Ok(_) => Ok(text),
-        Err(error) => Err(ShowError::Usage(format!("cannot read hex from standard input: {error}"))),
     }
 }
 

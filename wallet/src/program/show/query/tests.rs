@@ -1,0 +1,71 @@
+use std::fs;
+
+use super::{Kind, Query, read};
+
+fn query(arguments: &[&str]) -> Result<Query, String> {
+    let arguments: Vec<String> = arguments.iter().map(ToString::to_string).collect();
+    read(&arguments, |_| None).map_err(|error| error.to_string())
+}
+
+fn search(text: &str, kind: Kind) -> Result<Query, String> {
+    Ok(Query::Search { text: text.to_owned(), kind })
+}
+
+#[test]
+fn pasted_hex_loses_what_is_around_it() {
+    let half = "01ab".repeat(10);
+    let raw = Ok(Query::Raw(half.repeat(2)));
+
+    for text in [
+        format!("0x{half}{half}"),
+        format!(" {half}\r\n{half}\n"),
+        format!("\u{feff}{half}\u{ad}{half}"),
+        format!("\u{201c}{half} \\\n{half}\u{201d},"),
+        "01 ab ".repeat(20),
+    ] {
+        assert_eq!(query(&[&text]), raw, "{text}");
+    }
+    assert_eq!(query(&[&half, &half]), raw);
+}
+
+#[test]
+fn a_file_may_be_utf_16() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("my payment.hex");
+    let hex = "01ab".repeat(20);
+
+    let bytes: Vec<u8> = format!("\u{feff}{hex}\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    fs::write(&path, bytes).unwrap();
+    assert_eq!(query(&[path.to_str().unwrap()]), Ok(Query::Raw(hex)));
+
+    fs::write(&path, "\n").unwrap();
+    assert!(query(&["block", path.to_str().unwrap()]).unwrap_err().starts_with("name one thing"));
+}
+
+#[test]
+fn heights_are_read_as_pages_write_them() {
+    for arguments in [&["#1065"][..], &["# 1065"], &["block", "#1,065"], &["Block 1065,"]] {
+        assert_eq!(query(arguments), search("1065", Kind::Block), "{arguments:?}");
+    }
+    assert_eq!(query(&["1065"]), search("1065", Kind::Any));
+    assert_eq!(query(&["block"]), Ok(Query::Tip));
+}
+
+#[test]
+fn an_id_is_never_a_height() {
+    assert_eq!(query(&["tx", "1065"]), search("1065…", Kind::Transaction));
+    assert_eq!(query(&["tx", "latest"]), search("latest", Kind::Transaction));
+    assert_eq!(query(&["0x1065"]), search("1065…", Kind::Any));
+    assert_eq!(query(&["0xc9a6:1"]), search("c9a6:1", Kind::Any));
+
+    for arguments in [&["tx", "12"][..], &["0x10"]] {
+        assert!(query(arguments).unwrap_err().contains("too short for an id"), "{arguments:?}");
+    }
+}
+
+#[test]
+fn two_short_words_are_not_joined() {
+    for arguments in [&["5", "6"][..], &["5 6"], &["block", "5", "6"], &["c9a6", "bob"]] {
+        assert!(query(arguments).unwrap_err().starts_with("name one thing"), "{arguments:?}");
+    }
+}
