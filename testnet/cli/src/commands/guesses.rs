@@ -10,7 +10,7 @@ pub fn meant(words: &[&str]) -> Option<String> {
 
     let command = match *words {
         ["stop" | "down", node] => vec!["testnet", "kill", node],
-        ["start" | "run"] => vec!["testnet", "up"],
+        ["start" | "run" | "init" | "setup"] => vec!["testnet", "up"],
         ["split"] => vec!["testnet", "partition", "node-1", "node-2"],
         ["pause"] => vec!["testnet", "speed", "0"],
         ["resume"] => vec!["testnet", "speed", "1"],
@@ -25,8 +25,8 @@ pub fn meant(words: &[&str]) -> Option<String> {
         ["pay" | "send", from, to, amount] if is_amount(amount) => {
             vec!["testnet", "pay", amount, "--from", from, "--to", to]
         }
-        ["show" | "block" | "tx" | "balance", ref what @ ..] => [&["tally", "show"], what].concat(),
-        ["mempool"] => vec!["tally", "show", "mempool"],
+        ["show", ..] => [&["tally"], words].concat(),
+        ["block" | "tx" | "balance" | "mempool", ..] => [&["tally", "show"], words].concat(),
         _ => return None,
     };
     Some(command.iter().chain(options).map(shell::word).collect::<Vec<_>>().join(" "))

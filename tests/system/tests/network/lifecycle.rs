@@ -141,13 +141,12 @@ fn plain_output_is_a_table_and_commands_that_work() {
     assert_eq!(commands.len(), 3, "{stdout}");
     let page = lines.iter().rfind(|line| line.starts_with("  ")).expect("an address");
     assert!(page.starts_with("  http://127.0.0.1:"), "{stdout}");
-    // Runs the two payments in a shell, after the network is started again.
+    // Runs the payment and mines it in a shell, after the network is started again.
     let net = Net::up(dir.path(), &[]);
     let (code, stdout, stderr) = outcome(Command::new("sh").args(["-c", &format!("{} --yes", commands[0])]));
     assert!(code == 0 && stdout.contains("12.50000000  bob"), "{stdout}{stderr}");
     let (code, stdout, stderr) = outcome(Command::new("sh").args(["-c", commands[1]]));
-    assert!(code == 0 && stdout.starts_with("alice paid 2.5 TALLY to bob "), "{stdout}{stderr}");
-    assert!(stderr.starts_with("note: no miner works, so the transaction stays unconfirmed"), "{stderr}");
+    assert!(code == 0 && stdout.contains(" mined "), "{stdout}{stderr}");
     // The control room has its old address and token, so an open page finds it again.
     let web = net.report["web"].as_str().expect("a URL");
     assert!(page.starts_with(&format!("  {web}/#token=")), "{web}, before {page}");

@@ -2,7 +2,8 @@
 //! output does not stop the network.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::io;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use qrcode::render::unicode::Dense1x2;
@@ -10,12 +11,14 @@ use qrcode::{EcLevel, QrCode};
 use tally_class::bridge::LONG_CHAIN;
 use tally_net::files::holder::StopRequest;
 use tally_net::files::{Error, Layout, PEOPLE, logs};
+use tally_net::network::programs::Program;
 use tally_net::network::wallets::balances;
 use tally_net::terminal::{Colours, Screen, Size, clock, print_line, to_json};
 use tally_net::testnet::Testnet;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::human::ShortId;
 use tally_primitives::units::Height;
+use tally_process::arguments::variable;
 use tally_process::home::usual_testnet;
 use tally_process::lines::{self, is_capable};
 use tally_process::log::{Log, dropped_lines};
@@ -327,9 +330,6 @@ impl Changes {
 /// People whose money is shown. A class has more.
 const MAX_NAMES: usize = 6;
 
-/// With fewer nodes, one side of a partition would be a single node.
-const NODES_TO_PART: usize = 3;
-
 /// All that `up --detach` prints.
 pub(super) fn summarize(report: &Report, money: Option<String>, page: Option<&str>) -> Vec<String> {
     let mut lines = report.state_lines();
@@ -344,27 +344,29 @@ pub(super) fn summarize(report: &Report, money: Option<String>, page: Option<&st
 /// The people's money, commands to try, and the address of the control room.
 fn first_words(net: &Testnet, report: &Report, page: Option<&str>) -> Vec<String> {
     let Testnet { layout, programs, settings, .. } = net;
-    let is_usual = report.dir_option.is_empty();
     let is_here = Layout::open(Some(&usual_testnet())).is_ok_and(|usual| usual == *layout);
     let dir = if is_here { shell::word(usual_testnet()) } else { shell::word(layout.dir()) };
+
+    // `./testnet/up` names the directory by a variable, which the other terminal does not have.
+    let is_found = is_here && report.dir_option.is_empty();
+    let suggestions = Suggestions {
+        wallet: &format!("{}{}", programs.wallet.typed(), choose_alice(layout, is_found)),
+        testnet: &programs.testnet.typed(),
+        miner: programs.miner().ok().map(Program::typed),
+        dir: &dir,
+        is_found,
+        has_miners: settings.hashrate > 0,
+        has_room: page.is_some(),
+    };
 
     let mut lines = report.call_lines();
     lines.extend(money(net));
 
     lines.extend([String::new(), "Try in another terminal:".to_owned()]);
-    // Without its name, a default wallet of the user would pay.
-    let alice = if is_usual { PEOPLE[0].to_owned() } else { shell::word(layout.wallet(PEOPLE[0])) };
-    lines.push(format!("  {} --wallet {alice} send {} 12.5", programs.wallet.typed(), PEOPLE[1]));
-    let suggestions = Suggestions {
-        dir: &dir,
-        is_usual,
-        nodes: report.nodes.len(),
-        has_miners: settings.hashrate > 0,
-        has_room: page.is_some(),
-    };
-    lines.extend(suggestions.commands(&programs.testnet.typed()));
+    lines.extend(suggestions.commands().iter().map(|command| format!("  {command}")));
     let stratum = report.nodes.iter().filter_map(|node| node.stratum.as_ref());
     lines.extend(stratum.map(|url| format!("  minerd -a sha256d -o {url} -u {} -p x", settings.miner)));
+    lines.extend(suggestions.crowd());
 
     if let Some(page) = page {
         lines.extend([String::new(), "Watch and control it in a browser:".to_owned(), format!("  {page}")]);
@@ -373,37 +375,67 @@ fn first_words(net: &Testnet, report: &Report, page: Option<&str>) -> Vec<String
     lines
 }
 
-/// What decides which commands make sense, and how they name the network.
+/// The option with which Alice pays, if the wallet would not choose her without one.
+fn choose_alice(layout: &Layout, is_found: bool) -> String {
+    let alice = PEOPLE[0];
+    // A file of that name comes before the person.
+    if !is_found || Path::new(alice).is_file() {
+        return format!(" -w {}", shell::word(layout.wallet(alice)));
+    }
+    if may_have_own_wallet() { format!(" -w {alice}") } else { String::new() }
+}
+
+/// Alice stands in only for a default wallet that certainly does not exist. Naming her is always right.
+fn may_have_own_wallet() -> bool {
+    let Some(home) = variable("HOME") else { return true };
+    let folder = PathBuf::from(home).join(".tallystick");
+
+    let is_missing =
+        |name| folder.join(name).symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
+    let is_unmounted = folder.ancestors().any(|part| part.is_symlink() && !part.exists());
+    variable("TALLY_WALLET").is_some() || is_unmounted || !is_missing("wallet") || !is_missing("wallet.toml")
+}
+
+/// The README's commands, as far as they work on this network. The programs are named as the user must type them.
 struct Suggestions<'a> {
+    /// With the option that chooses Alice.
+    wallet: &'a str,
+    testnet: &'a str,
+    miner: Option<String>,
     dir: &'a str,
-    /// Whether commands find the network without `--dir`.
-    is_usual: bool,
-    nodes: usize,
+    /// Whether commands in another terminal find the network without `--dir`.
+    is_found: bool,
     has_miners: bool,
     /// The control room does what most commands ask for.
     has_room: bool,
 }
 
 impl Suggestions<'_> {
-    fn commands(&self, testnet: &str) -> Vec<String> {
-        let dir = format!(" --dir {}", self.dir);
-        let needed_dir = if self.is_usual { "" } else { &dir };
-        let can_part = self.nodes >= NODES_TO_PART;
-        let known = [
-            ("pay 2.5", self.has_room),
-            ("partition node-1 node-2", self.has_room && can_part),
-            ("mine node-1", self.has_room && (!can_part || !self.has_miners)),
-            ("status", !self.has_room),
-            ("person carol", !self.has_room),
-        ];
-        let useful = known.into_iter().filter(|(_, is_useful)| *is_useful);
-        let mut commands: Vec<String> = useful.map(|(words, _)| format!("  {testnet} {words}{needed_dir}")).collect();
-        // An attack is a race against other miners.
-        if self.has_miners {
+    fn commands(&self) -> Vec<String> {
+        let on_network = match (self.has_miners, self.has_room) {
             // Without --dir it would make a network of its own, and nothing would happen in this one.
-            commands.push(format!("  {testnet} attack{dir}"));
-        }
+            (true, _) => format!("{} attack --auto --dir {}", self.testnet, self.dir),
+            // An attack is a race against other miners.
+            (false, true) => self.testnet_command("mine"),
+            (false, false) => self.testnet_command("status"),
+        };
+
+        let mut commands = vec![format!("{} send {} 12.5", self.wallet, PEOPLE[1]), on_network];
+        commands.extend(self.miner.as_ref().map(|miner| format!("{miner} bench")));
         commands
+    }
+
+    /// The crowd pays after each block, so it needs miners.
+    fn crowd(&self) -> Option<String> {
+        let line = format!("For a rush hour, in which fees matter: `{}`", self.testnet_command("crowd"));
+        (self.has_miners && self.has_room).then_some(line)
+    }
+
+    fn testnet_command(&self, command: &str) -> String {
+        match self.is_found {
+            true => format!("{} {command}", self.testnet),
+            false => format!("{} {command} --dir {}", self.testnet, self.dir),
+        }
     }
 }
 
