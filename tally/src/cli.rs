@@ -19,12 +19,12 @@ use tally_process::tally::TALLY;
 use tally_process::{arguments, help, lines};
 use tally_wallet::program::show::{self, ShowArgs};
 
-use crate::guesses;
-
 const EXAMPLES: &str = "\
 Examples:
-  tally testnet up                 start a network on this machine, and a page that shows it
-  tally wallet --wallet alice send bob 12.5   pay in that network
+  tally testnet up                 start a network and its page
+  tally wallet send bob 12.5       pay Bob from Alice's wallet
+  tally testnet attack --auto --dir testnet/data   run a 51 % attack on it
+  tally miner bench                measure your hash rate
   tally node --network devnet      start a node of the development network
   tally help wallet send           explain a command
   tally completions bash > ~/.local/share/bash-completion/completions/tally
@@ -63,16 +63,13 @@ pub fn command() -> Command {
 /// Runs the commands of `tally` itself. Wrong usage and `--help` end the process.
 pub fn main(arguments: &[OsString]) -> ExitCode {
     let all = command().subcommand(generate_command());
-    let matches = match arguments::matches(&all, arguments) {
-        Ok(matches) => matches,
-        Err(error) => return wrong_usage(&all, arguments, &error),
-    };
+    let matches = arguments::matches(&all, arguments).unwrap_or_else(|error| error.exit());
     let done = match matches.subcommand() {
         Some(("completions", matches)) => {
             matches.get_one::<Shell>("shell").map_or(Ok(()), |shell| print_completions(*shell))
         }
         Some(("show", matches)) => {
-            return show::main(&ShowArgs::from_arg_matches(matches).unwrap_or_else(|error| error.exit()));
+            return show::main(&ShowArgs::from_arg_matches(matches).unwrap_or_else(|error| error.exit()), arguments);
         }
         Some(("generate", matches)) => generate(matches),
         // The commands of the programs do not get here.
@@ -85,18 +82,6 @@ pub fn main(arguments: &[OsString]) -> ExitCode {
             ExitCode::FAILURE
         }
     }
-}
-
-fn wrong_usage(all: &Command, arguments: &[OsString], error: &clap::Error) -> ExitCode {
-    let words: Vec<&str> = arguments.iter().skip(1).filter_map(|word| word.to_str()).collect();
-    let Some(unknown) = words.first().filter(|first| all.find_subcommand(first).is_none()) else { error.exit() };
-    let meant = guesses::meant(all, &words);
-    if meant.is_empty() {
-        error.exit();
-    }
-
-    lines::failure(&format!("{TALLY} has no command '{unknown}'"), Some(&format!("try {}", meant.join(" or "))));
-    ExitCode::from(2)
 }
 
 fn print_completions(shell: Shell) -> Result<(), String> {

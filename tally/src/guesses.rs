@@ -1,34 +1,258 @@
-//! What an unknown command of `tally` probably means: usually a command whose program was left out.
+//! What an unknown command probably means: usually a command whose program was left out. A guess that only reads runs.
+//! A guess that pays or changes something is only a hint, because the user may have meant something else.
 
 use clap::Command;
-use tally_process::shell;
+use clap::error::ErrorKind;
 use tally_process::tally::{TALLY, commands_in};
+use tally_process::{shell, testnet};
 
-/// The whole right commands, for the words after `tally`. `all` describes the programs.
-pub fn meant(all: &Command, words: &[&str]) -> Vec<String> {
-    let line = |program: &str, words: &[&str]| {
-        let words: Vec<String> = [TALLY, program].iter().chain(words).map(shell::word).collect();
-        format!("`{}`", words.join(" "))
+/// The words of a command line after `tally`.
+pub type Words<'a> = Vec<&'a str>;
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum Guess<'a> {
+    Run(Words<'a>),
+    /// The word that is not a command, and the right commands for a shell.
+    Hint {
+        unknown: &'a str,
+        commands: Vec<String>,
+    },
+}
+
+/// For the words after `tally`, if they start no program. `all` describes the programs.
+pub fn without_program<'a>(all: &'a Command, line: &[&'a str]) -> Option<Guess<'a>> {
+    match *line {
+        ["-v" | "-version" | "version"] => return Some(Guess::Run(vec!["--version"])),
+        ["help", ref command @ ..] => return without_program(all, &joined(command, &["--help"])),
+        _ => {}
+    }
+
+    let typed = Typed::of(line);
+    let unknown = *typed.words.first().filter(|first| all.find_subcommand(first).is_none())?;
+    if let Some(command) = reading(&typed.words) {
+        return Some(typed.run(&command));
+    }
+
+    let meant = changing(all, &typed);
+    if let [only] = &meant[..]
+        && parse(all, only) == Err(ErrorKind::DisplayHelp)
+    {
+        return Some(Guess::Run(only.clone()));
+    }
+
+    let mut commands: Vec<String> = meant.iter().map(|words| for_shell(words)).collect();
+    if !meant.iter().any(|words| parse(all, words).is_ok())
+        && let Some(command) = tally_testnet::commands::guesses::meant(&typed.line())
+    {
+        commands = vec![commands_in(&format!("`{command}`")).into_owned()];
+    }
+    if !commands.is_empty() {
+        return Some(Guess::Hint { unknown, commands });
+    }
+
+    if is_searchable(unknown) || testnet::wallet_of(unknown).is_some() {
+        return Some(typed.run(&joined(&["show"], &typed.words)));
+    }
+    let commands = corrections(all, &typed);
+    (!commands.is_empty()).then_some(Guess::Hint { unknown, commands })
+}
+
+/// For the words after a program's name. It knows no word that is a command of that program.
+pub fn in_program<'a>(program: &str, line: &[&'a str]) -> Option<Guess<'a>> {
+    let typed = Typed::of(line);
+    let command = match (program, &typed.words[..]) {
+        ("wallet", &[unknown @ ("pay" | "transfer"), ref payment @ ..]) => {
+            let command = joined(&sending(payment)?, &typed.options);
+            return Some(Guess::Hint { unknown, commands: vec![for_shell(&command)] });
+        }
+        ("wallet", ["status" | "info"]) => vec!["wallet", "balance"],
+        ("wallet", &["tx", id]) => vec!["wallet", "transaction", id],
+        ("testnet", ["info" | "nodes" | "peers"]) => vec!["testnet", "status"],
+        ("testnet", ["show", ..]) => typed.words.clone(),
+        ("testnet", ["balance", ..]) | (_, ["mempool" | "block" | "blocks" | "tx", ..]) => {
+            joined(&["show"], &typed.words)
+        }
+        ("node", ["status" | "info"]) => vec!["node", "rpc", "getblockchaininfo"],
+        ("miner", ["benchmark" | "hashrate"]) => vec!["miner", "bench"],
+        _ => return None,
     };
+    Some(typed.run(&command))
+}
 
-    match words {
-        [] => Vec::new(),
-        ["block" | "blocks" | "tx" | "transaction" | "coin", what @ ..] => vec![line("show", what)],
-        ["explorer", what @ ..] => vec![line("testnet", &[&["open"], what].concat())],
-        [first, ..] => {
-            let programs =
-                Vec::from_iter(all.get_subcommands().filter(|program| program.find_subcommand(first).is_some()));
-            let accepts = |program: &&Command| {
-                all.clone().try_get_matches_from([&[TALLY, program.get_name()], words].concat()).is_ok()
-            };
-            let accepting = Vec::from_iter(programs.iter().copied().filter(accepts));
+/// A command line with all options at its end, where every program accepts them.
+struct Typed<'a> {
+    words: Words<'a>,
+    /// From the first option on, so it may contain further arguments.
+    options: Words<'a>,
+}
 
-            let best = match (accepting.is_empty(), tally_testnet::commands::guesses::meant(words)) {
-                (false, _) => accepting,
-                (true, Some(command)) => return vec![commands_in(&format!("`{command}`")).into_owned()],
-                (true, None) => programs,
-            };
-            best.iter().map(|program| line(program.get_name(), words)).collect()
+impl<'a> Typed<'a> {
+    fn of(line: &[&'a str]) -> Typed<'a> {
+        let (leading, rest) = line.split_at(count_harmless(line));
+        let (words, options) = rest.split_at(rest.iter().take_while(|word| !word.starts_with('-')).count());
+        Typed { words: words.to_vec(), options: joined(leading, options) }
+    }
+
+    fn line(&self) -> Words<'a> {
+        joined(&self.words, &self.options)
+    }
+
+    /// Runs a command that only reads, unless the options could make it write, as in `address --new`.
+    fn run(&self, command: &[&'a str]) -> Guess<'a> {
+        let line = joined(command, &self.options);
+        let may_write = command.first() == Some(&"wallet") && count_harmless(&self.options) < self.options.len();
+
+        match self.words.first() {
+            Some(&unknown) if may_write => Guess::Hint { unknown, commands: vec![for_shell(&line)] },
+            _ => Guess::Run(line),
         }
     }
 }
+
+/// How many words at the start of a line only choose a wallet, a node, or the form of the answer.
+fn count_harmless(line: &[&str]) -> usize {
+    match line {
+        ["--json" | "--no-qr" | "--help" | "-h", rest @ ..] => 1 + count_harmless(rest),
+        ["-w" | "--wallet" | "--dir" | "--network" | "--rpc" | "--cookie" | "--limit", _, rest @ ..] => {
+            2 + count_harmless(rest)
+        }
+        _ => 0,
+    }
+}
+
+/// The command that answers a question.
+fn reading<'a>(words: &[&'a str]) -> Option<Words<'a>> {
+    Some(match *words {
+        ["block" | "blocks" | "tip" | "height" | "genesis" | "mempool" | "tx" | "transaction" | "coin", ..] => {
+            joined(&["show"], words)
+        }
+        ["chain" | "blockchain"] => vec!["show"],
+        ["fee" | "fees"] => vec!["show", "mempool"],
+        ["status" | "info" | "nodes"] => vec!["testnet", "status"],
+        ["log" | "logs", ref nodes @ ..] => joined(&["testnet", "logs"], nodes),
+        ["open" | "explorer", ref what @ ..] => joined(&["testnet", "open"], what),
+        ["peers"] => vec!["node", "peers"],
+        ["bench" | "benchmark" | "hashrate"] => vec!["miner", "bench"],
+        ["people" | "wallets"] => vec!["wallet", "name"],
+        ["balance" | "address" | "coins" | "utxos", address] if is_address(address) => vec!["show", address],
+        ["rpc", method, ..] if is_reading_method(method) => joined(&["node"], words),
+        [method, ..] if is_reading_method(method) => joined(&["node", "rpc"], words),
+        ["coins", "freeze" | "unfreeze" | "merge"] => return None,
+        [question] => vec!["wallet", wallet_reading(question)?],
+        [question, person] if !is_number(person) && !is_address(person) => {
+            vec!["wallet", "-w", person, wallet_reading(question)?]
+        }
+        _ => return None,
+    })
+}
+
+fn wallet_reading(question: &str) -> Option<&str> {
+    Some(match question {
+        "balance" | "history" | "coins" | "orders" | "address" | "addresses" | "receive" => question,
+        "balances" => "balance",
+        "transactions" | "payments" => "history",
+        "utxos" => "coins",
+        _ => return None,
+    })
+}
+
+/// The commands that may be meant, if it is not a question.
+fn changing<'a>(all: &'a Command, typed: &Typed<'a>) -> Vec<Words<'a>> {
+    let known = match typed.words[..] {
+        // For the wallet, `--from` names a policy and not a person.
+        ["send" | "pay" | "transfer", ref payment @ ..] if !typed.options.contains(&"--from") => sending(payment),
+        ["mine", blocks] if is_number(blocks) => Some(vec!["testnet", "mine", "--blocks", blocks]),
+        _ => None,
+    };
+    let is_valid = |words: &Words| matches!(parse(all, words), Ok(()) | Err(ErrorKind::DisplayHelp));
+    if let Some(line) = known.map(|command| joined(&command, &typed.options)).filter(is_valid) {
+        return vec![line];
+    }
+
+    let line = typed.line();
+    let has_command = |program: &&Command| line.first().is_some_and(|first| program.find_subcommand(first).is_some());
+    let programs = all.get_subcommands().filter(has_command);
+    let lines: Vec<Words> = programs.map(|program| joined(&[program.get_name()], &line)).collect();
+
+    if lines.iter().any(is_valid) { lines.into_iter().filter(is_valid).collect() } else { lines }
+}
+
+/// The README's way to pay, for the words after `pay` in any usual order.
+fn sending<'a>(payment: &[&'a str]) -> Option<Words<'a>> {
+    let is_amount = |word: &str| word == "max" || is_number(word);
+    Some(match *payment {
+        [] => vec!["wallet", "send", "bob", "12.5"],
+        [amount] if is_amount(amount) => vec!["wallet", "send", "bob", amount],
+        [to] => vec!["wallet", "send", to, "12.5"],
+        [to, amount] | [amount, to] | [amount, "to", to] | ["to", to, amount] if is_amount(amount) => {
+            vec!["wallet", "send", to, amount]
+        }
+        [from, to, amount] if is_amount(amount) => vec!["wallet", "-w", from, "send", to, amount],
+        _ => return None,
+    })
+}
+
+/// The commands of the programs that are one typo away.
+fn corrections(all: &Command, typed: &Typed) -> Vec<String> {
+    let line = typed.line();
+    let Some((unknown, rest)) = line.split_first() else { return Vec::new() };
+
+    let mut commands = Vec::new();
+    for program in all.get_subcommands() {
+        let names = program.get_subcommands().filter(|command| !command.is_hide_set()).map(Command::get_name);
+        let similar = names.filter(|name| is_typo(unknown, name));
+        commands.extend(similar.map(|name| for_shell(&joined(&[program.get_name(), name], rest))));
+    }
+    commands
+}
+
+/// Whether one letter is wrong, missing or extra, or two are swapped. Short words are all similar.
+fn is_typo(typed: &str, name: &str) -> bool {
+    let common = typed.bytes().zip(name.bytes()).take_while(|(one, other)| one == other).count();
+    let typed_rest = &typed.as_bytes()[common..];
+    let name_rest = &name.as_bytes()[common..];
+
+    let is_swapped = matches!(
+        (typed_rest, name_rest),
+        ([a, b, typed_end @ ..], [c, d, name_end @ ..]) if a == d && b == c && typed_end == name_end
+    );
+    let is_one_off = typed_rest.get(1..) == name_rest.get(1..)
+        || typed_rest.get(1..) == Some(name_rest)
+        || name_rest.get(1..) == Some(typed_rest);
+    name.len() > 3 && (is_swapped || is_one_off)
+}
+
+/// Whether a word looks like a height, an id or an address.
+fn is_searchable(word: &str) -> bool {
+    let is_id = word.bytes().take_while(u8::is_ascii_hexdigit).count() >= 4;
+    is_id || is_number(word.trim_start_matches('#')) || is_address(word)
+}
+
+fn is_number(word: &str) -> bool {
+    word.starts_with(|first: char| first.is_ascii_digit())
+}
+
+/// No person's name contains this.
+fn is_address(word: &str) -> bool {
+    word.to_ascii_lowercase().contains("tally1")
+}
+
+fn is_reading_method(word: &str) -> bool {
+    word.strip_prefix("get").is_some_and(|rest| !rest.is_empty())
+}
+
+fn parse(all: &Command, words: &[&str]) -> Result<(), ErrorKind> {
+    all.clone().try_get_matches_from(joined(&[TALLY], words)).map(drop).map_err(|error| error.kind())
+}
+
+fn for_shell(words: &[&str]) -> String {
+    let words: Vec<String> = words.iter().map(shell::word).collect();
+    format!("`{TALLY} {}`", words.join(" "))
+}
+
+fn joined<'a>(start: &[&'a str], end: &[&'a str]) -> Words<'a> {
+    [start, end].concat()
+}
+
+#[cfg(test)]
+mod tests;

@@ -11,24 +11,62 @@
 //! | module | what |
 //! |---|---|
 //! | [`call`] | finds out which program a command line starts |
-//! | [`guesses`] | what an unknown command probably means |
+//! | [`guesses`] | what an unknown command probably means, and whether it may run |
 //! | [`cli`] | the commands of `tally` itself: help, version, completions, manual pages |
 
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use tally_process::tally;
+use tally_process::lines;
+use tally_process::tally::{self, TALLY};
 
 pub mod call;
 pub mod cli;
 pub mod guesses;
 
 use call::Call;
+use guesses::Guess;
 
 /// The command line starts with the name of the file that was started.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
-    let Call { program, link, arguments } = Call::of(arguments);
-    tally::begin(link);
+    let call = Call::of(arguments);
+    tally::begin(call.link);
+
+    match resolve(call) {
+        Ok(call) => run(call),
+        Err(code) => code,
+    }
+}
+
+/// Replaces an unknown command by the one that it means, or says what to type.
+fn resolve(call: Call) -> Result<Call, ExitCode> {
+    let words: Option<Vec<&str>> = call.arguments.iter().skip(1).map(|word| word.to_str()).collect();
+    let Some(words) = words else { return Ok(call) };
+
+    // A program starts without the description of all others.
+    let all;
+    let guess = match call.program {
+        Some(program) => guesses::in_program(program, &words),
+        None => {
+            all = cli::command();
+            guesses::without_program(&all, &words)
+        }
+    };
+
+    match guess {
+        None => Ok(call),
+        Some(Guess::Run(words)) => Ok(Call::of([TALLY].into_iter().chain(words).map(OsString::from).collect())),
+        Some(Guess::Hint { unknown, commands }) => {
+            let name = call.program.map_or_else(|| TALLY.to_owned(), tally::typed);
+            let hint = format!("try {}", commands.join(" or "));
+            lines::failure(&format!("{name} has no command '{unknown}'"), Some(&hint));
+            Err(ExitCode::from(2))
+        }
+    }
+}
+
+fn run(call: Call) -> ExitCode {
+    let Call { program, arguments, .. } = call;
     match program {
         Some("miner") => tally_miner::program::main(arguments),
         Some("node") => tally_node::commands::main(arguments),

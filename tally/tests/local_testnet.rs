@@ -71,7 +71,7 @@ fn all_programs_find_it_from_a_subdirectory() {
     fs::create_dir(below.dir.join("Bob")).expect("made");
     below.check("wallet -w Bob balance --json", 0, "\"confirmed\":101250000000");
 
-    below.check("wallet balance alice", 2, "`tally wallet -w alice balance`");
+    below.check("wallet balance bob --json", 0, "\"confirmed\":101250000000");
     below.check("wallet send alice 1 --from bob --yes", 2, "`tally wallet -w bob send alice 1 --yes`");
     below.check("wallet -w Carol balance", 1, "is running, and its people are alice, bob, miner");
     below.check("wallet send carol 1", 2, "`tally testnet person carol`");
@@ -83,6 +83,49 @@ fn all_programs_find_it_from_a_subdirectory() {
     fs::write(below.dir.join(".tallystick/mainnet/node.toml"), "rpc-listen = '127.0.0.1:0'").expect("written");
     below.check("node rpc getblockcount", 5, "`tally testnet rpc METHOD`");
     below.check("node rpc --network local getblockcount", 0, "\n1\n");
+}
+
+#[test]
+fn first_guesses_read_but_never_pay() {
+    let root = tempfile::tempdir().expect("a directory");
+    let shell = Shell::at(root.path());
+    let _up = shell.up();
+
+    shell.check("pay bob 5 --yes", 2, "`tally wallet send bob 5 --yes`");
+    shell.check("mempool --json", 0, "\"count\": 0");
+    shell.check("mine 1", 2, "`tally testnet mine --blocks 1`");
+    shell.check("getblockcount", 0, "\n0\n");
+
+    shell.check("testnet mine", 0, "node-1 mined");
+    shell.check("block #1", 0, "Block 1, mined by node-1");
+    shell.check("tx 1", 2, "too short for an id");
+    shell.check("status", 0, "node-1");
+    shell.check("balance bob --json", 0, "\"confirmed\":100000000000");
+    shell.check("bob", 0, "bob has 1000 TALLY");
+
+    // What `--raw` prints can be pasted again.
+    let raw = shell.check("show 1 --raw", 0, "");
+    let (start, end) = raw.trim().split_at(60);
+    shell.check(&format!("show 0x{start} {end}"), 0, "Block 1, 1 transaction, already in the active chain");
+
+    // The hint repeats the command that the guess has become.
+    let elsewhere = shell.check("block 1 --dir nowhere", 5, "a testnet runs in");
+    assert!(elsewhere.contains("`tally show block 1 --dir "), "{elsewhere}");
+}
+
+#[test]
+fn the_banner_pays_from_the_wallet_of_alice() {
+    let root = tempfile::tempdir().expect("a directory");
+    let mut shell = Shell::at(root.path());
+    let up = "testnet up --nodes 1 --hashrate 0 --for 0";
+
+    shell.check(up, 0, "wallet send bob 12.5\n");
+    shell.check("wallet create --network devnet --no-passphrase", 0, "");
+    shell.check(up, 0, "wallet -w alice send bob 12.5\n");
+
+    // Another terminal does not have the variable.
+    shell.testnet_variable = Some(root.path().join("other"));
+    shell.check(up, 0, "/other/alice.wallet send bob 12.5\n");
 }
 
 #[test]

@@ -104,6 +104,7 @@ fn help_shows_commands_that_can_be_typed() {
         (&["node", "--help"][..], ["Usage: tally node ", "  tally node rpc getblockchaininfo"]),
         (&["help", "testnet"], ["Usage: tally testnet ", "  tally testnet down --delete"]),
         (&["-h"], ["\nCommands:\n  testnet ", "\n  wallet  "]),
+        (&["-h"], ["  tally wallet send bob 12.5 ", "  tally testnet attack --auto --dir testnet/data "]),
         (&["--version"], ["tally 0.", "\nwallet file "]),
         (&["completions", "bash"], ["speed-up", "stop-attack"]),
     ] {
@@ -248,6 +249,7 @@ fn show_follows_a_payment_through_a_fee_bump() {
         ("show 1 --node 1".to_owned(), "Block 1, mined by node-1, 1 confirmation".to_owned()),
         ("show Alice".to_owned(), "alice has 987.499987 TALLY in 10 coins".to_owned()),
         (format!("show {first}…"), format!("Replaced by {second}, which pays the same recipients")),
+        (format!("tx 0x{second}"), "alice pays bob 12.5 TALLY".to_owned()),
         (format!("show {second}"), "alice pays bob 12.5 TALLY".to_owned()),
         (
             format!("show {:.8}:{}", input["txid"].as_str().expect("an id"), input["index"]),
@@ -258,6 +260,8 @@ fn show_follows_a_payment_through_a_fee_bump() {
         assert!(shown.replace('→', ">").contains(&part), "{line}: {shown}");
         assert!(shown.lines().all(|line| line.chars().count() <= 80), "{line}: {shown}");
     }
+    assert_eq!(short_id(&format!("show {}", text(&format!("show {second} --raw")).trim())), second);
+    assert!(attempt(&format!("show block {second}…")).2.contains("is not a block"));
     assert!(attempt("show carol").2.contains("alice, bob"));
 
     drop(up.stdin.take());

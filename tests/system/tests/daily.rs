@@ -201,11 +201,7 @@ fn guess_commands(user: &User) {
         ("up", "testnet up"),
         ("send bob 5", "wallet send bob 5"),
         ("attack", "testnet attack"),
-        ("bench", "miner bench"),
-        ("status", "testnet status"),
-        ("block 5", "show 5"),
-        ("tx c9a6", "show c9a6"),
-        ("pay bob 5", "testnet pay 5 --to bob"),
+        ("pay bob 5", "wallet send bob 5"),
         ("testnet pay bob 5", "testnet pay 5 --to bob"),
         ("testnet faucet", "testnet pay 5 --to ADDRESS"),
         ("testnet mine 10", "testnet mine --blocks 10"),
@@ -213,8 +209,10 @@ fn guess_commands(user: &User) {
     ] {
         user.start(typed).ends(2, &[&format!("`tally {right}`")]);
     }
+    user.sees("status", &["node-2"]);
+    user.sees("block 1", &["Block 1, mined by node-1"]);
     user.start("testnet mine 2").ends(0, &["node-2 mined", "`tally testnet mine --blocks 2`"]);
-    user.start("wallet balance alice").ends(2, &["alice balance`"]);
+    user.sees("wallet balance alice", &["confirmed"]);
     user.start("wallet send bob 5 --from alice").ends(2, &["alice send bob 5"]);
 }
 

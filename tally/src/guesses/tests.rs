@@ -1,0 +1,94 @@
+use tally_process::tally::PROGRAMS;
+
+use super::{Guess, in_program, without_program};
+use crate::cli::command;
+
+/// What happens to the words after `tally`.
+fn outcome(line: &str) -> String {
+    let all = command();
+    let words: Vec<&str> = line.split(' ').collect();
+    let guess = match PROGRAMS.contains(&words[0]) {
+        true => in_program(words[0], &words[1..]),
+        false => without_program(&all, &words),
+    };
+
+    match guess {
+        Some(Guess::Run(words)) => format!("runs {}", words.join(" ")),
+        Some(Guess::Hint { commands, .. }) => commands.join(" or "),
+        None => "no guess".to_owned(),
+    }
+}
+
+#[test]
+fn a_guess_that_only_reads_runs() {
+    for (typed, meant) in [
+        ("mempool", "show mempool"),
+        ("block 5 --raw", "show block 5 --raw"),
+        ("tx 1065", "show tx 1065"),
+        ("#5", "show #5"),
+        ("c9a6", "show c9a6"),
+        ("balance", "wallet balance"),
+        ("balance bob", "wallet -w bob balance"),
+        ("-w bob utxos --json", "wallet coins -w bob --json"),
+        ("balance dtally1q827g", "show dtally1q827g"),
+        ("--json status", "testnet status --json"),
+        ("getblockhash 5", "node rpc getblockhash 5"),
+        ("benchmark", "miner bench"),
+        ("version", "--version"),
+        ("help bump", "wallet bump --help"),
+        ("testnet block 5 --dir net", "show block 5 --dir net"),
+        ("node status", "node rpc getblockchaininfo"),
+        ("wallet -w bob status", "wallet balance -w bob"),
+    ] {
+        assert_eq!(outcome(typed), format!("runs {meant}"));
+    }
+}
+
+#[test]
+fn a_guess_that_changes_something_is_a_hint() {
+    for (typed, meant) in [
+        ("send bob 5 --yes", "wallet send bob 5 --yes"),
+        ("pay 5 bob", "wallet send bob 5"),
+        ("transfer 5 to bob", "wallet send bob 5"),
+        ("pay bob alice 5", "wallet -w bob send alice 5"),
+        ("pay 5 --to carol", "testnet pay 5 --to carol"),
+        ("wallet pay bob 5", "wallet send bob 5"),
+        ("mine 5", "testnet mine --blocks 5"),
+        ("up", "testnet up"),
+        ("reset", "testnet reset"),
+        ("address --new", "wallet address --new"),
+        ("coins merge", "wallet coins merge"),
+        ("coins --json merge", "wallet coins --json merge"),
+        ("people --json bob dtally1q827g", "wallet name --json bob dtally1q827g"),
+    ] {
+        assert_eq!(outcome(typed), format!("`tally {meant}`"));
+    }
+    assert_eq!(outcome("rpc stop"), "`tally testnet rpc stop` or `tally node rpc stop`");
+}
+
+#[test]
+fn a_typo_is_a_hint() {
+    assert_eq!(outcome("statsu"), "`tally testnet status`");
+    assert_eq!(outcome("balence --json"), "`tally wallet balance --json`");
+    assert_eq!(outcome("atack"), "`tally testnet attack`");
+    assert_eq!(outcome("xylophone"), "no guess");
+}
+
+#[test]
+fn no_guess_hides_a_real_command() {
+    let all = command();
+    for program in all.get_subcommands().filter(|program| PROGRAMS.contains(&program.get_name())) {
+        let commands = program.get_subcommands();
+        for name in commands.flat_map(|command| command.get_all_aliases().chain([command.get_name()])) {
+            for words in [vec![name], vec![name, "5"]] {
+                assert_eq!(in_program(program.get_name(), &words), None);
+            }
+        }
+    }
+
+    for line in
+        ["show 5", "help", "help wallet send", "--help", "-h", "--version", "completions bash", "generate man x"]
+    {
+        assert_eq!(outcome(line), "no guess", "{line}");
+    }
+}
