@@ -158,12 +158,20 @@ impl Hub {
         lock(&self.journal).take_lines(self.clock.now_ms())
     }
 
+    /// Sends the waiting events, unless the people's coins are about to follow them: a page draws each batch as one
+    /// picture.
     pub fn flush(&self) {
-        if self.is_watched() {
+        let is_watched = self.is_watched();
+        if is_watched {
             self.note_use();
         }
+
         // Sent under the lock, so that a new page gets each event either as part of the state or after it.
-        self.with(|room, now_ms| self.send(room, now_ms));
+        self.with(|room, now_ms| {
+            if !is_watched || !room.waits_for_coins(now_ms) {
+                self.send(room, now_ms);
+            }
+        });
     }
 
     fn send(&self, room: &mut Room, now_ms: u64) {

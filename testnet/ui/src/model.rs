@@ -301,12 +301,15 @@ pub struct WalletView {
     pub immature: Amount,
     #[serde(default)]
     pub coins: Vec<PileView>,
+    /// The tip of the chain from which the balance and the coins were read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tip: Option<BlockHash>,
 }
 
 impl WalletView {
     /// A wallet that was not asked yet.
     pub fn new(name: String, address: Address, node: usize) -> WalletView {
-        WalletView { name, address, node, balance: None, immature: Amount::ZERO, coins: Vec::new() }
+        WalletView { name, address, node, balance: None, immature: Amount::ZERO, coins: Vec::new(), tip: None }
     }
 }
 
@@ -401,7 +404,7 @@ pub enum Event {
     Class { class: Box<ClassView> },
     /// Progress in a mission.
     Mission { mission: MissionView },
-    /// People came, or have another balance.
+    /// People came, or their coins were read from another chain or mempool.
     Wallets { wallets: Vec<WalletView> },
     /// All miners work at this share of their hash rates, from 0 to 1.
     Speed { speed: f64 },

@@ -134,7 +134,8 @@ pub struct Room {
     missions: Missions,
     /// Whether balances may have changed since the wallets were asked.
     money_moved: bool,
-    balances_asked_ms: u64,
+    /// Since when the wallets have been asked without catching up.
+    asking_wallets_since_ms: Option<u64>,
 }
 
 /// What the pages have not heard yet.
@@ -148,6 +149,7 @@ struct Changes {
     /// Whether the best chain has changed, or any hash rate.
     chain: bool,
     hashrates: bool,
+    wallets: bool,
     /// Whether there are too many events, so that the pages get the whole state instead.
     all: bool,
 }
@@ -381,7 +383,7 @@ impl Room {
     pub fn set_wallets(&mut self, mut wallets: Vec<WalletView>) {
         for wallet in &mut wallets {
             if let Some(known) = self.setup.wallets.iter().find(|known| known.name == wallet.name) {
-                (wallet.balance, wallet.immature, wallet.coins) = (known.balance, known.immature, known.coins.clone());
+                *wallet = WalletView { address: wallet.address.clone(), node: wallet.node, ..known.clone() };
             }
             self.owners.learn(&wallet.address, &wallet.name);
         }
@@ -407,8 +409,7 @@ impl Room {
     }
 
     pub fn drain(&mut self, now_ms: u64) -> Vec<Event> {
-        // A person's node may move to the best chain without changing which one that is.
-        self.money_moved |= self.changes.chain || !self.changes.tips.is_empty() || !self.payments.changed.is_empty();
+        self.money_moved |= !self.payments.changed.is_empty();
         self.check_missions(now_ms);
         let mut events = std::mem::take(&mut self.changes.events);
         let tips = std::mem::take(&mut self.changes.tips).into_iter();
@@ -431,6 +432,9 @@ impl Room {
         }
         self.changes.chain = false;
         events.extend(self.payments.drain().into_iter().map(|payment| Event::Payment { payment }));
+        if std::mem::take(&mut self.changes.wallets) {
+            events.push(Event::Wallets { wallets: self.setup.wallets.clone() });
+        }
         if std::mem::take(&mut self.changes.all) {
             return vec![Event::State(Box::new(self.snapshot(now_ms)))];
         }
@@ -509,6 +513,7 @@ impl Room {
         }
         let tip = |node: &NodeView| node.tip.filter(|_| node.running);
         let (left, reached) = (tip(old), tip(&fresh));
+        self.money_moved |= left != reached || old.answers != fresh.answers;
         self.changes.hashrates |= (old.hashrate, old.limit) != (fresh.hashrate, fresh.limit);
         if (old.running, old.answers) != (fresh.running, fresh.answers) {
             self.changes.links.extend(self.connections.of(index));

@@ -37,6 +37,7 @@ const MAX_BLOCKS_BEHIND: u32 = 200;
 const MAX_COINS_LISTED: usize = 5_000;
 
 pub struct Holdings {
+    pub tip: BlockHash,
     pub listed: CoinCounts,
     /// One entry for each large address.
     pub unlisted: Vec<UnlistedCoins>,
@@ -203,7 +204,7 @@ impl Follower {
         }
 
         let unlisted = self.sum_up_large(node, news)?;
-        Ok(unlisted.map(|unlisted| Holdings { listed: coins.count_with(&mempool), unlisted }))
+        Ok(unlisted.map(|unlisted| Holdings { tip: news.tip.hash, listed: coins.count_with(&mempool), unlisted }))
     }
 
     /// `None` if the tip has changed, or an address is no longer large.

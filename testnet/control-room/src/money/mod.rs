@@ -19,7 +19,7 @@ use tally_wallet_core::keys::{Account, Keychain};
 use crate::hub::Hub;
 use follower::Follower;
 
-/// Between two looks at the room while nobody's coins are out of date.
+/// After all coins are read, before the next look at the room. New blocks wait for the coins, so it must be short.
 const PAUSE: Duration = Duration::from_millis(100);
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -48,6 +48,12 @@ struct Person {
     follower: Option<Follower>,
 }
 
+impl Person {
+    fn is_due(&self) -> bool {
+        self.due.is_some_and(|due| due <= Instant::now())
+    }
+}
+
 impl Money {
     pub fn new(hub: Arc<Hub>, layout: Layout, wallet_program: Program, params: Params) -> Money {
         Money { hub, layout, wallet_program, params, clients: BTreeMap::new() }
@@ -57,20 +63,19 @@ impl Money {
     pub fn follow(mut self) {
         let mut people: BTreeMap<String, Person> = BTreeMap::new();
         while self.hub.wait_for_page() {
-            let now = Instant::now();
             for wallet in self.hub.with(Room::wallets_to_ask) {
                 let person = people.entry(wallet.name).or_default();
                 person.home_node = wallet.node;
-                person.due = Some(now);
+                person.due = Some(Instant::now());
             }
 
-            let mut is_idle = true;
-            for (name, person) in people.iter_mut().filter(|(_, person)| person.due.is_some_and(|due| due <= now)) {
+            for (name, person) in people.iter_mut().filter(|(_, person)| person.is_due()) {
                 self.read_outline(name, person);
                 person.due = self.advance(name, person);
-                is_idle = false;
             }
-            if is_idle {
+
+            if !people.values().any(Person::is_due) {
+                self.hub.with(|room, _| room.wallets_answered());
                 thread::sleep(PAUSE);
             }
         }
@@ -119,7 +124,7 @@ impl Money {
                 Ok(Some(coins)) => {
                     let addresses = follower.take_used();
                     self.hub.with(|room, _| {
-                        room.set_coin_counts(name, &coins.listed, &coins.unlisted);
+                        room.set_coin_counts(name, Some(coins.tip), &coins.listed, &coins.unlisted);
                         room.learn_addresses(name, &addresses);
                     });
                     return None;

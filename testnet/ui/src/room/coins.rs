@@ -1,16 +1,20 @@
 //! The money of the network's people, as the stage draws it: piles of equal coins, and their sum.
+//!
+//! Coins are read from a node after its tip has changed, so they are known a little later than the block. Pages must
+//! get both together: see [`Room::waits_for_coins`].
 
 use std::collections::BTreeMap;
 
 use tally_primitives::flow::{self, CoinState};
+use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Amount;
 use tally_testnet_core::coins::{Coin, CoinCounts, Maturity, UnlistedCoins};
 
 use super::Room;
-use crate::model::{Event, PileView, WalletView};
+use crate::model::{PileView, WalletView};
 
-/// The shortest time between two questions to the wallets.
-const ASKING_MS: u64 = 1_000;
+/// If the wallets take longer than this to catch up, the pages get the blocks without the coins.
+const MAX_WAIT_MS: u64 = 500;
 
 /// More piles of unconfirmed coins than this are drawn as one.
 const WAITING_PILES: usize = 2;
@@ -18,24 +22,48 @@ const WAITING_PILES: usize = 2;
 impl Room {
     /// The wallets whose coins may have changed since the last call. The caller must ask them.
     pub fn wallets_to_ask(&mut self, now_ms: u64) -> Vec<WalletView> {
-        if !self.money_moved || now_ms.saturating_sub(self.balances_asked_ms) < ASKING_MS {
+        if !std::mem::take(&mut self.money_moved) {
             return Vec::new();
         }
-        (self.money_moved, self.balances_asked_ms) = (false, now_ms);
+        self.asking_wallets_since_ms = self.asking_wallets_since_ms.or(Some(now_ms));
         self.setup.wallets.clone()
     }
 
-    /// Takes over all unspent coins of a wallet.
+    /// Call this when all wallets of [`Room::wallets_to_ask`] have answered or failed.
+    pub fn wallets_answered(&mut self) {
+        if !self.money_moved {
+            self.asking_wallets_since_ms = None;
+        }
+    }
+
+    /// Whether the caller should put off [`Room::drain`], because the coins that the pages show belong to an earlier
+    /// chain than the waiting events.
+    pub fn waits_for_coins(&self, now_ms: u64) -> bool {
+        let shows_coins = self.setup.wallets.iter().any(|wallet| wallet.balance.is_some());
+        let is_in_time = |since_ms: u64| now_ms.saturating_sub(since_ms) < MAX_WAIT_MS;
+        shows_coins && self.asking_wallets_since_ms.map_or(self.money_moved, is_in_time)
+    }
+
+    /// Takes over all unspent coins of a wallet, as of the tip that its node has reported last.
     pub fn set_coins(&mut self, name: &str, coins: &[Coin]) {
         let mut counts = CoinCounts::new();
         for coin in coins {
             *counts.entry(*coin).or_default() += 1;
         }
-        self.set_coin_counts(name, &counts, &[]);
+
+        let wallet = self.setup.wallets.iter().find(|wallet| wallet.name == name);
+        let tip = wallet.and_then(|wallet| self.node(wallet.node)?.tip);
+        self.set_coin_counts(name, tip, &counts, &[]);
     }
 
-    /// The same for coins that are counted already.
-    pub fn set_coin_counts(&mut self, name: &str, coins: &CoinCounts, unlisted: &[UnlistedCoins]) {
+    /// The same for coins that are counted already, as of `tip`.
+    pub fn set_coin_counts(
+        &mut self,
+        name: &str,
+        tip: Option<BlockHash>,
+        coins: &CoinCounts,
+        unlisted: &[UnlistedCoins],
+    ) {
         let Some(wallet) = self.setup.wallets.iter_mut().find(|wallet| wallet.name == name) else {
             return;
         };
@@ -50,12 +78,12 @@ impl Room {
             balance: total(sum(&[Maturity::Spendable, Maturity::Change]), |coins| coins.spendable),
             immature: total(sum(&[Maturity::Immature]), |coins| coins.immature).unwrap_or_default(),
             coins: unlisted.iter().map(unlisted_pile).chain(piles(coins)).collect(),
+            tip,
             ..wallet.clone()
         };
         if *wallet != fresh {
             *wallet = fresh;
-            let wallets = self.setup.wallets.clone();
-            self.tell(Event::Wallets { wallets });
+            self.changes.wallets = true;
         }
     }
 }

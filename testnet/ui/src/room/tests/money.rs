@@ -83,6 +83,64 @@ fn wallets_are_asked_when_their_node_catches_up() {
     assert!(!room.wallets_to_ask(START_MS + 5_000).is_empty());
 }
 
+/// The pages show Bob's coins as of genesis, and nothing waits.
+fn room_with_coins() -> Room {
+    let mut room = room();
+    room.wallets_to_ask(START_MS);
+    room.set_coins("bob", &[coin("50", Maturity::Incoming)]);
+    room.wallets_answered();
+    room.drain(START_MS);
+    room
+}
+
+#[test]
+fn a_block_and_its_coins_come_together() {
+    let mut room = room_with_coins();
+    assert!(!room.waits_for_coins(START_MS));
+
+    spread(&mut room, &described(1, Some(0), 1, Some(0)), &[0, 1, 2, 3], START_MS + 1);
+    assert!(room.waits_for_coins(START_MS + 1), "nobody has asked yet");
+    assert_eq!(room.wallets_to_ask(START_MS + 2).len(), 2, "although they were asked a moment ago");
+    assert!(room.waits_for_coins(START_MS + 3), "nobody has answered yet");
+
+    room.set_coins("alice", &[]);
+    room.set_coins("bob", &[coin("50", Maturity::Spendable)]);
+    room.wallets_answered();
+    assert!(!room.waits_for_coins(START_MS + 4));
+
+    let events = room.drain(START_MS + 4);
+    let bobs_coin = |event: &Event| match event {
+        Event::Wallets { wallets } => Some((wallets[1].tip, wallets[1].coins[0].state)),
+        _ => None,
+    };
+    assert!(events.iter().any(|event| matches!(event, Event::Tip { node: 2, .. })));
+    assert_eq!(events.iter().filter_map(bobs_coin).collect::<Vec<_>>(), [(Some(hash(1)), CoinState::Unspent)]);
+}
+
+#[test]
+fn wallets_that_never_catch_up_stop_no_page() {
+    let mut room = room_with_coins();
+    spread(&mut room, &described(1, Some(0), 1, Some(0)), &[2], START_MS);
+
+    // Each time, another block comes while the wallets are asked.
+    let mut waits = Vec::new();
+    for height in 2..6 {
+        let now_ms = START_MS + 200 * u64::from(height);
+        room.wallets_to_ask(now_ms);
+        spread(&mut room, &described(height, Some(height - 1), height, Some(0)), &[2], now_ms);
+        room.wallets_answered();
+        waits.push(room.waits_for_coins(now_ms));
+    }
+    assert_eq!(waits, [true, true, true, false]);
+}
+
+#[test]
+fn a_room_without_coins_waits_for_none() {
+    let mut room = room();
+    spread(&mut room, &described(1, Some(0), 1, Some(0)), &[2], START_MS);
+    assert!(!room.waits_for_coins(START_MS));
+}
+
 #[test]
 fn a_payment_to_several_people_shows_their_sum() {
     let mut room = room();
