@@ -30,11 +30,12 @@ export class Chain {
         this.world = svg("g", { class: "world" });
         this.labels = svg("g", { class: "labels" });
         this.next = svg("g", { class: "next" });
+        // A new block covers the next one, whose place it takes: the texts already count it.
         this.drawing = svg(
             "svg",
             { role: "group", "aria-label": say("chain.label") },
-            this.world,
             this.next,
+            this.world,
             this.labels,
         );
         this.box.append(this.drawing);
@@ -161,14 +162,10 @@ export class Chain {
         const inner = svg("g", {}, svg("rect", { class: "face", width: 96, height: 96, rx: 16 }), miner, height, coin);
         const root = svg(
             "g",
-            { "data-block": block.hash, "data-height": block.height, tabindex: 0, role: "button" },
+            { "data-block": block.hash, "data-height": block.height, "data-seen": "", tabindex: 0, role: "button" },
             path,
             inner,
         );
-        // A block appears only once, although its element moves, or is shown again with the stage.
-        const settle = () => root.setAttribute("data-seen", "");
-        if (document.body.matches(".still, .busy") || byId("stage").hidden) settle();
-        else root.addEventListener("animationend", settle, { once: true });
         return { root, inner, link: path, coin, miner, key: "" };
     }
 
