@@ -42,15 +42,16 @@ export class Payments {
         }
         const running = this.room.tellers.length;
         const has = new Set(payment.nodes);
-        const confirmed = payment.height !== null && payment.height !== undefined;
+        const { state, height, text } = whereIs(payment, this.room, picture);
+        const confirmed = state === "in";
         this.dots(row.dots, has, confirmed);
-        setAttribute(row.root, "data-height", confirmed ? payment.height : null);
+        setAttribute(row.root, "data-height", confirmed ? height : null);
         setText(row.who, payment.from ? titleWithAmount(payment) : "");
         const place = confirmed
-            ? say("payments.in-block", { height: payment.height })
-            : has.size > 0
+            ? say("payments.in-block", { height })
+            : has.size > 0 && state !== "only"
               ? say("payments.waits", { some: has.size, all: running })
-              : whereIs(payment, this.room, picture).text;
+              : text;
         setText(row.where, place);
         setText(
             row.fee,

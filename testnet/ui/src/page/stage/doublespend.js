@@ -4,7 +4,7 @@
 import { THIEF } from "./attacker.js";
 import { coinAt } from "./coins.js";
 import { byId, html, setAttribute, sizeOf, svg } from "../common/dom.js";
-import { person } from "../state/money.js";
+import { person, whereIs } from "../state/money.js";
 import { figureOf } from "./people.js";
 import { percent, say } from "../common/words.js";
 
@@ -26,6 +26,7 @@ const NARROW = { width: 890, height: 580, coin: 88, from: 210, to: 670, spread: 
  * @property {"public" | "secret"} name
  * @property {string} tone
  * @property {number} blocks Since the fork.
+ * @property {number} later Those of them that came after Alice's own, when her history had won.
  * @property {import("./coins.js").CoinState} state Of its transaction's outputs.
  * @property {[number[], string][]} outputs Their values, and who gets them.
  * @property {string} fate
@@ -35,13 +36,21 @@ const NARROW = { width: 890, height: 580, coin: 88, from: 210, to: 670, spread: 
  */
 
 /**
- * Both histories of an attack. This only computes.
- * @param {boolean} isPublic Whether Alice has published hers.
+ * Both histories of an attack. The one that the nodes follow ends at their tip, also after the race.
+ * @param {import("../state/state.js").Room} room
  * @returns {Lane[]}
  */
-export function lanesOf(attack, isPublic) {
-    const { coins, verdict, share, honest_blocks: others, attacker_blocks: hers } = attack;
-    const [hasWon, hasLost] = [verdict?.double_spent === true, verdict?.double_spent === false];
+export function lanesOf(attack, room) {
+    const { coins, verdict, share, attacker_blocks: hers } = attack;
+    const hasWon = verdict?.double_spent ?? room.isRobbed(attack);
+    const hasLost = verdict?.double_spent === false;
+    const others = hasLost ? room.honestLength(attack) : attack.honest_blocks;
+    const later = hasWon ? Math.max(0, room.picture.height - attack.fork_height - hers) : 0;
+
+    const payment = room.payments.get(attack.payment);
+    const place = payment && whereIs(payment, room, room.picture);
+    const waits = place ? place.state === "waits" || place.state === "back" : attack.confirmations_seen === 0;
+
     /** @type {Lane["outputs"]} */
     const change = coins.change ? [[[coins.change], say("double.change")]] : [];
     /** @type {Lane} */
@@ -49,19 +58,21 @@ export function lanesOf(attack, isPublic) {
         name: "public",
         tone: hasWon ? "lost" : "a",
         blocks: others,
-        state: hasWon ? "lost" : attack.confirmations_seen > 0 ? "unspent" : "waiting",
+        later: 0,
+        state: hasWon ? "lost" : waits ? "waiting" : "unspent",
         outputs: [[[coins.price], say("double.to-bob")], ...change],
         fate: hasWon ? say("double.dropped") : say("double.public"),
         share: 1 - share,
         isSecret: false,
         hasRewards: false,
     };
-    const isSecret = !isPublic && !verdict;
+    const isSecret = !room.isPublished && !verdict && !hasWon;
     /** @type {Lane} */
     const secret = {
         name: "secret",
         tone: "red",
-        blocks: hers,
+        blocks: hers + later,
+        later,
         state: "waiting",
         outputs: [[coins.back.slice(0, 2), say("double.back")]],
         fate: isSecret ? say("chain.secret") : say("chain.ahead"),
@@ -143,7 +154,8 @@ export class DoubleSpend {
         /** Where the first block ends. */
         this.start = this.isWide ? to : from + BLOCK;
         const places = Math.floor((width - this.start - (this.isWide ? LABELS : 0)) / STEP);
-        this.columns = columnsOf([lanes[0].blocks, lanes[1].blocks], places);
+        const raced = lanes.map(({ blocks, later }) => blocks - later);
+        this.columns = columnsOf(raced, lanes[1].later > 0 ? places - 1 : places);
         this.fork = attack.fork_height;
 
         drawShares(lanes);
@@ -206,15 +218,18 @@ export class DoubleSpend {
     }
 
     /** In the wide layout, the first block is the end of the transaction's box. @param {Lane} lane */
-    blocks({ name, blocks, hasRewards }, y) {
-        const block = (x, above) => [
-            this.height(x, y - (name === "secret" ? 10 : 0), above),
-            ...(name === "secret" ? [text(x, y + 32, 21, person(THIEF), "miner")] : []),
+    blocks({ name, blocks, later, hasRewards }, y) {
+        const hers = (x, above) => [
+            this.height(x, y - 10, above),
+            text(x, y + 32, 21, person(THIEF), "miner"),
             ...(hasRewards ? [coinAt(x + 42, y - 44, 20, { value: null, state: "unspent", is_reward: true })] : []),
         ];
+        const raced = blocks - later;
+        const block = (x, above) => (name === "secret" && above <= raced ? hers(x, above) : [this.height(x, y, above)]);
 
-        const columns = this.columns.filter(({ last }) => last <= blocks);
-        const later = columns.flatMap(({ last, count }, index) => {
+        const columns = this.columns.filter(({ last }) => last <= raced);
+        if (later > 0) columns.push({ last: blocks, count: later });
+        const others = columns.flatMap(({ last, count }, index) => {
             const left = this.start + STEP * (index + 1) - BLOCK;
             const link = svg("path", { class: "link", d: `M${left} ${y}h${BLOCK - STEP}` });
             const content = count > 1 ? [text(left + 48, y + 12, 32, `+${count}`, "who")] : block(left + 48, last);
@@ -225,7 +240,7 @@ export class DoubleSpend {
             ? svg("path", { class: "divider", d: `M${this.start - BLOCK - 4} ${y - 42}v84` })
             : box(this.start - BLOCK, y, BLOCK, BLOCK);
         const x = this.start - 48;
-        return [...later, frame, ...(blocks > 0 ? block(x, 1) : [text(x, y + 14, 40, "?", "who")])];
+        return [...others, frame, ...(blocks > 0 ? block(x, 1) : [text(x, y + 14, 40, "?", "who")])];
     }
 
     /** @param {Lane} lane */

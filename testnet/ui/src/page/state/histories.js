@@ -205,7 +205,8 @@ function leavesOf(room) {
             chain,
             nodes: [...nodes],
             height: room.blocks.get(tip).height,
-            secret: tip === secret?.hash,
+            // A node may report her tip before the block is known to be public.
+            secret: tip === secret?.hash && nodes.length === 0,
             brokenRule,
             known: null,
         });

@@ -1,7 +1,7 @@
 // Writes people, amounts, and the state of a payment as short texts.
 
 import { mark } from "../common/dom.js";
-import { extendsTip } from "./histories.js";
+import { chainOf, extendsTip } from "./histories.js";
 import { language, say } from "../common/words.js";
 
 /** Notches in a TALLY. A notch is the smallest unit. */
@@ -50,6 +50,7 @@ export const COLOUR = {
  * @property {string} text
  * @property {string} tone The colour of the history that contains it; "gold" while it waits.
  * @property {number | null} height
+ * @property {number} [confirmations] Up to the drawn tip, if all histories contain it.
  */
 
 /**
@@ -66,7 +67,8 @@ export function whereIs(payment, room, picture) {
     if (having.length > 0 && having.length === living.length) {
         const height = block.height;
         const confirmations = 1 + Math.min(...living.map((branch) => branch.height)) - height;
-        return { state: "in", text: say("payment.in", { height, n: confirmations }), tone: "good", height };
+        const text = say("payment.in", { height, n: confirmations });
+        return { state: "in", text, tone: "good", height, confirmations };
     }
     if (having.length > 0) {
         const { tone } = having[0];
@@ -80,24 +82,31 @@ export function whereIs(payment, room, picture) {
             height: block.height,
         };
     }
-    const dropped = blocks.filter((one) => !extendsTip(one, living));
-    return underWay(payment, room, dropped, payment.height ?? null);
+
+    // The program's height may be that of another moment. It counts only below the blocks that are known here.
+    const height = payment.height ?? Infinity;
+    const isOld = living.some((branch) => height <= branch.height - branch.blocks.size);
+    if (isOld && payment.nodes.length === 0)
+        return { state: "in", text: say("payment.old", { height }), tone: "good", height };
+
+    const isAboveTip = ({ hash }) => chainOf(room, hash).some((one) => extendsTip(one, living));
+    return underWay(payment, room, blocks.find((one) => !isAboveTip(one))?.height, blocks.some(isAboveTip));
 }
 
 /**
- * For a payment that no current history contains, or one in a block that is too old to be known here.
+ * For a payment that no drawn history contains.
+ * @param {number | undefined} dropped The height of a dropped block that contains it.
+ * @param {boolean} isComing Whether it has left the mempools for a block that is not drawn yet.
  * @returns {Place}
  */
-function underWay(payment, room, blocks, height) {
+function underWay(payment, room, dropped, isComing) {
     const waits = payment.nodes.length;
     const running = room.tellers.length;
-    const dropped = blocks[0]?.height;
-    if (waits > 0) {
-        const known = waits < running ? ` ${say("payment.known", { waits, running })}` : "";
+    if (waits > 0 || isComing) {
+        const known = waits > 0 && waits < running ? ` ${say("payment.known", { waits, running })}` : "";
         const text = dropped === undefined ? say("payment.waits") : say("payment.back", { height: dropped });
         return { state: dropped === undefined ? "waits" : "back", text: text + known, tone: "gold", height: null };
     }
-    if (height !== null) return { state: "in", text: say("payment.old", { height }), tone: "good", height };
     const lost = (text) => /** @type {Place} */ ({ state: "lost", text, tone: "lost", height: dropped ?? null });
     if (payment.gone === "replaced") return lost(say("payment.replaced"));
     // A payment whose block was dropped waits again, unless its coin was spent in the meantime. That is what an

@@ -34,7 +34,7 @@ export function show(room) {
         ...picture,
         sentence: sentence(room, picture),
         attacker: attackerOf(room),
-        doubleSpend: attack?.coins ? { attack, lanes: lanesOf(attack, room.isPublished) } : null,
+        doubleSpend: attack?.coins ? { attack, lanes: lanesOf(attack, room) } : null,
         found: moments.found,
         payments: told.slice(-PAYMENTS).reverse(),
         tints: new Map([...(moments.joined?.tints ?? []), ...hers.map((hash) => /** @type {const} */ ([hash, "red"]))]),

@@ -1,8 +1,10 @@
 // What the page knows about the network: the last snapshot, changed by every event since. Nothing is drawn here. Each
 // event names the parts that must be redrawn. All lists have a maximum length.
 
+import { MERCHANT } from "../stage/attacker.js";
 import { clock, duration } from "../common/dom.js";
-import { histories } from "./histories.js";
+import { chainOf, histories } from "./histories.js";
+import { whereIs } from "./money.js";
 import { Moments } from "./moments.js";
 import { say, told } from "../common/words.js";
 
@@ -19,6 +21,8 @@ const NEWS = 30;
  * people read it.
  */
 const SAME_NEWS_MS = 3000;
+/** The sentences about the network's state that name the height of its tip. */
+const ABOUT_TIP = ["condition.mining", "condition.in-sync", "condition.tied", "condition.catching-up"];
 
 /** What the state of a change of the rules means. */
 export function rulesInWords({ status, height, statistics: { threshold, period } }) {
@@ -94,6 +98,8 @@ export class Room {
         /** How the newest block spreads. */
         this.spread = null;
         this.attack = null;
+        /** The last record of an attack that has succeeded, until the picture shows the same. */
+        this.earlyVerdict = null;
         // The blocks of the current attack.
         this.attackers = new Set();
         // What happened before this page was opened is not news.
@@ -128,7 +134,59 @@ export class Room {
             this.picture = picture;
             this.colours = colours;
         }
+        this.updateCondition();
+        this.countRace();
         this.moments.follow(this, this.picture);
+    }
+
+    /** The program surveys the nodes only from time to time, so its sentences get the height of the drawn tip. */
+    updateCondition() {
+        const { height, branches } = this.picture;
+        if (branches.length === 0) return;
+
+        for (const { said } of this.condition) {
+            if (!ABOUT_TIP.includes(said.key) || said.values.height === height) continue;
+            said.values.height = height;
+            this.dirty.add("condition");
+        }
+    }
+
+    /**
+     * The attack looks at the nodes at other times than the page. So while it runs, the public blocks and the
+     * confirmations are counted in the picture.
+     */
+    countRace() {
+        const { attack, picture } = this;
+        if (!attack?.coins || attack.phase === "done") return;
+
+        const payment = this.payments.get(attack.payment);
+        const honest = this.honestLength(attack);
+        const seen = (payment && whereIs(payment, this, picture).confirmations) ?? attack.confirmations_seen;
+        if (honest === attack.honest_blocks && seen === attack.confirmations_seen) return;
+
+        this.attack = { ...attack, honest_blocks: honest, confirmations_seen: seen };
+        this.dirty.add("attack");
+    }
+
+    /** The drawn blocks since the fork of an attack, in the history without Alice's, or else as last counted. */
+    honestLength(attack) {
+        const honest = this.picture.branches.filter(({ secret, tip }) => !secret && !this.hasBlockOf(attack, tip));
+        if (honest.length === 0) return attack.honest_blocks;
+        return Math.max(0, Math.min(...honest.map(({ height }) => height)) - attack.fork_height);
+    }
+
+    /** Whether the chain of this tip has a block that Alice found in this attack. */
+    hasBlockOf(attack, tip) {
+        const hers = new Set(attack.blocks?.map(({ hash }) => hash));
+        return chainOf(this, tip).some(({ hash }) => hers.has(hash));
+    }
+
+    /** Whether both Bob's node and the coins that are drawn for him have moved to Alice's chain. */
+    isRobbed(attack) {
+        const wallet = this.wallets.find(({ name }) => name === MERCHANT);
+        const node = this.running.find(({ index }) => index === wallet?.node) ?? this.running[0];
+        const tips = [node && this.knownTip(node), wallet?.tip].filter(Boolean);
+        return tips.length > 0 && tips.every((tip) => this.hasBlockOf(attack, tip));
     }
 
     /**
@@ -231,9 +289,28 @@ export class Room {
         return start === undefined ? clock(ms) : duration(ms - start);
     }
 
-    /** Applies one event. Unknown types are ignored, because a newer server may send more. */
+    /** Applies one event. A double spend is not announced before the picture shows it. */
     apply(event) {
         this.latest = Math.max(this.latest, event.time_ms ?? event.block?.seen_ms ?? event.payment?.seen_ms ?? 0);
+
+        if (event.type === "attack" && event.attack?.started_ms !== this.earlyVerdict?.started_ms)
+            this.announceVerdict();
+        if (event.type === "attack" && event.attack?.verdict?.double_spent) this.earlyVerdict = event.attack;
+        else this.change(event);
+
+        const early = this.earlyVerdict;
+        // If her blocks are forgotten, the picture can never show it.
+        if (early && (this.isRobbed(early) || !early.blocks?.some(({ hash }) => this.blocks.has(hash))))
+            this.announceVerdict();
+    }
+
+    announceVerdict() {
+        if (this.earlyVerdict) this.setAttack(this.earlyVerdict);
+        this.earlyVerdict = null;
+    }
+
+    /** Unknown types are ignored, because a newer server may send more. */
+    change(event) {
         switch (event.type) {
             case "state":
                 return this.reset(event);

@@ -4,18 +4,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { START, block, room, state } from "./room.js";
+import { START, block, orders, room, state, tip } from "./room.js";
 
 const { whereIs } = await import("../money.js");
 const { show } = await import("../show.js");
-
-const tip = (node, { hash, height }) => ({ type: "tip", node, hash, height, reorg_depth: 0 });
-
-function orders(events) {
-    if (events.length === 0) return [[]];
-    const beginningWith = (first) => orders(events.filter((one) => one !== first)).map((rest) => [first, ...rest]);
-    return events.flatMap(beginningWith);
-}
 
 /** Nodes 1 and 2 follow block a1, and nodes 3 and 4 block b1. The audience has seen this. */
 async function tie() {

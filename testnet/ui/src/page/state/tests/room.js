@@ -12,6 +12,15 @@ export const block = (height, branch = "a", prev = branch) => ({
     work: String(height + 1).padStart(64, "0"),
 });
 
+export const tip = (node, { hash, height }) => ({ type: "tip", node, hash, height, reorg_depth: 0 });
+
+/** All orders in which events may arrive. */
+export function orders(events) {
+    if (events.length === 0) return [[]];
+    const beginningWith = (first) => orders(events.filter((one) => one !== first)).map((rest) => [first, ...rest]);
+    return events.flatMap(beginningWith);
+}
+
 /** The state of a network in which all nodes have the same blocks. */
 export const state = ({ nodes = 4, height = 0, time_ms = START, ...more } = {}) => ({
     type: "state",
