@@ -49,9 +49,11 @@ const SCRIPTS: &[(&str, &str)] = &files![
     "state/state.js" "state/moments.js" "state/show.js"
     // Competing branches, and the whole tree; what happens, and where each payment is, in words.
     "state/histories.js" "state/branches.js" "state/sentence.js" "state/money.js"
+    // Who waits for which block in a rush hour.
+    "state/queue.js"
 
-    // Blocks, and a block's content; the buttons.
-    "stage/chain.js" "stage/opened.js" "stage/bar.js"
+    // Blocks, the queue of a rush hour, and a block's content; the buttons.
+    "stage/chain.js" "stage/queue.js" "stage/opened.js" "stage/bar.js"
     // Nodes: where they are, hundreds of them, a chosen one, cutting links.
     "stage/network.js" "stage/places.js" "stage/dots.js" "stage/chosen.js" "stage/knife.js"
     // What moves between nodes, and when it arrives; people in the network, and their money.

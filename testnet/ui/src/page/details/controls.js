@@ -7,6 +7,8 @@ import { asSentence, figure, language, refusal, say, told } from "../common/word
 
 /** Real networks lack these controls. */
 const SIMULATED = ["share", "selfish", "stop_selfish", "eclipse", "end_eclipse"];
+/** Simulated networks lack these. */
+const REAL = ["crowd"];
 /**
  * A wallet says in English why it does not pay. Its exit code says enough in other languages. @type {Record<number,
  * import("../common/words.js").Key>}
@@ -28,7 +30,7 @@ export class Controls {
          * Whether the network has a control. The page hides the others, and the scenes that need them. @param {string}
          * action
          */
-        this.can = (action) => source.isSimulated || !SIMULATED.includes(action);
+        this.can = (action) => !(source.isSimulated ? REAL : SIMULATED).includes(action);
         for (const element of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-control]")))
             element.classList.toggle("cannot", !this.can(element.dataset.control));
         // If time itself can be slowed and stopped, nobody needs to slow the miners.

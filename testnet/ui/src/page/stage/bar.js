@@ -16,6 +16,7 @@ export class Bar {
         this.controls = controls;
         const click = (id, act) => byId(id).addEventListener("click", act);
         click("do-pay", () => card.show(byId("pay").hidden ? "pay" : "scene"));
+        click("do-crowd", () => this.ask("crowd", { on: !room.crowd }));
         click("do-split", () => this.ask("partition", { side: leftHalf(room) }));
         click("do-heal", () => this.ask("heal"));
         click("do-attack", () => card.start("attack"));
@@ -25,7 +26,7 @@ export class Bar {
         this.speeds = /** @type {HTMLButtonElement[]} */ ([...document.querySelectorAll("#speeds button")]);
         for (const button of this.speeds)
             button.addEventListener("click", () => this.ask("speed", { factor: Number(button.value) }));
-        for (const id of ["do-pay", "do-split", "do-heal", "do-attack", "watch-tour", "watch-attack"])
+        for (const id of ["do-pay", "do-crowd", "do-split", "do-heal", "do-attack", "watch-tour", "watch-attack"])
             /** @type {HTMLButtonElement} */ (byId(id)).disabled = !controls.allowed;
         for (const button of this.speeds) button.disabled = !controls.allowed;
     }
@@ -39,6 +40,10 @@ export class Bar {
         const { condition } = this.room;
         byId("live").hidden = condition.length === 0;
         setText(byId("condition"), condition.map(({ said }) => say(said.key, said.values)).join(" "));
+
+        // A class refuses a rush hour.
+        byId("do-crowd").hidden = Boolean(this.room.class);
+        setAttribute(byId("do-crowd"), "aria-pressed", String(Boolean(this.room.crowd)));
 
         const links = [...this.room.links.values()];
         const isCut = links.some((link) => link.state === "cut");

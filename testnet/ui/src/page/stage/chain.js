@@ -6,6 +6,7 @@ import { THIEF } from "./attacker.js";
 import { arrange, byId, keepRows, mark, setAttribute, setText, sizeOf, svg } from "../common/dom.js";
 import { person } from "../state/money.js";
 import { clipped } from "./people.js";
+import { Queue } from "./queue.js";
 import { say } from "../common/words.js";
 
 /** Sizes in the unit of the stage (see `sizeOf`). Three lanes need smaller blocks than two. */
@@ -30,11 +31,13 @@ export class Chain {
         this.world = svg("g", { class: "world" });
         this.labels = svg("g", { class: "labels" });
         this.next = svg("g", { class: "next" });
+        this.queue = new Queue(room);
         // A new block covers the next one, whose place it takes: the texts already count it.
         this.drawing = svg(
             "svg",
             { role: "group", "aria-label": say("chain.label") },
             this.next,
+            this.queue.root,
             this.world,
             this.labels,
         );
@@ -66,7 +69,8 @@ export class Chain {
     draw(picture) {
         const { room } = this;
         setAttribute(this.drawing, "viewBox", `0 0 ${this.width} ${HEIGHT}`);
-        const labels = this.width < NARROW ? 210 : LABELS;
+        const isNarrow = this.width < NARROW;
+        const labels = room.crowd ? Queue.width(isNarrow) : isNarrow ? 210 : LABELS;
         const columns = (size) => Math.max(2, Math.floor((this.width - labels + size.gap) / (size.block + size.gap)));
         const highest = highestShown(picture, columns(ROOMY));
         const lowest = Math.max(0, highest - columns(ROOMY));
@@ -162,7 +166,7 @@ export class Chain {
         const inner = svg("g", {}, svg("rect", { class: "face", width: 96, height: 96, rx: 16 }), miner, height, coin);
         const root = svg(
             "g",
-            { "data-block": block.hash, "data-height": block.height, "data-seen": "", tabindex: 0, role: "button" },
+            { "data-block": block.hash, "data-height": block.height, tabindex: 0, role: "button" },
             path,
             inner,
         );
@@ -183,8 +187,15 @@ export class Chain {
     drawNext(picture) {
         const isAlone = picture.branches.length === 1;
         const place = picture.places.get(picture.branches[0]?.tip);
-        setAttribute(this.next, "hidden", isAlone && place ? null : "");
+        setAttribute(this.next, "hidden", isAlone && place && !this.room.crowd ? null : "");
+        if (!isAlone || !place || !this.room.crowd) this.queue.hide();
         if (!isAlone || !place) return;
+
+        if (this.room.crowd) {
+            const middle = this.y(place.lane) + this.size.block / 2;
+            this.queue.draw(picture, { x: this.right + this.size.gap, middle, isNarrow: this.width < NARROW });
+            return;
+        }
         this.next.style.transform = `translate(${this.right + this.size.gap}px, ${this.y(place.lane)}px)`;
         this.waiting = [...this.room.nodes.values()].reduce(
             (most, node) => Math.max(most, node.running ? node.mempool : 0),
@@ -208,6 +219,7 @@ export class Chain {
             this.lanes,
             this.waiting,
             this.room.speed,
+            Boolean(this.room.crowd),
         ]);
         if (key === this.key) return;
         this.key = key;
@@ -217,7 +229,7 @@ export class Chain {
         const isNarrow = this.width < NARROW;
         const lines =
             branches.length === 0
-                ? isNarrow
+                ? isNarrow || this.room.crowd
                     ? []
                     : [this.nextInWords(picture)]
                 : branches.map((branch) => {

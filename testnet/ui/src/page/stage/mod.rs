@@ -59,6 +59,7 @@ fn bar() -> Markup {
         }
         nav.actions data-say-label="bar.title" {
             button #do-pay type="button" data-control="pay" data-say="bar.pay" {}
+            button #do-crowd type="button" data-control="crowd" aria-pressed="false" data-say="bar.crowd" {}
             button #do-split type="button" data-control="partition" data-say="bar.split" {}
             button #do-heal type="button" data-control="heal" data-say="bar.heal" hidden {}
             button #do-attack type="button" data-control="attack" data-say="bar.attack" {}

@@ -2,6 +2,7 @@
 
 import { mark } from "../common/dom.js";
 import { chainOf, extendsTip } from "./histories.js";
+import { paymentsAhead } from "./queue.js";
 import { language, say } from "../common/words.js";
 
 /** Notches in a TALLY. A notch is the smallest unit. */
@@ -104,7 +105,9 @@ function underWay(payment, room, dropped, isComing) {
     const running = room.tellers.length;
     if (waits > 0 || isComing) {
         const known = waits > 0 && waits < running ? ` ${say("payment.known", { waits, running })}` : "";
-        const text = dropped === undefined ? say("payment.waits") : say("payment.back", { height: dropped });
+        const ahead = paymentsAhead(room, payment.txid);
+        const waiting = ahead > 0 ? say("payment.queued", { n: ahead }) : say("payment.waits");
+        const text = dropped === undefined ? waiting : say("payment.back", { height: dropped });
         return { state: dropped === undefined ? "waits" : "back", text: text + known, tone: "gold", height: null };
     }
     const lost = (text) => /** @type {Place} */ ({ state: "lost", text, tone: "lost", height: dropped ?? null });

@@ -3,6 +3,7 @@
 
 import { refusalsOf } from "./histories.js";
 import { nodesInWords, person, whereIs } from "./money.js";
+import { paymentsAhead } from "./queue.js";
 import { whyRefused } from "../common/refusals.js";
 import { parts, say } from "../common/words.js";
 
@@ -141,6 +142,8 @@ function underWay(room, picture) {
     if (!payment) return null;
     const place = whereIs(payment, room, picture);
     const [from, to] = [person(payment.from), person(payment.to, say("payment.address"))];
+    if (place.state === "waits" && paymentsAhead(room, payment.txid) > 0)
+        return parts("sentence.payment.outbid", { from, to });
     if (place.state === "waits" || place.state === "back")
         return room.speed === 0
             ? parts("sentence.payment.still", { from, to })
@@ -163,6 +166,7 @@ function fast(room, picture) {
 function calm(room, picture) {
     const count = room.running.length;
     if (room.speed === 0) return parts("sentence.calm.still", { n: count });
+    if (room.crowd) return parts("sentence.crowd");
     return picture.branches[0]?.height > 0
         ? parts("sentence.calm", { n: count })
         : parts("sentence.calm.first", { n: count });

@@ -90,6 +90,8 @@ export class Room {
         this.pulses = [];
         this.selfish = snapshot.selfish ?? null;
         this.eclipse = snapshot.eclipse ?? null;
+        /** The rush hour, with its queue. */
+        this.crowd = snapshot.crowd ?? null;
         /** The newest change of the rules, if the network can adopt one. */
         this.newRules = snapshot.new_rules ?? null;
         /** The class whose phones take part. */
@@ -361,6 +363,9 @@ export class Room {
                 this.eclipse = event.eclipse;
                 this.touch("links");
                 return this.touch("nodes");
+            case "crowd":
+                this.crowd = event.crowd;
+                return this.touch("crowd");
             case "rules":
                 return this.setRules(event.new_rules);
             case "spread":
