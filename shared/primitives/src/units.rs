@@ -198,6 +198,16 @@ impl FeeRate {
         FeeRate(rate.and_then(|rate| u64::try_from(rate).ok()).unwrap_or(u64::MAX))
     }
 
+    /// Notches per byte for a quick look, without the unit: `34`, or below ten with one decimal, `2.5`.
+    pub fn short(self) -> String {
+        let tenths = self.0.saturating_add(50) / 100;
+        match tenths {
+            100.. => (self.0.saturating_add(500) / 1000).to_string(),
+            _ if tenths.is_multiple_of(10) => (tenths / 10).to_string(),
+            _ => format!("{}.{}", tenths / 10, tenths % 10),
+        }
+    }
+
     /// The fee that `size` bytes pay at this rate, rounded up (saturating).
     pub fn fee_for(self, size: usize) -> Amount {
         let fee = (u128::from(self.0) * size as u128).div_ceil(1000);

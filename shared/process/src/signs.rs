@@ -7,7 +7,7 @@ use tally_primitives::flow::CoinState;
 use crate::arguments::variable;
 
 /// Each sign, and the ASCII sign that takes its place. Both are one column wide.
-const ASCII: [(&str, char); 14] = [
+const ASCII: [(&str, char); 15] = [
     ("●", '@'),
     ("○", 'o'),
     ("◌", '?'),
@@ -21,6 +21,7 @@ const ASCII: [(&str, char); 14] = [
     ("►", '>'),
     ("█■", '#'),
     ("□", '='),
+    ("◆", '*'),
     ("▏▎▍▌▋▊▉", ' '),
 ];
 

@@ -44,7 +44,9 @@ impl fmt::Display for RateSource {
         match self {
             RateSource::Given => f.write_str("as asked"),
             RateSource::Estimate { blocks } => write!(f, "estimate for {blocks} blocks"),
-            RateSource::Peers => f.write_str("the peers' minimum; light mode has no estimate"),
+            RateSource::Peers => {
+                f.write_str("the peers' minimum; light mode has no estimate, so use --fee-rate if blocks are full")
+            }
             RateSource::Replacement => f.write_str("the minimum for a replacement"),
             RateSource::Raised => f.write_str("a step above what it pays now"),
             RateSource::Minimum => f.write_str("the node's minimum; it has no estimate yet"),

@@ -23,6 +23,7 @@ pub mod formats;
 pub mod ids;
 mod local;
 mod notices;
+mod outbid;
 mod person;
 pub mod prompt;
 mod recipients;

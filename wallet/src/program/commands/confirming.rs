@@ -15,6 +15,7 @@ use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
 use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
 use crate::payments::{OnlineWallet, SyncOptions, Wallet, WalletError};
+use crate::program::outbid::{FeeAdvice, Outbid};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
 use crate::program::{Code, Context, ProgramError};
 use crate::sources::Scope;
@@ -101,9 +102,19 @@ fn follow(
     txid: Txid,
     args: WaitArgs,
 ) -> Result<Confirmed, WaitError> {
+    let mut advice = FeeAdvice::new(&context.notices, Some(context.command()));
+
     wait::poll(Instant::now(), txid, args, context.testnet().as_ref(), &context.notices, |txid, time_left| {
         online.nodes.limit_calls(wait::call_limit(time_left, online.nodes.count()));
-        look(context, online, order, txid)
+        let progress = look(context, online, order, txid)?;
+
+        if let Progress::Unconfirmed(txid) = progress {
+            match online.nodes.light_client().and_then(|client| client.height()) {
+                Some(tip) => advice.check_without_mempool(txid, tip),
+                None => advice.check(txid, || online.nodes.ask(|node| Outbid::find(node, txid)).ok()?),
+            }
+        }
+        Ok(progress)
     })
 }
 

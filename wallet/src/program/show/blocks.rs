@@ -1,26 +1,22 @@
-//! Lists of transactions: the last blocks, one block, and the mempool.
-
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
+//! Lists of transactions: the last blocks, and one block.
 
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
-use tally_primitives::clocks::{BlockTime, NodeDate};
+use tally_primitives::clocks::BlockTime;
 use tally_primitives::flow::{self, Parties};
-use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::hash::BlockHash;
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::names::Names;
 use tally_primitives::transaction::Transaction;
-use tally_primitives::units::{FeeRate, Height};
+use tally_primitives::units::Height;
 use tally_primitives::{date, encode};
 use tally_process::signs;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR};
-use tally_rpc::mempool::MempoolEntry;
 
 use super::source::Source;
-use super::{MAX_ROWS, Result, ShowError, Shown, findable, left_out, short};
+use super::{MAX_ROWS, Result, ShowError, Shown, findable, left_out};
 use crate::program::flow::counted;
 use crate::program::{table, wait};
 
@@ -117,28 +113,6 @@ pub fn block(source: &Source, hash: &BlockHash) -> Result<Shown> {
     Ok(Shown { lines, json })
 }
 
-pub fn mempool(source: &Source) -> Result<Shown> {
-    let entries: BTreeMap<Txid, MempoolEntry> = source.node.call("getrawmempool", vec![json!(true)])?;
-    let rate = |entry: &MempoolEntry| FeeRate::of(entry.fees.base, usize::try_from(entry.vsize).unwrap_or(usize::MAX));
-    let mut sorted = Vec::from_iter(&entries);
-    sorted.sort_by_key(|(_, entry)| (Reverse(rate(entry)), entry.time));
-
-    let clocks = source.clocks();
-    let mut rows = Vec::new();
-    for (txid, entry) in sorted.into_iter().take(MAX_ROWS) {
-        let transaction = fetch(source, "getrawtransaction", &json!(txid))?;
-        let payment = transaction.map(|transaction| summary(&transaction, &source.names)).unwrap_or_default();
-        rows.push([short(txid), clocks.age(NodeDate(entry.time)).short(), rate(entry).to_string(), payment]);
-    }
-
-    let mut lines = vec![format!("The mempool has {}.", counted(entries.len(), "unconfirmed transaction"))];
-    if !rows.is_empty() {
-        lines.push(table::render(["id", ">age", ">fee rate", "payment"], rows));
-    }
-    lines.extend(left_out(entries.len()));
-    Ok(Shown { lines, json: json!({ "count": entries.len(), "transactions": entries }) })
-}
-
 /// Empty if the node has only the header.
 fn transactions_of(source: &Source, hash: &BlockHash) -> Result<Vec<Transaction>> {
     let block: Option<Block> = fetch(source, "getblock", &json!(hash))?;
@@ -146,7 +120,7 @@ fn transactions_of(source: &Source, hash: &BlockHash) -> Result<Vec<Transaction>
 }
 
 /// Asks for something in hex. `None` if the node has pruned or dropped it.
-fn fetch<T: DeserializeOwned>(source: &Source, method: &str, id: &Value) -> Result<Option<T>> {
+pub fn fetch<T: DeserializeOwned>(source: &Source, method: &str, id: &Value) -> Result<Option<T>> {
     let hex: String = match source.node.call(method, vec![id.clone(), json!(0)]) {
         Err(ClientError::Rpc(error)) if matches!(error.code, MISC_ERROR | INVALID_ADDRESS_OR_KEY) => return Ok(None),
         answer => answer?,

@@ -2,6 +2,7 @@
 
 mod blocks;
 mod coins;
+mod mempool;
 mod query;
 mod raw;
 mod source;
@@ -10,7 +11,7 @@ mod waiting;
 mod way;
 
 use std::ffi::OsString;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
 
 use clap::Parser;
@@ -19,9 +20,9 @@ use tally_primitives::hash::Txid;
 use tally_primitives::human::ShortId;
 use tally_primitives::printable;
 use tally_primitives::units::Height;
-use tally_process::lines;
 use tally_process::tally::commands_in;
 use tally_process::testnet::{FindError, elsewhere};
+use tally_process::{lines, wrap};
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, METHOD_NOT_FOUND};
 use tally_rpc::fate::Found;
@@ -99,8 +100,24 @@ enum ShowError {
 pub fn main(args: &ShowArgs, words: &[OsString]) -> ExitCode {
     let Err(error) = run(args).and_then(|shown| print(&shown, args.json)) else { return ExitCode::SUCCESS };
 
-    lines::failure(&error.to_string(), other_testnets(&error, words).as_deref().or(error.hint()));
+    let message = error.to_string();
+    match message.strip_suffix('.').filter(|_| matches!(error, ShowError::NotFound(_)) && io::stderr().is_terminal()) {
+        Some(sentences) => fail_with_sentences(sentences),
+        None => lines::failure(&message, other_testnets(&error, words).as_deref().or(error.hint())),
+    }
     ExitCode::from(error.exit_code() as u8)
+}
+
+/// The node's search answers in the sentences of its explorer. On a terminal, they look like every other error.
+fn fail_with_sentences(sentences: &str) {
+    let mut sentences = sentences.split(". ").map(|sentence| {
+        let mut letters = sentence.chars();
+        letters.next().map(|first| first.to_ascii_lowercase()).into_iter().chain(letters).collect::<String>()
+    });
+
+    let problem = sentences.next().unwrap_or_default();
+    let advice = sentences.collect::<Vec<_>>().join("; ");
+    lines::failure(&problem, Some(advice.as_str()).filter(|advice| !advice.is_empty()));
 }
 
 /// If no testnet runs here: the same command line for each one that runs elsewhere.
@@ -128,7 +145,7 @@ fn run(args: &ShowArgs) -> Result<Shown> {
         Query::Search { text, kind } => search_for(kind, &source, &text)?,
         _ if args.raw => return Err(raw::needs_bytes()),
         Query::Overview => return blocks::overview(&source),
-        Query::Mempool => return blocks::mempool(&source),
+        Query::Mempool => return mempool::mempool(&source),
         Query::Person(address) => return coins::of_person(&source, &address, args.json),
         Query::Raw(hex) => return raw::check(&source, &hex),
     };
@@ -197,7 +214,7 @@ fn print(shown: &Shown, as_json: bool) -> Result<()> {
         true => printable::json(format!("{:#}", shown.json)),
         false => printable::lines(&commands_in(&shown.lines.join("\n"))),
     };
-    match writeln!(io::stdout().lock(), "{text}") {
+    match writeln!(io::stdout().lock(), "{}", wrap::for_stdout(&text)) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(ShowError::Output(error)),
         _ => Ok(()),
     }

@@ -11,6 +11,7 @@ use tally_rpc::fate::Found;
 use super::source::Source;
 use super::{Result, ShowError, Shown, search, transaction};
 use crate::program::Notices;
+use crate::program::outbid::{FeeAdvice, Outbid};
 use crate::program::wait::{self, Progress, WaitArgs};
 
 /// How long a node may take for an answer if another one can be asked instead.
@@ -21,6 +22,7 @@ pub fn wait_for(mut source: Source, what: Option<&str>, args: WaitArgs) -> Resul
     let txid = find(&mut source, what.ok_or_else(needs_transaction)?, args, start)?;
 
     let testnet = source.testnet.clone();
+    let mut advice = FeeAdvice::new(&Notices::default(), None);
     let confirmed = wait::poll(start, txid, args, testnet.as_ref(), &Notices::default(), |txid, time_left| {
         limit_calls(&mut source, time_left);
         let fate = source.node.transaction_fate(&txid, None);
@@ -29,7 +31,11 @@ pub fn wait_for(mut source: Source, what: Option<&str>, args: WaitArgs) -> Resul
         }
 
         match fate {
-            Ok(fate) => wait::follow(&source.node, &fate),
+            Ok(fate) => wait::follow(&source.node, &fate).inspect(|progress| {
+                if let Progress::Unconfirmed(txid) = *progress {
+                    advice.check(txid, || Outbid::find(&source.node, txid).ok()?);
+                }
+            }),
             Err(ClientError::Rpc(error)) if error.code == INVALID_ADDRESS_OR_KEY => Ok(Progress::Unconfirmed(txid)),
             Err(error) => Err(wait::unknown(error)),
         }

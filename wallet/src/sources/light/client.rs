@@ -517,6 +517,11 @@ impl LightClient {
             .unwrap_or_default()
     }
 
+    /// `None` before the first sync.
+    pub fn height(&self) -> Option<Height> {
+        Some(self.known.as_ref()?.chain.height())
+    }
+
     pub fn block_hash(&self, height: Height) -> Option<BlockHash> {
         self.known.as_ref()?.chain.hash_at(height)
     }

@@ -1,0 +1,37 @@
+use std::collections::BTreeMap;
+
+use tally_primitives::hash::Txid;
+use tally_primitives::units::FeeRate;
+use tally_process::signs;
+use tally_rpc::mempool::{MempoolQueue, QueuedBlock, QueuedTransaction};
+
+use super::draw_queue;
+
+/// Each transaction is named after its fee rate, in tenths of a notch a byte.
+fn block(rates: impl IntoIterator<Item = u8>) -> QueuedBlock {
+    let transaction = |rate: u8| {
+        QueuedTransaction::new(Txid::from_bytes([rate; 32]), FeeRate::from_notches_per_kilobyte(100 * u64::from(rate)))
+    };
+    QueuedBlock::new(rates.into_iter().map(transaction).collect(), 2_500)
+}
+
+#[test]
+fn the_queue_marks_the_payments_of_people() {
+    let blocks = vec![block((100..250).rev()), block([96, 34]), block([30]), block([25, 11, 10])];
+    let marked = [(11, "bob -> alice 2"), (10, "alice -> bob 1")];
+    let marked = BTreeMap::from(marked.map(|(rate, text)| (Txid::from_bytes([rate; 32]), text.to_owned())));
+
+    let drawing = draw_queue(&MempoolQueue::new(160, Some(2_500), blocks), &marked).join("\n");
+
+    let expected = "\
+160 payments wait. Miners take those first that pay most for each byte.
+                            notch/byte
+  next block  ■ × 150        25 to 10
+  2nd         ■■            9.6 to 3.4
+  3rd         ■               3
+  4th         ■◆◆           2.5 to 1     ◆ 0b0b0b0b  bob -> alice 2
+                                         ◆ 0a0a0a0a  alice -> bob 1
+  and 4 more, which --json lists
+This node puts only 2500 bytes of payments into a block.";
+    assert_eq!(drawing, signs::shown(expected));
+}
