@@ -63,13 +63,16 @@ pub fn command() -> Command {
 /// Runs the commands of `tally` itself. Wrong usage and `--help` end the process.
 pub fn main(arguments: &[OsString]) -> ExitCode {
     let all = command().subcommand(generate_command());
-    let matches = arguments::matches(&all, arguments).unwrap_or_else(|error| error.exit());
+    let matches = arguments::matches(&all, arguments).unwrap_or_else(|error| arguments::exit(&error));
     let done = match matches.subcommand() {
         Some(("completions", matches)) => {
             matches.get_one::<Shell>("shell").map_or(Ok(()), |shell| print_completions(*shell))
         }
         Some(("show", matches)) => {
-            return show::main(&ShowArgs::from_arg_matches(matches).unwrap_or_else(|error| error.exit()), arguments);
+            return show::main(
+                &ShowArgs::from_arg_matches(matches).unwrap_or_else(|error| arguments::exit(&error)),
+                arguments,
+            );
         }
         Some(("generate", matches)) => generate(matches),
         // The commands of the programs do not get here.

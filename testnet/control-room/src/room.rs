@@ -98,6 +98,10 @@ impl ControlRoom {
         self.file.page()
     }
 
+    pub fn has_class(&self) -> bool {
+        self.controls.class.is_some()
+    }
+
     /// Where phones join, and whether they can run a node. `None` until a relay has accepted the class.
     pub fn class(&self) -> Option<(String, bool)> {
         let class = self.controls.class.as_ref()?;
@@ -115,7 +119,7 @@ impl ControlRoom {
 
     /// Whether a page, a program or a class uses the room.
     pub fn is_in_use(&self) -> bool {
-        self.controls.hub.is_in_use() || self.controls.class.is_some()
+        self.controls.hub.is_in_use() || self.has_class()
     }
 
     /// A survey from the nodes' events, which is free while they agree. `None` if a running node must be asked.

@@ -91,11 +91,8 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Args, Error> {
     let arguments = Vec::from_iter(arguments);
     arguments::try_parse(arguments.clone()).map_err(|error| {
         let words: Vec<&str> = arguments.iter().skip(1).filter_map(|word| word.to_str()).collect();
-        let Some(meant) = guesses::meant(&words).filter(|_| error.use_stderr()) else { error.exit() };
-
-        let text = error.render().to_string();
-        let problem: Vec<&str> = text.lines().map(str::trim).take_while(|line| !line.is_empty()).collect();
-        Error::bad(problem.join(" ").trim_start_matches("error: ")).with_hint(&format!("try `{meant}`"))
+        let Some(meant) = guesses::meant(&words).filter(|_| error.use_stderr()) else { arguments::exit(&error) };
+        Error::bad(arguments::problem(&error)).with_hint(&format!("try `{meant}`"))
     })
 }
 
@@ -116,9 +113,10 @@ const GROUPS: &Groups = &[
 const EXAMPLES: &str = "\
 Examples:
   testnet up                       start four nodes and two wallets; Ctrl-C stops them
-  testnet pay 2.5                  alice pays bob 2.5 TALLY, from another terminal
+  wallet send bob 12.5             pay Bob from Alice's wallet, in another terminal
   testnet attack                   show a 51 % attack on a network made for it
   testnet up --nodes 8 --for 60    run eight nodes for a minute
+  testnet crowd                    begin a rush hour, in which fees matter
   testnet status                   show the state of the nodes
   testnet person carol --with 50   add a person with a wallet and 50 TALLY
   testnet mine --blocks 100        mine 100 blocks now

@@ -524,8 +524,7 @@ fn coins_of(params: &Params, nodes: &mut Nodes, transaction: &Transaction) -> Re
 }
 
 pub(super) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printed> {
-    let path = Path::new(&options.transaction);
-    let text = if path == Path::new("-") || path.is_file() { read_text(path)? } else { options.transaction.clone() };
+    let text = formats::read_pasted(&options.transaction, MAX_FILE_BYTES)?;
     let txid = match PartialTransaction::is_in(&text) {
         true => {
             let (online, transaction) = finalise(context, &text, None)?;

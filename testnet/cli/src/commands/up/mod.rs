@@ -282,14 +282,13 @@ impl Run {
 
     /// Says what the user can do now. With `--detach`, the command returns after this.
     fn print_ready(&mut self, report: &Report, args: &UpArgs) -> Result<(), Error> {
-        let page = self.room.as_ref().map(ControlRoom::page);
-        self.output.ready(&self.net, report, page.as_deref())?;
+        self.output.ready(&self.net, report, self.room.as_ref())?;
 
         self.output.class(self.room.as_ref().and_then(ControlRoom::class));
-        if args.closed && page.is_some() {
+        if args.closed && self.room.is_some() {
             self.output.notice("others need a token to look: `testnet token` prints a URL for them");
         }
-        if let Some(page) = page.filter(|_| args.open)
+        if let Some(page) = self.room.as_ref().filter(|_| args.open).map(ControlRoom::page)
             && let Err(error) = access::open_in_browser(&self.net.layout, &page)
         {
             self.output.notice(&format!("no browser was opened: {error}"));

@@ -25,6 +25,7 @@ use tally_process::log::{Log, dropped_lines};
 use tally_process::shell;
 use tally_process::system::is_background_job;
 use tally_process::tally::commands_in;
+use tally_room::ControlRoom;
 use tally_testnet_core::state::{Agreement, Mining, NetworkState, Sentence};
 
 use super::detach;
@@ -122,7 +123,10 @@ impl Output {
     }
 
     /// Says that the network is ready, and what the user can do now.
-    pub(super) fn ready(&mut self, net: &Testnet, report: &Report, page: Option<&str>) -> Result<(), Error> {
+    pub(super) fn ready(&mut self, net: &Testnet, report: &Report, room: Option<&ControlRoom>) -> Result<(), Error> {
+        let page = room.map(ControlRoom::page);
+        let page = page.as_deref();
+
         self.last_tip = common_tip(report);
         self.first_height = report.nodes.iter().filter_map(|node| node.height).max().unwrap_or_default();
         self.changes.since_last(&report.state);
@@ -131,11 +135,11 @@ impl Output {
             Mode::Live(screen) => {
                 // The state is redrawn below these lines, unless another job has the terminal.
                 let state = if is_background_job() { report.state_lines() } else { Vec::new() };
-                let _ = screen.print(&[state, first_words(net, report, page)].concat());
+                let _ = screen.print(&[state, first_words(net, report, room)].concat());
                 self.refresh(report);
             }
             Mode::Plain => {
-                let lines = [status::table(report, self.colours), report.state_lines(), first_words(net, report, page)];
+                let lines = [status::table(report, self.colours), report.state_lines(), first_words(net, report, room)];
                 lines.iter().flatten().for_each(|line| self.log.line(line));
             }
             Mode::Json => drop(print_line(&to_json(report)?)),
@@ -342,7 +346,7 @@ pub(super) fn summarize(report: &Report, money: Option<String>, page: Option<&st
 }
 
 /// The people's money, commands to try, and the address of the control room.
-fn first_words(net: &Testnet, report: &Report, page: Option<&str>) -> Vec<String> {
+fn first_words(net: &Testnet, report: &Report, room: Option<&ControlRoom>) -> Vec<String> {
     let Testnet { layout, programs, settings, .. } = net;
     let is_here = Layout::open(Some(&usual_testnet())).is_ok_and(|usual| usual == *layout);
     let dir = if is_here { shell::word(usual_testnet()) } else { shell::word(layout.dir()) };
@@ -356,7 +360,7 @@ fn first_words(net: &Testnet, report: &Report, page: Option<&str>) -> Vec<String
         dir: &dir,
         is_found,
         has_miners: settings.hashrate > 0,
-        has_room: page.is_some(),
+        has_room: room.is_some(),
     };
 
     let mut lines = report.call_lines();
@@ -366,9 +370,9 @@ fn first_words(net: &Testnet, report: &Report, page: Option<&str>) -> Vec<String
     lines.extend(suggestions.commands().iter().map(|command| format!("  {command}")));
     let stratum = report.nodes.iter().filter_map(|node| node.stratum.as_ref());
     lines.extend(stratum.map(|url| format!("  minerd -a sha256d -o {url} -u {} -p x", settings.miner)));
-    lines.extend(suggestions.crowd());
+    lines.extend(suggestions.crowd().filter(|_| !room.is_some_and(ControlRoom::has_class)));
 
-    if let Some(page) = page {
+    if let Some(page) = room.map(ControlRoom::page) {
         lines.extend([String::new(), "Watch and control it in a browser:".to_owned(), format!("  {page}")]);
     }
     lines.push(String::new());

@@ -73,8 +73,8 @@ pub(super) fn send(context: &Context, args: &Send) -> Result<Printed> {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
+  wallet send bob 12.5
   wallet send ttally1… 12.5
-  wallet --wallet alice send bob 12.5
   wallet send ttally1… 1250000000notch --fee-rate 2.5
   wallet send ttally1… 12.5 ttally1… 3 ttally1… max
   wallet send \"tallystick:ttally1…?amount=12.5\"
