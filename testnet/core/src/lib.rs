@@ -18,7 +18,7 @@
 //! | [`refusal`] | why a request is refused |
 //! | [`answer`] | what a network answers to a control |
 //! | [`controls`] | what somebody can do to a network, and how to add to that |
-//! | [`attack`] | when the attacker pays, publishes and gives up, and how often she wins |
+//! | [`attack`] | when the attacker pays, publishes and gives up, how often she wins, and what it costs |
 
 pub mod answer;
 pub mod attack;

@@ -9,6 +9,7 @@
 //! The race must be the one of the theory, so it needs a sharp start: all honest nodes get the payment at the same
 //! moment, and the attacker's miner starts at that moment.
 
+pub mod bill;
 pub mod formula;
 
 use serde::ser::SerializeMap;
@@ -17,11 +18,13 @@ use serde_json::{Value, json};
 use tally_primitives::flow::rounded;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::human::ShortId;
+use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 
 use crate::languages::Said;
+use bill::{Bill, Finish};
 
 /// The state of an attack. Blocks are counted from the fork.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -136,6 +139,8 @@ pub struct Verdict {
     /// Seconds from the payment to the end of the race.
     pub seconds: f64,
     pub probability_by_theory: f64,
+    /// What each side gained or lost. The record of an older version has none.
+    pub bill: Option<Bill>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -345,10 +350,14 @@ impl AttackState {
 
     /// The end, as the merchant's node `asked` says. `replaced` is the number of blocks that it disconnected for the
     /// attacker's chain, or `None` if its chain does not have her payment. `seconds` have passed since the payment.
-    pub fn conclude(&mut self, asked: &str, replaced: Option<u32>, seconds: f64) -> Verdict {
+    pub fn conclude(&mut self, asked: &str, replaced: Option<u32>, seconds: f64, params: &Params) -> Verdict {
         let gave_up = self.phase < Phase::Publishing;
         // The node may have connected another block since the last look.
         self.honest_blocks = self.honest_blocks.max(replaced.unwrap_or(0));
+
+        let finish = self.finish();
+        let bill =
+            if replaced.is_some() { Bill::of_success(&finish, params) } else { Bill::of_failure(&finish, params) };
         let verdict = Verdict {
             double_spent: replaced.is_some(),
             confirmations_seen: self.confirmations_seen,
@@ -357,8 +366,10 @@ impl AttackState {
             attacker_blocks: self.attacker_blocks,
             seconds,
             probability_by_theory: self.probability_by_theory,
+            bill: Some(bill),
         };
         self.verdict = Some(verdict.clone());
+
         let values = json!({
             "asked": asked,
             "replaced": verdict.reorg_depth,
@@ -373,6 +384,17 @@ impl AttackState {
         };
         self.tell(Phase::Done, story);
         verdict
+    }
+
+    fn finish(&self) -> Finish {
+        Finish {
+            fork: self.fork_height.unwrap_or_default(),
+            honest_blocks: self.honest_blocks,
+            attacker_blocks: self.attacker_blocks,
+            share: self.terms.share,
+            price: Amount::from_tally(PRICE_TALLY).unwrap_or_default(),
+            has_shipped: self.has_shipped(),
+        }
     }
 
     /// The attack ends without a result. `why` is a sentence or a string.

@@ -1,8 +1,10 @@
 use tally_primitives::hash::{BlockHash, LockHash};
+use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
+use super::bill::Bill;
 use super::{AttackState, Chains, Coins, Phase, PrivateBlock, Step, Terms};
 
 const FORK: u32 = 10;
@@ -58,7 +60,7 @@ fn she_publishes_after_the_goods_are_shipped() {
     assert!(attack.has_shipped());
     assert_eq!(step(&mut attack, Chains { published: None, ..chains(2, 4) }), Step::Wait, "some nodes have her chain");
     assert_eq!(step(&mut attack, Chains { published: Some(true), ..chains(5, 4) }), Step::Judge);
-    attack.conclude("node-1", Some(2), 1.0);
+    attack.conclude("node-1", Some(2), 1.0, &Params::devnet());
     let verdict = attack.verdict.as_ref().expect("it is over");
     assert_eq!((verdict.double_spent, verdict.honest_blocks, verdict.attacker_blocks), (true, 2, 3));
     assert_eq!(attack.blocks.len(), 3, "anybody may have found the fourth block");
@@ -70,7 +72,7 @@ fn she_gives_up_far_behind() {
     let mut attack = paid(Phase::Done);
     assert_eq!(step(&mut attack, chains(3, 1)), Step::Wait);
     assert_eq!(step(&mut attack, chains(4, 1)), Step::Judge);
-    attack.conclude("node-1", None, 1.0);
+    attack.conclude("node-1", None, 1.0, &Params::devnet());
     let end = attack.story.last().expect("a line").to_string();
     assert!(end.starts_with("NO DOUBLE SPEND: Alice is 3 blocks behind and gives up. On node-1"), "{end}");
     let told = serde_json::to_value(&attack).expect("JSON");
@@ -106,6 +108,80 @@ fn the_race_begins_with_the_payment_in_a_block() {
     assert!(!attack.has_begun());
     attack.start_at(Height::new(FORK + 1), hash(50));
     assert!(attack.has_begun() && attack.honest_blocks == 0);
+}
+
+/// The bill of an attack that ends with the chains as they are, if the reward of 50 TALLY halves this often.
+fn bill_of(mut attack: AttackState, replaced: Option<u32>, halving_interval: u32) -> Bill {
+    let params = Params { subsidy: Amount::from_tally(50).unwrap(), halving_interval, ..Params::devnet() };
+    attack.conclude("node-1", replaced, 1.0, &params).bill.expect("a bill")
+}
+
+/// The gains of Alice, Bob and the honest miners, in TALLY.
+fn gains(bill: &Bill) -> [f64; 3] {
+    [&bill.alice, &bill.bob, &bill.honest_miners].map(|item| item.net as f64 / 1e8)
+}
+
+fn remarks(bill: &Bill) -> Vec<String> {
+    bill.remarks.iter().map(ToString::to_string).collect()
+}
+
+/// Alice has published 4 blocks against 3.
+fn published(share: f64) -> AttackState {
+    let mut attack = paid(Phase::Done);
+    attack.terms.share = share;
+    assert_eq!(step(&mut attack, chains(3, 4)), Step::Publish);
+    attack
+}
+
+#[test]
+fn a_success_gains_only_the_payment() {
+    let bill = bill_of(published(0.6), Some(3), 0);
+    assert_eq!(gains(&bill), [50.0, -50.0, -150.0]);
+    assert_eq!(
+        remarks(&bill),
+        [
+            "Alice risked 200 TALLY in rewards to gain 50.",
+            "Her real cost is a majority of the hardware: 1.5 times that of all others."
+        ]
+    );
+}
+
+#[test]
+fn the_bill_follows_the_halvings() {
+    // Block 11 pays 25 TALLY, and blocks 12 to 14 pay 12.5.
+    let bill = bill_of(published(0.6), Some(3), 6);
+    assert_eq!(gains(&bill), [50.0, -50.0, -50.0]);
+    assert_eq!(remarks(&bill)[0], "Alice risked 62.5 TALLY in rewards to gain 50.");
+}
+
+#[test]
+fn one_half_is_not_a_majority() {
+    let bill = bill_of(published(0.5), Some(3), 0);
+    assert_eq!(remarks(&bill)[1], "She was lucky: she has only 50 % of the hardware.");
+}
+
+#[test]
+fn giving_up_costs_her_rewards() {
+    let mut attack = paid(Phase::Done);
+    assert_eq!(step(&mut attack, chains(5, 2)), Step::Judge);
+
+    let bill = bill_of(attack, None, 0);
+    assert_eq!(gains(&bill), [-100.0, 0.0, 0.0]);
+    assert_eq!(bill.alice.reason.to_string(), "2 rewards of blocks that nobody follows");
+    assert_eq!(bill.bob.reason.to_string(), "keeps the payment");
+    assert!(bill.remarks.is_empty());
+}
+
+#[test]
+fn she_may_give_up_before_bob_ships() {
+    let mut attack = paid(Phase::Done);
+    attack.terms.confirmations = 6;
+    assert_eq!(step(&mut attack, chains(3, 0)), Step::Judge);
+
+    let bill = bill_of(attack, None, 0);
+    assert_eq!(gains(&bill), [0.0; 3]);
+    assert_eq!(bill.alice.reason.to_string(), "found no block, so she lost no reward");
+    assert_eq!(bill.bob.reason.to_string(), "keeps the payment, and has yet to ship");
 }
 
 fn paying(values: &[&str]) -> Transaction {

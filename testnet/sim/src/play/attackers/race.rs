@@ -214,7 +214,7 @@ impl Play {
         let (asked, now) = (self.name_of(merchants), self.world.now());
         if let Some(race) = self.attacker.attack.as_mut() {
             let took_ms = now.micros_since(race.paid_at) / 1_000;
-            race.shown.conclude(&asked, replaced, took_ms as f64 / 1_000.0);
+            race.shown.conclude(&asked, replaced, took_ms as f64 / 1_000.0, self.world.params());
         }
         self.end_attacking();
     }

@@ -1,0 +1,132 @@
+//! What an attack gained or cost each side, compared with a world in which Alice mines openly and pays Bob.
+//!
+//! In that world the same hashes find the same blocks, and every block is paid. So Alice's rewards are never a gain,
+//! and the rewards of the dropped branch are a loss. This assumes a constant difficulty, and leaves out fees.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tally_primitives::params::Params;
+use tally_primitives::units::{Amount, Height};
+
+use crate::languages::Said;
+
+/// The gains and losses of an attack that has ended. Terminals and pages only lay it out.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Bill {
+    pub alice: BillItem,
+    pub bob: BillItem,
+    pub honest_miners: BillItem,
+    /// The rewards of Alice's blocks, which she loses if she fails.
+    pub risked: Amount,
+    /// The sentences below the items.
+    #[serde(rename = "remarks_said")]
+    pub remarks: Vec<Said>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BillItem {
+    /// In notches. A loss is negative.
+    pub net: i64,
+    #[serde(rename = "reason_said")]
+    pub reason: Said,
+}
+
+/// The end of a race, as far as it costs money.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Finish {
+    /// The last block that both branches contain.
+    pub(super) fork: Height,
+    pub(super) honest_blocks: u32,
+    pub(super) attacker_blocks: u32,
+    /// The attacker's share of the hash rate.
+    pub(super) share: f64,
+    pub(super) price: Amount,
+    pub(super) has_shipped: bool,
+}
+
+impl Bill {
+    pub(super) fn of_success(finish: &Finish, params: &Params) -> Bill {
+        let risked = rewards(params, finish.fork, finish.attacker_blocks);
+        let dropped = rewards(params, finish.fork, finish.honest_blocks);
+
+        let took_back = Said::new("bill.took-back", json!({ "n": finish.attacker_blocks }));
+        let miners = match finish.honest_blocks {
+            0 => Said::plain("bill.none-dropped"),
+            blocks => Said::new("bill.dropped", json!({ "n": blocks })),
+        };
+        let stakes = json!({ "risked": in_tally(risked), "price": in_tally(finish.price) });
+
+        Bill {
+            alice: BillItem::gain(finish.price, took_back),
+            bob: BillItem::loss(finish.price, Said::plain("bill.robbed")),
+            honest_miners: BillItem::loss(dropped, miners),
+            risked,
+            remarks: vec![Said::new("bill.risked", stakes), hardware(finish.share)],
+        }
+    }
+
+    /// The payment stays in the chain, so Bob loses nothing, whether he has shipped or not.
+    pub(super) fn of_failure(finish: &Finish, params: &Params) -> Bill {
+        let risked = rewards(params, finish.fork, finish.attacker_blocks);
+
+        let alice = match finish.attacker_blocks {
+            0 => Said::plain("bill.none-found"),
+            blocks => Said::new("bill.wasted", json!({ "n": blocks })),
+        };
+        let bob = if finish.has_shipped { Said::plain("bill.paid") } else { Said::plain("bill.not-shipped") };
+
+        Bill {
+            alice: BillItem::loss(risked, alice),
+            bob: BillItem { net: 0, reason: bob },
+            honest_miners: BillItem { net: 0, reason: Said::plain("bill.kept") },
+            risked,
+            remarks: Vec::new(),
+        }
+    }
+}
+
+impl BillItem {
+    fn gain(amount: Amount, reason: Said) -> BillItem {
+        BillItem { net: signed(amount), reason }
+    }
+
+    fn loss(amount: Amount, reason: Said) -> BillItem {
+        BillItem { net: -signed(amount), reason }
+    }
+}
+
+fn signed(amount: Amount) -> i64 {
+    i64::try_from(amount.to_notches()).unwrap_or(i64::MAX)
+}
+
+/// The subsidies of a branch with this many blocks above the fork. This crate may not import the consensus rules, so a
+/// system test compares the halvings with theirs.
+pub fn rewards(params: &Params, fork: Height, blocks: u32) -> Amount {
+    let subsidy = |above: u32| {
+        let halvings = fork.saturating_add(above).get().checked_div(params.halving_interval).unwrap_or(0);
+        params.subsidy.to_notches().checked_shr(halvings).unwrap_or(0)
+    };
+    Amount::from_notches((1..=blocks).map(subsidy).fold(0, u64::saturating_add))
+}
+
+/// What made a successful attack possible.
+fn hardware(share: f64) -> Said {
+    if share > 0.5 {
+        Said::new("bill.majority", json!({ "times": number(to_hundredths(share / (1.0 - share))) }))
+    } else {
+        Said::new("bill.luck", json!({ "percent": number(to_hundredths(100.0 * share)) }))
+    }
+}
+
+fn to_hundredths(value: f64) -> f64 {
+    (100.0 * value).round() / 100.0
+}
+
+fn in_tally(amount: Amount) -> Value {
+    number(amount.to_notches() as f64 / Amount::ONE_TALLY.to_notches() as f64)
+}
+
+/// A number and not a text, so that a page writes its decimals in the reader's language. A whole one has no `.0`.
+fn number(value: f64) -> Value {
+    value.to_string().parse().unwrap_or_default()
+}
