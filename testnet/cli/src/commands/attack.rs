@@ -85,9 +85,26 @@ pub fn run(args: &AttackArgs) -> Result<(), Error> {
     let mut screen = AttackScreen::new(args.json, args.auto);
     let outcome = match &args.dir {
         Some(dir) => on_running_network(dir, args, terms, &mut screen, &programs, &interrupts)?,
-        None => on_own_network(args, terms, &mut screen, &programs, &interrupts)?,
+        None => {
+            screen.tell(&own_network_notice())?;
+            on_own_network(args, terms, &mut screen, &programs, &interrupts)?
+        }
     };
     if args.json { print_json(&outcome) } else { Ok(()) }
+}
+
+/// Somebody who watches the page of a running testnet would wait for this attack in vain.
+fn own_network_notice() -> String {
+    let running = Layout::open(None).ok().filter(|layout| layout.require_running().is_ok());
+    let advice = match running {
+        Some(layout) => {
+            let here = std::env::current_dir().unwrap_or_default();
+            let below = layout.dir().strip_prefix(here).ok().filter(|dir| !dir.as_os_str().is_empty());
+            format!("your running testnet instead, add `--dir {}`", shell::word(below.unwrap_or(layout.dir())))
+        }
+        None => "a running testnet instead, name its directory with `--dir`".to_owned(),
+    };
+    format!("This attack runs on a network of its own. To attack {advice}.")
 }
 
 fn on_running_network(

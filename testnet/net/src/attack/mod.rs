@@ -13,11 +13,13 @@
 //! | [`network`] | the testnet that an attack makes for itself |
 //! | [`nodes`] | the honest nodes, and the attacker's node with her miner |
 //! | [`payments`] | the two transactions that spend the same coin |
+//! | [`merchant`] | the merchant's wallet, which notices the lost payment |
 //! | [`outcome`] | the result of an attack, and of a series |
 //! | [`reporter`] | passes the attack's state to its file and to the control room |
 //! | [`screen`] | draws the race in a terminal |
 //! | [`race`] | carries out each step of the story |
 
+mod merchant;
 mod network;
 mod nodes;
 mod outcome;

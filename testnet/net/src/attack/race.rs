@@ -13,10 +13,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tally_primitives::human::HashRate;
+use tally_primitives::params::Params;
 use tally_rpc::client::Client;
 use tally_testnet_core::attack::{AttackState, AttackersNode, Phase, Terms};
 use tally_testnet_core::languages::Said;
 
+use super::merchant::MerchantsWallet;
 use super::nodes::{Attacker, AttackersDir, Honest, Tip, longest_disconnected};
 use super::outcome::Outcome;
 use super::payments::{Payments, SignedPayment};
@@ -68,10 +70,13 @@ pub(super) struct Race<'a, 'r> {
     context: AttackContext<'a>,
     reporter: &'r mut AttackReporter<'a>,
     settings: Settings,
+    params: Params,
     /// The honest nodes as they ran at the start.
     processes: State,
     honest: Honest,
     attacker: Attacker,
+    /// `None` in a series. Waiting for the wallet would lower the attacker's chance a little, and a series measures it.
+    merchants_wallet: Option<MerchantsWallet>,
     /// The hash rates at full pace, in H/s.
     honest_rate: f64,
     attacker_rate: f64,
@@ -97,6 +102,7 @@ impl<'a, 'r> Race<'a, 'r> {
         reporter.sync()?;
 
         let settings = Settings::of_existing(layout)?;
+        let params = rules::load(layout)?;
         let processes = State::of_running(layout)?;
         let honest = Honest::find(layout, &processes)?;
 
@@ -122,14 +128,19 @@ impl<'a, 'r> Race<'a, 'r> {
 
         let rpc = attacker.node.client.url().to_owned();
         reporter.now.node = Some(AttackersNode { name: attacker.node.name.clone(), rpc });
+
+        let is_series = context.screen.is_silent();
+        let merchants_wallet = (!is_series).then(|| MerchantsWallet::new(&programs.wallet, layout, &processes.nodes));
         Ok(Race {
             shown_lines: reporter.now.story.len(),
             context,
             reporter,
             settings,
+            params,
             processes,
             honest,
             attacker,
+            merchants_wallet,
             honest_rate,
             attacker_rate,
             speed,
@@ -168,15 +179,23 @@ impl<'a, 'r> Race<'a, 'r> {
         self.attacker.node.ask(|client| client.send_raw_transaction(&payment.hex)).map(drop)
     }
 
-    /// Shows the hash rates of both sides, and the probability that the attack succeeds.
+    /// Shows what the attacker plans, the hash rates of both sides, and the probability that she succeeds.
     pub(super) fn show_odds(&mut self) -> Result<(), Error> {
         let probability = self.state().probability_by_theory;
         let chance = json!({ "probability": format!("{probability:.4}") });
         // The theory holds if every block has the same target.
-        let chance = if rules::load(self.context.layout)?.half_life_seconds.is_none() {
+        let chance = if self.params.half_life_seconds.is_none() {
             Said::new("story.chance", chance)
         } else {
             Said::new("story.chance-changes", chance)
+        };
+
+        // From one half on, an attacker who never gave up would always succeed.
+        let limit = json!({ "n": self.context.terms.give_up_at });
+        let risk = if self.context.terms.share >= 0.5 {
+            Said::new("story.limit", limit)
+        } else {
+            Said::new("story.limit-minority", limit)
         };
 
         let values = json!({
@@ -186,6 +205,7 @@ impl<'a, 'r> Race<'a, 'r> {
             "percent": format!("{:.0}", 100.0 * self.context.terms.share),
             "height": self.attacker.node.tip()?.height,
             "chance": chance,
+            "risk": risk,
         });
         self.state_mut().tell(Phase::Preparing, Said::new("story.begin", values));
         self.show()
@@ -248,7 +268,11 @@ impl<'a, 'r> Race<'a, 'r> {
     /// her lead while the lecturer talks, so the condition is tested again afterwards.
     fn watch_until(&mut self, is_due: fn(&AttackState) -> bool, next: Phase) -> Result<Decision, Error> {
         loop {
-            if is_due(self.state()) {
+            // The merchant's wallet must see the payment before the reorg removes it.
+            let waits_for_wallet =
+                next == Phase::Publishing && self.merchants_wallet.as_ref().is_some_and(MerchantsWallet::is_syncing);
+
+            if is_due(self.state()) && !waits_for_wallet {
                 if next <= self.state().allowed {
                     return Ok(Decision::Continue);
                 }
@@ -293,11 +317,16 @@ impl<'a, 'r> Race<'a, 'r> {
         let tips = node.ask(Client::chain_tips)?;
         let asked = node.name.clone();
 
-        let state = self.state_mut();
+        // This sync writes the loss into the wallet's file. So far only its cache knows the payment.
+        if double_spent {
+            self.sync_merchants_wallet();
+        }
+
+        let state = &mut self.reporter.now;
         let gave_up = state.phase < Phase::Publishing;
         let reorg_depth = double_spent.then(|| longest_disconnected(&tips, state.fork_height.unwrap_or_default()));
         state.chains.confirmations = confirmations;
-        let verdict = state.conclude(&asked, reorg_depth, seconds);
+        let verdict = state.conclude(&asked, reorg_depth, seconds, &self.params);
 
         self.show()?;
         self.wait_for_lecturer(Phase::Done)?;
@@ -345,11 +374,21 @@ impl Race<'_, '_> {
             _ => Some(false),
         };
 
+        if chains.confirmations > 0 && self.state().confirmations_seen == 0 {
+            self.sync_merchants_wallet();
+        }
+
         self.state_mut().see(chains);
         if !self.state().has_begun() {
             self.move_fork(&honest_tip)?;
         }
         self.show()
+    }
+
+    fn sync_merchants_wallet(&mut self) {
+        if let Some(wallet) = &mut self.merchants_wallet {
+            wallet.start_sync();
+        }
     }
 
     /// An honest block came without the payment. The attacker builds on it when all honest nodes have it: of two blocks

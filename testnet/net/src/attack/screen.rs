@@ -11,7 +11,9 @@ use tally_primitives::human::ShortId;
 use tally_primitives::units::Amount;
 use tally_process::lines::{is_capable, say};
 use tally_process::signs;
+use tally_testnet_core::attack::bill::Bill;
 use tally_testnet_core::attack::{AttackState, Coins, Phase};
+use tally_testnet_core::languages::Said;
 use tally_testnet_core::words::counted;
 
 use crate::files::Error;
@@ -63,8 +65,12 @@ impl AttackScreen {
         AttackScreen { mode: Mode::Silent, ..AttackScreen::new(true, true) }
     }
 
+    pub(super) fn is_silent(&self) -> bool {
+        matches!(self.mode, Mode::Silent)
+    }
+
     /// Prints a line that stays.
-    pub(super) fn tell(&mut self, text: &str) -> Result<(), Error> {
+    pub fn tell(&mut self, text: &str) -> Result<(), Error> {
         let line = format!("{}  {text}", clock(self.started.elapsed()));
         self.hear();
         match &mut self.mode {
@@ -87,10 +93,20 @@ impl AttackScreen {
         }
         let is_result = now.verdict.is_some() && self.race.as_ref().is_none_or(|before| before.verdict.is_none());
         self.race = Some(now.clone());
-        if is_result && matches!(self.mode, Mode::Plain) {
-            tell_line(&signs::shown(&format!("\n{}", draw_chains(now, self.colours, PLAIN_COLUMNS).join("\n"))))?;
+        if is_result {
+            self.print_result(now)?;
         }
         self.draw()
+    }
+
+    /// The result is printed and not drawn, because a drawing is cut to the height of the terminal.
+    fn print_result(&mut self, now: &AttackState) -> Result<(), Error> {
+        self.hear();
+        match &mut self.mode {
+            Mode::Live(screen) => written(screen.print(&picture(now, self.colours, Size::of_stdout().columns))),
+            Mode::Plain => tell_line(&picture(now, self.colours, PLAIN_COLUMNS).join("\n")),
+            Mode::Json | Mode::Silent => Ok(()),
+        }
     }
 
     /// Asks to press Enter. False outside of a lesson.
@@ -143,12 +159,8 @@ impl AttackScreen {
             return Ok(());
         };
         let size = Size::of_stdout();
-        let mut lines = vec![String::new()];
-        if let Some(now) = &self.race {
-            lines.extend(
-                draw_chains(now, self.colours, size.columns).iter().map(|line| signs::shown(line).into_owned()),
-            );
-        }
+        let running = self.race.as_ref().filter(|now| now.verdict.is_none());
+        let mut lines = running.map(|now| picture(now, self.colours, size.columns)).unwrap_or_default();
         if let Some(prompt) = &self.prompt {
             lines.extend([String::new(), self.colours.strong(prompt)]);
         }
@@ -187,49 +199,119 @@ fn listen() -> Receiver<()> {
     receiver
 }
 
-/// Room for the text to the right of a chain.
-const REMARK_COLUMNS: usize = 56;
-
 const PLAIN_COLUMNS: usize = 80;
 
-/// Both chains, one above the other, from the last block that both contain; the coin that is spent twice; and what the
-/// merchant and the attacker have.
-pub(super) fn draw_chains(now: &AttackState, colours: Colours, columns: usize) -> Vec<String> {
-    let root = format!("  #{} ", now.fork_height.unwrap_or_default());
-    let indent = " ".repeat(root.chars().count());
-    let room = columns.saturating_sub(indent.len() + REMARK_COLUMNS).max(16);
+/// The least room for a branch: its label, and two stretches of folded blocks.
+const LEAST_BRANCH_COLUMNS: usize = 16;
+
+/// The race after an empty line, in the signs that the terminal has.
+fn picture(now: &AttackState, colours: Colours, columns: usize) -> Vec<String> {
+    let mut lines = vec![String::new()];
+    lines.extend(draw_race(now, colours, columns).iter().map(|line| signs::shown(line).into_owned()));
+    lines
+}
+
+/// Both chains, the coin that is spent twice, and what the merchant and the attacker have. At the end also the bill.
+pub(super) fn draw_race(now: &AttackState, colours: Colours, columns: usize) -> Vec<String> {
     let has_won = now.verdict.as_ref().map(|verdict| verdict.double_spent);
-    let (honest, hers) = match has_won {
-        Some(true) => (("✗", ", dropped"), ("■", ", published")),
-        Some(false) => (("■", ""), ("✗", ", dropped")),
-        None if now.phase == Phase::Publishing => (("■", ""), ("■", ", published")),
-        None => (("■", ""), ("□", ", in private")),
-    };
-    let fold = Fold::new(now.honest_blocks, now.attacker_blocks, room);
-    let honest_chain = fold.draw(now.honest_blocks, "pay─", honest.0);
-    let private_chain = fold.draw(now.attacker_blocks, "back", hers.0);
-    let width = honest_chain.chars().count().max(private_chain.chars().count());
-    let beside = |chain: &str, who: &str, blocks: u32, fate: &str, share: f64| {
-        let remark = format!("{who}: {}{fate}", counted(blocks, "block"));
-        format!("{chain:<width$}   {remark:<32} {:>3.0} % {}", 100.0 * share, signs::bar(share, 10))
-    };
-    let mut lines = vec![
-        format!("{indent}{:width$}{:38}hash rate", "", ""),
-        format!("{root}┬{}", beside(&honest_chain, "honest", now.honest_blocks, honest.1, 1.0 - now.terms.share)),
-        colours.bad(&format!(
-            "{indent}└{}",
-            beside(&private_chain, "attacker", now.attacker_blocks, hers.1, now.terms.share)
-        )),
-        String::new(),
-    ];
+
+    let mut lines = draw_chains(now, has_won, colours, columns);
     lines.extend(now.coins.iter().flat_map(|coins| draw_coins(now, coins, has_won)));
     lines.push(format!("  Bob, the merchant     {}", merchant(now)));
     lines.push(format!("  Alice, the attacker   {}", attacker(now)));
     if has_won == Some(true) {
-        lines.push(format!("{:24}and her coin back, and the rewards of her blocks: * ×{}", "", now.attacker_blocks));
+        lines.push(format!("{:24}and her coin back; her blocks pay * ×{}", "", now.attacker_blocks));
     }
-    lines.extend(has_won.map(|_| [String::new(), LESSON.to_owned()]).into_iter().flatten());
+
+    let legend = legend_of(&lines);
+    lines.extend([String::new(), colours.faint(&legend)]);
+
+    if let Some(verdict) = &now.verdict {
+        lines.extend(verdict.bill.iter().flat_map(draw_bill));
+        lines.extend([String::new(), LESSON.to_owned()]);
+    }
     lines
+}
+
+/// How a branch is drawn.
+struct BranchStyle {
+    /// The sign of a block.
+    sign: &'static str,
+    /// Follows the number of blocks.
+    fate: &'static str,
+}
+
+const PUBLIC: BranchStyle = BranchStyle { sign: "■", fate: "" };
+const PRIVATE: BranchStyle = BranchStyle { sign: "□", fate: ", in private" };
+const PUBLISHED: BranchStyle = BranchStyle { sign: "■", fate: ", published" };
+const DROPPED: BranchStyle = BranchStyle { sign: "✗", fate: ", dropped" };
+
+/// Both chains, one above the other, from the last block that both contain.
+fn draw_chains(now: &AttackState, has_won: Option<bool>, colours: Colours, columns: usize) -> Vec<String> {
+    let (honest, hers) = match has_won {
+        Some(true) => (DROPPED, PUBLISHED),
+        Some(false) => (PUBLIC, DROPPED),
+        None if now.phase == Phase::Publishing => (PUBLIC, PUBLISHED),
+        None => (PUBLIC, PRIVATE),
+    };
+
+    let root = format!("  #{} ", now.fork_height.unwrap_or_default());
+    let indent = " ".repeat(root.len());
+    let room = columns.saturating_sub(root.len() + 1).max(LEAST_BRANCH_COLUMNS);
+    let fold = Fold::new(now.honest_blocks, now.attacker_blocks, room);
+
+    let caption = |who: &str, blocks: u32, fate: &str, share: f64| {
+        let remark = format!("{who}: {}{fate}", counted(blocks, "block"));
+        let line = format!("{indent}{remark:<33} {:>2.0} % of the hash rate {}", 100.0 * share, signs::bar(share, 10));
+        line.trim_end().to_owned()
+    };
+    vec![
+        caption("honest", now.honest_blocks, honest.fate, 1.0 - now.terms.share),
+        format!("{root}┬─pay─{}", fold.draw(now.honest_blocks, honest.sign)),
+        colours.bad(&format!("{indent}└─back{}", fold.draw(now.attacker_blocks, hers.sign))),
+        colours.bad(&caption("attacker", now.attacker_blocks, hers.fate, now.terms.share)),
+        String::new(),
+    ]
+}
+
+/// Each sign, and its meaning.
+const LEGEND: [(char, &str); 7] = [
+    ('■', "block"),
+    ('□', "private block"),
+    ('●', "unspent coin"),
+    ('○', "spent coin"),
+    ('◌', "unconfirmed"),
+    ('✗', "dropped"),
+    ('*', "block reward"),
+];
+
+/// Explains the signs that these lines have.
+fn legend_of(lines: &[String]) -> String {
+    let used = LEGEND.iter().filter(|(sign, _)| lines.iter().any(|line| line.contains(*sign)));
+    let entries: Vec<String> = used.map(|(sign, meaning)| format!("{sign} {meaning}")).collect();
+    format!("  {}", entries.join("   "))
+}
+
+/// The bill after an empty line.
+fn draw_bill(bill: &Bill) -> Vec<String> {
+    let miners = Said::plain("bill.miners").to_string();
+    let items = [("Alice", &bill.alice), ("Bob", &bill.bob), (miners.as_str(), &bill.honest_miners)];
+    let width = items.iter().map(|(_, item)| with_sign(item.net).len()).max().unwrap_or(0);
+
+    let mut lines = vec![String::new(), Said::plain("bill.title").to_string()];
+    lines.extend(items.map(|(who, item)| format!("  {who:<13}  {:>width$}   {}", with_sign(item.net), item.reason)));
+    lines.extend(bill.remarks.iter().map(Said::to_string));
+    lines
+}
+
+/// Notches as TALLY, such as `+50`, `-12.5` or `0`.
+fn with_sign(notches: i64) -> String {
+    let tally = Amount::from_notches(notches.unsigned_abs()).short();
+    match notches {
+        0 => tally,
+        1.. => format!("+{tally}"),
+        _ => format!("-{tally}"),
+    }
 }
 
 const LESSON: &str = "Work can undo a payment, but never forge one: that needs the owner's key.";
@@ -258,12 +340,12 @@ fn draw_coins(now: &AttackState, coins: &Coins, has_won: Option<bool>) -> [Strin
     ]
 }
 
-/// The width of a branch's first block, `─back`, and the least width for folded blocks, `─+123`.
+/// The width of a branch's label, `─back`, and the least width for folded blocks, `─+123`.
 const LABEL_COLUMNS: usize = 5;
 
 /// Folds both branches at the same heights, so that the longer one is drawn longer.
 struct Fold {
-    /// The heights after the first block that both branches have.
+    /// The heights that both branches have.
     common: Stretch,
     /// The heights that only the longer branch has.
     lead: Stretch,
@@ -276,8 +358,8 @@ struct Stretch {
 
 impl Fold {
     fn new(one: u32, other: u32, columns: usize) -> Fold {
-        let common = after_first(one.min(other));
-        let lead = after_first(one.max(other)) - common;
+        let common = one.min(other) as usize;
+        let lead = one.abs_diff(other) as usize;
 
         let columns = columns - LABEL_COLUMNS;
         let least = |blocks: usize| (2 * blocks).min(LABEL_COLUMNS);
@@ -289,14 +371,10 @@ impl Fold {
         }
     }
 
-    /// Such as `─pay──+7─■─■`.
-    fn draw(&self, blocks: u32, first: &str, sign: &str) -> String {
-        if blocks == 0 {
-            return "─".to_owned();
-        }
-
-        let lead = if after_first(blocks) > self.common.blocks { self.lead.draw(sign) } else { String::new() };
-        format!("─{first}{}{lead}", self.common.draw(sign))
+    /// Such as `─+7─■─■`.
+    fn draw(&self, blocks: u32, sign: &str) -> String {
+        let lead = if blocks as usize > self.common.blocks { self.lead.draw(sign) } else { String::new() };
+        format!("{}{lead}", self.common.draw(sign))
     }
 }
 
@@ -310,10 +388,6 @@ impl Stretch {
         let shown = self.columns.saturating_sub(2 + self.blocks.to_string().len()) / 2;
         format!("─+{}{}", self.blocks - shown, block.repeat(shown))
     }
-}
-
-fn after_first(blocks: u32) -> usize {
-    blocks.saturating_sub(1) as usize
 }
 
 fn merchant(now: &AttackState) -> String {

@@ -2,6 +2,7 @@ use std::cell::RefCell;
 
 use serde_json::json;
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 use tally_testnet_core::attack::formula::{probability, terms};
@@ -21,6 +22,7 @@ fn outcome(terms: Terms, double_spent: bool) -> Outcome {
         attacker_blocks: 4,
         seconds: 1.5,
         probability_by_theory: probability(&terms),
+        bill: None,
     };
     let txid = |byte| Txid::from_bytes([byte; 32]);
     Outcome {
@@ -119,7 +121,7 @@ fn the_record_is_only_written_after_changes() {
 }
 
 fn drawn(now: &AttackState, columns: usize) -> Vec<String> {
-    screen::draw_chains(now, Colours::default(), columns)
+    screen::draw_race(now, Colours::default(), columns)
 }
 
 /// A race that both sides have begun, for a payment with two confirmations.
@@ -134,63 +136,111 @@ fn race(phase: Phase, honest_blocks: u32, attacker_blocks: u32) -> AttackState {
 
 #[test]
 fn both_chains_begin_at_the_fork() {
-    let lines = drawn(&race(Phase::Mining, 2, 3), 80);
-    assert_eq!(lines[1], "  #12 ┬─pay──■     honest: 2 blocks                  40 % ████");
-    assert_eq!(lines[2], "      └─back─□─□   attacker: 3 blocks, in private    60 % ██████");
-    assert_eq!(lines[4], "  Bob, the merchant     sees 2 of 3 confirmations; keeps the goods");
-    assert_eq!(lines[5], "  Alice, the attacker   1 block ahead");
+    assert_eq!(
+        drawn(&race(Phase::Mining, 2, 5), 80),
+        [
+            "      honest: 2 blocks                  40 % of the hash rate ████",
+            "  #12 ┬─pay──■─■",
+            "      └─back─□─□─□─□─□",
+            "      attacker: 5 blocks, in private    60 % of the hash rate ██████",
+            "",
+            "  Bob, the merchant     sees 2 of 3 confirmations; keeps the goods",
+            "  Alice, the attacker   3 blocks ahead",
+            "",
+            "  ■ block   □ private block",
+        ]
+    );
     let behind = drawn(&race(Phase::Shipped, 5, 3), 80);
-    assert_eq!(behind[5], "  Alice, the attacker   2 blocks behind (gives up 10 behind); has the goods");
+    assert_eq!(behind[6], "  Alice, the attacker   2 blocks behind (gives up 10 behind); has the goods");
+}
+
+fn with_coins(mut now: AttackState) -> AttackState {
+    let [spent, price] = [100, 50].map(|tally| Amount::from_tally(tally).unwrap());
+    now.coins = Some(Coins { inputs: 1, spent, price, change: Some(price), back: vec![price; 2] });
+    now
+}
+
+/// The end of a race of 3 blocks against 2 honest ones.
+fn ended(replaced: Option<u32>) -> Vec<String> {
+    let mut now = with_coins(race(Phase::Publishing, 2, 3));
+    now.chains.confirmations = 2 - replaced.unwrap_or(0);
+    now.conclude("node-1", replaced, 1.0, &Params::devnet());
+    drawn(&now, 80)
 }
 
 #[test]
 fn the_end_shows_who_has_the_coin() {
-    let ended = |replaced| {
-        let mut now = race(Phase::Publishing, 2, 3);
-        let [spent, price] = [100, 50].map(|tally| Amount::from_tally(tally).unwrap());
-        now.coins = Some(Coins { inputs: 1, spent, price, change: Some(price), back: vec![price; 2] });
-        now.chains.confirmations = 2 - Option::unwrap_or(replaced, 0);
-        now.conclude("node-1", replaced, 1.0);
-        drawn(&now, 80).join("\n")
-    };
-    let (won, failed) = (ended(Some(2)), ended(None));
+    let won = ended(Some(2)).join("\n");
     for part in [
-        "─pay──✗     honest: 2 blocks, dropped",
+        "honest: 2 blocks, dropped",
+        "─pay──✗─✗\n",
         "attacker: 3 blocks, published",
         "┌──○ 100, one coin of Alice, spent twice",
         "├╌►✗ 50 to Bob, ✗ 50 change",
         "└─►● 50 ● 50 back to Alice",
         "has shipped the goods, and the payment is gone",
         "* ×3",
+        "■ block   ● unspent coin   ○ spent coin   ✗ dropped   * block reward",
         "never forge one",
     ] {
         assert!(won.contains(part), "{part}:\n{won}");
     }
-    for part in ["─back─✗─✗", "├─►● 50 to Bob", "└╌►✗ 50 ✗ 50 back to Alice", "never forge one"]
+
+    let failed = ended(None).join("\n");
+    for part in ["─back─✗─✗─✗\n", "├─►● 50 to Bob", "└╌►✗ 50 ✗ 50 back to Alice", "never forge one"]
     {
         assert!(failed.contains(part), "{part}:\n{failed}");
     }
 }
 
 #[test]
-fn a_long_chain_fits_the_window() {
-    let lines = drawn(&race(Phase::Mining, 500, 0), 80);
-    assert!(lines.iter().all(|line| line.chars().count() <= 80), "{lines:?}");
-    assert!(lines[1].starts_with("  #12 ┬─pay──+495─■"), "{lines:?}");
-    assert!(lines[1].contains("honest: 500 blocks"), "{lines:?}");
+fn the_end_shows_the_bill() {
+    let bill = |replaced| {
+        let lines = ended(replaced).into_iter().skip_while(|line| !line.starts_with("Compared"));
+        lines.take_while(|line| !line.is_empty()).collect::<Vec<_>>()
+    };
+    assert_eq!(
+        bill(Some(2)),
+        [
+            "Compared with mining openly and paying Bob:",
+            "  Alice           +50   took back her payment; earns her 3 rewards anyway",
+            "  Bob             -50   shipped the goods for nothing",
+            "  honest miners  -100   2 rewards, which nobody gets",
+            "Alice risked 150 TALLY in rewards to gain 50.",
+            "Her real cost is a majority of the hardware: 1.5 times that of all others.",
+        ]
+    );
+    assert_eq!(
+        bill(None),
+        [
+            "Compared with mining openly and paying Bob:",
+            "  Alice          -150   3 rewards of blocks that nobody follows",
+            "  Bob               0   keeps the payment",
+            "  honest miners     0   keep their rewards",
+        ]
+    );
+}
+
+#[test]
+fn every_picture_fits_80_columns() {
+    let running = |honest, hers| drawn(&with_coins(race(Phase::Mining, honest, hers)), 80);
+    for line in [running(500, 0), running(500, 510), ended(Some(2)), ended(None)].concat() {
+        assert!(line.chars().count() <= 80, "{line}");
+    }
+    assert!(running(500, 0)[1].starts_with("  #12 ┬─pay──+469─■"));
 }
 
 #[test]
 fn the_longer_chain_is_drawn_longer() {
-    let chains = |honest, hers| {
-        let lines = drawn(&race(Phase::Mining, honest, hers), 80);
-        [1, 2].map(|row| lines[row].chars().skip(7).take_while(|sign| *sign != ' ').collect::<String>())
+    let chains = |honest, hers, columns| {
+        let lines = drawn(&race(Phase::Mining, honest, hers), columns);
+        [1, 2].map(|row| lines[row].chars().skip(7).collect::<String>())
     };
-    assert_eq!(chains(9, 22), ["─pay──+7─■", "─back─+7─□─+11─□─□"]);
+    assert_eq!(chains(9, 22, 25), ["─pay──+8─■", "─back─+8─□─+11─□─□"]);
 
-    for honest in 0..40 {
-        for hers in 0..40 {
-            let [upper, lower] = chains(honest, hers).map(|chain| chain.chars().count());
+    for honest in 0..60 {
+        for hers in 0..60 {
+            let [upper, lower] = chains(honest, hers, 80).map(|chain| chain.chars().count());
             assert_eq!(upper.cmp(&lower), honest.cmp(&hers), "{honest} against {hers}");
         }
     }

@@ -5,9 +5,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
+use tally_consensus::subsidy::subsidy;
 use tally_net::nodes::processes::{End, our_processes, signal};
+use tally_primitives::params::Params;
+use tally_primitives::units::{Amount, Height};
 use tally_rpc::client::Client;
 use tally_system::network::{Net, nodes, outcome, testnet, until};
+use tally_testnet_core::attack::bill::rewards;
 
 /// An attack that makes its network in `dir`.
 fn attack(dir: &Path, arguments: &[&str]) -> Command {
@@ -49,7 +53,21 @@ fn assert_finished(record: &Value, outcome: &Value) {
     assert_eq!(record["node"]["name"], "attacker");
 }
 
-/// Checks the result at the honest nodes, too, and not only in the attack's own record. `tally/tests` checks Bob's wallet.
+/// The gains of Alice, Bob and the honest miners, counted in 50 TALLY: that is the price, and the reward of a block.
+#[track_caller]
+fn assert_gains(outcome: &Value, gains: [i64; 3]) {
+    let nets = ["alice", "bob", "honest_miners"].map(|who| outcome["bill"][who]["net"].as_i64());
+    assert_eq!(nets, gains.map(|gain| Some(gain * 5_000_000_000)), "{outcome}");
+}
+
+#[track_caller]
+fn assert_bob_sees_his_loss(net: &Net, outcome: &Value) {
+    let history = net.wallet("bob", &["history"]);
+    let entry = history.as_array().expect("a list").iter().find(|entry| entry["txid"] == outcome["payment"]);
+    assert!(entry.is_some_and(|entry| entry["height"].is_null()), "{history}");
+}
+
+/// Checks the result at the honest nodes and in Bob's wallet, too, and not only in the attack's own record.
 #[test]
 fn a_strong_attacker_undoes_a_payment() {
     let dir = tempfile::tempdir().expect("a directory");
@@ -89,6 +107,8 @@ fn a_strong_attacker_undoes_a_payment() {
         assert_eq!(confirmations(&client, &outcome["payment"]), None, "node {node} has the payment");
         assert!(confirmations(&client, &outcome["conflict"]) >= Some(1), "node {node} lacks the other payment");
     }
+    assert_gains(&outcome, [1, -1, -outcome["honest_blocks"].as_i64().expect("a number")]);
+    assert_bob_sees_his_loss(&net, &outcome);
     assert_finished(&read().expect("it stays"), &outcome);
     // The attack stopped its own processes, and no others.
     assert!(!net.layout.attackers_dir().exists());
@@ -109,8 +129,46 @@ fn a_weak_attacker_gives_up() {
     assert_eq!((&outcome["reorg_depth"], &outcome["give_up_at"]), (&json!(0), &json!(2)));
     assert!(outcome["honest_blocks"].as_u64() >= Some(2), "{outcome}");
     assert!(outcome["probability_by_theory"].as_f64() < Some(0.001), "{outcome}");
+    assert_gains(&outcome, [-outcome["attacker_blocks"].as_i64().expect("a number"), 0, 0]);
+
+    let lines: Vec<&str> = stderr.lines().collect();
+    assert!(lines[0].contains("runs on a network of its own") && lines[0].contains("`--dir"), "{stderr}");
+    assert!(lines[1].contains("Alice wants to buy goods") && lines[1].ends_with("2 blocks behind."), "{stderr}");
     assert!(stderr.lines().last().is_some_and(|line| line.contains("NO DOUBLE SPEND")), "{stderr}");
     assert_nothing_is_left(dir.path());
+}
+
+#[test]
+fn a_kept_network_remembers_bobs_loss() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let arguments = ["--share", "0.95", "--confirmations", "1", "--spacing", "0.2", "--keep", "--json"];
+    let (code, stdout, stderr) = outcome(&mut attack(dir.path(), &arguments));
+    assert_eq!(code, 0, "{stderr}");
+
+    let kept = fs::read_dir(dir.path()).expect("readable").next().expect("a network").expect("readable").path();
+    let net = Net::up(&kept, &["--hashrate", "0"]);
+    assert_bob_sees_his_loss(&net, &serde_json::from_str(&stdout).expect("JSON"));
+}
+
+#[test]
+fn an_attack_does_not_need_bobs_wallet() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "1", "--spacing", "1", "--hashrate", "20k", "--no-web"]);
+    fs::remove_file(net.layout.wallet("bob")).expect("removed");
+
+    let outcome = net.control(&["attack", "--share", "0.95", "--confirmations", "1"]);
+    assert_eq!(outcome["double_spent"], true, "{outcome}");
+}
+
+#[test]
+fn the_bill_has_the_subsidies_of_consensus() {
+    for halving_interval in [0, 1, 7] {
+        let params = Params { halving_interval, ..Params::devnet() };
+        for fork in 0..80 {
+            let subsidies = (1..=9).map(|above| subsidy(&params, Height::new(fork + above)));
+            assert_eq!(Some(rewards(&params, Height::new(fork), 9)), Amount::checked_sum(subsidies), "above {fork}");
+        }
+    }
 }
 
 #[test]
