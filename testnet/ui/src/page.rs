@@ -58,8 +58,8 @@ const SCRIPTS: &[(&str, &str)] = &files![
     "stage/network.js" "stage/places.js" "stage/dots.js" "stage/chosen.js" "stage/knife.js"
     // What moves between nodes, and when it arrives; people in the network, and their money.
     "stage/pulses.js" "stage/arrivals.js" "stage/people.js" "stage/story.js"
-    // Coins, an attacker, and the coin that it spends twice.
-    "stage/coins.js" "stage/attacker.js" "stage/doublespend.js"
+    // Coins, an attacker, the coin that it spends twice, and what that costs.
+    "stage/coins.js" "stage/attacker.js" "stage/doublespend.js" "stage/bill.js"
 
     // Facts and news, the tree of blocks, nodes, links, figures.
     "details/head.js" "details/tree.js" "details/nodes.js" "details/links.js" "details/meters.js"

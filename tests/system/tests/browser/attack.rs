@@ -117,7 +117,17 @@ fn the_page_follows_a_real_attack() {
     assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{seen:?}");
     assert_eq!(seen.last().map(String::as_str), Some("done"), "{seen:?}");
     verdict_is_right(&room, &attack);
+    bill_is_right(&room, &attack);
     room.browser.no_complaints();
+}
+
+/// The price and each dropped block are 50 TALLY.
+fn bill_is_right(room: &RoomPage, attack: &Value) {
+    let dropped = 50 * attack["verdict"]["honest_blocks"].as_u64().expect("a number");
+    assert_eq!(room.browser.texts("#race .bill .net"), ["+50", "−50", format!("−{dropped}").as_str()]);
+
+    let remarks = &room.browser.texts("#race .bill p")[0];
+    assert!(remarks.ends_with("a majority of the hardware: 99 times that of all others."), "{remarks}");
 }
 
 /// The verdict of the page agrees with the attack's record and with the nodes.

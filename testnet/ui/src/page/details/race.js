@@ -1,6 +1,7 @@
 // The attack in the details: its phases, both chains from the fork on, the state of the merchant and of the attacker,
-// the theory, and the verdict.
+// the theory, the verdict and the bill.
 
+import { drawBill } from "../stage/bill.js";
 import { byId, html, setAttribute, setText, short } from "../common/dom.js";
 import { figure, fixed, say, told } from "../common/words.js";
 
@@ -24,6 +25,8 @@ export class Race {
         this.phases = new Map(PHASES.map((phase) => [phase, html("li", { "data-phase": phase }, say(NAMES[phase]))]));
         byId("phases").append(...this.phases.values());
         this.story = [];
+        this.bill = html("div", { class: "bill" });
+        byId("verdict").after(this.bill);
     }
 
     draw() {
@@ -59,6 +62,7 @@ export class Race {
         setText(byId("attacker"), attacker(attack));
         this.tellStory((attack.story ?? []).map((line, index) => told(line, attack.story_said?.[index])));
         this.verdict(attack.verdict);
+        drawBill(this.bill, attack.verdict?.bill);
     }
 
     lane(lane, count, kind, confirmations) {

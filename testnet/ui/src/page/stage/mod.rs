@@ -32,6 +32,7 @@ pub fn content() -> Markup {
                     }
                 }
             }
+            div #bill .bill hidden {}
             // What a source of events adds: a panel that covers the people while it is shown, and a row above the bar.
             aside #more-beside .beside {}
             section #opened .opened aria-labelledby="opened-title" hidden {

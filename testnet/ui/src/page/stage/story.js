@@ -1,6 +1,7 @@
-// The people with their money, and the latest payments.
+// The people with their money, the latest payments, and the bill of an attack.
 
 import { MERCHANT } from "./attacker.js";
+import { drawBill } from "./bill.js";
 import { pileInLine } from "./coins.js";
 import { arrange, byId, html, keepRows, setAttribute, setText, svg } from "../common/dom.js";
 import { NOTCHES, amount, person, title, whereIs } from "../state/money.js";
@@ -34,6 +35,7 @@ export class Story {
             people.map((wallet) => this.rows.get(wallet.name).root),
         );
         this.drawPayments(picture);
+        drawBill(byId("bill"), picture.doubleSpend?.attack.verdict?.bill);
     }
 
     drawPerson(wallet, picture) {
