@@ -25,7 +25,7 @@ pub type Groups = [(&'static str, &'static [&'static str])];
 const SCREEN_LINES: usize = 40;
 
 /// The most examples in `-h`.
-const FEW_EXAMPLES: usize = 3;
+const FEW_EXAMPLES: usize = 4;
 
 /// Puts each command into its group: `#[command(mut_subcommands = help::group_commands(GROUPS))]`.
 pub fn group_commands(groups: &'static Groups) -> impl Fn(Command) -> Command {

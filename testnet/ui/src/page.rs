@@ -50,7 +50,7 @@ const SCRIPTS: &[(&str, &str)] = &files![
     // Competing branches, and the whole tree; what happens, and where each payment is, in words.
     "state/histories.js" "state/branches.js" "state/sentence.js" "state/money.js"
     // Who waits for which block in a rush hour.
-    "state/queue.js"
+    "state/rush.js"
 
     // Blocks, the queue of a rush hour, and a block's content; the buttons.
     "stage/chain.js" "stage/queue.js" "stage/opened.js" "stage/bar.js"

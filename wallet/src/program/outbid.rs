@@ -117,10 +117,11 @@ impl Outbid {
             1 => format!("{at_least}1 payment pays more than"),
             count => format!("{at_least}{count} payments pay more than"),
         };
-        format!(
-            "Waiting: {ahead} its {rate} notch/byte.\nThe next block is full, and takes {} or more.",
-            self.needed.short()
-        )
+
+        // At nearly the same rate, the order of arrival or the size decides.
+        let needed = self.needed.short();
+        let price = if needed == rate { String::new() } else { format!(", and takes {needed} or more") };
+        format!("Waiting: {ahead} its {rate} notch/byte.\nThe next block is full{price}.")
     }
 }
 

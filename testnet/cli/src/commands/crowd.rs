@@ -5,6 +5,7 @@ use tally_net::files::Error;
 use tally_net::terminal::print_done;
 use tally_primitives::human::ShortId;
 use tally_process::lines::say;
+use tally_process::tally::commands_in;
 use tally_room::access;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
@@ -20,10 +21,10 @@ Examples:
   testnet crowd off                end it sooner
 
 A crowd makes real payments at 2 to 100 notches a byte, a few more than the blocks hold. For its coins, the wallet \
-`miner` pays it 20 TALLY, and a node mines one block. Miners put only 2,500 bytes of payments into a block; the \
+of the miners pays it 20 TALLY, and a node mines one block. Miners put only 2,500 bytes of payments into a block; the \
 consensus rules stay as they are. A wallet in light mode has no fee estimate, so give it `--fee-rate 100`.
 
-Exit codes: 3 the wallet `miner` has no mature reward.")]
+Exit codes: 3 the wallet of the miners has no mature reward.")]
 pub struct CrowdArgs {
     /// Whether to begin or to end it
     #[arg(value_name = "STATE", default_value = "on")]
@@ -61,9 +62,11 @@ pub fn run(args: &CrowdArgs) -> Result<(), Error> {
         ];
         if let Some(txid) = funding {
             let txid = ShortId::TYPED.of(txid);
-            lines.push(format!("The wallet `miner` gave the crowd {BUDGET_TALLY} TALLY, in transaction {txid}."));
+            lines.push(format!(
+                "Its coins are {BUDGET_TALLY} TALLY from the wallet of the miners, in transaction {txid}."
+            ));
         }
         lines.push("`tally show mempool` shows who waits.".to_owned());
-        lines.join("\n")
+        commands_in(&lines.join("\n")).into_owned()
     })
 }

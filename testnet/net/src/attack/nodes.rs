@@ -129,6 +129,11 @@ impl Honest {
         Ok(sum)
     }
 
+    /// The cap on the blocks of a rush hour. An older node has none, and does not know the question.
+    pub(super) fn block_cap(&self) -> Option<u64> {
+        self.merchants().client.mempool_queue().ok()?.blockcap
+    }
+
     /// The tip, if all nodes that answer have the same one.
     pub(super) fn common_tip(&self) -> Result<Option<Tip>, Error> {
         let first = self.merchants().tip()?;

@@ -5,6 +5,7 @@ use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, Transaction};
+use tally_primitives::units::FeeRate;
 use tally_testnet_core::attack::PRICE_TALLY;
 
 use crate::files::Error;
@@ -18,9 +19,10 @@ pub(super) struct Payments {
 }
 
 impl Payments {
-    pub(super) fn sign(wallet: &Wallet<'_>, merchant: &Address) -> Result<Payments, Error> {
+    /// Without a `fee_rate`, the wallet chooses one.
+    pub(super) fn sign(wallet: &Wallet<'_>, merchant: &Address, fee_rate: Option<FeeRate>) -> Result<Payments, Error> {
         let price = PRICE_TALLY.to_string();
-        let to_merchant = SignedPayment::sign(wallet, merchant, &price)?;
+        let to_merchant = SignedPayment::sign(wallet, merchant, &price, fee_rate)?;
 
         // In the explorer, a new address would look like a stranger.
         let input = to_merchant.transaction.inputs.first();
@@ -30,7 +32,7 @@ impl Payments {
         // The wallet selects coins by the amount alone, so the same amount usually spends the same coins. If it does
         // not, the attacker pays herself everything, and that includes the coin.
         for amount in [price.as_str(), "max"] {
-            let to_attacker = SignedPayment::sign(wallet, &own, amount)?;
+            let to_attacker = SignedPayment::sign(wallet, &own, amount, fee_rate)?;
             if to_merchant.conflicts_with(&to_attacker) {
                 return Ok(Payments { to_merchant, to_attacker });
             }
@@ -48,10 +50,17 @@ pub(super) struct SignedPayment {
 }
 
 impl SignedPayment {
-    fn sign(wallet: &Wallet<'_>, to: &Address, amount: &str) -> Result<SignedPayment, Error> {
-        let answer: Value = wallet
-            .ask(&["send", &to.to_string(), amount, "--again", "--dry-run", "--json"])
-            .map_err(Error::without_code)?;
+    fn sign(
+        wallet: &Wallet<'_>,
+        to: &Address,
+        amount: &str,
+        fee_rate: Option<FeeRate>,
+    ) -> Result<SignedPayment, Error> {
+        let to = to.to_string();
+        let fee_rate = fee_rate.map(|rate| format!("--fee-rate={rate}"));
+        let mut arguments = vec!["send", &to, amount, "--again", "--dry-run", "--json"];
+        arguments.extend(fee_rate.as_deref());
+        let answer: Value = wallet.ask(&arguments).map_err(Error::without_code)?;
 
         let hex = answer["hex"].as_str().unwrap_or_default().to_owned();
         let transaction: Transaction = encode::decode_hex(&hex, MAX_ENCODED_SIZE)

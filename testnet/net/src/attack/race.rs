@@ -14,8 +14,10 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 use tally_primitives::human::HashRate;
 use tally_primitives::params::Params;
+use tally_primitives::units::FeeRate;
 use tally_rpc::client::Client;
 use tally_testnet_core::attack::{AttackState, AttackersNode, Phase, Terms};
+use tally_testnet_core::crowd;
 use tally_testnet_core::languages::Said;
 
 use super::merchant::MerchantsWallet;
@@ -37,6 +39,10 @@ const CALM_LIMIT: Duration = Duration::from_secs(30);
 
 /// How long the attacker's coins may take to get into a block.
 const COINS_LIMIT: Duration = Duration::from_secs(60);
+
+/// The race needs each payment in the first block of its branch. This rate outbids the crowd, also if the payment must
+/// pay for an unconfirmed parent.
+const RUSH_HOUR_RATE: FeeRate = FeeRate::from_notches_per_byte(3 * crowd::HIGHEST_RATE);
 
 const POLL_EVERY: Duration = Duration::from_millis(30);
 
@@ -123,6 +129,10 @@ impl<'a, 'r> Race<'a, 'r> {
             reporter.sync()
         };
         let mut attacker = Attacker::start(layout, dir, programs, &honest, interrupts, &mut report)?;
+        // With larger blocks than the others, she would earn other fees than they do.
+        if let Some(cap) = honest.block_cap() {
+            attacker.node.ask(|client| client.set_block_cap(Some(cap)))?;
+        }
         attacker.link(&honest)?;
         attacker.follow(&honest, interrupts, &mut report)?;
 
@@ -157,9 +167,11 @@ impl<'a, 'r> Race<'a, 'r> {
         let wallet = Wallet::of(&self.context.programs.wallet, self.context.layout, PEOPLE[0]);
         let wallet = wallet.by_way_of(&self.processes.nodes, 0);
 
+        let fee_rate = self.honest.block_cap().map(|_| RUSH_HOUR_RATE);
+
         let end = Instant::now() + COINS_LIMIT;
         loop {
-            let payments = Payments::sign(&wallet, &self.settings.bob)?;
+            let payments = Payments::sign(&wallet, &self.settings.bob, fee_rate)?;
             let conflict = std::slice::from_ref(&payments.to_attacker.hex);
             let verdicts = self.attacker.node.ask(|client| client.test_mempool_accept(conflict))?;
 

@@ -5,7 +5,7 @@
 import { keepRows, setAttribute, setText, svg } from "../common/dom.js";
 import { initial } from "../common/face.js";
 import { person, titleWithAmount, whereIs } from "../state/money.js";
-import { drawnPayments, nextBlocks } from "../state/queue.js";
+import { drawnPayments, nextBlocks } from "../state/rush.js";
 import { figure, say } from "../common/words.js";
 
 /** Sizes in the unit of the stage. A block has three rows of three tiles. */
@@ -134,7 +134,7 @@ function drawCoin(payment, title) {
         "g",
         { class: "mark coin" },
         svg("circle", { class: "coin", r: TILE / 2 + 5 }),
-        svg("text", { y: 8 }, initial(person(payment.from))),
+        svg("text", {}, initial(person(payment.from))),
         svg("title", {}, title),
     );
 }

@@ -5,6 +5,8 @@
 import { whereIs } from "./money.js";
 
 const READ_MS = 12_000;
+/** The end of an attack has a bill to read, too. */
+const BILL_MS = 2 * READ_MS;
 /** Nobody could read about a shorter fork. Most of them are only a block that has not reached all nodes yet. */
 const FORK_MS = 600;
 /** More new blocks than this within the time are too many for news and animations. */
@@ -167,7 +169,7 @@ export class Moments {
 
     /** Call this when an attack that ran is over. */
     end(attack) {
-        this.attack = { ends: this.watched + READ_MS, attack };
+        this.attack = { ends: this.watched + BILL_MS, attack };
         this.joined = null;
     }
 }

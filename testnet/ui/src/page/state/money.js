@@ -2,7 +2,7 @@
 
 import { mark } from "../common/dom.js";
 import { chainOf, extendsTip } from "./histories.js";
-import { paymentsAhead } from "./queue.js";
+import { paymentsAhead } from "./rush.js";
 import { language, say } from "../common/words.js";
 
 /** Notches in a TALLY. A notch is the smallest unit. */

@@ -3,7 +3,7 @@
 
 import { refusalsOf } from "./histories.js";
 import { nodesInWords, person, whereIs } from "./money.js";
-import { paymentsAhead } from "./queue.js";
+import { paymentsAhead } from "./rush.js";
 import { whyRefused } from "../common/refusals.js";
 import { parts, say } from "../common/words.js";
 

@@ -59,7 +59,7 @@ test("an attacker who has won leaves when the audience has read it", async () =>
     stage.apply({ type: "attack", attack: attack("done", { verdict: { double_spent: true } }) });
     assert.match(stage.said(), /^Bob's payment is gone/);
     assert.equal(stage.shown().attacker?.isOpen, true);
-    stage.pass(20_000);
+    stage.pass(30_000);
     assert.equal(stage.shown().attacker, null);
     assert.equal(stage.shown().tints.size, 0);
     stage.apply({ type: "speed", speed: 0 });

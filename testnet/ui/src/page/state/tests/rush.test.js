@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { drawnPayments, nextBlocks, paymentsAhead } from "../queue.js";
+import { drawnPayments, nextBlocks, paymentsAhead } from "../rush.js";
 
 /** A block whose payments have these fee rates, and are named after them. */
 const block = (...rates) => ({
