@@ -1,110 +1,10 @@
-//! Everyday work with the local testnet: start it, pay, wait, look, and guess commands. No command names a directory, a port or a cookie.
+//! Everyday work with the local testnet: start it, pay, wait, look, and guess commands.
 
-use std::fs::{self, File};
-use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::fs;
 
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::Value;
-use tally_launch::{until, without_settings};
-use tally_system::network::PATIENCE;
-use tally_testing::programs::path_of;
-use tempfile::{NamedTempFile, TempDir};
 
-struct User {
-    home: TempDir,
-    program: PathBuf,
-    directory: PathBuf,
-}
-
-/// A running command, with both of its outputs in one file.
-struct Job {
-    child: Child,
-    screen: NamedTempFile,
-}
-
-impl User {
-    fn new() -> User {
-        let home = tempfile::tempdir().unwrap();
-        User { directory: home.path().to_owned(), program: path_of("tally"), home }
-    }
-
-    fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(&self.program);
-        without_settings(&mut command).args(line.split(' ')).current_dir(&self.directory).stdin(Stdio::null());
-        command.env("HOME", self.home.path()).env("BROWSER", "true").env("LC_ALL", "C.UTF-8");
-        command
-    }
-
-    fn start(&self, line: &str) -> Job {
-        let screen = NamedTempFile::new().unwrap();
-        let output = || File::options().append(true).open(screen.path()).unwrap();
-        Job { child: self.command(line).stdout(output()).stderr(output()).spawn().unwrap(), screen }
-    }
-
-    #[track_caller]
-    fn sees(&self, line: &str, texts: &[&str]) {
-        self.start(line).ends(0, texts);
-    }
-
-    #[track_caller]
-    fn json(&self, line: &str) -> Value {
-        let output = self.command(line).arg("--json").output().unwrap();
-        assert!(output.status.success(), "{line}: {output:?}");
-        serde_json::from_slice(&output.stdout).unwrap()
-    }
-
-    /// The miners are paused, so every height is known.
-    fn start_testnet(&self) {
-        self.sees(
-            "testnet up --detach --nodes 2 --hashrate 0 --log debug",
-            &["alice", "#token=", "tally testnet down"],
-        );
-    }
-
-    fn newest_short_id(&self) -> String {
-        format!("{}…", &self.json("wallet orders")[0]["txid"].as_str().unwrap()[..8])
-    }
-}
-
-impl Drop for User {
-    fn drop(&mut self) {
-        let _ = self.command("testnet down").output();
-    }
-}
-
-impl Job {
-    fn text(&self) -> String {
-        String::from_utf8_lossy(&fs::read(self.screen.path()).unwrap()).into_owned()
-    }
-
-    #[track_caller]
-    fn shows(self, text: &str) -> Job {
-        assert!(eventually(|| self.text().contains(text)), "no {text:?} in:\n{}", self.text());
-        self
-    }
-
-    #[track_caller]
-    fn ends(mut self, code: i32, texts: &[&str]) {
-        assert!(eventually(|| self.child.try_wait().unwrap().is_some()), "it does not end:\n{}", self.text());
-        assert_eq!(self.child.wait().unwrap().code(), Some(code), "{}", self.text());
-        for text in texts {
-            assert!(self.text().contains(text), "no {text:?} in:\n{}", self.text());
-        }
-    }
-}
-
-impl Drop for Job {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-fn eventually(mut holds: impl FnMut() -> bool) -> bool {
-    until(PATIENCE, Duration::from_millis(20), || holds().then_some(())).is_some()
-}
+use crate::user::{User, eventually};
 
 #[test]
 fn a_day_in_a_clone() {
@@ -145,7 +45,7 @@ fn spend_a_day(user: &User) {
 
 fn pay_and_look(user: &User) {
     let paying = user.start("wallet send Bob 12.5 --wait --yes").shows("Sent in transaction").shows("`tally testnet ");
-    let id = user.newest_short_id();
+    let id = format!("{}…", user.newest_id());
     user.sees("show mempool", &["alice → bob 12.5"]);
     user.sees("testnet mine", &[]);
     paying.ends(0, &["you have no wallet", "Confirmed in block 1, mined by node-1."]);
@@ -224,7 +124,7 @@ fn waiting_never_loses_or_repeats_a_payment() {
 
     // Both kinds of wait follow a fee bump.
     let waiting = send(1);
-    let first = user.newest_short_id();
+    let first = format!("{}…", user.newest_id());
     let bumped = user.json(&format!("wallet bump {first} --yes"));
     user.sees("testnet mine", &[]);
     waiting.ends(0, &[bumped["txid"].as_str().unwrap(), "Confirmed in block 1"]);
@@ -243,7 +143,7 @@ fn waiting_never_loses_or_repeats_a_payment() {
         .ends(6, &["0 of 1", "wallet --wallet alice retry 4-", " --wait`"]);
 
     let waiting = send(4);
-    let cancelled = user.newest_short_id();
+    let cancelled = format!("{}…", user.newest_id());
     user.json(&format!("wallet cancel {cancelled} --yes"));
     waiting.ends(6, &["order 5", "cancelling"]);
     user.start(&format!("show {cancelled} --wait")).ends(6, &["cancelled"]);

@@ -16,4 +16,7 @@ mod manual;
 mod network;
 mod play;
 mod proxies;
+mod rush_hour;
 mod scripts;
+mod user;
+mod uses;

@@ -369,6 +369,22 @@ fn a_payment_that_blocks_leave_out_is_announced_ever_more_seldom() {
 }
 
 #[test]
+fn a_block_that_fills_the_cap_has_no_room() {
+    let mut bench = Bench::new();
+    let peer = bench.peer();
+    bench.receive(peer, send(&payment(0)));
+
+    let blocks = testing::branch_on(&testing::params(), &bench.genesis().header, Height::GENESIS, 10, 5);
+    bench.node.set_block_cap(Some(blocks[0].encoded_size()));
+    for full in blocks {
+        bench.receive(peer, header(&full));
+        bench.receive(peer, block(&full));
+        bench.advance(10_000);
+        assert_eq!(announced_to(&mut bench, peer), 0);
+    }
+}
+
+#[test]
 fn every_announcer_of_an_orphan_is_asked_for_the_parent() {
     let mut bench = Bench::new();
     let [sender, earlier, later] = [bench.peer(), bench.peer(), bench.peer()];

@@ -492,6 +492,23 @@ fn the_miners_limit_changes_at_run_time() {
     assert_eq!(idle.refusal("setmininglimit", &[json!(1)]).0, -1);
 }
 
+#[test]
+fn the_block_cap_is_set_reported_and_removed() {
+    let place = Place::new(&params());
+    let node = place.start("node", &[]);
+    let cap = || node.client.mempool_queue().unwrap().blockcap;
+    assert_eq!(node.call("getmempoolqueue", &[]), json!({ "size": 0, "blockcap": null, "blocks": [] }));
+
+    node.client.set_block_cap(Some(2_500)).unwrap();
+    for refused in [json!(0), json!(-1), json!(1_000_000), json!("small")] {
+        assert!(node.try_call("setblockcap", &[refused]).is_err());
+    }
+    assert_eq!(cap(), Some(2_500));
+
+    node.client.set_block_cap(None).unwrap();
+    assert_eq!(cap(), None);
+}
+
 /// Whatever the parameters, a method answers, and the node keeps running.
 #[test]
 fn odd_parameters_harm_nobody() {

@@ -47,3 +47,28 @@ fn a_refused_payment_tells_why() {
     assert!(said.contains("much"), "it names what is wrong: {said}");
     assert_eq!(room.browser.texts("#payments li"), Vec::<String>::new());
 }
+
+#[test]
+fn a_rush_hour_shows_who_waits() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--made-for", "1k"]);
+    room.net.control(&["mine", "--blocks", "11"]);
+    room.click("#do-crowd");
+    room.sees("the crowd's payments", || room.browser.count(".queue .tile") == 30);
+    assert_eq!(room.browser.count("#do-crowd[aria-pressed=true]"), 1);
+
+    let payers = || room.browser.eval("[...document.querySelectorAll('.queue .payers')].map((it) => it.textContent)");
+    let sent = room.net.wallet("alice", &["send", "bob", "1", "--fee-rate", "1", "--yes"]);
+    room.sees("Alice waits last", || payers() == json!(["", "", "", "Alice"]));
+    room.sees("the reason", || room.browser.texts(".transfer .note")[0] == "waits: 30 payments are ahead of it");
+
+    room.net.wallet("alice", &["bump", sent["txid"].as_str().expect("an id"), "--yes"]);
+    room.sees("Alice is in the next block", || payers() == json!(["Alice", "", "", ""]));
+    assert_eq!(room.browser.count(".queue .mark"), 1);
+
+    room.show("details");
+    room.sees("the crowd's funding and Alice's two versions", || room.browser.count("#payments li") == 3);
+
+    room.net.control(&["crowd", "off"]);
+    room.sees("no queue", || room.browser.count(".queue[hidden]") == 1);
+    room.browser.no_complaints();
+}

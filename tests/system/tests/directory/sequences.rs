@@ -74,6 +74,7 @@ impl World {
             World::up,
             World::control,
             World::disagree,
+            World::rush_hour,
             World::end_chain,
             World::interrupt_first_start,
             World::interrupt_command,
@@ -178,6 +179,8 @@ impl World {
             "testnet kill node-2",
             "testnet partition node-1",
             "testnet heal",
+            "testnet crowd",
+            "testnet crowd off",
             "testnet save ../lesson.tar.gz",
             "testnet logs",
             "wallet balance",
@@ -195,6 +198,14 @@ impl World {
         let call = self.pick(&[invalidate.as_str(), "setban 127.0.0.1 add"]);
         self.shell.run(&format!("testnet rpc --node 2 {call}"));
         self.shell.run("testnet mine node-1");
+    }
+
+    /// The next steps meet a network with a crowd, unless the nodes disagree or are down.
+    fn rush_hour(&mut self) {
+        self.up();
+        self.shell.run("testnet mine --blocks 11");
+        self.shell.run("testnet crowd");
+        self.shell.run("testnet mine --blocks 2");
     }
 
     fn end_chain(&mut self) {
