@@ -62,7 +62,7 @@ pub fn in_program<'a>(program: &str, line: &[&'a str]) -> Option<Guess<'a>> {
     let typed = Typed::of(line);
     let command = match (program, &typed.words[..]) {
         ("wallet", &[unknown @ ("pay" | "transfer"), ref payment @ ..]) => {
-            let command = joined(&sending(payment)?, &typed.options);
+            let command = joined(&sending(payment, &typed.options)?, &typed.options);
             return Some(Guess::Hint { unknown, commands: vec![for_shell(&command)] });
         }
         ("wallet", ["status" | "info"]) => vec!["wallet", "balance"],
@@ -159,8 +159,7 @@ fn wallet_reading(question: &str) -> Option<&str> {
 /// The commands that may be meant, if it is not a question.
 fn changing<'a>(all: &'a Command, typed: &Typed<'a>) -> Vec<Words<'a>> {
     let known = match typed.words[..] {
-        // For the wallet, `--from` names a policy and not a person.
-        ["send" | "pay" | "transfer", ref payment @ ..] if !typed.options.contains(&"--from") => sending(payment),
+        ["send" | "pay" | "transfer", ref payment @ ..] => sending(payment, &typed.options),
         ["mine", blocks] if is_number(blocks) => Some(vec!["testnet", "mine", "--blocks", blocks]),
         _ => None,
     };
@@ -178,18 +177,35 @@ fn changing<'a>(all: &'a Command, typed: &Typed<'a>) -> Vec<Words<'a>> {
 }
 
 /// The README's way to pay, for the words after `pay` in any usual order.
-fn sending<'a>(payment: &[&'a str]) -> Option<Words<'a>> {
+///
+/// People paste hints. So an example fills in a missing word only if the wallet will ask before it pays, and if no
+/// option can hide the real word.
+fn sending<'a>(payment: &[&'a str], options: &[&str]) -> Option<Words<'a>> {
     let is_amount = |word: &str| word == "max" || is_number(word);
     Some(match *payment {
-        [] => vec!["wallet", "send", "bob", "12.5"],
-        [amount] if is_amount(amount) => vec!["wallet", "send", "bob", amount],
-        [to] => vec!["wallet", "send", to, "12.5"],
+        _ if !suits_send(options) => return None,
         [to, amount] | [amount, to] | [amount, "to", to] | ["to", to, amount] if is_amount(amount) => {
             vec!["wallet", "send", to, amount]
         }
         [from, to, amount] if is_amount(amount) => vec!["wallet", "-w", from, "send", to, amount],
+
+        _ if !options.is_empty() => return None,
+        [] => vec!["wallet", "send", "bob", "12.5"],
+        [amount] if is_amount(amount) => vec!["wallet", "send", "bob", amount],
+        [to] => vec!["wallet", "send", to, "12.5"],
         _ => return None,
     })
+}
+
+/// Whether these options mean the same to `wallet send`. Its `--from`, for example, names a policy and not a person.
+fn suits_send(options: &[&str]) -> bool {
+    match options {
+        [] => true,
+        ["--yes" | "--json" | "--wait", rest @ ..] | ["-w" | "--wallet" | "--fee-rate", _, rest @ ..] => {
+            suits_send(rest)
+        }
+        _ => false,
+    }
 }
 
 /// The commands of the programs that are one typo away.

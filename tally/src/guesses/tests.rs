@@ -67,6 +67,23 @@ fn a_guess_that_changes_something_is_a_hint() {
 }
 
 #[test]
+fn a_hint_never_pays_more_than_was_typed() {
+    for (typed, meant) in [
+        ("send --yes carol 3", "`tally wallet send --yes carol 3`"),
+        ("send -w bob carol 3", "`tally wallet send -w bob carol 3`"),
+        ("send carol --yes", "`tally wallet send carol --yes`"),
+        ("send carol", "`tally wallet send carol 12.5`"),
+        ("pay 3 carol --yes", "`tally wallet send carol 3 --yes`"),
+        ("pay carol 5 --from=bob", "`testnet pay 5 --to carol --from=bob`"),
+        ("wallet pay --yes carol 3", "no guess"),
+        ("wallet pay 5 --from bob", "no guess"),
+        ("wallet pay carol 5 --dir net", "no guess"),
+    ] {
+        assert_eq!(outcome(typed), meant, "{typed}");
+    }
+}
+
+#[test]
 fn a_typo_is_a_hint() {
     assert_eq!(outcome("statsu"), "`tally testnet status`");
     assert_eq!(outcome("balence --json"), "`tally wallet balance --json`");
