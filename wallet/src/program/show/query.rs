@@ -48,16 +48,32 @@ pub fn read(arguments: &[String], address_of: impl Fn(&str) -> Option<Address>) 
     let Some((last, before)) = arguments.split_last() else { return Ok(Query::Overview) };
 
     // `tally show 5 > 5` must not read that file.
-    let is_hex = last.bytes().all(|letter| letter.is_ascii_hexdigit());
-    let last = match is_hex || keyword(last).is_some() || address_of(last).is_some() {
+    let pasted = match is_on_chain(last) || keyword(last).is_some() || address_of(last).is_some() {
         true => last.clone(),
         false => read_pasted(last, MAX_INPUT_BYTES).map_err(ProgramError::from)?,
     };
-    if last.trim().is_empty() {
+    if pasted.trim().is_empty() {
         return Err(needs_one_thing());
     }
 
-    let text = format!("{} {last}", before.join(" "));
+    let query = read_text(&format!("{} {pasted}", before.join(" ")), address_of)?;
+    match &query {
+        // It may be a wallet or a recovery phrase, so neither the node nor the screen gets it.
+        Query::Search { text, .. } | Query::Raw(text) if pasted != *last && !is_on_chain(text) => {
+            let input = if last == "-" { "the input" } else { last };
+            Err(ShowError::Usage(format!("{input} does not hold hex, an id, a height or an address")))
+        }
+        _ => Ok(query),
+    }
+}
+
+/// Whether a text has the form of hex, an id, a height, a coin or an address.
+fn is_on_chain(text: &str) -> bool {
+    let is_id = text.chars().all(|sign| sign.is_ascii_hexdigit() || ":…".contains(sign));
+    is_id || text.parse::<Address>().is_ok()
+}
+
+fn read_text(text: &str, address_of: impl Fn(&str) -> Option<Address>) -> Result<Query> {
     let text = text.chars().map(plain_sign).collect::<String>().replace(['"', '\'', '`', '\\'], " ");
     let words: Vec<&str> = text.split_whitespace().collect();
     match words[..] {
@@ -88,6 +104,9 @@ fn parse(named: Option<Kind>, words: &[&str], address_of: impl Fn(&str) -> Optio
     if kind_of(&text).is_some() {
         return Err(ShowError::Usage(format!("say which {text} to show, as in `tally show c9a6` or `tally show bob`")));
     }
+
+    // A whole id can mean only one thing, whatever the user calls it.
+    let kind = if text.len() == ALL_ID_DIGITS { Kind::Any } else { kind };
 
     // `0x10` is not block 10.
     let is_id = kind == Kind::Transaction || pasted.to_ascii_lowercase().contains("0x");

@@ -43,6 +43,26 @@ fn a_file_may_be_utf_16() {
 }
 
 #[test]
+fn a_file_with_secrets_is_neither_sent_nor_quoted() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("secret");
+    let name = path.to_str().unwrap();
+
+    let phrase = "abandon ".repeat(11) + "about";
+    let wallet = format!("{{\"version\": 6, \"payload\": \"{}\"}}", "7b22".repeat(30));
+    for secret in [phrase, wallet, "correct-horse".to_owned(), format!("{} is my key", "01ab".repeat(20))] {
+        fs::write(&path, secret).unwrap();
+        assert_eq!(query(&[name]), Err(format!("{name} does not hold hex, an id, a height or an address")));
+    }
+}
+
+#[test]
+fn a_whole_id_is_found_under_any_name() {
+    let id = "01ab".repeat(16);
+    assert_eq!(query(&["tx", &id]), search(&id, Kind::Any));
+}
+
+#[test]
 fn heights_are_read_as_pages_write_them() {
     for arguments in [&["#1065"][..], &["# 1065"], &["block", "#1,065"], &["Block 1065,"]] {
         assert_eq!(query(arguments), search("1065", Kind::Block), "{arguments:?}");
