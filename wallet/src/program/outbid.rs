@@ -42,7 +42,7 @@ impl FeeAdvice {
         self.asked_at = Some(Instant::now());
 
         if let Some(outbid) = ask() {
-            self.explain(txid, &outbid.describe(), "");
+            self.explain(txid, &outbid.describe(), &outbid.options());
         }
     }
 
@@ -77,8 +77,10 @@ pub(super) struct Outbid {
     /// The transactions with a higher fee rate, as far as the node lists them.
     paying_more: u64,
     is_count_exact: bool,
-    /// The lowest fee rate in the next block.
+    /// The lowest fee rate in the next block. For a large transaction, the highest.
     needed: FeeRate,
+    /// Whether it needs more than half of a capped block. The estimate buys only a place in the second half.
+    is_large: bool,
 }
 
 impl Outbid {
@@ -90,12 +92,19 @@ impl Outbid {
 
         let entry = node.mempool_entry(&txid)?;
         let rate = FeeRate::of(entry.fees.chunk, usize::try_from(entry.chunksize).unwrap_or(usize::MAX));
-        Ok(Outbid::in_queue(&queue, txid, rate))
+        Ok(Outbid::in_queue(&queue, txid, rate, entry.chunksize))
     }
 
-    fn in_queue(queue: &MempoolQueue, txid: Txid, rate: FeeRate) -> Option<Outbid> {
+    fn in_queue(queue: &MempoolQueue, txid: Txid, rate: FeeRate, bytes: u64) -> Option<Outbid> {
         let lists_it = |block: &QueuedBlock| block.transactions.iter().any(|listed| listed.txid == txid);
-        let next = queue.blocks.first().filter(|next| !lists_it(next) && rate <= next.minfeerate)?;
+        let next = queue.blocks.first().filter(|next| !lists_it(next))?;
+
+        let is_large = queue.blockcap.is_some_and(|cap| bytes > cap / 2);
+        let needed = if is_large { next.maxfeerate } else { next.minfeerate };
+        // A long list is cut, so the transaction may be in the next block after all.
+        if rate > needed && next.count > next.transactions.len() as u64 {
+            return None;
+        }
 
         let count_higher = |block: &QueuedBlock| match block.minfeerate > rate {
             true => block.count,
@@ -105,7 +114,8 @@ impl Outbid {
             rate,
             paying_more: queue.blocks.iter().map(count_higher).sum(),
             is_count_exact: queue.blocks.iter().any(lists_it),
-            needed: next.minfeerate,
+            needed,
+            is_large,
         })
     }
 
@@ -118,10 +128,22 @@ impl Outbid {
             count => format!("{at_least}{count} payments pay more than"),
         };
 
-        // At nearly the same rate, the order of arrival or the size decides.
         let needed = self.needed.short();
-        let price = if needed == rate { String::new() } else { format!(", and takes {needed} or more") };
-        format!("Waiting: {ahead} its {rate} notch/byte.\nThe next block is full{price}.")
+        let price = if self.is_large {
+            format!("It is so large that it must pay most of all: more than {needed}.")
+        } else if self.rate < self.needed && needed != rate {
+            format!("The next block is full, and takes {needed} or more.")
+        } else {
+            // At about the same rate, the order of arrival or the size decides.
+            "The next block is full.".to_owned()
+        };
+        format!("Waiting: {ahead} its {rate} notch/byte.\n{price}")
+    }
+
+    /// For `bump`. Its default is the estimate.
+    fn options(&self) -> String {
+        let highest = self.needed.to_notches_per_kilobyte().div_ceil(1000);
+        if self.is_large { format!(" --fee-rate {}", highest.saturating_mul(2)) } else { String::new() }
     }
 }
 

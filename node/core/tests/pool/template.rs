@@ -184,6 +184,25 @@ fn the_best_package_is_mined_however_large() {
 }
 
 #[test]
+fn a_large_payment_waits_until_it_pays_most() {
+    let mut bench = bench();
+    let params = bench.chain.chain.params().clone();
+    let size = send_payments(&mut bench, &[9_000, 1_000, 1_100, 1_200]);
+    let large = split(&params, &allocations(&params)[4], 50, 40_000);
+    let child = pay_on(&params, &outputs_of(&large)[0], 2_000);
+    bench.send(&large).unwrap();
+    bench.send(&child).unwrap();
+
+    bench.pool.set_block_cap(Some(3 * size));
+
+    let fees_of =
+        |block: QueuedBlock<'_>| Vec::from_iter(block.transactions.iter().map(|it| it.entry.fee.to_notches()));
+    let queue: Vec<Vec<u64>> = bench.pool.queue().map(fees_of).collect();
+    assert_eq!(queue, [vec![9_000, 1_200, 1_100], vec![40_000], vec![2_000, 1_000]]);
+    assert_eq!(bench.template().fees(), Amount::from_notches(9_000 + 1_200 + 1_100));
+}
+
+#[test]
 fn a_full_next_block_raises_the_advised_rate() {
     let mut bench = bench();
     let size = send_payments(&mut bench, &[1_000, 5_000, 2_000, 4_000, 3_000]);

@@ -18,7 +18,8 @@ fn queue(blocks: &[&[u8]]) -> MempoolQueue {
 
 fn reason(rate: u8) -> Option<String> {
     let queue = queue(&[&[96, 50, 34], &[31, 20, 12], &[11, 6]]);
-    Outbid::in_queue(&queue, txid(rate), FeeRate::from_notches_per_byte(rate.into())).map(|outbid| outbid.describe())
+    Outbid::in_queue(&queue, txid(rate), FeeRate::from_notches_per_byte(rate.into()), 260)
+        .map(|outbid| outbid.describe())
 }
 
 #[test]
@@ -33,6 +34,15 @@ fn a_payment_behind_the_next_block_learns_why() {
 #[test]
 fn the_count_beyond_the_listed_blocks_is_a_minimum() {
     assert!(reason(1).unwrap().starts_with("Waiting: at least 8 payments pay more than its 1 notch/byte."));
+}
+
+#[test]
+fn a_large_payment_must_beat_the_highest_rate() {
+    let queue = queue(&[&[27, 15, 11], &[14], &[10, 6]]);
+    let outbid = Outbid::in_queue(&queue, txid(14), FeeRate::from_notches_per_byte(14), 2_996).unwrap();
+
+    assert!(outbid.describe().ends_with("It is so large that it must pay most of all: more than 27."));
+    assert_eq!(outbid.options(), " --fee-rate 54");
 }
 
 #[test]
