@@ -108,9 +108,8 @@ fn first_guesses_read_but_never_pay() {
     let (start, end) = raw.trim().split_at(60);
     shell.check(&format!("show 0x{start} {end}"), 0, "Block 1, 1 transaction, already in the active chain");
 
-    // The hint repeats the command that the guess has become.
-    let elsewhere = shell.check("block 1 --dir nowhere", 5, "a testnet runs in");
-    assert!(elsewhere.contains("`tally show block 1 --dir "), "{elsewhere}");
+    // A guess keeps its options.
+    shell.check("block 1 --dir nowhere", 5, "there is no local testnet in nowhere");
 }
 
 #[test]

@@ -173,6 +173,7 @@ impl Controls {
     fn mine(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
         // The crowd pays between any two blocks, so the caller must ask again for the others.
         let blocks = if self.rush_hour.is_on() { blocks.min(1) } else { blocks };
+        self.rush_hour.cap(name);
 
         let answer = self.net.generate(name, blocks)?;
         if let Answer::Mined { hash, blocks, .. } = answer {

@@ -25,7 +25,7 @@ use tally_process::threads;
 use tally_rpc::address::AddressUtxo;
 use tally_rpc::client::{Client, ClientError};
 use tally_stage::model::CrowdView;
-use tally_stage::room::Room;
+use tally_stage::room::{Parties, Room};
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::crowd::{BLOCK_CAP, BUDGET_TALLY, Crowd, CrowdCoin};
 use tally_testnet_core::refusal::Refusal;
@@ -104,7 +104,9 @@ impl RushHour {
             return Ok(self.answer(active, None));
         }
 
-        let nodes = self.running_nodes();
+        // Just after the start, the room has not heard of any node.
+        let nodes = Some(self.answering_nodes()).filter(|nodes| !nodes.is_empty());
+        let nodes = nodes.unwrap_or_else(|| self.running_nodes());
         let first = nodes.first().ok_or_else(|| Error::bad("no node answers"))?;
         let params = rules::load(&self.net.layout)?;
         let mut active = new_crowd(first, &params)?;
@@ -127,6 +129,15 @@ impl RushHour {
     pub fn end(&self) -> Answer {
         self.finish(&mut lock(&self.state));
         Answer::Done {}
+    }
+
+    /// Caps this node before it mines a block on demand. It may have restarted so lately that it has no cap.
+    pub fn cap(&self, name: &str) {
+        let mut state = lock(&self.state);
+        if state.active.is_some() {
+            let nodes = Vec::from_iter(self.running_nodes().into_iter().filter(|node| node.name == name));
+            cap_blocks(&nodes, &mut state.capped);
+        }
     }
 
     /// Pays for a block that this node has just mined on demand, before it mines the next one.
@@ -154,7 +165,12 @@ impl RushHour {
         let budget = coins()?.utxos.first().map(crowd_coin);
         let budget = budget.ok_or_else(|| Error::bad(format!("{} lacks the payment to the crowd", node.name)))?;
 
-        self.hub.with(|room, _| room.forget_crowd_payments());
+        let parties =
+            Parties { from: Some(MINER.to_owned()), to: Some("crowd".to_owned()), more: 0, amount: Some(budget.value) };
+        self.hub.with(|room, _| {
+            room.paid(budget.outpoint.txid, parties);
+            room.forget_crowd_payments();
+        });
         self.send(&[active.crowd.split(budget)], node).map_err(failed)?;
 
         for _ in 0..MAX_FUNDING_BLOCKS {

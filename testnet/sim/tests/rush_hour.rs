@@ -1,5 +1,7 @@
 //! The crowd of a rush hour against a real chain, mempool and template: which fee gets a payment in?
 
+#![allow(clippy::unwrap_used, reason = "helpers of tests stop a test as the tests themselves do")]
+
 use std::sync::Arc;
 
 use tally_node_core::mempool::{Mempool, RelayPolicy};

@@ -1,6 +1,7 @@
 //! Everyday work with the local testnet: start it, pay, wait, look, and guess commands.
 
 use std::fs;
+use std::process::Command;
 
 use rustix::process::{Pid, Signal, kill_process};
 

@@ -107,7 +107,7 @@ fn two_computers() -> Result<[Namespace; 2], Box<dyn std::error::Error>> {
 fn run_page(text: &str, networks: [Option<Namespace>; 2]) -> Result<(), String> {
     let mut computers = networks.map(Terminal::open);
     // The script builds `tally` and then does this. `.ci/payment` tests the script.
-    let mut values = Values::from([("./testnet/up".to_owned(), "tally testnet up".to_owned())]);
+    let mut values = Values::from([("./testnet/up".to_owned(), "tally testnet up --dir testnet/data".to_owned())]);
     let (fences, _) = markdown::split(text);
     fences.iter().try_for_each(|fence| {
         run_block(fence, &mut computers, &mut values).map_err(|problem| format!("{}: {problem}", fence.line))

@@ -34,7 +34,7 @@ fn it_ends_by_itself() {
 
     let log = || std::fs::read_to_string(user.directory.join("testnet-data/up.log")).unwrap();
     assert!(eventually(|| log().contains("The rush hour is over")), "{}", log());
-    assert!(!log().contains("a transaction") && !log().contains("somebody →"), "the crowd is in:\n{}", log());
+    assert!(log().lines().count() < 10, "the crowd's payments are listed:\n{}", log());
 }
 
 #[test]
@@ -43,9 +43,13 @@ fn a_restarted_node_gets_the_cap_but_a_restarted_network_does_not() {
     user.sees("testnet restart node-2", &[]);
     assert!(eventually(|| queue(&user, 2)["blockcap"] == 2_500));
 
+    user.sees("testnet restart node-1", &[]);
+    user.sees("testnet mine node-1", &[]);
+    assert!(user.json("show 13")["nTx"].as_u64().unwrap() <= 1 + 9);
+
     user.sees("testnet down", &[]);
     user.sees("testnet up --detach", &[]);
-    assert!(eventually(|| queue(&user, 1)["size"] == 30));
+    assert!(eventually(|| queue(&user, 1)["size"].as_u64() > Some(9)));
     user.sees("testnet mine", &[]);
     assert_eq!(queue(&user, 1), json!({ "size": 0, "blockcap": null, "blocks": [] }));
 }

@@ -392,7 +392,8 @@ export class Page {
     }
 
     drawStage(is) {
-        if (is("shape", "blocks", "links", "attack", "speed", "nodes", "crowd", "payments")) this.chain.draw(this.shown);
+        if (is("shape", "blocks", "links", "attack", "speed", "nodes", "crowd", "payments"))
+            this.chain.draw(this.shown);
         if (is("shape", "blocks", "attack", "payments", "wallets")) this.doubleSpend.draw(this.shown);
         if (is("payments", "blocks", "wallets", "nodes", "attack", "crowd")) this.story.draw(this.shown);
         if (is("links", "speed", "condition", "crowd", "class")) this.bar.draw();

@@ -110,7 +110,7 @@ function drawBlock(block, column, payers) {
     return svg(
         "g",
         {
-            class: block.isRest ? "queued rest" : "queued",
+            class: block.isRest ? "rest" : null,
             transform: `translate(${column * (BLOCK + GAP)} 0)`,
             role: "img",
             "aria-label": say("queue.block", { n: block.count, high, low }),
