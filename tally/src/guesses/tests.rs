@@ -74,7 +74,7 @@ fn a_hint_never_pays_more_than_was_typed() {
         ("send carol --yes", "`tally wallet send carol --yes`"),
         ("send carol", "`tally wallet send carol 12.5`"),
         ("pay 3 carol --yes", "`tally wallet send carol 3 --yes`"),
-        ("pay carol 5 --from=bob", "`testnet pay 5 --to carol --from=bob`"),
+        ("pay carol 5 --from=bob", "`testnet pay 5 --to carol \"--from=bob\"`"),
         ("wallet pay --yes carol 3", "no guess"),
         ("wallet pay 5 --from bob", "no guess"),
         ("wallet pay carol 5 --dir net", "no guess"),

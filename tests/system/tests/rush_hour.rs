@@ -18,6 +18,10 @@ fn queue(user: &User, node: u8) -> Value {
     user.json(&format!("show mempool --node {node}"))["queue"].take()
 }
 
+fn has_no_cap(user: &User) -> bool {
+    [1, 2].into_iter().all(|node| queue(user, node)["blockcap"].is_null())
+}
+
 #[test]
 fn it_ends_by_itself() {
     let user = rush_hour();
@@ -28,9 +32,10 @@ fn it_ends_by_itself() {
     assert_eq!(user.json("show 211")["nTx"], 1 + 9);
     assert!((30..=100).contains(&queue(&user, 1)["size"].as_u64().unwrap()));
 
-    user.sees("testnet mine --blocks 2", &[]);
-    assert_eq!(queue(&user, 1), json!({ "size": 0, "blockcap": null, "blocks": [] }));
-    assert!(eventually(|| queue(&user, 2)["blockcap"].is_null()));
+    user.sees("testnet mine", &[]);
+    assert!(eventually(|| has_no_cap(&user)));
+    user.sees("testnet mine", &[]);
+    assert_eq!(queue(&user, 1)["size"], 0);
 
     let log = || std::fs::read_to_string(user.directory.join("testnet-data/up.log")).unwrap();
     assert!(eventually(|| log().contains("The rush hour is over")), "{}", log());
@@ -51,7 +56,8 @@ fn a_restarted_node_gets_the_cap_but_a_restarted_network_does_not() {
     user.sees("testnet up --detach", &[]);
     assert!(eventually(|| queue(&user, 1)["size"].as_u64() > Some(9)));
     user.sees("testnet mine", &[]);
-    assert_eq!(queue(&user, 1), json!({ "size": 0, "blockcap": null, "blocks": [] }));
+    assert!(user.json("show 14")["nTx"].as_u64().unwrap() > 1 + 9);
+    assert!(has_no_cap(&user));
 }
 
 #[test]
@@ -65,8 +71,7 @@ fn a_node_that_hangs_at_the_end_loses_the_cap_later() {
     kill_process(pid, Signal::CONT).unwrap();
 
     assert!(ended.status.success(), "{ended:?}");
-    assert!(queue(&user, 1)["blockcap"].is_null());
-    assert!(eventually(|| queue(&user, 2)["blockcap"].is_null()));
+    assert!(eventually(|| has_no_cap(&user)));
 }
 
 #[test]

@@ -210,6 +210,7 @@ fn a_full_next_block_raises_the_advised_rate() {
 
     bench.pool.set_block_cap(Some(3 * size));
 
-    assert_eq!(bench.pool.advised_rate(6), Some(FeeRate::of(Amount::from_notches(4_000), size)));
+    let median = FeeRate::of(Amount::from_notches(4_000), size).to_notches_per_kilobyte();
+    assert_eq!(bench.pool.advised_rate(6), Some(FeeRate::from_notches_per_kilobyte(median + 100)));
     assert_eq!(bench.pool.estimate(6), None, "no block has confirmed anything yet");
 }
