@@ -200,11 +200,13 @@ impl RushHour {
             }
 
             let stamps = self.hub.with(|room, _| stamps(room));
-            if stamps != known {
-                known = stamps;
+            let has_changed = stamps != known;
+            known = stamps;
+
+            if has_changed {
                 self.advance(&mut state, None);
             }
-            if self.hub.is_watched() {
+            if has_changed || self.hub.is_watched() {
                 self.show(&state);
             }
         }
