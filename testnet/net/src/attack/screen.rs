@@ -201,6 +201,9 @@ fn listen() -> Receiver<()> {
 
 const PLAIN_COLUMNS: usize = 80;
 
+/// Room for the text to the right of a branch.
+const CAPTION_COLUMNS: usize = 36;
+
 /// The least room for a branch: its label, and two stretches of folded blocks.
 const LEAST_BRANCH_COLUMNS: usize = 16;
 
@@ -257,19 +260,22 @@ fn draw_chains(now: &AttackState, has_won: Option<bool>, colours: Colours, colum
 
     let root = format!("  #{} ", now.fork_height.unwrap_or_default());
     let indent = " ".repeat(root.len());
-    let room = columns.saturating_sub(root.len() + 1).max(LEAST_BRANCH_COLUMNS);
+    let room = columns.saturating_sub(root.len() + 1 + CAPTION_COLUMNS).max(LEAST_BRANCH_COLUMNS);
     let fold = Fold::new(now.honest_blocks, now.attacker_blocks, room);
 
-    let caption = |who: &str, blocks: u32, fate: &str, share: f64| {
-        let remark = format!("{who}: {}{fate}", counted(blocks, "block"));
-        let line = format!("{indent}{remark:<33} {:>2.0} % of the hash rate {}", 100.0 * share, signs::bar(share, 10));
-        line.trim_end().to_owned()
+    let public = format!("─pay─{}", fold.draw(now.honest_blocks, honest.sign));
+    let private = format!("─back{}", fold.draw(now.attacker_blocks, hers.sign));
+    let width = public.chars().count().max(private.chars().count());
+    let with_caption = |branch: &str, who: &str, blocks: u32, fate: &str| {
+        format!("{branch:<width$}   {who}: {}{fate}", counted(blocks, "block"))
     };
+
+    let share = |part: f64| format!("{:.0} % {}", 100.0 * part, signs::bar(part, 10));
+    let shares = format!("hash rate: honest {}  attacker {}", share(1.0 - now.terms.share), share(now.terms.share));
     vec![
-        caption("honest", now.honest_blocks, honest.fate, 1.0 - now.terms.share),
-        format!("{root}┬─pay─{}", fold.draw(now.honest_blocks, honest.sign)),
-        colours.bad(&format!("{indent}└─back{}", fold.draw(now.attacker_blocks, hers.sign))),
-        colours.bad(&caption("attacker", now.attacker_blocks, hers.fate, now.terms.share)),
+        format!("{root}┬{}", with_caption(&public, "honest", now.honest_blocks, honest.fate)),
+        colours.bad(&format!("{indent}└{}", with_caption(&private, "attacker", now.attacker_blocks, hers.fate))),
+        format!("{indent}{}", shares.trim_end()),
         String::new(),
     ]
 }

@@ -139,10 +139,9 @@ fn both_chains_begin_at_the_fork() {
     assert_eq!(
         drawn(&race(Phase::Mining, 2, 5), 80),
         [
-            "      honest: 2 blocks                  40 % of the hash rate ████",
-            "  #12 ┬─pay──■─■",
-            "      └─back─□─□─□─□─□",
-            "      attacker: 5 blocks, in private    60 % of the hash rate ██████",
+            "  #12 ┬─pay──■─■         honest: 2 blocks",
+            "      └─back─□─□─□─□─□   attacker: 5 blocks, in private",
+            "      hash rate: honest 40 % ████  attacker 60 % ██████",
             "",
             "  Bob, the merchant     sees 2 of 3 confirmations; keeps the goods",
             "  Alice, the attacker   3 blocks ahead",
@@ -151,7 +150,7 @@ fn both_chains_begin_at_the_fork() {
         ]
     );
     let behind = drawn(&race(Phase::Shipped, 5, 3), 80);
-    assert_eq!(behind[6], "  Alice, the attacker   2 blocks behind (gives up 10 behind); has the goods");
+    assert_eq!(behind[5], "  Alice, the attacker   2 blocks behind (gives up 10 behind); has the goods");
 }
 
 fn with_coins(mut now: AttackState) -> AttackState {
@@ -173,7 +172,7 @@ fn the_end_shows_who_has_the_coin() {
     let won = ended(Some(2)).join("\n");
     for part in [
         "honest: 2 blocks, dropped",
-        "─pay──✗─✗\n",
+        "─pay──✗─✗ ",
         "attacker: 3 blocks, published",
         "┌──○ 100, one coin of Alice, spent twice",
         "├╌►✗ 50 to Bob, ✗ 50 change",
@@ -187,7 +186,7 @@ fn the_end_shows_who_has_the_coin() {
     }
 
     let failed = ended(None).join("\n");
-    for part in ["─back─✗─✗─✗\n", "├─►● 50 to Bob", "└╌►✗ 50 ✗ 50 back to Alice", "never forge one"]
+    for part in ["─back─✗─✗─✗ ", "├─►● 50 to Bob", "└╌►✗ 50 ✗ 50 back to Alice", "never forge one"]
     {
         assert!(failed.contains(part), "{part}:\n{failed}");
     }
@@ -227,16 +226,16 @@ fn every_picture_fits_80_columns() {
     for line in [running(500, 0), running(500, 510), ended(Some(2)), ended(None)].concat() {
         assert!(line.chars().count() <= 80, "{line}");
     }
-    assert!(running(500, 0)[1].starts_with("  #12 ┬─pay──+469─■"));
+    assert!(running(500, 0)[0].starts_with("  #12 ┬─pay──+487─■"));
 }
 
 #[test]
 fn the_longer_chain_is_drawn_longer() {
     let chains = |honest, hers, columns| {
         let lines = drawn(&race(Phase::Mining, honest, hers), columns);
-        [1, 2].map(|row| lines[row].chars().skip(7).collect::<String>())
+        [0, 1].map(|row| lines[row].chars().skip(7).take_while(|sign| *sign != ' ').collect::<String>())
     };
-    assert_eq!(chains(9, 22, 25), ["─pay──+8─■", "─back─+8─□─+11─□─□"]);
+    assert_eq!(chains(9, 22, 61), ["─pay──+8─■", "─back─+8─□─+11─□─□"]);
 
     for honest in 0..60 {
         for hers in 0..60 {
