@@ -199,6 +199,13 @@ impl FeeRate {
     }
 
     /// Notches per byte for a quick look, without the unit: `34`, or below ten with one decimal, `2.5`.
+    ///
+    /// ```
+    /// use tally_primitives::units::FeeRate;
+    ///
+    /// let rates = [1_049, 2_450, 9_950, 24_500].map(FeeRate::from_notches_per_kilobyte);
+    /// assert_eq!(rates.map(FeeRate::short), ["1", "2.5", "10", "25"]);
+    /// ```
     pub fn short(self) -> String {
         let tenths = self.0.saturating_add(50) / 100;
         match tenths {

@@ -36,6 +36,7 @@ use clap::CommandFactory;
 use clap_complete::Shell;
 use serde::Serialize;
 use tally_primitives::hash::Txid;
+use tally_primitives::human::ShortId;
 use tally_primitives::printable;
 use tally_process::tally::commands_in;
 use tally_process::{arguments, wrap};
@@ -51,9 +52,6 @@ use crate::sources::Scope;
 use partial::PartialCommand;
 
 pub use sweep::SweepError;
-
-/// An advised command names a transaction by this many digits of its id.
-const ADVISED_DIGITS: usize = 8;
 
 /// For [`Printed::done`].
 fn sent_in(transactions: impl IntoIterator<Item = Txid>) -> Option<String> {
@@ -131,8 +129,8 @@ impl Printed {
 
         let mut text = self.terminal_text.as_ref().unwrap_or(&self.text).clone();
         if let Some(txid) = self.unconfirmed {
-            let id = txid.to_string();
-            let advice = format!("\nTo see its confirmation: `{command} transaction {}`", &id[..ADVISED_DIGITS]);
+            let id = ShortId::TYPED.of(txid);
+            let advice = format!("\nTo see its confirmation: `{command} transaction {id}`");
             text.push_str(&commands_in(&advice));
         }
         Cow::Owned(wrap::for_stdout(&text).into_owned())
