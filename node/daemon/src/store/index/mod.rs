@@ -6,13 +6,14 @@
 //! - [`IndexStore::commit`] is atomic, and survives a power cut when it returns.
 //! - It never panics: if the library below panics, the caller gets an [`IndexError`].
 
+mod batch;
 pub mod fjall;
+mod journal;
 pub mod redb;
 pub mod sled;
 mod strays;
 
 use std::any::Any;
-use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt::Display;
@@ -31,6 +32,8 @@ use self::fjall::{FjallIndex, Limits};
 use self::redb::{FILE, RedbIndex};
 use self::sled::SledIndex;
 use crate::machine::{is_refusal, is_refusal_text, system_error};
+
+pub use self::batch::{IndexBatch, Write};
 
 pub type Result<T, E = IndexError> = std::result::Result<T, E>;
 
@@ -227,165 +230,6 @@ impl FromStr for Engine {
         let engine = Self::ALL.into_iter().find(|engine| engine.name() == name);
         engine.ok_or_else(|| format!("there is no index engine {name:?}: give fjall, sled or redb"))
     }
-}
-
-/// In place of the value's length, if the key is removed.
-const REMOVED: u32 = u32::MAX;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Write<'a> {
-    pub table: Table,
-    pub key: &'a [u8],
-    /// The key with the number of its table before it.
-    pub prefixed: &'a [u8],
-    pub value: Option<&'a [u8]>,
-}
-
-/// The place of a write in the memory of its batch.
-#[derive(Clone, Copy, Debug)]
-struct Entry {
-    /// The table's number and the first seven bytes of the key, which are enough for most comparisons.
-    order: u64,
-    piece: u32,
-    offset: u32,
-    key: u32,
-    value: u32,
-}
-
-/// Writes that happen together or not at all. A flush has hundreds of thousands of them, so keys and values are packed
-/// into pieces of memory, and only small entries are sorted.
-#[derive(Clone, Debug, Default)]
-pub struct IndexBatch {
-    /// For each write: the table's number, the key, the value.
-    pieces: Vec<Vec<u8>>,
-    bytes: usize,
-    entries: Vec<Entry>,
-}
-
-/// The allocator can reuse pieces of one size. A single piece would not fit where the last, smaller batch was, and the
-/// process would keep both.
-const PIECE_BYTES: usize = 64 << 10;
-
-/// Nearly every write is shorter. A longer one makes its piece grow.
-const WRITE_BYTES: usize = 256;
-
-impl IndexBatch {
-    /// An empty batch with room for this many entries.
-    pub fn with_room_for(writes: usize) -> Self {
-        Self { entries: Vec::with_capacity(writes), ..Self::default() }
-    }
-
-    pub fn put(&mut self, table: Table, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) {
-        self.put_with(table, key, |bytes| bytes.extend_from_slice(value.as_ref()));
-    }
-
-    /// Puts the value that `write` appends.
-    pub fn put_with(&mut self, table: Table, key: impl AsRef<[u8]>, write: impl FnOnce(&mut Vec<u8>)) {
-        let entry = self.begin(table, key.as_ref());
-
-        let piece = &mut self.pieces[entry.piece as usize];
-        let start = piece.len();
-        write(piece);
-
-        let value = piece.len() - start;
-        self.bytes += value;
-        self.entries.push(Entry { value: length(value), ..entry });
-    }
-
-    pub fn remove(&mut self, table: Table, key: impl AsRef<[u8]>) {
-        let entry = self.begin(table, key.as_ref());
-        self.entries.push(entry);
-    }
-
-    fn begin(&mut self, table: Table, key: &[u8]) -> Entry {
-        if self.pieces.last().is_none_or(|piece| piece.len() + WRITE_BYTES > PIECE_BYTES) {
-            self.pieces.push(Vec::with_capacity(PIECE_BYTES));
-        }
-
-        let last = self.pieces.len() - 1;
-        let piece = &mut self.pieces[last];
-        let offset = piece.len();
-        piece.push(table as u8);
-        piece.extend_from_slice(key);
-        self.bytes += 1 + key.len();
-
-        let mut order = [0; 8];
-        for (to, from) in order.iter_mut().zip(&piece[offset..]) {
-            *to = *from;
-        }
-        let order = u64::from_be_bytes(order);
-        Entry { order, piece: length(last), offset: length(offset), key: length(key.len()), value: REMOVED }
-    }
-
-    pub fn append(&mut self, other: &Self) {
-        for write in other.iter() {
-            match write.value {
-                Some(value) => self.put(write.table, write.key, value),
-                None => self.remove(write.table, write.key),
-            }
-        }
-    }
-
-    pub fn iter(&self) -> impl Iterator<Item = Write<'_>> {
-        // After sorting, the writes lie all over the memory. The processor fetches several in the time of one.
-        self.entries.chunks(32).flat_map(|some| some.iter().map(|entry| self.write(entry)).collect::<Vec<_>>())
-    }
-
-    /// Sorts the writes by table and key. Of several writes to the same key, the last one remains.
-    pub fn sort(&mut self) {
-        if self.is_sorted() {
-            return;
-        }
-        let mut entries = std::mem::take(&mut self.entries);
-        // Later writes are later in the pieces, so they come last among equals.
-        entries.sort_unstable_by(|a, b| self.compare(a, b).then_with(|| (a.piece, a.offset).cmp(&(b.piece, b.offset))));
-        entries.dedup_by(|later, earlier| {
-            let same = self.compare(later, earlier) == Ordering::Equal;
-            if same {
-                *earlier = *later;
-            }
-            same
-        });
-        self.entries = entries;
-    }
-
-    /// Whether the writes are sorted by table and key, and no key comes twice.
-    pub fn is_sorted(&self) -> bool {
-        self.entries.is_sorted_by(|a, b| self.compare(a, b) == Ordering::Less)
-    }
-
-    pub fn bytes(&self) -> usize {
-        self.bytes
-    }
-
-    pub fn len(&self) -> usize {
-        self.entries.len()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
-    }
-
-    fn compare(&self, a: &Entry, b: &Entry) -> Ordering {
-        a.order.cmp(&b.order).then_with(|| self.prefixed(a).cmp(self.prefixed(b)))
-    }
-
-    fn prefixed(&self, entry: &Entry) -> &[u8] {
-        &self.pieces[entry.piece as usize][entry.offset as usize..][..=entry.key as usize]
-    }
-
-    fn write(&self, entry: &Entry) -> Write<'_> {
-        let prefixed = self.prefixed(entry);
-        let start = entry.offset as usize + prefixed.len();
-        let value =
-            (entry.value != REMOVED).then(|| &self.pieces[entry.piece as usize][start..][..entry.value as usize]);
-        Write { table: Table::ALL[usize::from(prefixed[0])], key: &prefixed[1..], prefixed, value }
-    }
-}
-
-/// Keys and values are far below 4 GiB, because engines refuse long ones.
-fn length(bytes: usize) -> u32 {
-    u32::try_from(bytes).unwrap_or(REMOVED - 1)
 }
 
 /// A key with its table's number before it, for engines that are only atomic, or only fast, within one table.

@@ -3,7 +3,8 @@
 use tempfile::TempDir;
 
 use super::{CACHE, copied, keys, put};
-use crate::store::index::fjall::{FjallIndex, Journal, Limits};
+use crate::store::index::fjall::{FjallIndex, Limits};
+use crate::store::index::journal::Journal;
 use crate::store::index::{IndexBatch, IndexStore, Table, Write};
 
 fn commit_of(round: u8) -> IndexBatch {

@@ -1,0 +1,133 @@
+//! The journal of fjall's small commits.
+
+use std::cmp;
+use std::fs::{File, OpenOptions};
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::path::Path;
+
+use super::{IndexBatch, Table};
+
+/// Bytes of a frame before its epoch.
+const HEADER_SIZE: usize = 8;
+const EPOCH_SIZE: usize = 8;
+/// In place of the value's length, if the key is removed.
+const REMOVED: u32 = u32::MAX;
+
+/// A small append-only file of commits that are not in the tables yet, with one frame for each commit.
+///
+/// | bytes | what |
+/// |---|---|
+/// | 4 | length of the rest after the checksum |
+/// | 4 | crc32c of the length and the rest |
+/// | 8 | epoch: how often the tables had been written before this commit |
+/// | … | operations: table (1), length of the key (4), length of the value or 2^32 - 1 for a removal (4), key, value |
+///
+/// Frames of an earlier epoch are already in the tables, and are skipped, so it does not matter when the file is
+/// cleared. The first incomplete frame ends the file: a crash left it, and no commit after it was finished.
+pub(super) struct Journal {
+    file: File,
+}
+
+/// What the tables do not have yet.
+pub(super) struct Replayed {
+    pub writes: IndexBatch,
+    /// An epoch that the tables never reached, which means that they are older than the journal.
+    pub ahead: Option<u64>,
+}
+
+impl Journal {
+    /// Opens the file, or makes an empty one. Reads the frames of `epoch`, and removes a torn one at the end.
+    pub fn open(path: &Path, epoch: u64) -> io::Result<(Self, Replayed)> {
+        let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
+        let mut bytes = Vec::new();
+        file.read_to_end(&mut bytes)?;
+        let mut replayed = Replayed { writes: IndexBatch::default(), ahead: None };
+        let mut rest = bytes.as_slice();
+        let mut whole = 0;
+        while let Some((of, writes, behind)) = split_frame(rest) {
+            match of.cmp(&epoch) {
+                cmp::Ordering::Less => {}
+                cmp::Ordering::Equal => replayed.writes.append(&writes),
+                cmp::Ordering::Greater => replayed.ahead = Some(of),
+            }
+            whole = bytes.len() - behind.len();
+            rest = behind;
+        }
+        if whole < bytes.len() {
+            file.set_len(whole as u64)?;
+            file.seek(SeekFrom::Start(whole as u64))?;
+        }
+        Ok((Self { file }, replayed))
+    }
+
+    /// Appends a commit, and syncs it.
+    pub fn append(&mut self, epoch: u64, batch: &IndexBatch) -> io::Result<()> {
+        self.file.write_all(&frame(epoch, batch)?)?;
+        self.file.sync_data()
+    }
+
+    pub fn clear(&mut self) -> io::Result<()> {
+        self.file.set_len(0)?;
+        self.file.seek(SeekFrom::Start(0)).map(|_| ())
+    }
+}
+
+fn frame(epoch: u64, batch: &IndexBatch) -> io::Result<Vec<u8>> {
+    let mut frame = vec![0; HEADER_SIZE];
+    frame.extend_from_slice(&epoch.to_le_bytes());
+    for write in batch.iter() {
+        let length = write.value.map_or(Ok(REMOVED), |value| length_of(value.len()))?;
+        frame.push(write.table as u8);
+        frame.extend_from_slice(&length_of(write.key.len())?.to_le_bytes());
+        frame.extend_from_slice(&length.to_le_bytes());
+        frame.extend_from_slice(write.key);
+        frame.extend_from_slice(write.value.unwrap_or_default());
+    }
+    let length = length_of(frame.len() - HEADER_SIZE)?.to_le_bytes();
+    let sum = checksum(&length, &frame[HEADER_SIZE..]);
+    frame[..4].copy_from_slice(&length);
+    frame[4..HEADER_SIZE].copy_from_slice(&sum.to_le_bytes());
+    Ok(frame)
+}
+
+fn length_of(bytes: usize) -> io::Result<u32> {
+    let length = u32::try_from(bytes).ok().filter(|length| *length < REMOVED);
+    length.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "a commit of 4 GiB"))
+}
+
+fn checksum(length: &[u8], content: &[u8]) -> u32 {
+    crc32c::crc32c_append(crc32c::crc32c(length), content)
+}
+
+/// The epoch and the writes of the first frame, and the rest; `None` if the frame is incomplete.
+fn split_frame(bytes: &[u8]) -> Option<(u64, IndexBatch, &[u8])> {
+    let (length, rest) = bytes.split_first_chunk::<4>()?;
+    let (sum, rest) = rest.split_first_chunk::<4>()?;
+    let (content, behind) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
+    if checksum(length, content) != u32::from_le_bytes(*sum) {
+        return None;
+    }
+    let (epoch, mut content) = content.split_first_chunk::<EPOCH_SIZE>()?;
+    let mut writes = IndexBatch::default();
+    while !content.is_empty() {
+        content = split_write(content, &mut writes)?;
+    }
+    Some((u64::from_le_bytes(*epoch), writes, behind))
+}
+
+/// Adds the first write to `writes`. Returns the rest.
+fn split_write<'a>(bytes: &'a [u8], writes: &mut IndexBatch) -> Option<&'a [u8]> {
+    let (table, rest) = bytes.split_first()?;
+    let table = Table::ALL.get(usize::from(*table)).copied()?;
+    let (key_length, rest) = rest.split_first_chunk::<4>()?;
+    let (value_length, rest) = rest.split_first_chunk::<4>()?;
+    let (key, rest) = rest.split_at_checked(u32::from_le_bytes(*key_length) as usize)?;
+    let value_length = u32::from_le_bytes(*value_length);
+    if value_length == REMOVED {
+        writes.remove(table, key);
+        return Some(rest);
+    }
+    let (value, rest) = rest.split_at_checked(value_length as usize)?;
+    writes.put(table, key, value);
+    Some(rest)
+}
