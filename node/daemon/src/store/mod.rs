@@ -1,13 +1,14 @@
 //! The store on disk: flat files of blocks, and an index that is derived from them.
 //!
 //! A reader may begin with what is written where (`directory`, `flat`, `records`), and follow a change to the disk in
-//! `writer`. The engines of the index are below `index`. `open` has everything about a store that was left by a kill.
+//! `writer`, `buffer` and `rows`. The engines of the index are below `index`. `open` has everything about a store that was left by a kill.
 //!
 //! A kill at any moment is harmless because of the order of writes. Blocks and undo data are appended and synced first.
 //! Then one transaction makes the index refer to them, for many blocks at once. So after a crash the files may have
 //! blocks that the index does not know yet, and never the other way round. The next start finds these blocks and
 //! connects them.
 
+mod buffer;
 pub mod damage;
 pub mod directory;
 pub mod filters;
@@ -18,6 +19,7 @@ pub mod open;
 pub mod prune;
 pub mod query;
 pub mod records;
+mod rows;
 mod set_aside;
 pub mod snapshot;
 pub mod validate;
@@ -26,7 +28,7 @@ mod writer;
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError, RwLock};
 
 use serde::de::DeserializeOwned;
@@ -42,12 +44,13 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
 
+use buffer::Buffers;
 use damage::DamageReports;
 use filters::Filters;
 use flat::{FlatError, FlatFiles, Kind, MAX_PAYLOAD_SIZE, Place};
 use index::{IndexStore, Range, Table, end_of};
 use records::Meta;
-use writer::{Buffers, Progress};
+use writer::Progress;
 
 pub use damage::StoreWatch;
 pub use directory::REBUILD_FILE;
@@ -80,8 +83,6 @@ struct Inner {
     buffers: Mutex<Buffers>,
     /// Maximum memory of `buffers`, in bytes.
     cache_bytes: usize,
-    /// The size of the index on disk after the last flush.
-    index_bytes: AtomicUsize,
     subtotals: Mutex<holdings::Subtotals>,
     /// Maximum size of the flat files in bytes. Above it, the oldest are deleted.
     prune_target: Option<u64>,
@@ -141,11 +142,7 @@ impl Store {
     pub fn bytes_on_disk(&self) -> u64 {
         let files = [&self.inner.blocks, &self.inner.undo];
         let flat: u64 = files.iter().filter_map(|files| files.bytes().ok()).sum();
-        flat + self.index_bytes_on_disk()
-    }
-
-    fn index_bytes_on_disk(&self) -> u64 {
-        directory_bytes(&self.inner.directory.join(directory::INDEX_DIRECTORY))
+        flat + directory_bytes(&self.inner.directory.join(directory::INDEX_DIRECTORY))
     }
 }
 

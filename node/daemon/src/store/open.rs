@@ -36,8 +36,9 @@ use super::writer::{DELAY, StoreWriter};
 use super::{Inner, Result, Store};
 use crate::machine::failpoint;
 
-/// The default limit of the memory for changes that are not in the index yet, in bytes.
-const DEFAULT_CACHE_BYTES: u64 = 128 * 1024 * 1024;
+/// The default limit of the memory for changes that are not in the index yet, in bytes. A buffer then has room for
+/// 114,688 coins.
+const DEFAULT_CACHE_BYTES: u64 = 48 * 1024 * 1024;
 const ENGINE_CACHE_BYTES: u64 = 16 * 1024 * 1024;
 
 #[derive(Clone, Debug)]
@@ -397,7 +398,6 @@ impl Store {
             damage_reports: Default::default(),
             buffers: Default::default(),
             cache_bytes: usize::try_from(config.cache_bytes).unwrap_or(usize::MAX),
-            index_bytes: Default::default(),
             subtotals: Default::default(),
             prune_target: config.prune_target,
             verification: config.verification,

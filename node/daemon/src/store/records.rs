@@ -1,14 +1,12 @@
-//! The index's records: their keys, values and checksums, and the rows of each block by address and by transaction.
+//! The index's records: their keys, values and checksums.
 //!
 //! A value is its content, followed by a crc32c over table, key and content. So a read finds a flipped bit, and also a
 //! value that belongs to another key. A missing coin shows only in the count and the hash of the coin set, which are in
 //! [`Meta`].
 
-use std::collections::BTreeMap;
-
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tally_node_core::chain::store::{BlockUndo, CoinStats, StoreError};
+use tally_node_core::chain::store::{CoinStats, StoreError};
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, SetDigest, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
@@ -16,8 +14,7 @@ use tally_primitives::units::{Amount, Height};
 
 use super::flat::{Kind, Position};
 use super::index::{IndexBatch, IndexStore, Table};
-use super::writer::Move;
-use super::{Inner, Result, damaged};
+use super::{Result, damaged};
 
 /// The version of the index's format. An index of another version is dropped and rebuilt.
 pub const INDEX_VERSION: u32 = 4;
@@ -98,7 +95,7 @@ fn checksum(table: Table, key: &[u8], content: &[u8]) -> [u8; CHECKSUM_SIZE] {
 }
 
 /// Appends the value of a record: its content and the checksum.
-fn seal<T: Serialize>(table: Table, key: &[u8], content: &T, bytes: &mut Vec<u8>) {
+pub(super) fn seal<T: Serialize>(table: Table, key: &[u8], content: &T, bytes: &mut Vec<u8>) {
     let start = bytes.len();
     encode::append(content, bytes);
     let sum = checksum(table, key, &bytes[start..]);
@@ -180,65 +177,6 @@ pub fn history_place(key: &[u8]) -> Option<TransactionPlace> {
         height: Height::new(u32::from_be_bytes(*height)),
         position: u32::from_be_bytes(position.try_into().ok()?),
     })
-}
-
-/// Writes the rows by height, by transaction and by address of a block that joined the active chain, or removes those of
-/// one that left it. This happens in the same transaction as for the coins, so the history of an address always fits its
-/// coins.
-pub(super) fn write_block_rows(batch: &mut IndexBatch, store: &Inner, step: &Move) -> Result<()> {
-    let hash = &step.hash;
-    let missing = |what: &str| damaged(&format!("the {what} of block {hash} is not in the store"));
-    let block = store.block_once(hash)?.ok_or_else(|| missing("body"))?;
-    let undo = match block.transactions.len() {
-        // A block with nothing but a coinbase spends no coins.
-        1 => BlockUndo::default(),
-        _ => store.undo(hash)?.ok_or_else(|| missing("undo"))?,
-    };
-    let height = block.transactions.first().and_then(Transaction::coinbase_height);
-    let height = height.ok_or_else(|| damaged(&format!("block {hash} has no coinbase with a height")))?;
-    match step.is_connected {
-        true => batch.put_record(Table::Active, height_key(height), hash),
-        false => batch.remove(Table::Active, height_key(height)),
-    }
-    for (position, transaction) in (0u32..).zip(&block.transactions) {
-        // The coinbase spends no coins.
-        let spent = position.checked_sub(1).and_then(|index| undo.spent.get(index as usize));
-        let spent = spent.map_or(&[][..], Vec::as_slice);
-        if spent.len() != transaction.inputs.len() {
-            return Err(damaged(&format!("the undo data of block {hash} do not fit its transactions")));
-        }
-        let known = step.ids.as_ref().and_then(|ids| ids.txids.get(position as usize).copied());
-        let txid = known.unwrap_or_else(|| transaction.txid());
-        let place = TransactionPlace { height, position };
-        let rows = sums(transaction, spent).into_iter().map(|(lock, sums)| (history_key(&lock, place), sums));
-        if !step.is_connected {
-            batch.remove(Table::Transactions, txid.as_bytes());
-            rows.for_each(|(key, _)| batch.remove(Table::History, key));
-            continue;
-        }
-        batch.put_record(Table::Transactions, txid.as_bytes(), &place);
-        let fee = fee(transaction, spent);
-        for (key, (received, spent)) in rows {
-            batch.put_record(Table::History, key, &HistoryRow { txid, received, spent, fee });
-        }
-    }
-    Ok(())
-}
-
-/// For each lock, the sums that a transaction pays to it and spends from it.
-pub fn sums(transaction: &Transaction, spent: &[Coin]) -> BTreeMap<LockHash, (Amount, Amount)> {
-    let mut sums: BTreeMap<LockHash, (Amount, Amount)> = BTreeMap::new();
-    // The blocks are valid, so no sum is above the maximum supply.
-    let add = |sum: Amount, value: Amount| sum.checked_add(value).unwrap_or(Amount::MAX_SUPPLY);
-    for output in &transaction.outputs {
-        let entry = sums.entry(output.lock).or_default();
-        entry.0 = add(entry.0, output.value);
-    }
-    for coin in spent {
-        let entry = sums.entry(coin.output.lock).or_default();
-        entry.1 = add(entry.1, coin.output.value);
-    }
-    sums
 }
 
 /// The fee; zero for a coinbase.

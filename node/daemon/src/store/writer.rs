@@ -16,23 +16,19 @@
 //! wait for up to a minute, unless a caller needs them: a block that this node mined or was given by RPC is synced at once.
 //!
 //! So a coin is in the buffer, in that of the last flush, or in the index. One that is made and spent between two
-//! flushes never reaches the index. The rows by address and by transaction are made only during the flush, from the flat
-//! files, because they take much memory.
+//! flushes never reaches the index. The rows by address and by transaction are made only during the flush (`rows`).
 //!
 //! The core has a cache of coins too (`tally_node_core::chain::coins`): while it connects a block, it needs the coins of
 //! the block before, which has not left the core yet.
 
-use std::collections::hash_map::Entry;
-use std::collections::{HashMap, VecDeque};
-use std::sync::atomic::Ordering;
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use tally_node_core::chain::coins::CoinFigures;
-use tally_node_core::chain::ids::{BlockIds, IdMap};
-use tally_node_core::chain::store::{ChangeSet, CoinChange, IndexRecord, StoreError};
+use tally_node_core::chain::store::{ChangeSet, StoreError};
 use tally_primitives::block::Block;
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
@@ -41,181 +37,17 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_process::system::be_less_urgent;
 use tokio::sync::oneshot;
 
-use super::flat::{Kind, Place, Position};
-use super::index::{IndexBatch, Table};
+use super::buffer::{Appended, Buffer, Change};
+use super::flat::Kind;
+use super::index::{IndexBatch, Table, Writes};
 use super::open::hit;
 use super::records::{META_KEY, Meta};
+use super::rows::Rows;
 use super::{Inner, Result, Store, records};
-
-/// Memory of a coin's change in bytes, including its share of the map's empty places, and its rows during a flush.
-const COIN_BYTES: usize = 350;
-/// Memory of a transaction's ids, and of its rows during a flush.
-const TRANSACTION_BYTES: usize = 600;
-/// Memory of a header, of a block's move, or of a record's place, with its rows.
-const RECORD_BYTES: usize = 200;
-
-/// A larger buffer saves merging and reading of the index, and both cost little while the index is small. So the buffer
-/// grows with the index: quickly to 20 MiB, and then slowly.
-fn useful_buffer_bytes(index_bytes: usize) -> usize {
-    (index_bytes / 4).clamp(8 << 20, 20 << 20).max(index_bytes / 24)
-}
 
 /// Another thread only reads the index for this many coins.
 const COINS_PER_THREAD: usize = 128;
 const MAX_THREADS: usize = 8;
-
-type Appended = ((Kind, BlockHash), Place);
-
-/// What has happened to a coin since the last flush. (A [`CoinChange`] takes half as much memory again.)
-#[derive(Clone, Copy)]
-enum Change {
-    Made(Coin),
-    Spent(Coin),
-    /// A reorganisation has confirmed the same transaction at another height.
-    Moved(Coin),
-}
-
-impl Change {
-    fn of(change: &CoinChange) -> Option<Self> {
-        match (change.before, change.now) {
-            (None, Some(coin)) => Some(Self::Made(coin)),
-            (Some(coin), None) => Some(Self::Spent(coin)),
-            (Some(_), Some(coin)) => Some(Self::Moved(coin)),
-            (None, None) => None,
-        }
-    }
-
-    fn now(self) -> Option<Coin> {
-        match self {
-            Self::Made(coin) | Self::Moved(coin) => Some(coin),
-            Self::Spent(_) => None,
-        }
-    }
-
-    /// This change and then another one. `None` if they cancel each other out.
-    fn then(self, next: Self) -> Option<Self> {
-        match (self, next) {
-            (Self::Made(_), Self::Spent(_)) => None,
-            (Self::Made(_), Self::Moved(coin)) => Some(Self::Made(coin)),
-            (Self::Spent(_), Self::Made(coin)) => Some(Self::Moved(coin)),
-            (_, next) => Some(next),
-        }
-    }
-}
-
-/// A block that joined the active chain or left it. The flush reads it and its undo data from the flat files: kept
-/// here, they would take as much memory as their rows.
-pub(super) struct Move {
-    pub hash: BlockHash,
-    pub is_connected: bool,
-    pub ids: Option<Arc<BlockIds>>,
-}
-
-#[derive(Default)]
-pub(super) struct Buffer {
-    coins: IdMap<OutPoint, Change>,
-    /// Places of new records in the flat files.
-    places: HashMap<(Kind, BlockHash), Place>,
-    log: Log,
-    tip: Option<BlockHash>,
-    stats: Option<CoinFigures>,
-    /// The ends of the files of blocks and undo data after these changes.
-    ends: (Position, Position),
-    since: Option<Instant>,
-}
-
-#[derive(Default)]
-struct Log {
-    headers: Vec<IndexRecord>,
-    moves: Vec<Move>,
-    transactions: usize,
-}
-
-impl Buffer {
-    pub fn bytes(&self) -> usize {
-        let records = self.log.headers.len() + self.log.moves.len() + self.places.len();
-        self.coins.len() * COIN_BYTES + self.log.transactions * TRANSACTION_BYTES + records * RECORD_BYTES
-    }
-
-    pub fn writes(&self) -> usize {
-        self.coins.len() * 2 + self.log.writes()
-    }
-
-    fn add(&mut self, changes: &ChangeSet, places: Vec<Appended>, ends: (Position, Position)) {
-        for (outpoint, change) in changes.coins.iter() {
-            self.add_coin(*outpoint, change);
-        }
-        self.places.extend(places);
-        self.log.add(changes);
-        if changes.tip.is_some() {
-            (self.tip, self.stats) = (changes.tip, changes.stats.clone());
-        }
-        self.ends = ends;
-        self.since.get_or_insert_with(Instant::now);
-    }
-
-    fn add_coin(&mut self, outpoint: OutPoint, change: &CoinChange) {
-        let Some(change) = Change::of(change) else {
-            return;
-        };
-        match self.coins.entry(outpoint) {
-            Entry::Vacant(vacant) => {
-                vacant.insert(change);
-            }
-            Entry::Occupied(mut known) => match known.get().then(change) {
-                Some(both) => {
-                    known.insert(both);
-                }
-                None => {
-                    known.remove();
-                }
-            },
-        }
-    }
-}
-
-impl Log {
-    fn writes(&self) -> usize {
-        self.transactions * 5 + self.headers.len()
-    }
-
-    fn add(&mut self, changes: &ChangeSet) {
-        let ids: &HashMap<_, _> = &changes.ids.iter().cloned().collect();
-        let moves =
-            |is_connected| move |hash: &BlockHash| Move { hash: *hash, is_connected, ids: ids.get(hash).cloned() };
-        self.moves.extend(changes.disconnected.iter().map(moves(false)));
-        self.moves.extend(changes.connected.iter().map(moves(true)));
-        self.transactions += changes.ids.iter().map(|(_, ids)| ids.txids.len()).sum::<usize>();
-        self.headers.extend_from_slice(&changes.index);
-    }
-}
-
-/// What readers search before the index.
-#[derive(Default)]
-pub(super) struct Buffers {
-    pub current: Buffer,
-    /// That of the last flush. When it is in the index, it still saves reads of young coins, which are spent most.
-    flushed: Option<Arc<Buffer>>,
-}
-
-impl Buffers {
-    /// The answer of the latest changes that have one.
-    pub fn find<T>(&self, answer: impl Fn(&Buffer) -> Option<T>) -> Option<T> {
-        answer(&self.current).or_else(|| self.flushed.as_deref().and_then(answer))
-    }
-
-    pub fn tip(&self) -> Option<BlockHash> {
-        self.find(|buffer| buffer.tip)
-    }
-
-    pub fn stats(&self) -> Option<CoinFigures> {
-        self.find(|buffer| buffer.stats.clone())
-    }
-
-    pub fn place(&self, kind: Kind, hash: &BlockHash) -> Option<Place> {
-        self.find(|buffer| buffer.places.get(&(kind, *hash)).copied())
-    }
-}
 
 impl Store {
     /// Stores a change set without the threads, for tests.
@@ -253,60 +85,43 @@ impl Store {
     /// Writes the buffer into the index, in one transaction. Only one thread may call this at a time.
     pub(super) fn flush(&self) -> Result<()> {
         let inner = self.inner.as_ref();
-        let (buffer, log) = {
-            let mut buffers = lock(&inner.buffers);
-            if buffers.current.since.is_none() {
-                return Ok(());
-            }
-            let mut buffer = std::mem::take(&mut buffers.current);
-            let log = std::mem::take(&mut buffer.log);
-            let buffer = Arc::new(buffer);
-            buffers.flushed = Some(Arc::clone(&buffer));
-            (buffer, log)
+        let Some((buffer, log)) = lock(&inner.buffers).take() else {
+            return Ok(());
         };
         // `put` may wait for the empty buffer. It holds the lock from its look at the buffer until it waits.
         drop(lock(&inner.progress));
         inner.changed.notify_all();
+
         // The files must have the records before the index refers to them.
         inner.blocks.sync()?;
         inner.undo.sync()?;
-        let batch = inner.rows(&buffer, log)?;
+
         let mut meta = inner.read_meta().clone();
         (meta.blocks_end, meta.undo_end) = buffer.ends;
         if buffer.tip.is_some() {
             meta.tip = buffer.tip;
             meta.stats = buffer.stats.as_ref().map_or(meta.stats, CoinFigures::get);
         }
-        inner.commit(batch, meta)?;
-        inner.index_bytes.store(usize::try_from(self.index_bytes_on_disk()).unwrap_or(usize::MAX), Ordering::Relaxed);
-        Ok(())
+        inner.commit_described(&Rows::of(inner, &buffer, log, &meta)?, meta)
     }
 }
 
 impl Inner {
-    fn rows(&self, buffer: &Buffer, log: Log) -> Result<IndexBatch> {
-        let mut batch = IndexBatch::with_room_for(buffer.coins.len() * 2 + log.writes());
-        for ((kind, hash), place) in &buffer.places {
-            batch.put_record(Table::Places, records::place_key(*kind, hash), place);
-        }
-        for record in &log.headers {
-            batch.put_record(Table::Headers, record.header.hash().as_bytes(), record);
-        }
-        for step in log.moves {
-            records::write_block_rows(&mut batch, self, &step)?;
-        }
-        for (outpoint, change) in &buffer.coins {
-            put_coin(&mut batch, outpoint, change);
-        }
-        Ok(batch)
+    pub(super) fn commit(&self, mut batch: IndexBatch, meta: Meta) -> Result<()> {
+        self.describe(&mut batch, &meta);
+        batch.sort();
+        self.commit_described(&batch, meta)
     }
 
-    pub(super) fn commit(&self, mut batch: IndexBatch, meta: Meta) -> Result<()> {
-        batch.put_record(Table::Meta, META_KEY, &meta);
-        batch.sort();
+    /// Adds the description of the index, which every commit has.
+    pub(super) fn describe(&self, batch: &mut IndexBatch, meta: &Meta) {
+        batch.put_record(Table::Meta, META_KEY, meta);
+    }
+
+    fn commit_described(&self, writes: &dyn Writes, meta: Meta) -> Result<()> {
         let mut current = self.meta.write().unwrap_or_else(PoisonError::into_inner);
         hit("index.commit.before")?;
-        self.index.commit(&batch)?;
+        self.index.commit(writes)?;
         hit("index.commit.after")?;
         *current = meta;
         Ok(())
@@ -360,21 +175,6 @@ impl Inner {
     }
 }
 
-fn put_coin(batch: &mut IndexBatch, outpoint: &OutPoint, change: &Change) {
-    let key = records::outpoint_key(outpoint);
-    match change {
-        Change::Made(coin) => {
-            batch.put_record(Table::Coins, key, coin);
-            batch.put_record(Table::Unspent, records::unspent_key(&coin.output.lock, outpoint), &());
-        }
-        Change::Moved(coin) => batch.put_record(Table::Coins, key, coin),
-        Change::Spent(coin) => {
-            batch.remove(Table::Coins, key);
-            batch.remove(Table::Unspent, records::unspent_key(&coin.output.lock, outpoint));
-        }
-    }
-}
-
 /// The longest time between a change and its flush, unless the buffer is small. After a crash, this much work is done
 /// again.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(10);
@@ -382,7 +182,7 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(10);
 /// How long the index waits after the last change set.
 pub const DELAY: Duration = Duration::from_millis(250);
 
-/// A buffer below this size is small: about 70 empty blocks, which a start after a crash connects in a moment.
+/// A buffer below this size is small: about 65 empty blocks, which a start after a crash connects in a moment.
 const SMALL_BUFFER_BYTES: usize = 128 << 10;
 
 /// A small buffer waits for this many times [`DELAY`], which is a minute.
@@ -699,9 +499,7 @@ impl Inner {
     }
 
     fn is_full(&self, buffer: &Buffer) -> bool {
-        let useful = useful_buffer_bytes(self.index_bytes.load(Ordering::Relaxed));
-        // The other half of the memory is for the buffer that is being written.
-        buffer.bytes() > useful.min(self.cache_bytes / 2) || buffer.writes() >= self.index.batch_limit()
+        buffer.is_full(self.cache_bytes) || buffer.writes() >= self.index.batch_limit()
     }
 }
 

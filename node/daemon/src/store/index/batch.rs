@@ -1,6 +1,7 @@
 //! The writes of one commit.
 
 use std::cmp::Ordering;
+use std::ops::ControlFlow;
 
 use super::Table;
 
@@ -16,6 +17,35 @@ pub struct Write<'a> {
     pub value: Option<&'a [u8]>,
 }
 
+/// Writes that happen together or not at all. They need not be in memory together: each may be made when the engine asks
+/// for it.
+pub trait Writes {
+    /// About how many bytes their keys and values have.
+    fn bytes(&self) -> usize;
+
+    /// Visits them in the order of tables and keys, until `visit` breaks. No key comes twice.
+    fn walk(&self, visit: &mut dyn FnMut(Write<'_>) -> ControlFlow<()>) -> ControlFlow<()>;
+}
+
+impl dyn Writes + '_ {
+    /// Visits them until the first error.
+    pub fn try_for_each<E>(&self, mut visit: impl FnMut(Write<'_>) -> Result<(), E>) -> Result<(), E> {
+        let mut outcome = Ok(());
+        let _ = self.walk(&mut |write| {
+            outcome = visit(write);
+            if outcome.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        });
+        outcome
+    }
+
+    pub fn for_each(&self, mut visit: impl FnMut(Write<'_>)) {
+        let _ = self.walk(&mut |write| {
+            visit(write);
+            ControlFlow::Continue(())
+        });
+    }
+}
+
 /// The place of a write in the memory of its batch.
 #[derive(Clone, Copy, Debug)]
 struct Entry {
@@ -27,8 +57,8 @@ struct Entry {
     value: u32,
 }
 
-/// Writes that happen together or not at all. A flush has hundreds of thousands of them, so keys and values are packed
-/// into pieces of memory, and only small entries are sorted.
+/// [`Writes`] that are collected in any order. Keys and values are packed into pieces of memory, and only small entries
+/// are sorted.
 #[derive(Clone, Debug, Default)]
 pub struct IndexBatch {
     /// For each write: the table's number, the key, the value.
@@ -45,11 +75,6 @@ const PIECE_BYTES: usize = 64 << 10;
 const WRITE_BYTES: usize = 256;
 
 impl IndexBatch {
-    /// An empty batch with room for this many entries.
-    pub fn with_room_for(writes: usize) -> Self {
-        Self { entries: Vec::with_capacity(writes), ..Self::default() }
-    }
-
     pub fn put(&mut self, table: Table, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) {
         self.put_with(table, key, |bytes| bytes.extend_from_slice(value.as_ref()));
     }
@@ -125,12 +150,8 @@ impl IndexBatch {
     }
 
     /// Whether the writes are sorted by table and key, and no key comes twice.
-    pub fn is_sorted(&self) -> bool {
+    fn is_sorted(&self) -> bool {
         self.entries.is_sorted_by(|a, b| self.compare(a, b) == Ordering::Less)
-    }
-
-    pub fn bytes(&self) -> usize {
-        self.bytes
     }
 
     pub fn len(&self) -> usize {
@@ -155,6 +176,22 @@ impl IndexBatch {
         let value =
             (entry.value != REMOVED).then(|| &self.pieces[entry.piece as usize][start..][..entry.value as usize]);
         Write { table: Table::ALL[usize::from(prefixed[0])], key: &prefixed[1..], prefixed, value }
+    }
+}
+
+impl Writes for IndexBatch {
+    fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    fn walk(&self, visit: &mut dyn FnMut(Write<'_>) -> ControlFlow<()>) -> ControlFlow<()> {
+        if self.is_sorted() {
+            return self.iter().try_for_each(visit);
+        }
+
+        let mut sorted = self.clone();
+        sorted.sort();
+        sorted.iter().try_for_each(visit)
     }
 }
 

@@ -12,11 +12,10 @@
 //! - Every block of a table has a checksum (xxh3), which fjall checks on each read. Still, every call runs under
 //!   `catch_unwind`.
 
-use std::borrow::Cow;
 use std::cmp;
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,9 +25,8 @@ use std::time::{Duration, Instant};
 use fjall::compaction::Leveled;
 use fjall::config::{
     BlockSizePolicy, BloomConstructionPolicy, CompressionPolicy, FilterPolicy, FilterPolicyEntry, PartitioningPolicy,
-    PinningPolicy,
 };
-use fjall::{AbstractTree, CompressionType, Database, Keyspace, KeyspaceCreateOptions, PersistMode};
+use fjall::{AbstractTree, CompressionType, Database, Keyspace, KeyspaceCreateOptions, PersistMode, SeqNo};
 use tally_primitives::sync::lock;
 use tally_process::files::list_directory;
 use tally_process::system::be_less_urgent;
@@ -37,7 +35,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::journal::Journal;
 use super::strays::move_strays;
 use super::{
-    Cause, IndexBatch, IndexError, IndexStore, NICENESS, Range, Result, Table, Visitor, drop_guarded, guarded,
+    Cause, IndexError, IndexStore, NICENESS, Range, Result, Table, Visitor, Write, Writes, drop_guarded, guarded,
     guarded_by, io_error, prefixed, read_error, sync_with_parent, without_table,
 };
 use crate::machine::{self, failpoint};
@@ -93,6 +91,9 @@ struct Tables {
     database: Database,
 }
 
+/// Adds a key to a run, with its value or as removed.
+type RunWriter<'a> = &'a mut dyn FnMut(&[u8], Option<&[u8]>) -> fjall::Result<()>;
+
 struct Writer {
     journal: Journal,
     epoch: u64,
@@ -117,7 +118,9 @@ impl FjallIndex {
             return Err(IndexError::Engine { reason });
         }
         let mut overlay = Overlay::default();
-        write_all(&mut overlay, &replayed.writes);
+        for write in replayed.writes.iter() {
+            write_into(&mut overlay, write);
+        }
         let overlay_bytes = replayed.writes.bytes();
         if is_new {
             sync_with_parent(directory)?;
@@ -146,20 +149,20 @@ impl FjallIndex {
         change(Arc::make_mut(&mut overlay));
     }
 
-    fn write(&self, writer: &mut Writer, batch: &IndexBatch) -> Result<()> {
+    fn write(&self, writer: &mut Writer, writes: &dyn Writes) -> Result<()> {
         guarded(|| failpoint::hit("index.commit.inside"))?;
-        if batch.bytes() < self.limits.run {
-            let appended = writer.journal.append(writer.epoch, batch);
+        if writes.bytes() < self.limits.run {
+            let appended = writer.journal.append(writer.epoch, writes);
             let appended = appended.and_then(|()| failpoint::hit("index.commit.flushed"));
             appended.map_err(|source| io_error("writing", &self.directory.join(JOURNAL), source))?;
-            self.change_overlay(|overlay| write_all(overlay, batch));
-            writer.overlay_bytes += batch.bytes();
+            self.change_overlay(|overlay| writes.for_each(|write| write_into(overlay, write)));
+            writer.overlay_bytes += writes.bytes();
             return if writer.overlay_bytes >= self.limits.overlay { self.write_overlay(writer) } else { Ok(()) };
         }
-        // The overlay is older than the batch, but would hide it.
+
+        // The overlay is older than these writes, but would hide them.
         self.write_overlay(writer)?;
-        let batch = sorted(batch);
-        self.ingest(writer, batch.iter().map(|write| (write.prefixed, write.value)))
+        self.ingest(writer, |run| writes.try_for_each(|write| run(write.prefixed, write.value)))
     }
 
     fn write_overlay(&self, writer: &mut Writer) -> Result<()> {
@@ -167,7 +170,7 @@ impl FjallIndex {
         if overlay.is_empty() {
             return Ok(());
         }
-        self.ingest(writer, overlay.iter().map(|(key, value)| (key, value.as_deref())))?;
+        self.ingest(writer, |run| overlay.iter().try_for_each(|(key, value)| run(key, value.as_deref())))?;
         drop(overlay);
         self.change_overlay(Overlay::clear);
         writer.overlay_bytes = 0;
@@ -175,12 +178,8 @@ impl FjallIndex {
         writer.journal.clear().map_err(|source| io_error("clearing", &self.directory.join(JOURNAL), source))
     }
 
-    /// Writes a sorted run as one durable commit.
-    fn ingest<K: AsRef<[u8]>>(
-        &self,
-        writer: &mut Writer,
-        writes: impl Iterator<Item = (K, Option<impl AsRef<[u8]>>)>,
-    ) -> Result<()> {
+    /// Writes a sorted run as one durable commit. `fill` passes each key and value to the function that it gets.
+    fn ingest(&self, writer: &mut Writer, fill: impl FnOnce(RunWriter<'_>) -> fjall::Result<()>) -> Result<()> {
         let tables = self.tables()?;
         let epoch = writer.epoch + 1;
         guarded_by(
@@ -189,12 +188,10 @@ impl FjallIndex {
                 tables.database.persist(PersistMode::Buffer)?;
                 self.wait_for_merging(&tables.keyspace);
                 let mut run = tables.keyspace.start_ingestion()?;
-                for (key, value) in writes {
-                    match value {
-                        Some(value) => run.write(key.as_ref(), value.as_ref())?,
-                        None => run.write_tombstone(key.as_ref())?,
-                    }
-                }
+                fill(&mut |key, value| match value {
+                    Some(value) => run.write(key, value),
+                    None => run.write_tombstone(key),
+                })?;
                 run.write(EPOCH_KEY, epoch.to_le_bytes())?;
                 run.finish()
             },
@@ -202,6 +199,17 @@ impl FjallIndex {
         )?;
         writer.epoch = epoch;
         Ok(())
+    }
+
+    /// Lets fjall delete the tables that it has merged. It keeps them for snapshots until the next merge, and the index
+    /// takes twice its size. We take no snapshots, and a walk holds its own tables.
+    fn delete_merged_tables(&self) {
+        let deleted = self.tables().and_then(|Tables { keyspace, .. }| {
+            guarded(|| keyspace.tree.get_version_history_lock().maintenance(keyspace.path(), SeqNo::MAX))
+        });
+        if let Err(error) = deleted {
+            tracing::warn!(%error, "cannot delete merged tables of the index");
+        }
     }
 
     /// Waits if too many runs are unmerged, because each of them makes reads slower. A commit is much faster than its
@@ -216,17 +224,19 @@ impl FjallIndex {
 }
 
 impl IndexStore for FjallIndex {
-    fn commit(&self, batch: &IndexBatch) -> Result<()> {
+    fn commit(&self, writes: &dyn Writes) -> Result<()> {
         let mut writer = lock(&self.writer);
         if writer.failed {
             return Err(IndexError::Stopped { reason: "a commit could not be finished".to_owned() });
         }
-        if batch.is_empty() {
+        if writes.bytes() == 0 {
             return Ok(());
         }
         writer.failed = true;
-        self.write(&mut writer, batch)?;
+        self.write(&mut writer, writes)?;
         writer.failed = false;
+
+        self.delete_merged_tables();
         Ok(())
     }
 
@@ -333,27 +343,15 @@ fn options() -> KeyspaceCreateOptions {
         .data_block_compression_policy(CompressionPolicy::disabled())
         .data_block_size_policy(BlockSizePolicy::all(BLOCK_SIZE))
         .filter_policy(FilterPolicy::all(filter))
-        // Filters take 0.5 MB for each file. In the cache they would replace each other, and be read again for a single
-        // key.
-        .filter_block_pinning_policy(PinningPolicy::all(true))
-        // The list of a run's blocks would take 1 MB in one piece, and be read again for a single key.
+        // In one piece, a run's filter and its list of blocks would each take 1 MB. They would push each other out of the
+        // cache, and be read again for a single key.
+        .filter_block_partitioning_policy(PartitioningPolicy::all(true))
         .index_block_partitioning_policy(PartitioningPolicy::all(true))
         .compaction_strategy(Arc::new(merging))
 }
 
-fn write_all(overlay: &mut Overlay, batch: &IndexBatch) {
-    for write in batch.iter() {
-        overlay.insert(Box::from(write.prefixed), write.value.map(Box::from));
-    }
-}
-
-fn sorted(batch: &IndexBatch) -> Cow<'_, IndexBatch> {
-    if batch.is_sorted() {
-        return Cow::Borrowed(batch);
-    }
-    let mut sorted = batch.clone();
-    sorted.sort();
-    Cow::Owned(sorted)
+fn write_into(overlay: &mut Overlay, write: Write<'_>) {
+    overlay.insert(Box::from(write.prefixed), write.value.map(Box::from));
 }
 
 /// The latest writes, by prefixed key, which hide older ones in the tables; `None` means removed.

@@ -5,7 +5,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
-use super::{IndexBatch, Table};
+use super::{IndexBatch, Table, Writes};
 
 /// Bytes of a frame before its epoch.
 const HEADER_SIZE: usize = 8;
@@ -61,8 +61,8 @@ impl Journal {
     }
 
     /// Appends a commit, and syncs it.
-    pub fn append(&mut self, epoch: u64, batch: &IndexBatch) -> io::Result<()> {
-        self.file.write_all(&frame(epoch, batch)?)?;
+    pub fn append(&mut self, epoch: u64, writes: &dyn Writes) -> io::Result<()> {
+        self.file.write_all(&frame(epoch, writes)?)?;
         self.file.sync_data()
     }
 
@@ -72,17 +72,19 @@ impl Journal {
     }
 }
 
-fn frame(epoch: u64, batch: &IndexBatch) -> io::Result<Vec<u8>> {
+fn frame(epoch: u64, writes: &dyn Writes) -> io::Result<Vec<u8>> {
     let mut frame = vec![0; HEADER_SIZE];
     frame.extend_from_slice(&epoch.to_le_bytes());
-    for write in batch.iter() {
+    writes.try_for_each(|write| {
         let length = write.value.map_or(Ok(REMOVED), |value| length_of(value.len()))?;
         frame.push(write.table as u8);
         frame.extend_from_slice(&length_of(write.key.len())?.to_le_bytes());
         frame.extend_from_slice(&length.to_le_bytes());
         frame.extend_from_slice(write.key);
         frame.extend_from_slice(write.value.unwrap_or_default());
-    }
+        io::Result::Ok(())
+    })?;
+
     let length = length_of(frame.len() - HEADER_SIZE)?.to_le_bytes();
     let sum = checksum(&length, &frame[HEADER_SIZE..]);
     frame[..4].copy_from_slice(&length);

@@ -33,7 +33,7 @@ use self::redb::{FILE, RedbIndex};
 use self::sled::SledIndex;
 use crate::machine::{is_refusal, is_refusal_text, system_error};
 
-pub use self::batch::{IndexBatch, Write};
+pub use self::batch::{IndexBatch, Write, Writes};
 
 pub type Result<T, E = IndexError> = std::result::Result<T, E>;
 
@@ -134,8 +134,8 @@ impl<'a> Range<'a> {
 }
 
 pub trait IndexStore: Send + Sync {
-    /// Applies a batch, all of it or nothing. On return it survives a power cut.
-    fn commit(&self, batch: &IndexBatch) -> Result<()>;
+    /// Applies all of the writes or none. On return they survive a power cut.
+    fn commit(&self, writes: &dyn Writes) -> Result<()>;
 
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>>;
 
@@ -352,14 +352,14 @@ pub struct MemoryIndex {
 }
 
 impl IndexStore for MemoryIndex {
-    fn commit(&self, batch: &IndexBatch) -> Result<()> {
+    fn commit(&self, writes: &dyn Writes) -> Result<()> {
         let mut content = lock(&self.content);
-        for write in batch.iter() {
+        writes.for_each(|write| {
             match write.value {
                 Some(value) => content.insert(write.prefixed.to_vec(), value.to_vec()),
                 None => content.remove(write.prefixed),
             };
-        }
+        });
         Ok(())
     }
 

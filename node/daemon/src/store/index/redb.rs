@@ -15,8 +15,8 @@ use std::sync::{PoisonError, RwLock};
 use redb::{Database, ReadOnlyTable, ReadableDatabase, TableDefinition, WriteTransaction};
 
 use super::{
-    Cause, IndexBatch, IndexError, IndexStore, Range, Result, Table, Visitor, drop_guarded, guarded_by, io_error,
-    prefixed, sync_with_parent, without_table,
+    Cause, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by, io_error, prefixed,
+    sync_with_parent, without_table,
 };
 use crate::machine::failpoint;
 
@@ -99,19 +99,17 @@ fn begin_write(database: &Database) -> Result<WriteTransaction, redb::Transactio
 }
 
 impl IndexStore for RedbIndex {
-    fn commit(&self, batch: &IndexBatch) -> Result<()> {
+    fn commit(&self, writes: &dyn Writes) -> Result<()> {
         let database = self.database()?.read().unwrap_or_else(PoisonError::into_inner);
         self.call(|| {
             failpoint::hit("index.commit.inside")?;
             let write = begin_write(&database)?;
             {
                 let mut records = write.open_table(RECORDS)?;
-                for write in batch.iter() {
-                    match write.value {
-                        Some(value) => records.insert(write.prefixed, value)?,
-                        None => records.remove(write.prefixed)?,
-                    };
-                }
+                writes.try_for_each(|write| match write.value {
+                    Some(value) => records.insert(write.prefixed, value).map(drop),
+                    None => records.remove(write.prefixed).map(drop),
+                })?;
             }
             write.commit().map_err(redb::Error::from)
         })

@@ -22,7 +22,7 @@ use sled::transaction::{ConflictableTransactionError, TransactionError, Transact
 
 use super::strays::move_strays;
 use super::{
-    Cause, IndexBatch, IndexError, IndexStore, Range, Result, Table, Visitor, drop_guarded, guarded_by, io_error,
+    Cause, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by, io_error,
     sync_with_parent,
 };
 use crate::machine::failpoint;
@@ -96,15 +96,17 @@ fn is_held(error: &sled::Error) -> bool {
 }
 
 impl IndexStore for SledIndex {
-    fn commit(&self, batch: &IndexBatch) -> Result<()> {
-        for write in batch.iter() {
+    fn commit(&self, writes: &dyn Writes) -> Result<()> {
+        writes.try_for_each(|write| {
             let size = write.value.map_or(0, <[u8]>::len);
             if size > MAX_VALUE_SIZE {
                 return Err(IndexError::ValueTooLong { table: write.table, size, max: MAX_VALUE_SIZE });
             }
-        }
+            Ok(())
+        })?;
+
         guarded(|| {
-            self.trees.as_slice().transaction(|trees: &Vec<TransactionalTree>| apply(trees, batch)).map_err(
+            self.trees.as_slice().transaction(|trees: &Vec<TransactionalTree>| apply(trees, writes)).map_err(
                 |error| match error {
                     TransactionError::Storage(error) => error,
                     TransactionError::Abort(never) => match never {},
@@ -170,16 +172,16 @@ impl Drop for SledIndex {
 
 fn apply(
     trees: &[TransactionalTree],
-    batch: &IndexBatch,
+    writes: &dyn Writes,
 ) -> Result<(), ConflictableTransactionError<std::convert::Infallible>> {
-    for write in batch.iter() {
+    writes.try_for_each(|write| {
         let tree = &trees[write.table as usize];
         match write.value {
             Some(value) => tree.insert(write.key, value)?,
             None => tree.remove(write.key)?,
         };
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 fn guarded<T>(call: impl FnOnce() -> Result<T, sled::Error>) -> Result<T> {

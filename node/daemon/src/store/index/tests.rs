@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use super::fjall::{FjallIndex, Limits};
 use super::sled::{MAX_VALUE_SIZE, SledIndex};
-use super::{Engine, IndexBatch, IndexError, IndexStore, MemoryIndex, Range, Table, fjall};
+use super::{Engine, IndexBatch, IndexError, IndexStore, MemoryIndex, Range, Table, Writes, fjall};
 
 const CACHE: u64 = 4 * 1024 * 1024;
 

@@ -1,6 +1,5 @@
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ use tally_primitives::sync::lock;
 use tally_primitives::transaction::OutPoint;
 use tempfile::TempDir;
 
-use super::{Buffer, FLUSH_INTERVAL, Log, Progress, Step, StoreWriter, TRANSACTION_BYTES};
+use super::{FLUSH_INTERVAL, Progress, Step, StoreWriter};
 use crate::store::Store;
 use crate::store::open::StoreConfig;
 
@@ -172,20 +171,6 @@ fn the_smallest_cache_stores_every_block() {
     assert!(written.store.settle());
     assert_eq!(written.indexed_tip(), last);
     assert_eq!(written.store.check_index().unwrap().coins, written.chain.coin_stats().count);
-}
-
-#[test]
-fn the_buffer_grows_with_the_index() {
-    let directory = TempDir::new().unwrap();
-    let store = Store::open(&StoreConfig { cache_bytes: 60_000_000, ..config(directory.path()) }).unwrap().store;
-    let is_full = |index_megabytes: usize, megabytes: usize| {
-        store.inner.index_bytes.store(index_megabytes * 1_000_000, Ordering::Relaxed);
-        let log = Log { transactions: megabytes * 1_000_000 / TRANSACTION_BYTES, ..Log::default() };
-        store.inner.is_full(&Buffer { log, ..Buffer::default() })
-    };
-    for (index, limit) in [(0, 8), (60, 15), (400, 20), (600, 25), (5_000, 30)] {
-        assert_eq!((is_full(index, limit), is_full(index, limit + 1)), (false, true), "an index of {index} MB");
-    }
 }
 
 #[test]

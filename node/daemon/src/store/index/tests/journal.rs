@@ -12,6 +12,7 @@ fn commit_of(round: u8) -> IndexBatch {
     batch.put(Table::Coins, vec![round], vec![round; 5]);
     batch.remove(Table::Coins, vec![round - 1]);
     batch.put(Table::Meta, vec![0], vec![round]);
+    batch.sort();
     batch
 }
 
