@@ -170,10 +170,7 @@ impl FlatFiles {
             (std::mem::take(&mut state.unsynced), std::mem::take(&mut state.created))
         };
         for (number, file) in &unsynced {
-            self.hit(["blocks.sync.before", "undo.sync.before"])
-                .and_then(|()| file.sync_data())
-                .and_then(|()| self.hit(["blocks.sync.after", "undo.sync.after"]))
-                .map_err(|source| self.io("syncing", *number, source))?;
+            self.sync_file(file).map_err(|source| self.io("syncing", *number, source))?;
         }
         if created {
             sync_directory(&self.directory).map_err(|source| FlatError::Io {
@@ -183,6 +180,12 @@ impl FlatFiles {
             })?;
         }
         Ok(())
+    }
+
+    fn sync_file(&self, file: &File) -> io::Result<()> {
+        self.hit(["blocks.sync.before", "undo.sync.before"])?;
+        file.sync_data()?;
+        self.hit(["blocks.sync.after", "undo.sync.after"])
     }
 
     /// The payload of the record at `place`, which must belong to `hash` and be undamaged.
@@ -354,7 +357,8 @@ impl FlatFiles {
     /// Visits every good record from `from`, and removes the bytes after the last one, where the next record will be
     /// appended.
     ///
-    /// `visit` may stop the search with an error. Then nothing is removed.
+    /// The records are durable before `visit` sees them, so an index may refer to them at once. `visit` may stop the
+    /// search with an error. Then nothing is removed.
     pub fn recover<E: From<FlatError>>(
         &self,
         from: Position,
@@ -365,6 +369,10 @@ impl FlatFiles {
         let numbers: Vec<u32> = self.numbers()?.into_iter().filter(|number| *number >= from.file).collect();
         for number in &numbers {
             let start = if *number == from.file { from.offset } else { 0 };
+            if self.length_of(*number)? > start {
+                self.sync_found(*number)?;
+            }
+
             let good = self.scan_file(*number, start, &mut report, &mut visit)?;
             if *number == from.file || good > 0 {
                 end = Position { file: *number, offset: good };
@@ -373,6 +381,18 @@ impl FlatFiles {
         self.cut(&numbers, end, &mut report)?;
         lock(&self.state).end = end;
         Ok(report)
+    }
+
+    /// Syncs a file and its name. The process that wrote it may have been killed before it did.
+    fn sync_found(&self, number: u32) -> Result<()> {
+        use io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem};
+
+        let file = self.file(&mut lock(&self.state), number, false)?;
+        match self.sync_file(&file).and_then(|()| sync_directory(&self.directory)) {
+            // `node check` also works on a read-only disk, which has nothing to sync.
+            Err(error) if matches!(error.kind(), InvalidInput | PermissionDenied | ReadOnlyFilesystem) => Ok(()),
+            synced => synced.map_err(|source| self.io("syncing", number, source)),
+        }
     }
 
     /// The blocks of all good records in a file.
