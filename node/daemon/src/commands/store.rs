@@ -25,9 +25,10 @@ use crate::store::directory::{
 };
 use crate::store::flat::FlatError;
 use crate::store::index::IndexError;
+use crate::store::open::evidence::unexplained;
 use crate::store::open::{CatchUpError, CaughtUp};
 use crate::store::snapshot::{self, Head, SnapshotError};
-use crate::store::validate::ValidationError;
+use crate::store::validate::{ValidationError, block_that_breaks_a_rule};
 use crate::store::{OpenError, Opened, Store, StoreConfig};
 
 /// Opens the store, and connects the blocks that it has not connected: the newest if a node was killed, or all if its
@@ -129,6 +130,29 @@ pub fn refuse_to_change_engine(config: &StoreConfig) -> Result<()> {
 /// The hint for errors of the system, such as a full disk.
 pub(super) const REFUSED: &str = "nothing is lost: make room on the disk, check its permissions, or raise the limits of open files, of their size and of threads (ulimit -n, -f and -u), and try again";
 
+/// The hint for a failure that does not come from the store's files.
+const NOT_DAMAGE: &str = "nothing is lost: try again. If it happens again, check this machine, and whether the program or the network's rules have changed";
+
+/// The damage that the examination of a store has found. Without any, `failure` ends the command.
+pub(super) fn require_damage(failure: &str, examined: Result<Option<String>, OpenError>) -> Result<String> {
+    match examined {
+        Ok(Some(damage)) => Ok(damage),
+        Ok(None) => Err(CommandError::failure(format!("{failure}; the index has no damage")).with_hint(NOT_DAMAGE)),
+        Err(error) => {
+            let CommandError { message, hint, code } = CommandError::from(error);
+            Err(CommandError { hint, ..CommandError::new(code, &format!("{failure}; {message}")) })
+        }
+    }
+}
+
+/// Fails if the failure of a store is unexplained, and the closed store has no damage.
+fn confirm_damage(config: &StoreConfig, failure: &str) -> Result<()> {
+    if let Some(failure) = unexplained(failure) {
+        require_damage(&failure, Store::examine(config))?;
+    }
+    Ok(())
+}
+
 /// The error of a service that systemd keeps from its data directory. Only other settings help, and the unit names this exit
 /// code, so that systemd does not start the service again.
 fn kept_by_systemd(failure: &CommandError, path: &Path) -> CommandError {
@@ -166,8 +190,12 @@ impl From<OpenError> for CommandError {
             ),
             OpenError::Lock(LockError::Io { .. })
             | OpenError::Index(IndexError::Io { .. })
-            | OpenError::Flat(FlatError::Io { .. })
-            | OpenError::Store(StoreError::Io { .. }) => failure.with_hint(REFUSED),
+            | OpenError::EngineFails { source: IndexError::Io { .. }, .. }
+            | OpenError::Flat(FlatError::Io { .. }) => failure.with_hint(REFUSED),
+            OpenError::Store(error) => error.into(),
+            OpenError::EngineFails { .. } => failure.with_hint(NOT_DAMAGE),
+            OpenError::NoWorkingDirectory { .. } => failure.with_hint("nothing is lost: change to a directory that exists, and try again"),
+            OpenError::NewerIndex { .. } => failure.with_hint("nothing is lost: use the newer program that wrote it, or give another --data-dir"),
             OpenError::NoDirectorySync { .. } => failure.with_hint(
                 "nothing is lost: move the directory from this shared folder to a local drive, or begin a new one with --index-engine redb",
             ),
@@ -181,6 +209,10 @@ impl From<OpenError> for CommandError {
 
 impl From<StoreError> for CommandError {
     fn from(error: StoreError) -> Self {
+        if let Some(failure) = unexplained(&error.to_string()) {
+            return Self::failure(failure).with_hint("try again; `node check` shows whether the index is sound");
+        }
+
         let failure = Self::failure(&error);
         if matches!(error, StoreError::Io { .. }) { failure.with_hint(REFUSED) } else { failure }
     }
@@ -244,6 +276,7 @@ pub fn check_store(args: &CheckArgs) -> Result<()> {
     let bar = start_for_command(args.json)?;
     require_chain(&location)?;
     prepare_process();
+    machine::leave_deleted_directory(location.data_dir());
     let outcome =
         if args.repair { check(&location.store, &location, args, &bar)? } else { check_only(&location, args, &bar)? };
     bar.clear();
@@ -308,30 +341,56 @@ fn check(config: &StoreConfig, location: &Location, args: &CheckArgs, bar: &Bar)
     }
     let Opened { mut store, rebuild, .. } = Store::open(config)?;
     let mut problem = rebuild.map(|reason| format!("the index cannot be used: {reason}"));
-    let mut checked = check_index(&store, location, bar)?;
-    if let (Err(found), true) = (&checked, repair) {
-        problem = Some(found.clone());
-        drop(store);
-        refuse_to_lose_coins(config)?;
-        store = Store::open_for_reindex(config)?.store;
-        checked = check_index(&store, location, bar)?;
-    }
+    let checked = match check_index(&store, location, bar)? {
+        Ok(sound) => Ok(sound),
+        Err(found) => {
+            drop(store);
+            confirm_damage(config, &found)?;
+            if !repair {
+                return Ok(failed(found));
+            }
 
-    let outcome = match checked {
-        Ok(report) if repair => repair_files(&store, report, problem.or(genesis), bar),
-        Ok(report) => match store.check_bodies(|done, total| bar.set("checking", done, total)) {
-            Ok(bodies) => succeeded(&store, report, bodies, None),
-            Err(error @ StoreError::Io { .. }) => Err(error.into()),
-            Err(error) => Ok(failed(error.to_string())),
-        },
-        Err(problem) => Ok(failed(problem)),
-    }?;
-    if args.rules && outcome.ok { check_rules(&store, location, outcome, bar) } else { Ok(outcome) }
+            problem = Some(found);
+            refuse_to_lose_coins(config)?;
+            store = Store::open_for_reindex(config)?.store;
+            check_index(&store, location, bar)?
+        }
+    };
+    let SoundIndex { report, refused_block } = match checked {
+        Ok(sound) => sound,
+        Err(found) => return Ok(failed(found)),
+    };
+
+    let outcome = if repair {
+        repair_files(&store, report, problem.or(genesis), bar)?
+    } else {
+        check_files(&store, report, bar)?
+    };
+    if args.rules && outcome.ok { check_rules(&store, refused_block, location, outcome, bar) } else { Ok(outcome) }
+}
+
+fn check_files(store: &Store, report: CheckReport, bar: &Bar) -> Result<Checked> {
+    match store.check_bodies(|done, total| bar.set("checking", done, total)) {
+        Ok(bodies) => succeeded(store, report, bodies, None),
+        Err(error @ StoreError::Io { .. }) => Err(error.into()),
+        Err(error) => Ok(failed(error.to_string())),
+    }
 }
 
 /// Adds the verdict of the reference validator to the outcome for a store without damage.
-fn check_rules(store: &Store, location: &Location, mut outcome: Checked, bar: &Bar) -> Result<Checked> {
-    let error = match store.validate(&location.params, |done, total| bar.set("checking the rules", done, total)) {
+fn check_rules(
+    store: &Store,
+    refused_block: Option<BlockHash>,
+    location: &Location,
+    mut outcome: Checked,
+    bar: &Bar,
+) -> Result<Checked> {
+    let progress = |done: u64, total: u64| bar.set("checking the rules", done, total);
+    let verdict = match refused_block {
+        Some(last) => store.validate_up_to(last, &location.params, progress),
+        None => store.validate(&location.params, progress),
+    };
+    let error = match verdict {
         Ok(tip) => return Ok(Checked { valid_height: Some(tip), ..outcome }),
         Err(error) => error,
     };
@@ -357,17 +416,32 @@ fn check_rules(store: &Store, location: &Location, mut outcome: Checked, bar: &B
     Ok(Checked { ok: false, problem: Some(problem), hint: Some(hint.to_owned()), ..outcome })
 }
 
+struct SoundIndex {
+    report: CheckReport,
+    /// A block that a killed node had connected, and that breaks a rule today. The index ends below it.
+    refused_block: Option<BlockHash>,
+}
+
 /// What is in the index, or what is wrong with it. First connects the blocks that are stored but not connected, as the
 /// next start would do.
-fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<Result<CheckReport, String>> {
+fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<Result<SoundIndex, String>> {
     let caught_up = store.catch_up(&location.params, |done, total| {
         bar.set("connecting blocks", done, total);
         ControlFlow::Continue(())
     });
-    match caught_up.and_then(|_| Ok(store.check_index()?)) {
-        Ok(report) => Ok(Ok(report)),
+
+    // A broken rule is not damage, whether the node was stopped or killed.
+    let refused_block = caught_up.as_ref().err().and_then(|error| block_that_breaks_a_rule(&error.to_string()));
+    let caught_up = if refused_block.is_some() { Ok(()) } else { caught_up.map(drop) };
+
+    match caught_up.and_then(|()| Ok(store.check_index()?)) {
+        Ok(report) => Ok(Ok(SoundIndex { report, refused_block })),
         // If the system refuses to read something, it may still be sound.
-        Err(CatchUpError::Chain(ChainError::Store(error @ StoreError::Io { .. }))) => Err(error.into()),
+        Err(CatchUpError::Chain(ChainError::Store(error @ StoreError::Io { .. })))
+            if unexplained(&error.to_string()).is_none() =>
+        {
+            Err(error.into())
+        }
         Err(error) => Ok(Err(error.to_string())),
     }
 }
@@ -429,6 +503,7 @@ pub fn reindex(args: &ReindexArgs) -> Result<()> {
     let bar = start_for_command(args.json)?;
     require_chain(&location)?;
     prepare_process();
+    machine::leave_deleted_directory(location.data_dir());
     let begun = Instant::now();
     let config = &location.store;
     refuse_to_lose_coins(config)?;
@@ -455,9 +530,10 @@ fn refuse_to_lose_blocks(config: &StoreConfig, bar: &Bar) -> Result<()> {
     let store = Store::open(&config)?.store;
     let unreadable = store.unreadable_blocks(|done, total| bar.set("checking", done, total));
     bar.clear();
+    drop(store);
     let unreadable = match unreadable {
         // The index is damaged after all, and worth nothing.
-        Err(StoreError::Damaged { .. }) => return Ok(()),
+        Err(StoreError::Damaged { what }) => return confirm_damage(&config, &what),
         unreadable => unreadable?,
     };
     let Some((height, hash)) = unreadable.first() else {

@@ -1,7 +1,8 @@
 //! What the driver does when the store is damaged or fails.
 //!
 //! A damaged block or undo record is replaced while the node runs. A damaged index halts the node: the driver marks the
-//! index, and the main thread rebuilds it and starts a new node with the [`VolatileState`] of the old one.
+//! index, and the main thread rebuilds it and starts a new node with the [`VolatileState`] of the old one. After a
+//! failure that proves no damage, the driver marks nothing.
 
 use tally_node_core::chain::store::StoreError;
 use tally_node_core::mempool::KeptTransaction;
@@ -19,9 +20,13 @@ use crate::store::flat::Kind;
 pub(super) fn check_suspect_index(store: &Store) -> Result<(), Halt> {
     let Some(what) = store.take_suspicion() else { return Ok(()) };
 
-    // The check needs an index that has everything and does not change.
-    store.settle();
-    if let Err(error @ StoreError::Damaged { .. }) = store.check_index() {
+    // The check needs an index that has everything and does not change. A store that has failed reports that itself.
+    if !store.settle() {
+        return Ok(());
+    }
+    if let Err(error) = store.check_index()
+        && (matches!(error, StoreError::Damaged { .. }) || store.doubt(&error.to_string()).is_some())
+    {
         return Err(error.into());
     }
 
@@ -56,12 +61,17 @@ fn restore_undo(storage: &Storage, hash: &BlockHash) -> Result<(), Halt> {
     storage.commit(changes)
 }
 
-/// Decides whether a new index would let the node continue. If so, it marks the old index for a rebuild, and keeps the
-/// node's volatile state.
+/// Marks the index for a rebuild if a new one lets the node continue. Keeps the node's volatile state if it may.
+///
+/// This does not check the index: after a failed commit, the open engine and the store's memory may disagree although
+/// the files are sound.
 pub(super) fn prepare_restart(halt: Halt, store: &Store, node: &Node) -> DriverError {
     let Halt { reason, cause } = halt;
+    if let Some(reason) = store.doubt(&reason) {
+        return DriverError::Halted { reason, cause: HaltCause::Refused, state: Some(VolatileState::of(node)) };
+    }
 
-    let needs_rebuild = cause != HaltCause::Refused || matches!(store.check_index(), Err(StoreError::Damaged { .. }));
+    let needs_rebuild = cause != HaltCause::Refused;
     if needs_rebuild && let Err(error) = store.mark_damaged(&reason) {
         tracing::error!(%error, "cannot mark the index as damaged");
     }
@@ -76,7 +86,8 @@ pub enum DriverError {
     Halted {
         reason: String,
         cause: HaltCause,
-        /// Set if the index is of no use any more. It is marked then, and the next start rebuilds it.
+        /// Set if a new index may help. The old one is marked then, unless `cause` is [`HaltCause::Refused`]: in that
+        /// case [`Store::mark_if_damaged`] must decide when the store is closed.
         state: Option<VolatileState>,
     },
     #[error("the node ended unexpectedly; this is a bug")]

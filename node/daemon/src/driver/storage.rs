@@ -13,7 +13,7 @@ use tally_rpc::node_file::{REFUSED_FILE, RefusedBlock};
 use tokio::sync::oneshot;
 
 use crate::machine::save_addresses;
-use crate::store::index::NICENESS;
+use crate::store::index::{NICENESS, UNEXPLAINED};
 use crate::store::{DELAY, Store, StoreWriter};
 
 /// Entries of `refused.json`. A whole branch needs only one.
@@ -72,12 +72,13 @@ impl Storage {
         if self.store.settle() { Ok(()) } else { Err(self.failure().await) }
     }
 
-    /// Waits until one of the store's threads fails. A thread that ends without an error has panicked, which counts as
-    /// damage.
+    /// Waits until one of the store's threads fails. A thread that ends without an error has panicked.
     pub async fn failure(&mut self) -> Halt {
         match (&mut self.failure).await {
             Ok(error) => error.into(),
-            Err(_) => Halt { reason: "the store's thread ended by a panic".to_owned(), cause: HaltCause::Damaged },
+            Err(_) => {
+                Halt { reason: format!("the store's thread has panicked {UNEXPLAINED}"), cause: HaltCause::Refused }
+            }
         }
     }
 

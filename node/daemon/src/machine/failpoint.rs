@@ -10,6 +10,7 @@
 //! | `kill` | the process ends as by `kill -9` |
 //! | `full` | the disk is full from this visit |
 //! | `panic` | the thread panics |
+//! | `damage` | the store finds damage; for `index.commit.before` |
 //! | `hang` | the thread logs that, and never continues |
 //! | `slow@200` | each visit takes 200 ms |
 //! | `stall` | the thread waits while the file exists that the variable `STALL_WHILE` names |
@@ -84,6 +85,7 @@ enum Action {
     Kill,
     Full,
     Panic,
+    Damage,
     Hang,
     Slow,
     Stall,
@@ -109,6 +111,7 @@ fn visit(point: &Point) -> io::Result<()> {
     match point.action {
         Action::Kill if visit == point.at => kill_self(),
         Action::Panic if visit == point.at => panic!("a test's panic at {}", point.name),
+        Action::Damage if visit == point.at => Err(io::Error::from(io::ErrorKind::InvalidData)),
         Action::Hang if visit == point.at => {
             tracing::warn!(point = point.name, "a test lets this thread hang");
             loop {
@@ -147,6 +150,7 @@ fn point_of(item: &str) -> Option<Point> {
         "kill" => Action::Kill,
         "full" => Action::Full,
         "panic" => Action::Panic,
+        "damage" => Action::Damage,
         "hang" => Action::Hang,
         "slow" => Action::Slow,
         "stall" => Action::Stall,

@@ -84,6 +84,18 @@ pub(crate) fn refusal_to_read(path: &Path) -> Option<io::Error> {
     read.err().filter(is_refusal)
 }
 
+/// Leaves a working directory that was deleted, because fjall does not open without one. A relative `data_dir` would
+/// change its meaning, so then the process stays, and the store names the problem.
+pub fn leave_deleted_directory(data_dir: &Path) {
+    if let Some(root) = data_dir.ancestors().last()
+        && data_dir.is_absolute()
+        && std::env::current_dir().is_err()
+    {
+        // If this fails, the store names the problem too.
+        let _ = std::env::set_current_dir(root);
+    }
+}
+
 pub fn random_bytes<const COUNT: usize>() -> Result<[u8; COUNT]> {
     let mut bytes = [0; COUNT];
     getrandom::fill(&mut bytes)

@@ -82,6 +82,11 @@ pub fn has_blocks(config: &StoreConfig) -> Result<bool, FlatError> {
     Ok(block_files(config).bytes()? > 0)
 }
 
+/// Whether the directory has never had a chain: it has no blocks, and no node has finished a start in it.
+pub fn is_unused(config: &StoreConfig) -> Result<bool, OpenError> {
+    Ok(!has_blocks(config)? && read_if_there(&config.directory.join(RULES_FILE))?.is_none())
+}
+
 pub fn read_if_there(path: &Path) -> Result<Option<String>, OpenError> {
     match fs::read(path) {
         Ok(text) => Ok(Some(String::from_utf8_lossy(&text).into_owned())),
@@ -103,13 +108,17 @@ pub const SECOND_DIRECTORY: &str = "verify";
 /// Directory of old indexes that could not be rebuilt from the block files.
 pub const SET_ASIDE_DIRECTORY: &str = "set-aside";
 
+/// Directory of a new index that shows whether the engine works. It exists only for a moment.
+pub const TRIAL_DIRECTORY: &str = "trial-index";
+
 /// Names that a node replaces or removes in its data directory.
-const NAMES: [&str; 13] = [
+const NAMES: [&str; 14] = [
     GENESIS_FILE,
     INDEX_DIRECTORY,
     REBUILD_FILE,
     filters::DIRECTORY,
     SECOND_DIRECTORY,
+    TRIAL_DIRECTORY,
     LOCK_FILE,
     COOKIE_FILE,
     NODE_FILE,

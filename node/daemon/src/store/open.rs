@@ -1,17 +1,21 @@
 //! Opens a data directory after any end of the last process.
 //!
-//! The index is dropped and rebuilt from the flat files if it is missing, unreadable, unfinished, of another version,
-//! ahead of the files, or marked as damaged by an earlier process. If the system refuses to read the index, it may be
-//! sound: then it stays, and the directory does not open. An index that the files cannot replace is kept (`set_aside`).
+//! The index is dropped and rebuilt from the flat files if it is missing, damaged, unfinished, of an older version,
+//! ahead of the files, or marked as damaged by an earlier process. After any other failure it may be sound: then it
+//! stays, and the directory does not open. [`evidence`] decides the doubtful cases. An index that the files cannot
+//! replace is kept (`set_aside`).
 //!
 //! The flat files may have records that the index does not know: after a crash the newest, and for a new index all of
 //! them. [`Store::recover`] adds complete ones to the index, and removes a torn one at the end. Their blocks then count as
 //! stored but not connected. [`Store::catch_up`] connects them.
 
+pub mod evidence;
+mod version;
+
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::ops::ControlFlow;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, RwLock};
 
 use tally_node_core::chain::signatures::Verification;
@@ -24,9 +28,11 @@ use tally_primitives::units::Height;
 use tally_process::files::FileLock;
 use tally_process::system::sync_directory;
 
+use self::evidence::confirmed;
+use self::version::Version;
 use super::directory::{
     BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, LockError, REBUILD_FILE, block_files, genesis_text, has_blocks,
-    is_pruned, prepare, read_if_there, remove_if_there,
+    is_pruned, is_unused, prepare, read_if_there, remove_if_there,
 };
 use super::flat::{FILE_SIZE_LIMIT, FlatError, FlatFiles, Found, Kind, Place, ScanReport};
 use super::index::{Engine, IndexBatch, IndexError, IndexStore, MemoryIndex, Table};
@@ -102,6 +108,13 @@ pub enum OpenError {
     },
     #[error("the drive of {} cannot sync a directory, which the index engine {engine} needs", directory.display())]
     NoDirectorySync { directory: PathBuf, engine: Engine },
+    #[error("the working directory cannot be used, and the index engine {engine} needs it: {source}")]
+    NoWorkingDirectory { engine: Engine, source: io::Error },
+    /// The engine fails without any old files.
+    #[error("{engine} does not work here, not even with a new index: {source}")]
+    EngineFails { engine: Engine, source: IndexError },
+    #[error("the index in {} has version {version}, but this program reads only versions up to {INDEX_VERSION}", directory.display())]
+    NewerIndex { directory: PathBuf, version: u32 },
     #[error(transparent)]
     Index(#[from] IndexError),
     #[error(transparent)]
@@ -110,38 +123,32 @@ pub enum OpenError {
     Store(#[from] StoreError),
 }
 
-impl From<IndexError> for StoreError {
-    fn from(error: IndexError) -> Self {
-        match error {
-            IndexError::Io { action, path, source } => {
-                Self::Io { action: format!("finish {action} {}", path.display()), reason: source.to_string() }
-            }
-            IndexError::Stopped { reason } => Self::Io { action: "continue with the index".to_owned(), reason },
-            other => Self::Damaged { what: other.to_string() },
-        }
-    }
-}
-
 impl From<FlatError> for StoreError {
     fn from(error: FlatError) -> Self {
         match error {
             FlatError::Io { action, path, source } => {
                 Self::Io { action: format!("finish {action} {}", path.display()), reason: source.to_string() }
             }
-            other => Self::Damaged { what: other.to_string() },
+            FlatError::TooLong { .. } => Self::Io { action: "append a record".to_owned(), reason: error.to_string() },
+            FlatError::Damaged { .. } => Self::Damaged { what: error.to_string() },
         }
     }
 }
 
 /// A point at which a test can end the process.
 pub fn hit(point: &'static str) -> Result<()> {
-    failpoint::hit(point).map_err(|error| StoreError::Io { action: format!("pass {point}"), reason: error.to_string() })
+    failpoint::hit(point).map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData => StoreError::Damaged { what: format!("a test's damage at {point}") },
+        _ => StoreError::Io { action: format!("pass {point}"), reason: error.to_string() },
+    })
 }
 
 /// Why the index of a directory cannot be used as it is.
 enum Unusable {
     Missing,
     Empty,
+    /// The very first start was interrupted while it made the index.
+    HalfMade,
     /// Its process was interrupted before it had all blocks.
     Unfinished,
     Bad(String),
@@ -164,11 +171,17 @@ impl From<OpenError> for Unusable {
 /// Opens the index with the engine that made it. Its own description decides whether it can be used.
 fn open_index(config: &StoreConfig) -> Result<(Box<dyn IndexStore>, Meta), Unusable> {
     let path = config.directory.join(INDEX_DIRECTORY);
-    let Some(engine) = Engine::found_in(&path) else {
-        return Err(if path.exists() { Unusable::Empty } else { Unusable::Missing });
-    };
+    let engine = find_engine(&path)?;
     check_drive(config, engine)?;
     let index = engine.open(&path, config.engine_cache_bytes).map_err(|error| OpenError::Store(error.into()))?;
+
+    let version = records::read::<Version>(index.as_ref(), Table::Meta, META_KEY).map_err(OpenError::Store)?;
+    if let Some(Version(version)) = version
+        && version > INDEX_VERSION
+    {
+        return Err(Unusable::Refused(OpenError::NewerIndex { directory: config.directory.clone(), version }));
+    }
+
     let meta = records::read::<Meta>(index.as_ref(), Table::Meta, META_KEY).map_err(OpenError::Store)?;
     match meta {
         None => Err(Unusable::Empty),
@@ -183,29 +196,60 @@ fn open_index(config: &StoreConfig) -> Result<(Box<dyn IndexStore>, Meta), Unusa
     }
 }
 
-/// Fails if the engine does not work on this drive. The engine's own error would look like damage.
+/// The engine that made the index at `path`. An index that this process cannot see into is neither missing nor empty.
+fn find_engine(path: &Path) -> Result<Engine, Unusable> {
+    if let Some(engine) = Engine::found_in(path) {
+        return Ok(engine);
+    }
+    // A link to a disk that is not mounted is there, and cannot be listed.
+    if path.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound) {
+        return Err(Unusable::Missing);
+    }
+
+    let listed =
+        std::fs::read_dir(path).and_then(|mut entries| entries.try_for_each(|entry| entry?.metadata().map(drop)));
+    listed.map_err(|source| OpenError::Io { action: "read", path: path.to_owned(), source })?;
+    Err(Unusable::Empty)
+}
+
+/// Fails if the engine is known not to work here. Its own error would not name the cause.
 fn check_drive(config: &StoreConfig, engine: Engine) -> Result<(), OpenError> {
+    if engine == Engine::Fjall
+        && let Err(source) = std::env::current_dir()
+    {
+        return Err(OpenError::NoWorkingDirectory { engine, source });
+    }
     if engine.works_in(&config.directory) {
         return Ok(());
     }
     Err(OpenError::NoDirectorySync { directory: config.directory.clone(), engine })
 }
 
-/// Sets the index aside if the block files cannot replace it.
+/// Sets the index aside if the block files cannot replace it. Fails if nobody can tell what it holds.
 fn keep_index(config: &StoreConfig) -> Result<(), OpenError> {
     let is_marked_damaged = config.directory.join(REBUILD_FILE).exists();
-    let meta = match (!is_marked_damaged).then(|| open_index(config)) {
-        Some(Ok((_, meta))) => Some(meta),
+    let meta = match confirmed(config, || open_index(config)) {
+        Err(Unusable::Refused(error)) => return Err(error),
+        _ if is_marked_damaged => None,
+        Ok((_, meta)) => Some(meta),
         // It never had a complete UTXO set.
-        Some(Err(Unusable::Unfinished)) => return Ok(()),
-        _ => None,
+        Err(Unusable::Unfinished) => return Ok(()),
+        Err(_) => None,
     };
     keep_if_irreplaceable(config, meta.as_ref())
 }
 
+fn remove_index(config: &StoreConfig) -> Result<(), OpenError> {
+    let path = config.directory.join(INDEX_DIRECTORY);
+    if path.exists() {
+        std::fs::remove_dir_all(&path).map_err(|source| OpenError::Io { action: "remove", path, source })?;
+    }
+    Ok(())
+}
+
 /// The description of a usable index; `None` if there is no index, or a damaged one.
 fn read_meta(config: &StoreConfig) -> Result<Option<Meta>, OpenError> {
-    match open_index(config) {
+    match confirmed(config, || open_index(config)) {
         Ok((_, meta)) => Ok(Some(meta)),
         Err(Unusable::Refused(error)) => Err(error),
         Err(_) => Ok(None),
@@ -226,7 +270,10 @@ fn open_as_left(config: &StoreConfig, lock: &Arc<FileLock>) -> Result<Opened, Un
     if let Some(reason) = other_engine(config) {
         return Err(Unusable::Bad(reason));
     }
-    let (index, meta) = open_index(config)?;
+    let (index, meta) = match open_index(config) {
+        Err(Unusable::Empty | Unusable::Bad(_)) if is_unused(config)? => return Err(Unusable::HalfMade),
+        opened => opened?,
+    };
     let store = Store::assemble(config, index, lock, meta);
     match store.recover() {
         Ok(recovered) => Ok(Opened { store, rebuild: None, interrupted: false, recovered }),
@@ -235,17 +282,40 @@ fn open_as_left(config: &StoreConfig, lock: &Arc<FileLock>) -> Result<Opened, Un
     }
 }
 
+/// The reason to drop the index after this attempt to use it, if there is one.
+fn problem_of<T>(config: &StoreConfig, attempt: Result<T, Unusable>) -> Result<Option<String>, OpenError> {
+    let nothing_in = |how: &str| Ok(has_blocks(config)?.then(|| format!("the index is {how}")));
+    match attempt {
+        Ok(_) | Err(Unusable::HalfMade) => Ok(None),
+        Err(Unusable::Missing) => nothing_in("missing"),
+        Err(Unusable::Empty) => nothing_in("empty"),
+        Err(Unusable::Unfinished) => Ok(Some(INTERRUPTED.to_owned())),
+        Err(Unusable::Bad(reason)) => Ok(Some(reason)),
+        Err(Unusable::Refused(error)) => Err(error),
+    }
+}
+
+fn write_mark(directory: &Path, reason: &str) -> io::Result<()> {
+    failpoint::hit("mark.before")?;
+    let mut file = std::fs::File::create(directory.join(REBUILD_FILE))?;
+    file.write_all(reason.as_bytes())?;
+    file.sync_all()?;
+    sync_directory(directory)?;
+    failpoint::hit("mark.after")
+}
+
 impl Store {
     /// Opens a data directory. Damage is not an error: see [`Opened::rebuild`].
     pub fn open(config: &StoreConfig) -> Result<Opened, OpenError> {
         let lock = Arc::new(prepare(config)?);
-        let reason = match open_as_left(config, &lock) {
+        let reason = match confirmed(config, || open_as_left(config, &lock)) {
             Ok(opened) => return Ok(opened),
             Err(Unusable::Refused(error)) => return Err(error),
-            Err(Unusable::Missing | Unusable::Empty) if !has_blocks(config)? => {
-                let store = Self::begin(config, &lock, Rebuilding::No)?;
-                let recovered = store.recover()?;
-                return Ok(Opened { store, rebuild: None, interrupted: false, recovered });
+            Err(Unusable::Missing | Unusable::Empty) if !has_blocks(config)? => return Self::open_new(config, &lock),
+            Err(Unusable::HalfMade) => {
+                let engine = config.engine.or(Engine::found_in(&config.directory.join(INDEX_DIRECTORY)));
+                remove_index(config)?;
+                return Self::open_new(&StoreConfig { engine, ..config.clone() }, &lock);
             }
             Err(Unusable::Unfinished) => {
                 let opened = Self::start_over(config, &lock, INTERRUPTED.to_owned())?;
@@ -278,15 +348,13 @@ impl Store {
     /// remove a torn record at the end of the files.
     pub fn inspect(config: &StoreConfig) -> Result<Option<String>, OpenError> {
         let lock = Arc::new(prepare(config)?);
-        let nothing_in = |how: &str| Ok(has_blocks(config)?.then(|| format!("the index is {how}")));
-        match open_as_left(config, &lock) {
-            Ok(_) => Ok(None),
-            Err(Unusable::Missing) => nothing_in("missing"),
-            Err(Unusable::Empty) => nothing_in("empty"),
-            Err(Unusable::Unfinished) => Ok(Some(INTERRUPTED.to_owned())),
-            Err(Unusable::Bad(reason)) => Ok(Some(reason)),
-            Err(Unusable::Refused(error)) => Err(error),
-        }
+        problem_of(config, confirmed(config, || open_as_left(config, &lock)))
+    }
+
+    /// Fails if the index may be sound, but this program cannot read it.
+    pub fn require_readable(config: &StoreConfig) -> Result<(), OpenError> {
+        let _lock = prepare(config)?;
+        read_meta(config).map(drop)
     }
 
     /// What is wrong with the genesis file, if the block files belong to this chain. [`Store::open`] writes it again.
@@ -329,6 +397,7 @@ impl Store {
         }
         let _lock = prepare(config)?;
         match open_index(config) {
+            Ok((_, meta)) => Ok(meta.tip.is_none()),
             Err(Unusable::Refused(error)) => Err(error),
             judged => Ok(matches!(judged, Err(Unusable::Empty | Unusable::Unfinished))),
         }
@@ -340,14 +409,16 @@ impl Store {
         Ok(read_meta(config)?.is_some_and(|meta| meta.snapshot.is_some()))
     }
 
-    /// Marks the index as damaged: the next start rebuilds it.
+    /// Marks the index as damaged: the next start rebuilds it. Ask [`Store::doubt`] first.
     pub fn mark_damaged(&self, reason: &str) -> io::Result<()> {
-        failpoint::hit("mark.before")?;
-        let mut file = std::fs::File::create(self.inner.directory.join(REBUILD_FILE))?;
-        file.write_all(reason.as_bytes())?;
-        file.sync_all()?;
-        sync_directory(&self.inner.directory)?;
-        failpoint::hit("mark.after")
+        write_mark(&self.inner.directory, reason)
+    }
+
+    /// Opens a directory without blocks.
+    fn open_new(config: &StoreConfig, lock: &Arc<FileLock>) -> Result<Opened, OpenError> {
+        let store = Self::begin(config, lock, Rebuilding::No)?;
+        let recovered = store.recover()?;
+        Ok(Opened { store, rebuild: None, interrupted: false, recovered })
     }
 
     /// Drops the index and begins a new one, in which all blocks of the files are stored but not connected.
@@ -358,15 +429,11 @@ impl Store {
         }
 
         keep_index(config)?;
-        let path = config.directory.join(INDEX_DIRECTORY);
-        if path.exists() {
-            std::fs::remove_dir_all(&path).map_err(|source| OpenError::Io { action: "remove", path, source })?;
-        }
+        remove_index(config)?;
         hit("rebuild.removed")?;
 
         let reason = drop_pruned(config, reason)?;
         let store = Self::begin(config, lock, Rebuilding::Searching)?;
-        store.inner.commit(IndexBatch::default(), store.meta())?;
         // Connecting the blocks makes the undo data again.
         store.inner.undo.delete_all()?;
         let recovered = store.recover()?;
@@ -382,7 +449,11 @@ impl Store {
         check_drive(config, engine)?;
 
         let index = engine.open(&path, config.engine_cache_bytes).map_err(StoreError::from)?;
-        Ok(Self::assemble(config, index, lock, new_meta(config, rebuilding)))
+        let store = Self::assemble(config, index, lock, new_meta(config, rebuilding));
+
+        // Before the first block: beside blocks, an index without a description has lost it.
+        store.inner.commit(IndexBatch::default(), store.meta())?;
+        Ok(store)
     }
 
     fn assemble(config: &StoreConfig, index: Box<dyn IndexStore>, lock: &Arc<FileLock>, meta: Meta) -> Self {

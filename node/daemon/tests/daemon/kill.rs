@@ -1,7 +1,6 @@
 //! `kill -9` at random moments: acknowledged blocks are still there.
 
 use std::io::{BufRead, BufReader};
-use std::ops::ControlFlow;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
@@ -72,11 +71,7 @@ fn the_store_survives_a_kill_at_any_moment() {
         child.wait().unwrap();
 
         let opened = Store::open(&config).unwrap();
-        if let Some(reason) = opened.rebuild {
-            // A new node may be killed before its index is first written.
-            assert_eq!((round, reason.as_str()), (0, "it is empty"));
-            opened.store.catch_up(&params(), |_, _| ControlFlow::Continue(())).unwrap();
-        }
+        assert_eq!(opened.rebuild, None, "round {round}");
         opened.store.check_index().unwrap();
         opened.store.check_bodies(|_, _| {}).unwrap();
         let mut chain = Chain::open(params(), Box::new(opened.store)).unwrap();

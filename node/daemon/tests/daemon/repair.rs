@@ -34,7 +34,7 @@ fn a_running_node_repairs_its_store() {
     let (peer, other) = (place.start("peer", &[]), place.start("other", &[]));
     let listen = peer.listen();
     let node =
-        TestNode::start_with(&place, "node", &["--connect", &listen], &[(FAILPOINTS, "index.commit.inside=panic@12")]);
+        TestNode::start_with(&place, "node", &["--connect", &listen], &[(FAILPOINTS, "index.commit.before=damage@12")]);
     node.call("addnode", &[json!(other.listen()), json!("add")]);
     let mut told = vec![mine(&node).unwrap()];
     // It stays in the mempool: nothing is mined before the damage.
@@ -70,7 +70,7 @@ fn a_running_node_repairs_its_store() {
 #[test]
 fn the_mempool_survives_a_repair() {
     let place = Place::new(&params());
-    let node = TestNode::start_with(&place, "node", &[], &[(FAILPOINTS, "index.commit.inside=panic@8")]);
+    let node = TestNode::start_with(&place, "node", &[], &[(FAILPOINTS, "index.commit.before=damage@8")]);
     let payment = pay_on(&params(), &allocations(&params())[0], 5_000);
     let hex: String = encode::encode(&payment).iter().map(|byte| format!("{byte:02x}")).collect();
     let id = node.call("sendrawtransaction", &[json!(hex)]);
@@ -97,7 +97,7 @@ fn the_mempool_survives_a_repair() {
 #[test]
 fn a_node_that_repairs_itself_in_vain_stops() {
     let place = Place::new(&params());
-    let points = [6, 36, 66, 96].map(|visit| format!("index.commit.inside=panic@{visit}")).join(",");
+    let points = [6, 36, 66, 96].map(|visit| format!("index.commit.before=damage@{visit}")).join(",");
     let mut node = TestNode::start_with(&place, "node", &[], &[(FAILPOINTS, &points)]);
     // During the repair it refuses calls, for as long as the machine needs.
     wait_for("it gives up", || {
@@ -236,7 +236,7 @@ fn an_unreadable_block_is_downloaded_again() {
 #[test]
 fn a_full_disk_loses_no_blocks() {
     let points = ["blocks.append.before", "blocks.sync.before", "undo.append.half", "index.commit.before"];
-    let inside = ["fjall", "redb"].map(|engine| (engine, "index.commit.inside"));
+    let inside = ["fjall", "redb", "sled"].map(|engine| (engine, "index.commit.inside"));
     for (engine, point) in points.map(|point| ("fjall", point)).into_iter().chain(inside) {
         let place = Place::new(&params());
         let full = format!("{point}=full@9");
@@ -335,7 +335,7 @@ fn largest(directory: &Path) -> PathBuf {
     files.into_iter().max().unwrap().1
 }
 
-fn copy(from: &Path, to: &Path) {
+pub fn copy(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     for entry in std::fs::read_dir(from).unwrap() {
         let path = entry.unwrap().path();

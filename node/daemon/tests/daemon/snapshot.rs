@@ -281,7 +281,7 @@ fn the_verified_store_replaces_an_empty_one() {
 fn damage_while_running_triggers_the_replacement() {
     let place = Place::new(&params());
     // Long after the history was verified.
-    let (full, loaded) = verified(&place, &[(FAILPOINTS, "index.commit.inside=panic@250")]);
+    let (full, loaded) = verified(&place, &[(FAILPOINTS, "index.commit.before=damage@250")]);
     full.kill();
     let mut told = loaded.tip();
     for tries in 0.. {

@@ -1,6 +1,7 @@
 //! The program is killed at random moments, and at chosen points between any two disk operations: while it mines, while
-//! it synchronises, in a reorganisation, or while it rebuilds its index. Each time it must restart without help, have
-//! every block that it had acknowledged, and reach the right tip with the right coins.
+//! it synchronises, in a reorganisation, or while it rebuilds its index. The next start is killed too, while it
+//! recovers. Then it must restart without help, have every block that it had acknowledged, and reach the right tip with
+//! the right coins.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -36,6 +37,17 @@ const MINED: u32 = 12;
 /// idle one needs a tenth of that, so early moments are chosen more often: each doubling of the time is equally likely.
 const LATEST_MS: u64 = 900;
 const DOUBLINGS: u64 = 6;
+
+/// The points of the second kill. A start that passes none of them is killed when it answers.
+const RECOVERY: [&str; 7] = [
+    "blocks.sync.before",
+    "undo.sync.after",
+    "flat.cut",
+    "index.commit.before",
+    "index.commit.inside",
+    "index.commit.after",
+    "recover.after",
+];
 
 /// The maximum number of visits to a point before the kill. A node that catches up collects many blocks for one flush.
 fn visits(scene: Scene, point: &str) -> u64 {
@@ -125,9 +137,11 @@ impl Stage {
             let latest = LATEST_MS >> numbers.below(DOUBLINGS);
             Moment::After(Duration::from_millis(numbers.below(latest)))
         };
-        let what = format!("{}: {moment:?}", scene.name());
+        let repair_at = 1 + numbers.below(u64::from(MINED));
+        let second_point = *numbers.choose(&RECOVERY);
+        let what = format!("{}: {moment:?}, then {second_point}", scene.name());
         let name = format!("victim-{number}");
-        let victim = Victim { stage: self, name: name.clone(), moment, repair_at: 1 + numbers.below(u64::from(MINED)) };
+        let victim = Victim { stage: self, name: name.clone(), moment, repair_at, second_point };
         let outcome = match scene {
             Scene::Mining => victim.mines(),
             Scene::Repair => victim.repairs_itself(),
@@ -161,8 +175,10 @@ struct Victim<'a> {
     stage: &'a Stage,
     name: String,
     moment: Moment,
-    /// For a node that is to repair itself: the commit at which its store panics.
+    /// For a node that is to repair itself: the commit at which its store finds damage.
     repair_at: u64,
+    /// The failpoint at which the next start is killed.
+    second_point: &'static str,
 }
 
 impl Victim<'_> {
@@ -195,6 +211,16 @@ impl Victim<'_> {
         node
     }
 
+    /// Lets one more start fail, and returns the start after that.
+    fn restart(&self, options: &[&str]) -> TestNode {
+        let points = format!("{}=kill", self.second_point);
+        let mut node = TestNode::spawn_with(&self.stage.place, &self.name, &[], &[(VARIABLE, &points)]);
+        node.try_wait_until_it_answers();
+        node.kill();
+
+        self.stage.place.start(&self.name, options)
+    }
+
     fn mines(&self) -> Verdict {
         self.begin_with("short");
         let node = self.start_doomed(&[], &self.points(""));
@@ -205,7 +231,7 @@ impl Victim<'_> {
 
     fn repairs_itself(&self) -> Verdict {
         self.begin_with("short");
-        let node = self.start_doomed(&[], &self.points(&format!("index.commit.inside=panic@{}", self.repair_at)));
+        let node = self.start_doomed(&[], &self.points(&format!("index.commit.before=damage@{}", self.repair_at)));
         let (told, was_hit) = self.mine_until_dead(node, true);
         self.judge_alone(&told)?;
         Ok(word(was_hit))
@@ -258,7 +284,7 @@ impl Victim<'_> {
         }
         let was_dead = !node.is_running();
         node.kill();
-        let again = self.stage.place.start(&self.name, &options);
+        let again = self.restart(&options);
         if let Some(told) = highest {
             // It may have left the chain since, but the node must have it, with its body.
             let known = again.try_call("getblock", &[serde_json::json!(told), serde_json::json!(0)]);
@@ -290,7 +316,7 @@ impl Victim<'_> {
         }
         let was_dead = !child.wait().unwrap().success();
         // No help is needed: the node finishes its task while it runs.
-        let again = self.stage.place.start(&self.name, &[]);
+        let again = self.restart(&[]);
         wait_for("the rest is connected", || {
             (again.client.best_block_hash().ok()? == self.stage.truth.tip).then_some(())
         });
@@ -315,7 +341,7 @@ impl Victim<'_> {
     /// The node's chain has every acknowledged block, and its coins are the ones that a chain in memory gets from the
     /// same blocks.
     fn judge_alone(&self, told: &[BlockHash]) -> Result<(), (&'static str, String)> {
-        let node = self.stage.place.start(&self.name, &[]);
+        let node = self.restart(&[]);
         assert_eq!(node.stop(), Some(0));
         let config = StoreConfig::new(self.directory(), params().genesis_hash());
         let opened = Store::open(&config).map_err(|error| ("dead", error.to_string()))?;

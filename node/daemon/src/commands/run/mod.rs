@@ -86,7 +86,7 @@ fn log_plan(config: &Config) {
 async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) -> Result<Ended> {
     let (mut node, replaceable) = match make_node(&process, &store, &sockets).await? {
         Ok(made) => made,
-        Err(reason) => return Ok(Ended::Damaged { reason }),
+        Err(ended) => return Ok(ended),
     };
     log_start(&process, &node);
     // Before the node runs: if it halts again at once, it must pass these peers on again.
@@ -116,10 +116,10 @@ async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) ->
         Err(DriverError::Halted { state: Some(node), reason, cause }) => {
             let miner_limit = miner.map(|miner| miner.read().limit);
             *lock(&process.survivors) = Survivors { node, miner_limit };
-            Ok(if cause == HaltCause::ReorgTooDeep {
-                Ended::ReorgTooDeep { reason }
-            } else {
-                Ended::Damaged { reason }
+            Ok(match cause {
+                HaltCause::Damaged => Ended::Damaged { reason },
+                HaltCause::Refused => Ended::Unexplained { reason },
+                HaltCause::ReorgTooDeep => Ended::ReorgTooDeep { reason },
             })
         }
         Err(error @ DriverError::Halted { .. }) => Err(CommandError::failure(error).with_hint(REFUSED)),
@@ -127,13 +127,12 @@ async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) ->
     }
 }
 
-/// Makes the node. If the store turns out to be damaged, this marks it and returns the reason: the node has to start again
-/// after a repair.
+/// Makes the node. If the store may be damaged, this returns the end of the run instead: a repair may follow.
 async fn make_node(
     process: &Arc<Process>,
     store: &Store,
     sockets: &Sockets,
-) -> Result<Result<(Node, Replaceable), String>> {
+) -> Result<Result<(Node, Replaceable), Ended>> {
     let listen_port = sockets.peers.1.port();
     let transport_services = Services::PIECES.with(if sockets.udp.is_some() { Services::QUIC } else { Services::NONE });
     let (process, store) = (Arc::clone(process), store.clone());
@@ -165,21 +164,29 @@ async fn make_node(
                 let _ = fs::write(&rules_file, rules);
                 Ok(Ok((node, replaceable)))
             }
-            Err(error) if !error.is_fatal() || matches!(error, ChainError::WrongGenesis { .. }) => {
-                Err(CommandError::failure(error))
-            }
-            // A repair does not help if the system refuses to read the disk.
-            Err(error @ ChainError::Store(StoreError::Io { .. })) => {
-                Err(CommandError::failure(error).with_hint(REFUSED))
-            }
-            Err(error) => {
-                let reason = error.to_string();
-                store.mark_damaged(&reason).map_err(|error| CommandError::failure(format!("{reason}; {error}")))?;
-                Ok(Err(reason))
-            }
+            Err(error) => end_of_failed_start(&store, &error).map(Err),
         }
     })
     .await?
+}
+
+/// Marks the store if it is damaged. Fails if a repair cannot help.
+fn end_of_failed_start(store: &Store, error: &ChainError) -> Result<Ended> {
+    let reason = error.to_string();
+    if let Some(reason) = store.doubt(&reason) {
+        return Ok(Ended::Unexplained { reason });
+    }
+
+    match error {
+        ChainError::Store(StoreError::Damaged { .. })
+        | ChainError::Inconsistent { .. }
+        | ChainError::ReorgTooDeep { .. } => {
+            store.mark_damaged(&reason).map_err(|error| CommandError::failure(format!("{reason}; {error}")))?;
+            Ok(Ended::Damaged { reason })
+        }
+        ChainError::Store(StoreError::Io { .. }) => Err(CommandError::failure(reason).with_hint(REFUSED)),
+        _ => Err(CommandError::failure(reason)),
+    }
 }
 
 fn log_start(process: &Process, node: &Node) {

@@ -40,6 +40,7 @@ use crate::store::directory::{
     BLOCKS_DIRECTORY as BLOCKS, LockError, SECOND_DIRECTORY as DIRECTORY, lock_directory, refuse_foreign_files,
 };
 use crate::store::flat::{FILE_SIZE_LIMIT, FlatFiles, Kind, Position};
+use crate::store::open::evidence::unexplained;
 use crate::store::records::SnapshotBase;
 use crate::store::snapshot::{SnapshotError, coins_at};
 use crate::store::{OpenError, REBUILD_FILE, Store, StoreConfig};
@@ -90,8 +91,22 @@ async fn verify_and_report(
             stop.send_replace(true);
         }
         Ok(None) => {}
-        Err(error) => tracing::error!(%error, "cannot verify the snapshot"),
+        Err(error) => {
+            tracing::error!(%error, "cannot verify the snapshot");
+            if unexplained(&error.message).is_some() {
+                let location = second(&config.location);
+                // Without a mark, the next start tries the same store again.
+                let _ = blocking(move || mark_if_damaged(&location)).await;
+            }
+        }
     }
+}
+
+/// Lets the next start repair the second store, if it is damaged.
+fn mark_if_damaged(second: &Location) -> Result<()> {
+    wait_until_released(second.data_dir())?;
+    Store::mark_if_damaged(&second.store)?;
+    Ok(())
 }
 
 /// Memory of the second node's mempool, which it does not need.
@@ -235,7 +250,8 @@ pub fn second(location: &Location) -> Location {
 
 /// Removes what is left of an interrupted replacement. There is no second store in it any more.
 pub fn clean_up(data_dir: &Path) {
-    if !has_second(data_dir) {
+    // A store that this process cannot see may still be there.
+    if matches!(data_dir.join(DIRECTORY).join(BLOCKS).try_exists(), Ok(false)) {
         // If that fails, the files take some room and do no harm.
         let _ = std::fs::remove_dir_all(data_dir.join(DIRECTORY));
     }
@@ -254,6 +270,10 @@ pub fn take_over_if_due(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool
         // A first store without the snapshot was started again from nothing, and knows less than the second.
         Ok(problem.is_none() && Store::is_from_snapshot(config)?)
     };
+    if is_decided {
+        // The replacement deletes the first index, which may belong to a newer program.
+        Store::require_readable(&location.store)?;
+    }
     if is_decided || (has_second(data_dir) && !is_first_usable()?) {
         return take_over(location, bar, go_on);
     }

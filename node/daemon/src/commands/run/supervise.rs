@@ -2,6 +2,8 @@
 //! rebuilt from the block files, and the node starts again, on the same ports and with the same cookie. Nobody has to
 //! restart it. The same happens if a reorganisation goes below a snapshot or the prune height.
 //!
+//! After an unexplained failure, the closed store is examined first. If it is sound, the node stops.
+//!
 //! The index is marked as damaged before anything is changed, so after a kill the next start does the repair. A node
 //! whose store is damaged again and again stops: then the cause is the disk or the memory.
 //!
@@ -34,7 +36,7 @@ use tokio::time::sleep;
 use super::{certificate, local_testnet, run_node, second_store};
 use crate::commands::Bar;
 use crate::commands::config::Config;
-use crate::commands::store::open_store_to_run;
+use crate::commands::store::{open_store_to_run, require_damage};
 use crate::driver::VolatileState;
 use crate::machine::task::{ThreadEnded, blocking, boxed, start_checking_threads, start_runtime};
 use crate::machine::{self, CommandError, PrivateFile, Result};
@@ -71,8 +73,16 @@ pub(super) struct Survivors {
 
 pub(super) enum Ended {
     Stopped,
-    Damaged { reason: String },
-    ReorgTooDeep { reason: String },
+    Damaged {
+        reason: String,
+    },
+    /// The store has failed, and it is not known whether it is damaged.
+    Unexplained {
+        reason: String,
+    },
+    ReorgTooDeep {
+        reason: String,
+    },
 }
 
 /// Who may use RPC. `secret` is what the owner's clients send: `user:password`.
@@ -117,6 +127,7 @@ fn notify_system_manager(state: &str) {
 
 pub(super) fn supervise(mut config: Config, bar: Bar) -> Result<()> {
     close_new_files();
+    machine::leave_deleted_directory(config.location.data_dir());
     machine::raise_file_limit(config.node.max_inbound);
     config.node.max_inbound = machine::share_descriptors(config.node.max_inbound);
     start_checking_threads();
@@ -168,24 +179,24 @@ async fn run_until_stopped(config: Config, bar: Bar) -> Result<()> {
             directory.exit_if_gone();
         }
 
-        match ended? {
+        let ended = ended?;
+        match &ended {
             Ended::Stopped => return Ok(()),
             Ended::ReorgTooDeep { reason } => {
                 tracing::warn!(reason, "the reorganisation is too deep for this store; syncing the older blocks first");
             }
-            Ended::Damaged { reason } => {
+            Ended::Damaged { reason } | Ended::Unexplained { reason } => {
                 repairs = if begun.elapsed() < SOUND_AFTER { repairs + 1 } else { 1 };
                 if repairs > MAX_REPAIRS {
-                    return Err(damaged_too_often(repairs, &reason));
+                    return Err(damaged_too_often(repairs, reason));
                 }
-                tracing::warn!(reason, "the store is damaged; rebuilding the index from the block files");
             }
         }
 
         // During the repair RPC answers "warming up", so clients retry.
         let encryption = process.encryption(process.guard.knows_certificates());
         let refusing = refuse_during_repair(open_socket(&sockets.rpc)?.0, Arc::clone(&process.guard), encryption);
-        let repairing = repair(Arc::clone(&process), watch, stop_seen.clone());
+        let repairing = repair(Arc::clone(&process), watch, ended, stop_seen.clone());
         store = tokio::select! {
             repaired = until_stopped(repairing, &stop_seen) => repaired?,
             () = refusing => return Err(CommandError::failure("RPC has ended")),
@@ -280,17 +291,40 @@ const READERS_LIMIT: Duration = Duration::from_secs(60);
 
 const READERS_PAUSE: Duration = Duration::from_millis(5);
 
-/// Waits until nothing reads the damaged store any more. It is marked as damaged, so opening it again repairs it.
-async fn repair(process: Arc<Process>, old: StoreWatch, stop: watch::Receiver<bool>) -> Result<Store> {
+/// Waits until nothing reads the old store any more, and opens it again. That repairs it, because it is marked by then.
+async fn repair(process: Arc<Process>, old: StoreWatch, ended: Ended, stop: watch::Receiver<bool>) -> Result<Store> {
+    let log_damage = |reason: &str| {
+        tracing::warn!(reason, "the store is damaged; rebuilding the index from the block files");
+    };
+
+    match ended {
+        Ended::Unexplained { reason } => {
+            tracing::warn!(reason, "the store has failed; reading its whole index to look for damage");
+            wait_until_closed(old).await?;
+
+            let config = process.config.location.store.clone();
+            let damage = blocking(move || require_damage(&reason, Store::mark_if_damaged(&config))).await??;
+            log_damage(&damage);
+        }
+        Ended::Damaged { reason } => {
+            log_damage(&reason);
+            wait_until_closed(old).await?;
+        }
+        Ended::Stopped | Ended::ReorgTooDeep { .. } => wait_until_closed(old).await?,
+    }
+    open(&process.config, &process.bar, &stop).await
+}
+
+async fn wait_until_closed(old: StoreWatch) -> Result<()> {
     let begun = Instant::now();
     while !old.is_closed() {
         if begun.elapsed() > READERS_LIMIT {
-            return Err(CommandError::failure("the damaged store is still in use, so it cannot be repaired")
-                .with_hint("start the node again: it then rebuilds its index from the block files"));
+            return Err(CommandError::failure("the store has failed and is still in use, so it cannot be repaired")
+                .with_hint("start the node again: it then rebuilds a damaged index from the block files"));
         }
         sleep(READERS_PAUSE).await;
     }
-    open(&process.config, &process.bar, &stop).await
+    Ok(())
 }
 
 /// How long a process that has saved everything waits for its index and for requests that are being answered.

@@ -136,7 +136,7 @@ impl FjallIndex {
     }
 
     fn tables(&self) -> Result<&Tables> {
-        self.tables.as_ref().ok_or_else(|| IndexError::Engine { reason: "it is closed".to_owned() })
+        self.tables.as_ref().ok_or_else(|| IndexError::Stopped { reason: "it is closed".to_owned() })
     }
 
     fn overlay(&self) -> RwLockReadGuard<'_, Arc<Overlay>> {
@@ -312,12 +312,15 @@ fn open_tables_less_urgently(directory: &Path, cache_bytes: u64) -> Result<(Tabl
     })
 }
 
-/// The cause of an error of fjall. Two errors do not name theirs.
+/// The cause of an error of fjall itself. [`Cause::of`] knows those of its trees and of the system.
 fn cause_of(error: &fjall::Error) -> Cause {
     match error {
         fjall::Error::Poisoned => Cause::Stopped,
-        // It is still open elsewhere, and sound.
-        fjall::Error::Locked => Cause::Refusal,
+        fjall::Error::JournalRecovery(_)
+        | fjall::Error::Decompress(_)
+        | fjall::Error::InvalidTag(_)
+        | fjall::Error::InvalidTrailer => Cause::Damage,
+        fjall::Error::InvalidVersion(_) | fjall::Error::Unrecoverable => Cause::Unexplained,
         error => Cause::of(error),
     }
 }

@@ -7,33 +7,31 @@
 //! - It never panics: if the library below panics, the caller gets an [`IndexError`].
 
 mod batch;
+mod cause;
 pub mod fjall;
 mod journal;
 pub mod redb;
 pub mod sled;
 mod strays;
 
-use std::any::Any;
 use std::collections::BTreeMap;
-use std::error::Error;
-use std::fmt::Display;
+use std::fmt;
 use std::ops::ControlFlow;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex};
-use std::{fmt, io};
 
 use serde::Deserialize;
 use tally_primitives::sync::lock;
 use tally_process::system::{can_sync_directory, sync_directory};
 
+use self::cause::{Cause, drop_guarded, guarded, guarded_by, io_error, read_error};
 use self::fjall::{FjallIndex, Limits};
 use self::redb::{FILE, RedbIndex};
 use self::sled::SledIndex;
-use crate::machine::{is_refusal, is_refusal_text, system_error};
 
 pub use self::batch::{IndexBatch, Write, Writes};
+pub use self::cause::{IndexError, UNEXPLAINED};
 
 pub type Result<T, E = IndexError> = std::result::Result<T, E>;
 
@@ -87,24 +85,6 @@ impl Table {
             Self::History => "history",
         }
     }
-}
-
-/// Why the index failed. A damaged index is rebuilt from the flat files. If the system refused to read or write, the
-/// index stays as it is.
-#[derive(Debug, thiserror::Error)]
-pub enum IndexError {
-    #[error("the index engine failed: {reason}")]
-    Engine { reason: String },
-    /// The engine panicked, which counts as damage.
-    #[error("the index engine panicked: {reason}")]
-    Panicked { reason: String },
-    /// The engine has stopped after an earlier failure. Only a check can tell whether anything is damaged.
-    #[error("the index engine has stopped after an earlier failure: {reason}")]
-    Stopped { reason: String },
-    #[error("{action} {}: {source}", path.display())]
-    Io { action: &'static str, path: PathBuf, source: std::io::Error },
-    #[error("a value of {size} bytes in table {table:?}; at most {max} are kept")]
-    ValueTooLong { table: Table, size: usize, max: usize },
 }
 
 /// Called for each key and value of a walk. `Break` ends the walk.
@@ -252,97 +232,11 @@ fn without_table(prefixed: &[u8]) -> &[u8] {
     prefixed.get(1..).unwrap_or_default()
 }
 
-/// The cause of an engine's error.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Cause {
-    /// The system refused. The data may be sound.
-    Refusal,
-    /// The engine has stopped after an earlier failure, and does not say which.
-    Stopped,
-    Damage,
-}
-
-impl Cause {
-    pub fn of_io(error: &io::Error) -> Self {
-        if is_refusal(error) { Self::Refusal } else { Self::Damage }
-    }
-
-    /// The cause of an error whose `source()` is the system's error, if there was one.
-    pub fn of(error: &(dyn Error + 'static)) -> Self {
-        let mut cause = Some(error);
-        while let Some(error) = cause {
-            if let Some(error) = error.downcast_ref::<io::Error>() {
-                return Self::of_io(error);
-            }
-            cause = error.source();
-        }
-        Self::Damage
-    }
-}
-
-/// Runs a call into an engine, which may panic when it reads damaged data. A panic becomes an error.
-fn guarded<T, E: Error + 'static>(call: impl FnOnce() -> Result<T, E>) -> Result<T> {
-    guarded_by(call, |error| Cause::of(error))
-}
-
-/// The same for an engine whose errors need a function of their own (`judge`) to find the cause.
-fn guarded_by<T, E: Display>(call: impl FnOnce() -> Result<T, E>, judge: impl FnOnce(&E) -> Cause) -> Result<T> {
-    // After a panic the index is dropped, so nothing uses what the closure may have left half changed.
-    match catch_unwind(AssertUnwindSafe(call)) {
-        Ok(Ok(value)) => Ok(value),
-        Ok(Err(error)) => Err(error_of(judge(&error), &error)),
-        Err(panic) => Err(error_of_panic(panic.as_ref())),
-    }
-}
-
-fn error_of(cause: Cause, error: &dyn Display) -> IndexError {
-    match cause {
-        Cause::Refusal => refused(error),
-        Cause::Stopped => IndexError::Stopped { reason: error.to_string() },
-        Cause::Damage => IndexError::Engine { reason: error.to_string() },
-    }
-}
-
-fn error_of_panic(panic: &(dyn Any + Send)) -> IndexError {
-    let text = panic.downcast_ref::<&str>().copied().or(panic.downcast_ref::<String>().map(String::as_str));
-    let reason = text.unwrap_or("no message").to_owned();
-    // Some engines panic if the system refuses, for example a thread.
-    if is_refusal_text(&reason) { refused(&reason) } else { IndexError::Panicked { reason } }
-}
-
-fn refused(reason: &dyn Display) -> IndexError {
-    let source = system_error(&reason.to_string());
-    IndexError::Io { action: "writing", path: PathBuf::from("the index"), source }
-}
-
-/// Drops an engine. Engines write a last time then, and may panic.
-fn drop_guarded(call: impl FnOnce()) {
-    let outcome = guarded(|| {
-        call();
-        Ok::<_, IndexError>(())
-    });
-    if let Err(error) = outcome {
-        tracing::warn!(%error, "cannot close the index cleanly");
-    }
-}
-
 /// Makes the names in a directory durable, and its own name.
 fn sync_with_parent(directory: &Path) -> Result<()> {
     sync_directory(directory)
         .and_then(|()| sync_directory(directory.parent().unwrap_or(directory)))
         .map_err(|source| io_error("syncing", directory, source))
-}
-
-fn io_error(action: &'static str, path: &Path, source: io::Error) -> IndexError {
-    IndexError::Io { action, path: path.to_owned(), source }
-}
-
-/// The error of an unreadable file. Unless the system refuses, the file is damaged.
-fn read_error(path: &Path, source: io::Error) -> IndexError {
-    match Cause::of_io(&source) {
-        Cause::Refusal => io_error("reading", path, source),
-        _ => IndexError::Engine { reason: format!("{} cannot be read: {source}", path.display()) },
-    }
 }
 
 /// An engine in memory, for tests. All clones have the same content.

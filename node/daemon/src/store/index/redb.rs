@@ -56,7 +56,7 @@ impl RedbIndex {
             Err(IndexError::Stopped { reason }) if self.is_damaged.load(Ordering::Relaxed) => {
                 Err(IndexError::Engine { reason })
             }
-            Err(error @ (IndexError::Engine { .. } | IndexError::Panicked { .. })) => {
+            Err(error @ IndexError::Engine { .. }) => {
                 self.is_damaged.store(true, Ordering::Relaxed);
                 Err(error)
             }
@@ -65,7 +65,7 @@ impl RedbIndex {
     }
 
     fn database(&self) -> Result<&RwLock<Database>> {
-        self.database.as_ref().ok_or_else(|| IndexError::Engine { reason: "it is closed".to_owned() })
+        self.database.as_ref().ok_or_else(|| IndexError::Stopped { reason: "it is closed".to_owned() })
     }
 
     /// The state after the last commit. The lock is released before anything is read.
@@ -85,10 +85,15 @@ fn guarded<T, E: Into<redb::Error>>(call: impl FnOnce() -> Result<T, E>) -> Resu
 fn cause_of(error: &redb::Error) -> Cause {
     match error {
         redb::Error::Io(error) => Cause::of_io(error),
-        redb::Error::PreviousIo | redb::Error::TransactionPoisoned => Cause::Stopped,
-        // Another process has it open, so it is sound.
-        redb::Error::DatabaseAlreadyOpen | redb::Error::LockProtocolMismatch => Cause::Refusal,
-        _ => Cause::Damage,
+        redb::Error::Corrupted(_) => Cause::Damage,
+        // redb reads the names and types of its tables without a checksum.
+        redb::Error::TableDoesNotExist(_)
+        | redb::Error::TableIsMultimap(_)
+        | redb::Error::TableTypeMismatch { .. }
+        | redb::Error::TypeDefinitionChanged { .. }
+        | redb::Error::UpgradeRequired(_) => Cause::Unexplained,
+        redb::Error::PreviousIo | redb::Error::TransactionPoisoned | redb::Error::LockPoisoned(_) => Cause::Stopped,
+        _ => Cause::Refusal,
     }
 }
 

@@ -9,7 +9,7 @@
 //! - Opening fails if no thread can start: sled would wait forever for its pool of threads.
 //! - Opening waits a moment if the database was just closed, because sled's own threads release it a little later than
 //!   its last handle.
-//! - Every call runs under `catch_unwind`: a single flipped bit can make sled panic, and that counts as damage.
+//! - Every call runs under `catch_unwind`: a single flipped bit can make sled panic.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -185,12 +185,20 @@ fn apply(
 }
 
 fn guarded<T>(call: impl FnOnce() -> Result<T, sled::Error>) -> Result<T> {
-    guarded_by(call, |error| match error {
+    guarded_by(call, cause_of)
+}
+
+fn cause_of(error: &sled::Error) -> Cause {
+    match error {
         // It is still open elsewhere, and sound.
         error if is_held(error) => Cause::Refusal,
         sled::Error::Io(source) => Cause::of_io(source),
-        _ => Cause::Damage,
-    })
+        sled::Error::Corruption { .. } => Cause::Damage,
+        // sled has only these words for a damaged `conf` and for a missing page.
+        sled::Error::Unsupported(_) | sled::Error::ReportableBug(_) | sled::Error::CollectionNotFound(_) => {
+            Cause::Unexplained
+        }
+    }
 }
 
 fn remove_half_made_snapshots(directory: &Path) -> io::Result<()> {

@@ -4,10 +4,10 @@ use tally_node_core::chain::store::ChainStore;
 use tally_node_core::testing::{self, branch_on, now};
 use tempfile::TempDir;
 
-use super::CatchUpError;
+use super::{CatchUpError, OpenError};
 use crate::store::Store;
-use crate::store::index::IndexBatch;
-use crate::store::records::{Meta, Rebuilding};
+use crate::store::index::{Engine, IndexBatch, Table};
+use crate::store::records::{INDEX_VERSION, META_KEY, Meta, Rebuilding};
 use crate::store::tests::{DiskChain, busy_chain, config, open, rebuilt};
 
 #[test]
@@ -80,4 +80,69 @@ fn a_replaceable_index_is_not_set_aside() {
 
     assert_eq!(rebuilt(open(directory.path())).tip().unwrap(), Some(tip));
     assert!(!directory.path().join("set-aside").exists());
+}
+
+#[test]
+fn a_newer_index_is_refused_and_kept() {
+    let directory = TempDir::new().unwrap();
+    let (tip, _) = busy_chain(directory.path());
+    let config = config(directory.path());
+    let meta = open(directory.path()).store.meta();
+    let commit = |batch: IndexBatch| {
+        let index = Engine::Fjall.open(&directory.path().join("index"), config.engine_cache_bytes).unwrap();
+        index.commit(&batch).unwrap();
+    };
+
+    let mut newer = IndexBatch::default();
+    newer.put_record(Table::Meta, META_KEY, &(INDEX_VERSION + 1, [7_u8; 9]));
+    commit(newer);
+    let mark = directory.path().join("rebuild-index");
+    for is_marked in [false, true] {
+        if is_marked {
+            std::fs::write(&mark, "a test").unwrap();
+        }
+        for error in [Store::open(&config).err(), Store::open_for_reindex(&config).err()] {
+            assert!(matches!(error, Some(OpenError::NewerIndex { .. })), "{error:?}");
+        }
+    }
+
+    std::fs::remove_file(mark).unwrap();
+    let mut ours = IndexBatch::default();
+    ours.put_record(Table::Meta, META_KEY, &meta);
+    commit(ours);
+    let opened = open(directory.path());
+    assert_eq!((opened.rebuild, opened.store.tip().unwrap()), (None, Some(tip)));
+}
+
+#[test]
+fn a_flipped_version_is_damage() {
+    let directory = TempDir::new().unwrap();
+    let (tip, _) = busy_chain(directory.path());
+    let store = open(directory.path()).store;
+
+    let mut value = store.inner.index.get(Table::Meta, META_KEY).unwrap().unwrap();
+    value[1] ^= 1;
+    let mut batch = IndexBatch::default();
+    batch.put(Table::Meta, META_KEY, value);
+    store.inner.index.commit(&batch).unwrap();
+    drop(store);
+
+    assert_eq!(rebuilt(open(directory.path())).tip().unwrap(), Some(tip));
+}
+
+#[test]
+fn an_index_on_an_absent_disk_is_not_missing() {
+    let directory = TempDir::new().unwrap();
+    busy_chain(directory.path());
+    let index = directory.path().join("index");
+    let disk = directory.path().join("disk");
+    let away = directory.path().join("away");
+    std::fs::rename(&index, &away).unwrap();
+    std::os::unix::fs::symlink(&disk, &index).unwrap();
+
+    let error = Store::inspect(&config(directory.path())).unwrap_err();
+    assert!(matches!(error, OpenError::Io { action: "read", .. }), "{error}");
+
+    std::fs::rename(&away, &disk).unwrap();
+    assert_eq!(open(directory.path()).rebuild, None);
 }
