@@ -26,6 +26,7 @@ mod stratum_miner;
 mod submitting;
 mod template;
 mod tls;
+mod trouble;
 mod twins;
 mod websocket;
 
