@@ -14,6 +14,7 @@ use tally_consensus::header::{
 };
 use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::BlockHash;
+use tally_primitives::spending::Verify;
 use tally_primitives::units::{Height, Timestamp};
 
 use crate::chain::activate::ACTIVATION_BUDGET;
@@ -106,6 +107,7 @@ impl Chain {
         self.writes.add_body(self.index.get(id).hash, block);
         self.writes.touch(id);
         self.note_step(id);
+        self.first_sync.has_received_block = true;
         let sequence = &mut self.sequence;
         let linked = self.index.set_stored(id, || {
             *sequence += 1;
@@ -144,7 +146,7 @@ impl Chain {
         let undo = self.connect_block(block, &ids, height, below).map_err(broken)?.undo;
         let context = self.input_context(height);
         let unchecked = self.unchecked_places(&ids, &undo, height);
-        check_witnesses_at(&unchecked, block, &undo, &context, &self.verifier).map_err(|(_, error)| broken(error))
+        check_witnesses_at(&unchecked, block, &undo, &context, &mut Verify::Now).map_err(|(_, error)| broken(error))
     }
 
     /// Treats a block as invalid (`invalidateblock`), and moves to the best chain without it. If the node has to stop

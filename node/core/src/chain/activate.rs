@@ -104,6 +104,7 @@ impl Chain {
         self.coins.apply(&disconnect_block(&block, &self.block_ids(&hash, &block), &undo, height));
         self.active.pop();
         self.note_tip();
+        self.end_batches();
         self.writes.disconnected(hash);
         Ok(operations)
     }

@@ -22,7 +22,6 @@ use tally_primitives::units::{Amount, Height};
 
 use crate::chain::coins::change_coin;
 use crate::chain::ids::BlockIds;
-use crate::chain::signatures::Verifier;
 use crate::chain::store::{BlockUndo, CoinChanges};
 use crate::chain::{Chain, ChainError};
 
@@ -152,13 +151,15 @@ pub fn check_witnesses_at(
     block: &Block,
     undo: &BlockUndo,
     context: &InputContext,
-    verifier: &Verifier,
+    verify: &mut Verify<'_>,
 ) -> Result<(), (usize, RuleError)> {
-    let check = |place: &usize, verify: &mut Verify<'_>| match block.transactions.get(*place) {
-        Some(transaction) => check_witnesses_with(transaction, spent_at(undo, *place), context, verify),
-        None => Ok(()),
-    };
-    verifier.run(|verify| places.iter().try_for_each(|place| check(place, verify).map_err(|error| (*place, error))))
+    for &place in places {
+        if let Some(transaction) = block.transactions.get(place) {
+            let spent = spent_at(undo, place);
+            check_witnesses_with(transaction, spent, context, verify).map_err(|error| (place, error))?;
+        }
+    }
+    Ok(())
 }
 
 /// The coins that the transaction at a place spends; none for the coinbase, which is at 0.

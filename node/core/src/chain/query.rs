@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tally_consensus::header::MEDIAN_TIME_SPAN;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::BlockHash;
+use tally_primitives::spending::Verify;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
@@ -192,7 +193,7 @@ impl Chain {
         let context = self.input_context(height);
         // The coinbase spends nothing.
         let places: Vec<_> = (1..block.transactions.len()).collect();
-        check_witnesses_at(&places, &block, &undo, &context, &self.verifier).map_err(|(_, error)| broken(error))?;
+        check_witnesses_at(&places, &block, &undo, &context, &mut Verify::Now).map_err(|(_, error)| broken(error))?;
         rewind.change(&connected.changes);
         rewind.height = height;
         Ok(RewindStep::Good)

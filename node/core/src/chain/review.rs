@@ -8,6 +8,7 @@ use tally_consensus::error::{ParentFault, RuleError};
 use tally_consensus::header::{check_header, check_header_alone};
 use tally_primitives::block::Block;
 use tally_primitives::merkle;
+use tally_primitives::spending::Verify;
 use tally_primitives::units::{Height, Timestamp};
 
 use crate::chain::connect::{Below, check_witnesses_at, disconnect_block};
@@ -75,7 +76,8 @@ impl Chain {
         Ok(Some(self.connect_block(block, &ids, height, below).and_then(|connected| {
             let unchecked = self.unchecked_places(&ids, &connected.undo, height);
             let context = self.input_context(height);
-            check_witnesses_at(&unchecked, block, &connected.undo, &context, &self.verifier).map_err(|(_, error)| error)
+            check_witnesses_at(&unchecked, block, &connected.undo, &context, &mut Verify::Now)
+                .map_err(|(_, error)| error)
         })))
     }
 

@@ -1,17 +1,38 @@
-//! Speed: signatures in batches. Every batch of the node passes through [`Verifier::run`].
+//! Speed: signatures in batches, for old blocks. libsecp256k1 verifies all others, and decides about every new payment.
 //!
 //! Our own curve arithmetic accepts a batch alone. It never refuses one alone: libsecp256k1 then verifies each
-//! signature, and its verdict counts.
+//! signature, and its verdict counts. Every batch passes through [`Verifier::run`], and no cache keeps its verdict.
+//!
+//! # When batches are used
+//!
+//! A block must be *buried*: on the way to the best header, and at least [`BURIED_BLOCKS`] below it. And the chain must
+//! be in its *first sync*, which begins when it is opened. A reindex is one too. The first of these events ends it for
+//! good, whatever headers come later:
+//!
+//! - **The chain connects a block that is not buried.** Two cases do not show that it has caught up. It may only have
+//!   connected what it had stored before a crash. Or the blocks may have overtaken the headers, which come in rounds.
+//! - **The peers have nothing to add**: one has our tip, and none claims more work.
+//! - **The chain disconnects a block.**
+//!
+//! That the tip is the best header is not enough: this is so after every start, until a peer answers.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use tally_primitives::batch::SignatureBatch;
+use tally_primitives::hash::BlockHash;
 use tally_primitives::spending::Verify;
+
+use crate::chain::Chain;
+use crate::chain::index::EntryId;
+
+/// Headers above a block, from which on a batch may accept its signatures.
+const BURIED_BLOCKS: u32 = 6;
 
 /// How a node verifies signatures.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Verification {
-    /// Many together, with our own arithmetic.
+    /// Those of buried blocks in the first sync together, with our own arithmetic. All others with libsecp256k1.
     #[default]
     Batches,
     /// With libsecp256k1 only.
@@ -31,6 +52,8 @@ pub struct Disagreement;
 pub struct Verifier {
     uses_batches: AtomicBool,
     has_disagreement: AtomicBool,
+    /// Tests replace it with faulty arithmetic.
+    is_valid: fn(&SignatureBatch) -> bool,
 }
 
 impl Verifier {
@@ -38,23 +61,19 @@ impl Verifier {
         Verifier {
             uses_batches: AtomicBool::new(verification == Verification::Batches),
             has_disagreement: AtomicBool::new(false),
+            is_valid: SignatureBatch::is_valid,
         }
     }
 
     /// Returns the verdict that `check` has with [`Verify::Now`].
     pub fn run<V: PartialEq>(&self, check: impl Fn(&mut Verify<'_>) -> V) -> V {
-        self.run_with(SignatureBatch::is_valid, check)
-    }
-
-    /// Tests pass faulty arithmetic as `is_valid`.
-    fn run_with<V: PartialEq>(&self, is_valid: fn(&SignatureBatch) -> bool, check: impl Fn(&mut Verify<'_>) -> V) -> V {
         if !self.uses_batches.load(Ordering::Relaxed) {
             return check(&mut Verify::Now);
         }
 
         let mut batch = SignatureBatch::default();
         let verdict_if_valid = check(&mut Verify::Later(&mut batch));
-        if is_valid(&batch) {
+        if (self.is_valid)(&batch) {
             return verdict_if_valid;
         }
 
@@ -70,6 +89,54 @@ impl Verifier {
     /// Reports a disagreement once.
     pub fn take_disagreement(&self) -> Option<Disagreement> {
         self.has_disagreement.swap(false, Ordering::Relaxed).then_some(Disagreement)
+    }
+}
+
+/// What the chain needs to know to find the end of its first sync.
+#[derive(Debug, Default)]
+pub(super) struct FirstSync {
+    /// A block has arrived since the chain was opened.
+    pub has_received_block: bool,
+    /// The last header of a full round, after which the peer probably has more.
+    round_end: Option<BlockHash>,
+}
+
+impl Chain {
+    /// The verifier for a block that is being connected; `None` if only libsecp256k1 may verify it.
+    pub(super) fn batch_verifier(&self, id: EntryId) -> Option<Arc<Verifier>> {
+        (self.uses_batches() && self.is_buried(id)).then(|| Arc::clone(&self.verifier))
+    }
+
+    pub(crate) fn uses_batches(&self) -> bool {
+        self.verifier.uses_batches.load(Ordering::Relaxed)
+    }
+
+    /// Ends the first sync. Nothing turns batches on again.
+    pub(crate) fn end_batches(&mut self) {
+        self.verifier.uses_batches.store(false, Ordering::Relaxed);
+    }
+
+    /// To be called after blocks were connected.
+    pub(super) fn end_batches_if_caught_up(&mut self) {
+        let awaits_headers = self.first_sync.round_end == Some(self.best_header_hash());
+        if self.first_sync.has_received_block && !awaits_headers && !self.is_buried(self.tip_id()) {
+            self.end_batches();
+        }
+    }
+
+    /// A full message of headers ended with `last`. This counts only far from the tip: otherwise a peer could prolong
+    /// the first sync forever, by announcing each new block at the end of a full message.
+    pub(crate) fn expect_headers_after(&mut self, last: BlockHash) {
+        if self.is_far_behind() && last == self.best_header_hash() {
+            self.first_sync.round_end = Some(last);
+        }
+    }
+
+    fn is_buried(&self, id: EntryId) -> bool {
+        let best = self.index.best_header();
+        let height = self.index.get(id).height;
+        let depth = self.index.get(best).height.get().saturating_sub(height.get());
+        depth >= BURIED_BLOCKS && self.index.ancestor(best, height) == Some(id)
     }
 }
 

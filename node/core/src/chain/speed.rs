@@ -24,6 +24,7 @@ use tally_consensus::error::RuleError;
 use tally_consensus::inputs::{InputContext, check_witnesses};
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, Wtxid};
+use tally_primitives::spending::Verify;
 use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, Transaction};
 use tally_primitives::units::Height;
@@ -53,7 +54,7 @@ impl Verdict {
     }
 }
 
-/// Good verdicts, the latest [`MAX_VERIFIED`] of them.
+/// Good verdicts of libsecp256k1, the latest [`MAX_VERIFIED`] of them.
 #[derive(Debug, Default)]
 pub struct VerifiedCache {
     good: IdMap<Wtxid, Verdict>,
@@ -139,6 +140,9 @@ impl Chain {
 const MIN_BATCH_INPUTS: usize = 512;
 const MAX_BATCH_INPUTS: usize = 2048;
 
+/// The same without batches. Size gains nothing then, and small parts keep all processors busy to the end.
+const PART_INPUTS: usize = 64;
+
 /// Fewer inputs are checked on the spot: a block whose payments are known, or a small one.
 const PARALLEL_FROM: usize = 16;
 
@@ -151,7 +155,6 @@ pub struct Unchecked {
     pub undo: Arc<BlockUndo>,
     pub places: Vec<usize>,
     pub context: InputContext,
-    pub verifier: Arc<Verifier>,
 }
 
 impl Unchecked {
@@ -159,32 +162,33 @@ impl Unchecked {
         self.places.iter().map(|place| spent_at(&self.undo, *place).len()).sum()
     }
 
-    fn check(&self, places: &[usize]) -> Result<(), (usize, RuleError)> {
-        check_witnesses_at(places, &self.block, &self.undo, &self.context, &self.verifier)
+    fn check(&self, places: &[usize], verify: &mut Verify<'_>) -> Result<(), (usize, RuleError)> {
+        check_witnesses_at(places, &self.block, &self.undo, &self.context, verify)
     }
 
     /// Checks some transactions while the caller waits: on all processors, if they are many. `None` if one is bad.
     pub fn check_now(&self, places: &[usize]) -> Option<()> {
         let share = places.len().div_ceil(rayon::current_num_threads()).max(MIN_TRANSACTIONS);
-        places.par_chunks(share).try_for_each(|places| self.check(places).ok())
+        places.par_chunks(share).try_for_each(|places| self.check(places, &mut Verify::Now).ok())
     }
 
-    /// Splits the places into batches of about this many inputs.
-    pub fn batches(&self, batch_inputs: usize) -> Vec<Vec<usize>> {
-        let mut batches = Vec::new();
-        let (mut batch, mut inputs) = (Vec::new(), 0);
+    /// Splits the places into parts of about this many inputs.
+    pub fn parts(&self, part_inputs: usize) -> Vec<Vec<usize>> {
+        let mut parts = Vec::new();
+        let mut part = Vec::new();
+        let mut inputs = 0;
         for place in &self.places {
-            batch.push(*place);
+            part.push(*place);
             inputs += spent_at(&self.undo, *place).len();
-            if inputs >= batch_inputs {
-                batches.push(std::mem::take(&mut batch));
+            if inputs >= part_inputs {
+                parts.push(std::mem::take(&mut part));
                 inputs = 0;
             }
         }
-        if !batch.is_empty() {
-            batches.push(batch);
+        if !part.is_empty() {
+            parts.push(part);
         }
-        batches
+        parts
     }
 }
 
@@ -195,25 +199,40 @@ pub struct Verdicts {
 }
 
 impl Verdicts {
-    /// Has the witnesses of the `number`th block checked: on other threads, or here if they are few.
-    pub fn check<'scope>(&'scope self, scope: &Scope<'scope>, number: usize, unchecked: Unchecked) {
+    /// Has the witnesses of the `number`th block checked: on other threads, or here if they are few. With a
+    /// `verifier`, they go into batches.
+    pub fn check<'scope>(
+        &'scope self,
+        scope: &Scope<'scope>,
+        number: usize,
+        unchecked: Unchecked,
+        verifier: Option<Arc<Verifier>>,
+    ) {
         if unchecked.inputs() < PARALLEL_FROM {
-            self.check_places(number, &unchecked, &unchecked.places);
+            self.check_places(number, &unchecked, &unchecked.places, verifier.as_deref());
             return;
         }
+
         let share = unchecked.inputs().div_ceil(rayon::current_num_threads());
+        let inputs = if verifier.is_some() { share.clamp(MIN_BATCH_INPUTS, MAX_BATCH_INPUTS) } else { PART_INPUTS };
         let unchecked = Arc::new(unchecked);
-        for batch in unchecked.batches(share.clamp(MIN_BATCH_INPUTS, MAX_BATCH_INPUTS)) {
+        for part in unchecked.parts(inputs) {
             let unchecked = Arc::clone(&unchecked);
-            scope.spawn(move |_| self.check_places(number, &unchecked, &batch));
+            let verifier = verifier.clone();
+            scope.spawn(move |_| self.check_places(number, &unchecked, &part, verifier.as_deref()));
         }
     }
 
-    fn check_places(&self, number: usize, unchecked: &Unchecked, places: &[usize]) {
+    fn check_places(&self, number: usize, unchecked: &Unchecked, places: &[usize], verifier: Option<&Verifier>) {
         if places.first().is_none_or(|first| self.has_error_before(number, *first)) {
             return;
         }
-        if let Err((place, error)) = unchecked.check(places) {
+
+        let verdict = match verifier {
+            Some(verifier) => verifier.run(|verify| unchecked.check(places, verify)),
+            None => unchecked.check(places, &mut Verify::Now),
+        };
+        if let Err((place, error)) = verdict {
             self.note(number, place, error);
         }
     }
@@ -250,7 +269,7 @@ pub struct Ahead {
     connected: Connected,
     unchecked: Unchecked,
     /// Places in `unchecked` that are still to be looked at, a few together.
-    batches: Vec<Vec<usize>>,
+    parts: Vec<Vec<usize>>,
 }
 
 impl Chain {
@@ -260,15 +279,15 @@ impl Chain {
         let (next, tip) = (self.next_to_verify(), self.tip_id());
         let known = self.ahead.take().filter(|ahead| Some(ahead.block) == next && ahead.tip == tip);
         let ahead = known.or_else(|| self.look_ahead(next?, inputs));
-        self.ahead = ahead.and_then(|ahead| self.verify_batch(ahead));
-        self.ahead.as_ref().is_some_and(|ahead| !ahead.batches.is_empty())
+        self.ahead = ahead.and_then(|ahead| self.verify_part(ahead));
+        self.ahead.as_ref().is_some_and(|ahead| !ahead.parts.is_empty())
     }
 
     /// What connecting this block does to the coins, if all of it is known to be good on the tip as it is.
     pub(super) fn take_ahead(&mut self, id: EntryId) -> Option<Connected> {
         let tip = self.tip_id();
         let ahead = self.ahead.take()?;
-        (ahead.batches.is_empty() && ahead.block == id && ahead.tip == tip).then_some(ahead.connected)
+        (ahead.parts.is_empty() && ahead.block == id && ahead.tip == tip).then_some(ahead.connected)
     }
 
     fn look_ahead(&self, id: EntryId, inputs: usize) -> Option<Ahead> {
@@ -278,25 +297,19 @@ impl Chain {
         let connected = self.connect_block(&block, &ids, height, self.look_below(&block).ok()?).ok()?;
         let places = self.unchecked_places(&ids, &connected.undo, height);
         let undo = connected.undo.clone();
-        let unchecked = Unchecked {
-            block,
-            undo,
-            places,
-            context: self.input_context(height),
-            verifier: Arc::clone(&self.verifier),
-        };
-        let batches = unchecked.batches(inputs);
-        Some(Ahead { block: id, tip: self.tip_id(), ids, connected, unchecked, batches })
+        let unchecked = Unchecked { block, undo, places, context: self.input_context(height) };
+        let parts = unchecked.parts(inputs);
+        Some(Ahead { block: id, tip: self.tip_id(), ids, connected, unchecked, parts })
     }
 
     /// Checks the next few witnesses; `None` if one of them is bad.
-    fn verify_batch(&self, mut ahead: Ahead) -> Option<Ahead> {
-        let Some(batch) = ahead.batches.pop() else {
+    fn verify_part(&self, mut ahead: Ahead) -> Option<Ahead> {
+        let Some(part) = ahead.parts.pop() else {
             return Some(ahead);
         };
-        ahead.unchecked.check_now(&batch)?;
+        ahead.unchecked.check_now(&part)?;
         // Should another block come first, these witnesses need not be checked again.
-        for place in batch {
+        for place in part {
             if let Some(wtxid) = ahead.ids.wtxids.get(place) {
                 let spent = spent_at(&ahead.unchecked.undo, place);
                 self.note_good_witnesses(*wtxid, spent, ahead.unchecked.context.height);
@@ -356,7 +369,7 @@ impl Chain {
                 match self.connect_next(id, &window) {
                     Ok(Some((step, unchecked))) => {
                         window.inputs += unchecked.inputs();
-                        verdicts.check(scope, window.steps.len(), unchecked);
+                        verdicts.check(scope, window.steps.len(), unchecked, self.batch_verifier(id));
                         window.steps.push(step);
                     }
                     Ok(None) => break,
@@ -371,14 +384,18 @@ impl Chain {
                 self.coins.revert(&step.changes);
             }
         }
-        let operations = steps.iter().map(|step| step.operations).sum();
+        let mut operations: usize = steps.iter().map(|step| step.operations).sum();
         for step in steps {
             self.make_tip(step.id, step.undo, step.ids);
         }
-        match fault {
-            None => Ok(operations),
-            Some((id, error)) => self.cannot_connect(id, error, rejected).map(|()| operations + 1),
+        if let Some((id, error)) = fault {
+            self.cannot_connect(id, error, rejected)?;
+            operations += 1;
         }
+
+        // A bad block may have taken the best header with it, so this comes last.
+        self.end_batches_if_caught_up();
+        Ok(operations)
     }
 
     /// The block above those of the window; `None` if the window ends here.
@@ -421,13 +438,7 @@ impl Chain {
         })?;
         self.coins.apply(&changes);
         let places = if is_checked { Vec::new() } else { self.unchecked_places(&ids, &undo, height) };
-        let unchecked = Unchecked {
-            block,
-            undo: Arc::clone(&undo),
-            places,
-            context: self.input_context(height),
-            verifier: Arc::clone(&self.verifier),
-        };
+        let unchecked = Unchecked { block, undo: Arc::clone(&undo), places, context: self.input_context(height) };
         Ok(Some((Step { id, changes, undo, ids, operations }, unchecked)))
     }
 

@@ -264,6 +264,10 @@ impl Node {
             self.carry_out(requests);
         }
 
+        if self.chain.uses_batches() && self.sync.has_caught_up_with_peers(&self.chain) {
+            self.chain.end_batches();
+        }
+
         while let Some(changes) = self.chain.take_changes() {
             self.outbox.commit(changes);
         }

@@ -8,18 +8,14 @@
 //! meantime, the node checks the witnesses itself.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use tally_consensus::RuleError;
-use tally_consensus::inputs::{InputContext, check_witnesses_with};
+use tally_consensus::inputs::{InputContext, check_witnesses};
 use tally_primitives::hash::Txid;
-use tally_primitives::spending::Verify;
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::Amount;
 
 use crate::chain::Chain;
 use crate::chain::ids::HashedTransaction;
-use crate::chain::signatures::Verifier;
 use crate::node::Node;
 
 #[derive(Debug, Clone)]
@@ -27,24 +23,17 @@ pub struct WitnessCheck {
     submitted: HashedTransaction,
     spent: Vec<Coin>,
     context: InputContext,
-    verifier: Arc<Verifier>,
 }
 
 impl WitnessCheck {
     /// Checks IN-04 to IN-07 for several transactions, and returns the good ones. [`Node::submit_transaction`] finds out
-    /// which rule the others break. All checks must come from the same node.
+    /// which rule the others break.
     pub fn verify(checks: &[WitnessCheck]) -> Vec<VerifiedWitnesses> {
-        let Some(first) = checks.first() else {
-            return Vec::new();
-        };
-
-        let verdicts: Vec<_> = first.verifier.run(|verify| checks.iter().map(|check| check.run(verify)).collect());
-        let good = checks.iter().zip(verdicts).filter(|(_, verdict)| verdict.is_ok());
-        good.map(|(check, _)| VerifiedWitnesses(check.clone())).collect()
+        checks.iter().filter(|check| check.is_good()).cloned().map(VerifiedWitnesses).collect()
     }
 
-    fn run(&self, verify: &mut Verify<'_>) -> Result<(), RuleError> {
-        check_witnesses_with(&self.submitted.transaction, &self.spent, &self.context, verify)
+    fn is_good(&self) -> bool {
+        check_witnesses(&self.submitted.transaction, &self.spent, &self.context).is_ok()
     }
 }
 
@@ -69,8 +58,7 @@ impl Node {
             if let Some(spent) = self.coins_spent_by(&submitted.transaction, &earlier)
                 && !self.chain.is_verified(&submitted.wtxid, &spent, context.height)
             {
-                let verifier = Arc::clone(self.chain.verifier());
-                checks.push(WitnessCheck { submitted: submitted.clone(), spent, context, verifier });
+                checks.push(WitnessCheck { submitted: submitted.clone(), spent, context });
             }
             earlier.insert(submitted.txid, submitted.transaction.as_ref());
         }

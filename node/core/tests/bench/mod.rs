@@ -43,7 +43,11 @@ impl Bench {
     }
 
     pub fn with(config: NodeConfig) -> Bench {
-        let store = MemoryStore::new();
+        Bench::on(MemoryStore::new(), config)
+    }
+
+    /// A node that starts on the store of an earlier run.
+    pub fn on(store: MemoryStore, config: NodeConfig) -> Bench {
         let now = testing::now();
         let node = Node::new(config, testing::params(), Box::new(store.clone()), 7, now).expect("an empty store opens");
         let mut bench = Bench {

@@ -1,6 +1,7 @@
 //! The peer protocol against scripted peers. Each test gives a real node the messages that a peer could send, and looks
 //! at what the node sends.
 
+mod batches;
 mod compact;
 mod connections;
 mod fees;

@@ -1,5 +1,6 @@
 use tally_consensus::error::{RuleError, RuleId};
 use tally_primitives::block::Block;
+use tally_primitives::spending::Verify;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 
@@ -52,13 +53,8 @@ fn the_first_of_several_bad_witnesses_is_reported() {
     let verdict = |payments: &[Transaction]| {
         let block = payments.iter().cloned().fold(test.next().with(source.clone()), BlockBuilder::with).build();
         let undo = connect(&test, &block).unwrap().undo;
-        let verdict = check_witnesses_at(
-            &places,
-            &block,
-            &undo,
-            &test.chain.input_context(Height::new(1)),
-            test.chain.verifier(),
-        );
+        let verdict =
+            check_witnesses_at(&places, &block, &undo, &test.chain.input_context(Height::new(1)), &mut Verify::Now);
         verdict.map_err(|(place, error)| (place, error.rule_id()))
     };
     assert_eq!(verdict(&good), Ok(()));
@@ -66,6 +62,5 @@ fn the_first_of_several_bad_witnesses_is_reported() {
     forged[40].inputs[0].witness.signatures = good[41].inputs[0].witness.signatures.clone();
     assert_eq!(verdict(&forged), Err((42, RuleId::In06)), "a signature of another payment");
     forged[20].inputs[0].witness.signatures.push(good[20].inputs[0].witness.signatures[0]);
-    assert_eq!(test.chain.verifier().take_disagreement(), None);
     assert_eq!(verdict(&forged), Err((22, RuleId::In07)), "an earlier payment has a signature too many");
 }

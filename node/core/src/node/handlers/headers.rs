@@ -46,6 +46,7 @@ impl Node {
         }
 
         if all_accepted && has_more {
+            self.chain.expect_headers_after(last.hash());
             let request = self.sync.continue_headers(id, &last.hash(), self.chain.index(), self.now);
             self.carry_out(request);
         } else {

@@ -94,6 +94,20 @@ impl ChainSync {
         requests
     }
 
+    /// Whether a peer has our tip, and none may have more. Genesis does not count: two new nodes may meet first.
+    pub fn has_caught_up_with_peers(&self, chain: &Chain) -> bool {
+        let tip = chain.tip_id();
+        if tip != chain.index().best_header() || tip == chain.index().genesis() {
+            return false;
+        }
+
+        let work = chain.tip().work;
+        let has_tip = |peer: &PeerHeaders| peer.claimed_work == work || peer.best == Some(tip);
+        let may_have_more = |peer: &PeerHeaders| peer.claimed_work > work || peer.is_asked();
+        self.ready_peers().any(|(_, peer)| has_tip(&peer.headers))
+            && !self.peers.values().any(|peer| may_have_more(&peer.headers))
+    }
+
     pub fn tick_headers(&mut self, id: PeerId, now: Timestamp) -> Option<HeadersStep> {
         self.peers.get_mut(id)?.headers.tick(now)
     }

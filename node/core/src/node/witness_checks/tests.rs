@@ -1,3 +1,4 @@
+use tally_consensus::error::RuleId;
 use tally_primitives::units::Amount;
 
 use crate::chain::ids::HashedTransaction;
@@ -58,6 +59,24 @@ fn bad_witnesses_and_unknown_coins_give_no_verdict() {
     assert_eq!(checks.len(), 2);
     let [good] = &WitnessCheck::verify(&checks)[..] else { panic!("one signature is of another transaction") };
     assert_eq!(good.0.submitted.wtxid, family()[0].wtxid);
+}
+
+#[test]
+fn faulty_batches_let_no_forgery_into_the_mempool() {
+    let mut node = node();
+    node.chain.accept_every_batch();
+    let [honest, _] = family();
+    let mut forged = pay_on(&params(), &allocations(&params())[0], 2_000);
+    forged.inputs[0].witness.signatures = honest.transaction.inputs[0].witness.signatures.clone();
+    let forged = HashedTransaction::new(forged);
+
+    let checks = node.witness_checks(std::slice::from_ref(&forged));
+    assert_eq!(checks.len(), 1);
+    assert!(WitnessCheck::verify(&checks).is_empty());
+
+    let refusal = node.submit_transaction(now(), forged.transaction.clone()).unwrap_err();
+    assert_eq!(refusal.rule_id(), Some(RuleId::In06));
+    assert!(node.chain.uses_batches(), "the node is still in its first sync");
 }
 
 #[test]

@@ -212,7 +212,8 @@ pub struct StoreArgs {
     /// container's memory]
     #[arg(long, value_name = "MIB", env = "TALLY_CACHE", value_parser = clap::value_parser!(u32).range(1..))]
     pub cache: Option<u32>,
-    /// Verify every signature with libsecp256k1. This is slower than batches, which use Tallystick's own curve arithmetic
+    /// Verify old blocks with libsecp256k1 too. By default a reindex and the first sync after a start use faster
+    /// batches, with Tallystick's own curve arithmetic
     #[arg(long, value_name = "BOOL", env = "TALLY_NO_BATCH_VERIFY", num_args = 0..=1, default_missing_value = "true")]
     pub no_batch_verify: Option<bool>,
 }
