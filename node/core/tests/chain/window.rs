@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tally_consensus::error::RuleId;
 use tally_node_core::chain::ChainError;
 use tally_node_core::testing::{
-    BlockBuilder, BlockOutcome, TestChain, add_block, allocations, now, outputs_of, params, pay_on, split,
+    BlockBuilder, BlockOutcome, TestChain, add_block, allocations, branch_on, now, outputs_of, params, pay_on, split,
 };
 use tally_primitives::block::Block;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
@@ -131,8 +131,12 @@ fn blocks_below_the_first_bad_one_stay() {
         (&[(2, Fault::Claim), (3, Fault::Signature)], 2, RuleId::Blk06),
         (&[(2, Fault::Signature), (3, Fault::Claim)], 2, RuleId::In06),
     ];
-    for (faults, bad, rule) in cases {
-        let blocks = blocks(faults);
+    // With more empty blocks on top, none, some or all of the signatures go into batches.
+    for ((faults, bad, rule), on_top) in [0, 3, 6].into_iter().flat_map(|on_top| cases.map(|case| (case, on_top))) {
+        let mut blocks = blocks(faults);
+        let last = blocks.last().unwrap().header;
+        blocks.extend(branch_on(&params(), &last, Height::new(BLOCKS + 1), on_top, 0));
+
         let (mut chain, outcome) = close_the_gap(&blocks);
         assert_eq!(outcome.rejected.len(), 1, "{faults:?}");
         assert_eq!(outcome.rejected[0].hash, blocks[bad as usize].hash(), "{faults:?}");
