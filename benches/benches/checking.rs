@@ -30,7 +30,7 @@ fn schnorr_verify_with_key_parsing(bencher: Bencher<'_, '_>) {
 }
 
 /// The same for many signatures together. Compare the items per second.
-#[divan::bench(args = [16, 64, 512, 2048])]
+#[divan::bench(args = [16, 64, 512, 1024, 2048, 3072, 6144])]
 fn schnorr_verify_together(bencher: Bencher<'_, '_>, count: u32) {
     let mut batch = SignatureBatch::default();
     for number in 0..count {

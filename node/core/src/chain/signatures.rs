@@ -16,7 +16,6 @@
 //!
 //! That the tip is the best header is not enough: this is so after every start, until a peer answers.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use tally_primitives::batch::SignatureBatch;
@@ -102,9 +101,9 @@ pub(super) struct FirstSync {
 }
 
 impl Chain {
-    /// The verifier for a block that is being connected; `None` if only libsecp256k1 may verify it.
-    pub(super) fn batch_verifier(&self, id: EntryId) -> Option<Arc<Verifier>> {
-        (self.uses_batches() && self.is_buried(id)).then(|| Arc::clone(&self.verifier))
+    /// Whether a batch may accept the signatures of a block that is being connected.
+    pub(super) fn may_batch(&self, id: EntryId) -> bool {
+        self.uses_batches() && self.is_buried(id)
     }
 
     pub(crate) fn uses_batches(&self) -> bool {

@@ -135,12 +135,15 @@ impl Chain {
     }
 }
 
-/// Inputs handed to another thread at a time. The more there are, the less each signature costs. So a batch is as large as
-/// it can be while every processor has one.
+/// Inputs of a batch. The more there are, the less each signature costs. So a batch spans blocks, and is as large as it
+/// can be while every processor has one. The largest takes about 6 MB while it is verified.
 const MIN_BATCH_INPUTS: usize = 512;
-const MAX_BATCH_INPUTS: usize = 2048;
+const MAX_BATCH_INPUTS: usize = 6_144;
 
-/// The same without batches. Size gains nothing then, and small parts keep all processors busy to the end.
+/// Inputs that are collected before their batches begin, unless the window ends first.
+const COLLECTED_INPUTS: usize = 5_000;
+
+/// Inputs that a thread gets at a time without batches. Small parts keep all processors busy to the end.
 const PART_INPUTS: usize = 64;
 
 /// Fewer inputs are checked on the spot: a block whose payments are known, or a small one.
@@ -159,7 +162,11 @@ pub struct Unchecked {
 
 impl Unchecked {
     pub fn inputs(&self) -> usize {
-        self.places.iter().map(|place| spent_at(&self.undo, *place).len()).sum()
+        self.inputs_at(&self.places)
+    }
+
+    fn inputs_at(&self, places: &[usize]) -> usize {
+        places.iter().map(|place| spent_at(&self.undo, *place).len()).sum()
     }
 
     fn check(&self, places: &[usize], verify: &mut Verify<'_>) -> Result<(), (usize, RuleError)> {
@@ -174,79 +181,147 @@ impl Unchecked {
 
     /// Splits the places into parts of about this many inputs.
     pub fn parts(&self, part_inputs: usize) -> Vec<Vec<usize>> {
-        let mut parts = Vec::new();
-        let mut part = Vec::new();
-        let mut inputs = 0;
-        for place in &self.places {
-            part.push(*place);
-            inputs += spent_at(&self.undo, *place).len();
-            if inputs >= part_inputs {
-                parts.push(std::mem::take(&mut part));
-                inputs = 0;
-            }
-        }
-        if !part.is_empty() {
-            parts.push(part);
-        }
-        parts
+        group_by_inputs(self.places.iter().copied(), |place| spent_at(&self.undo, *place).len(), part_inputs)
     }
 }
 
-/// The first error of several blocks: the block's number in the window, the transaction's place, and the rule.
+/// A few transactions of the `number`th block of a window.
+struct Part {
+    number: usize,
+    unchecked: Arc<Unchecked>,
+    places: Vec<usize>,
+}
+
+impl Part {
+    fn all_of(number: usize, unchecked: Unchecked) -> Vec<Part> {
+        let unchecked = Arc::new(unchecked);
+        let part = |places| Part { number, unchecked: Arc::clone(&unchecked), places };
+        unchecked.parts(PART_INPUTS).into_iter().map(part).collect()
+    }
+
+    fn inputs(&self) -> usize {
+        self.unchecked.inputs_at(&self.places)
+    }
+
+    fn check(&self, verify: &mut Verify<'_>) -> Result<(), BadWitness> {
+        let verdict = self.unchecked.check(&self.places, verify);
+        verdict.map_err(|(place, error)| BadWitness { number: self.number, place, error })
+    }
+}
+
+/// Parts of several blocks that wait for their batches, in the order of the chain.
+#[derive(Default)]
+struct Collected {
+    parts: Vec<Part>,
+    inputs: usize,
+}
+
+impl Collected {
+    fn add(&mut self, parts: Vec<Part>) {
+        self.inputs += parts.iter().map(Part::inputs).sum::<usize>();
+        self.parts.extend(parts);
+    }
+
+    /// While inputs are collected, only the connecting thread and the store work. That is enough for two processors.
+    /// More would lose more by waiting than larger batches save.
+    fn is_enough_for(&self, threads: usize) -> bool {
+        self.inputs >= if threads <= 2 { COLLECTED_INPUTS } else { MIN_BATCH_INPUTS }
+    }
+
+    /// Divides everything evenly among the threads.
+    fn take_batches(&mut self, threads: usize) -> Vec<Vec<Part>> {
+        let Collected { parts, inputs } = std::mem::take(self);
+        let share = inputs.div_ceil(threads).clamp(MIN_BATCH_INPUTS, MAX_BATCH_INPUTS);
+        group_by_inputs(parts, Part::inputs, share)
+    }
+}
+
+/// Splits items into consecutive groups. Each but the last has just reached `group_inputs`.
+fn group_by_inputs<T>(
+    items: impl IntoIterator<Item = T>,
+    inputs_of: impl Fn(&T) -> usize,
+    group_inputs: usize,
+) -> Vec<Vec<T>> {
+    let mut groups = Vec::new();
+    let mut group = Vec::new();
+    let mut inputs = 0;
+    for item in items {
+        inputs += inputs_of(&item);
+        group.push(item);
+        if inputs >= group_inputs {
+            groups.push(std::mem::take(&mut group));
+            inputs = 0;
+        }
+    }
+    if !group.is_empty() {
+        groups.push(group);
+    }
+    groups
+}
+
+#[derive(Debug, PartialEq)]
+struct BadWitness {
+    /// Of the block in its window.
+    number: usize,
+    /// Of the transaction in its block.
+    place: usize,
+    error: RuleError,
+}
+
+/// The first error of several blocks.
 #[derive(Debug, Default)]
 pub struct Verdicts {
-    first: Mutex<Option<(usize, usize, RuleError)>>,
+    first: Mutex<Option<BadWitness>>,
 }
 
 impl Verdicts {
-    /// Has the witnesses of the `number`th block checked: on other threads, or here if they are few. With a
-    /// `verifier`, they go into batches.
-    pub fn check<'scope>(
-        &'scope self,
-        scope: &Scope<'scope>,
-        number: usize,
-        unchecked: Unchecked,
-        verifier: Option<Arc<Verifier>>,
-    ) {
-        if unchecked.inputs() < PARALLEL_FROM {
-            self.check_places(number, &unchecked, &unchecked.places, verifier.as_deref());
-            return;
-        }
-
-        let share = unchecked.inputs().div_ceil(rayon::current_num_threads());
-        let inputs = if verifier.is_some() { share.clamp(MIN_BATCH_INPUTS, MAX_BATCH_INPUTS) } else { PART_INPUTS };
-        let unchecked = Arc::new(unchecked);
-        for part in unchecked.parts(inputs) {
-            let unchecked = Arc::clone(&unchecked);
-            let verifier = verifier.clone();
-            scope.spawn(move |_| self.check_places(number, &unchecked, &part, verifier.as_deref()));
+    /// Has each part checked by libsecp256k1.
+    fn check_singly<'scope>(&'scope self, scope: &Scope<'scope>, parts: Vec<Part>) {
+        for part in parts {
+            self.start(scope, vec![part], None);
         }
     }
 
-    fn check_places(&self, number: usize, unchecked: &Unchecked, places: &[usize], verifier: Option<&Verifier>) {
-        if places.first().is_none_or(|first| self.has_error_before(number, *first)) {
+    fn check_batches<'scope>(&'scope self, scope: &Scope<'scope>, batches: Vec<Vec<Part>>, verifier: &'scope Verifier) {
+        for batch in batches {
+            self.start(scope, batch, Some(verifier));
+        }
+    }
+
+    /// Checks on another thread, or here if the inputs are few.
+    fn start<'scope>(&'scope self, scope: &Scope<'scope>, parts: Vec<Part>, verifier: Option<&'scope Verifier>) {
+        if parts.iter().map(Part::inputs).sum::<usize>() < PARALLEL_FROM {
+            self.check(&parts, verifier);
+        } else {
+            scope.spawn(move |_| self.check(&parts, verifier));
+        }
+    }
+
+    fn check(&self, parts: &[Part], verifier: Option<&Verifier>) {
+        if parts.first().is_none_or(|first| self.has_error_before(first)) {
             return;
         }
 
+        let check_all = |verify: &mut Verify<'_>| parts.iter().try_for_each(|part| part.check(verify));
         let verdict = match verifier {
-            Some(verifier) => verifier.run(|verify| unchecked.check(places, verify)),
-            None => unchecked.check(places, &mut Verify::Now),
+            Some(verifier) => verifier.run(check_all),
+            None => check_all(&mut Verify::Now),
         };
-        if let Err((place, error)) = verdict {
-            self.note(number, place, error);
+        if let Err(bad) = verdict {
+            self.note(bad);
         }
     }
 
-    /// Whether an earlier error is known, after which this transaction and later ones do not matter.
-    fn has_error_before(&self, number: usize, place: usize) -> bool {
-        let first = lock(&self.first);
-        first.as_ref().is_some_and(|(block, at, _)| (*block, *at) < (number, place))
+    /// Whether an earlier error is known, after which this part and later ones do not matter.
+    fn has_error_before(&self, part: &Part) -> bool {
+        let place = part.places.first().copied().unwrap_or(0);
+        lock(&self.first).as_ref().is_some_and(|first| (first.number, first.place) < (part.number, place))
     }
 
-    fn note(&self, number: usize, place: usize, error: RuleError) {
+    fn note(&self, bad: BadWitness) {
         let mut first = lock(&self.first);
-        if first.as_ref().is_none_or(|(block, at, _)| (number, place) < (*block, *at)) {
-            *first = Some((number, place, error));
+        if first.as_ref().is_none_or(|first| (bad.number, bad.place) < (first.number, first.place)) {
+            *first = Some(bad);
         }
     }
 
@@ -256,7 +331,7 @@ impl Verdicts {
 
     pub fn into_first(self) -> Option<(usize, RuleError)> {
         let first = self.first.into_inner().unwrap_or_else(PoisonError::into_inner);
-        first.map(|(number, _, error)| (number, error))
+        first.map(|bad| (bad.number, bad.error))
     }
 }
 
@@ -361,7 +436,10 @@ impl Chain {
         let verdicts = Verdicts::default();
         let mut window = Window::default();
         let mut fault = None;
+        let verifier = Arc::clone(&self.verifier);
+        let threads = rayon::current_num_threads();
         rayon::in_place_scope(|scope| {
+            let mut collected = Collected::default();
             while fault.is_none()
                 && !verdicts.is_bad()
                 && let Some(id) = self.next_in_window(&window, target)
@@ -369,14 +447,25 @@ impl Chain {
                 match self.connect_next(id, &window) {
                     Ok(Some((step, unchecked))) => {
                         window.inputs += unchecked.inputs();
-                        verdicts.check(scope, window.steps.len(), unchecked, self.batch_verifier(id));
+                        let parts = Part::all_of(window.steps.len(), unchecked);
+                        if self.may_batch(id) {
+                            collected.add(parts);
+                        } else {
+                            verdicts.check_singly(scope, parts);
+                        }
                         window.steps.push(step);
                     }
                     Ok(None) => break,
                     Err(error) => fault = Some((id, error)),
                 }
+                if collected.is_enough_for(threads) {
+                    verdicts.check_batches(scope, collected.take_batches(threads), &verifier);
+                }
             }
+            // Also after a fault: one of these blocks may be bad too, and comes first.
+            verdicts.check_batches(scope, collected.take_batches(threads), &verifier);
         });
+
         let mut steps = window.steps;
         if let Some((first_bad, error)) = verdicts.into_first() {
             fault = steps.get(first_bad).map(|step| (step.id, ConnectError::Rule(error)));
