@@ -68,6 +68,21 @@ fn our_node_is_measured_without_core() {
 }
 
 #[test]
+fn queries_compare_two_engines() {
+    let size = ["--rows=queries", "--pairs=1", "--inputs=30", "--payments=2", "--json"];
+    let output = against_core("--against-engine=redb", "", &size);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+
+    let lines = String::from_utf8(output.stdout).unwrap();
+    let figures: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    assert!(figures.iter().any(|figure| figure["figure"] == "history of a miner, µs"), "{lines}");
+    for figure in figures {
+        assert_eq!(figure["more_is_better"], false, "{figure}");
+        assert!(figure["median_ratio"].as_f64().unwrap() > 0.0, "{figure}");
+    }
+}
+
+#[test]
 fn other_programs_are_refused() {
     let cases =
         [("/nowhere/bitcoind", "/nowhere/bitcoind is not a program"), ("false", "is not Bitcoin Core's bitcoind")];
