@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tally_node_core::chain::ChainError;
+use tally_node_core::chain::signatures::Verification;
 use tally_node_core::chain::store::StoreError;
 use tally_node_core::node::discovery::buckets::Secret;
 use tally_node_core::node::discovery::outbound::FindingConfig;
@@ -115,7 +116,7 @@ async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) ->
         }
         Err(DriverError::Halted { state: Some(node), reason, cause }) => {
             let miner_limit = miner.map(|miner| miner.read().limit);
-            *lock(&process.survivors) = Survivors { node, miner_limit };
+            *lock(&process.survivors) = Survivors { node, miner_limit, has_halted: true };
             Ok(match cause {
                 HaltCause::Damaged => Ended::Damaged { reason },
                 HaltCause::Refused => Ended::Unexplained { reason },
@@ -142,6 +143,7 @@ async fn make_node(
         let (last_run, replaceable) = LastRun::read(location.data_dir(), location.params.genesis_hash());
         let rules = serde_json::to_string(&location.params.deployments).unwrap_or_default();
         let rules_file = location.data_dir().join(RULES_FILE);
+        let has_halted = lock(&process.survivors).has_halted;
         let node_config = NodeConfig {
             listen_port,
             transport_services,
@@ -155,6 +157,7 @@ async fn make_node(
             },
             lacks_history: store.lacks_history(),
             block_filters: store.filters().is_some(),
+            verification: if has_halted { Verification::OneByOne } else { usual.verification },
             ..usual
         };
         let seed = u64::from_le_bytes(random_bytes()?);
