@@ -363,7 +363,10 @@ impl ChainStore for Store {
 
     fn audit(&self) -> Result<()> {
         // The check reads the index, which must have all changes first.
-        self.settle();
+        if !self.settle() {
+            let reason = format!("it has stopped {}", index::UNEXPLAINED);
+            return Err(StoreError::Io { action: "check the coins".to_owned(), reason });
+        }
         self.check_coins().map(drop)
     }
 }
