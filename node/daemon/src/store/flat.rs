@@ -241,14 +241,12 @@ impl FlatFiles {
     pub fn adopt(&self, directory: &Path) -> Result<()> {
         let others = Self::open(directory, self.kind, Position::default(), self.file_limit);
         let mut next = self.numbers()?.last().map_or(0, |last| last.saturating_add(1));
-        let mut outcome = Ok(());
         for number in others.numbers()? {
-            match move_into(&self.directory, &self.kind.file_name(next), &others.path(number)) {
-                Ok(()) => next = next.saturating_add(1),
-                Err(source) => outcome = outcome.and(Err(others.io("moving", number, source))),
-            }
+            let moved = move_into(&self.directory, &self.kind.file_name(next), &others.path(number));
+            moved.map_err(|source| others.io("moving", number, source))?;
+            next = next.saturating_add(1);
         }
-        outcome
+        Ok(())
     }
 
     /// Deletes one file, which nothing must refer to any more.

@@ -241,16 +241,22 @@ fn blocks_since_the_verdict_stay() {
     assert_is_complete(&loaded);
 }
 
-/// Peers may have the later blocks, and the verified history is worth more.
+/// No peer may have the later blocks.
 #[test]
-fn a_node_starts_without_blocks_it_cannot_move() {
+fn a_node_keeps_blocks_that_it_cannot_move() {
     let place = Place::new(&params());
     let (full, loaded) = verified(&place, &[]);
+    let tip = loaded.tip();
     full.kill();
     assert_eq!(loaded.stop(), Some(0));
-    let loaded = TestNode::start_with(&place, "loaded", &[], &[(FAILPOINTS, "flat.move=full")]);
+
+    let mut loaded = TestNode::spawn_with(&place, "loaded", &[], &[(FAILPOINTS, "flat.move=full")]);
+    assert_eq!(loaded.wait(), Some(1));
+    assert!(loaded.log().contains("nothing is lost"), "{}", loaded.log());
+
+    let loaded = place.start("loaded", &[]);
     assert_is_complete(&loaded);
-    assert!(loaded.log().contains("cannot move some blocks"), "{}", loaded.log());
+    wait_for_tip(&[&loaded], tip);
 }
 
 /// A snapshot's coins cannot be recovered from block files. The history verified so far is better than nothing.

@@ -301,9 +301,7 @@ pub fn take_over(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Re
     let (blocks, old_blocks) = (second.data_dir().join(BLOCKS), data_dir.join(BLOCKS));
     if blocks.exists() && old_blocks.exists() {
         let blocks = FlatFiles::open(&blocks, Kind::Block, Position::default(), FILE_SIZE_LIMIT);
-        if let Err(error) = blocks.adopt(&old_blocks) {
-            tracing::warn!(%error, "cannot move some blocks to the verified store; the node asks its peers for them");
-        }
+        blocks.adopt(&old_blocks).map_err(OpenError::from)?;
     }
     let moved = move_parts(second.data_dir(), data_dir).and_then(|()| std::fs::remove_dir_all(second.data_dir()));
     moved.map_err(|error| {

@@ -44,7 +44,10 @@ impl Journal {
         let mut replayed = Replayed { writes: IndexBatch::default(), ahead: None };
         let mut rest = bytes.as_slice();
         let mut whole = 0;
-        while let Some((of, writes, behind)) = split_frame(rest) {
+        while let Some((content, behind)) = split_frame(rest) {
+            // The checksum is right, so this is neither torn nor damaged.
+            let unknown = || io::Error::new(io::ErrorKind::Unsupported, "a newer program has written it");
+            let (of, writes) = decode_frame(content).ok_or_else(unknown)?;
             match of.cmp(&epoch) {
                 cmp::Ordering::Less => {}
                 cmp::Ordering::Equal => replayed.writes.append(&writes),
@@ -101,20 +104,22 @@ fn checksum(length: &[u8], content: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(length), content)
 }
 
-/// The epoch and the writes of the first frame, and the rest; `None` if the frame is incomplete.
-fn split_frame(bytes: &[u8]) -> Option<(u64, IndexBatch, &[u8])> {
+/// The content of the first frame, and the rest; `None` if the frame is incomplete.
+fn split_frame(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (length, rest) = bytes.split_first_chunk::<4>()?;
     let (sum, rest) = rest.split_first_chunk::<4>()?;
     let (content, behind) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
-    if checksum(length, content) != u32::from_le_bytes(*sum) {
-        return None;
-    }
+    (checksum(length, content) == u32::from_le_bytes(*sum)).then_some((content, behind))
+}
+
+/// The epoch and the writes of a frame.
+fn decode_frame(content: &[u8]) -> Option<(u64, IndexBatch)> {
     let (epoch, mut content) = content.split_first_chunk::<EPOCH_SIZE>()?;
     let mut writes = IndexBatch::default();
     while !content.is_empty() {
         content = split_write(content, &mut writes)?;
     }
-    Some((u64::from_le_bytes(*epoch), writes, behind))
+    Some((u64::from_le_bytes(*epoch), writes))
 }
 
 /// Adds the first write to `writes`. Returns the rest.

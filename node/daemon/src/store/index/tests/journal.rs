@@ -118,3 +118,19 @@ fn a_flipped_bit_never_gives_half_a_commit() {
         bytes[bit / 8] ^= 1 << (bit % 8);
     }
 }
+
+#[test]
+fn a_commit_to_an_unknown_table_is_refused_and_kept() {
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().join("journal");
+    Journal::open(&path, 0).unwrap().0.append(0, &put(Table::Coins, &[1], &[2])).unwrap();
+
+    let mut bytes = std::fs::read(&path).unwrap();
+    bytes[16] = 200;
+    let sum = crc32c::crc32c_append(crc32c::crc32c(&bytes[..4]), &bytes[8..]);
+    bytes[4..8].copy_from_slice(&sum.to_le_bytes());
+    std::fs::write(&path, &bytes).unwrap();
+
+    assert_eq!(Journal::open(&path, 0).err().unwrap().to_string(), "a newer program has written it");
+    assert_eq!(std::fs::read(&path).unwrap(), bytes);
+}
