@@ -195,6 +195,7 @@ impl From<OpenError> for CommandError {
             OpenError::Store(error) => error.into(),
             OpenError::EngineFails { .. } => failure.with_hint(NOT_DAMAGE),
             OpenError::NoWorkingDirectory { .. } => failure.with_hint("nothing is lost: change to a directory that exists, and try again"),
+            OpenError::Migration { .. } => failure.with_hint(REFUSED),
             OpenError::NewerIndex { .. } => failure.with_hint("nothing is lost: use the newer program that wrote it, or give another --data-dir"),
             OpenError::NoDirectorySync { .. } => failure.with_hint(
                 "nothing is lost: move the directory from this shared folder to a local drive, or begin a new one with --index-engine redb",

@@ -29,7 +29,7 @@ const IS_ACTIVE: bool = cfg!(any(debug_assertions, feature = "failpoints"));
 pub const VARIABLE: &str = "TALLY_FAILPOINTS";
 
 /// All points, so that tests can choose from them.
-pub const NAMES: [&str; 29] = [
+pub const NAMES: [&str; 32] = [
     "blocks.append.before",
     "blocks.append.half",
     "blocks.append.after",
@@ -56,6 +56,9 @@ pub const NAMES: [&str; 29] = [
     "rebuild.removed",
     "rebuild.scanned",
     "rebuild.connect",
+    "migrate.copied",
+    "migrate.moved",
+    "migrate.switched",
     "file.write",
     "file.rename",
     "file.renamed",

@@ -17,10 +17,10 @@ use tally_rpc::node_file::NODE_FILE;
 use tally_rpc::token::TOKEN_KEY_FILE;
 use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 
-use super::filters;
 use super::flat::{FlatError, FlatFiles, Kind, Position};
 use super::index::Engine;
 use super::open::{OpenError, StoreConfig};
+use super::{filters, migrate};
 use crate::machine::{ADDRESSES_FILE, BANS_FILE, FEES_FILE, KEY_FILE, MEMPOOL_FILE, is_refusal};
 
 pub const INDEX_DIRECTORY: &str = "index";
@@ -31,7 +31,7 @@ pub const GENESIS_FILE: &str = "genesis";
 /// Marks the index as damaged, with the reason: the next start rebuilds it.
 pub const REBUILD_FILE: &str = "rebuild-index";
 
-/// Makes the directories, takes the lock, and checks that the directory belongs to this chain.
+/// Makes the directories, takes the lock, finishes an interrupted migration, and checks that the directory belongs to this chain.
 pub fn prepare(config: &StoreConfig) -> Result<FileLock, OpenError> {
     refuse_foreign_files(&config.directory)?;
     let path = config.directory.clone();
@@ -41,6 +41,7 @@ pub fn prepare(config: &StoreConfig) -> Result<FileLock, OpenError> {
         source,
     })?;
     let lock = lock_directory(&config.directory)?;
+    migrate::finish(&config.directory)?;
     // Without it, only a warning is lost that may never be needed.
     let _ = disks::remember(&config.directory);
     let path = config.directory.join(GENESIS_FILE);
@@ -111,14 +112,18 @@ pub const SET_ASIDE_DIRECTORY: &str = "set-aside";
 /// Directory of a new index that shows whether the engine works. It exists only for a moment.
 pub const TRIAL_DIRECTORY: &str = "trial-index";
 
+/// Directory of the old and the new index while one is converted into the other.
+pub const MIGRATION_DIRECTORY: &str = "migrating-index";
+
 /// Names that a node replaces or removes in its data directory.
-const NAMES: [&str; 14] = [
+const NAMES: [&str; 15] = [
     GENESIS_FILE,
     INDEX_DIRECTORY,
     REBUILD_FILE,
     filters::DIRECTORY,
     SECOND_DIRECTORY,
     TRIAL_DIRECTORY,
+    MIGRATION_DIRECTORY,
     LOCK_FILE,
     COOKIE_FILE,
     NODE_FILE,
@@ -358,9 +363,11 @@ impl Shadow {
         let growing = newest_files(&blocks).map_err(failed(&blocks))?;
         copy_tree(&blocks, &shadow.copy.join(BLOCKS_DIRECTORY), &|path| !growing.iter().any(|file| file == path))
             .map_err(failed(&blocks))?;
-        let index = directory.join(INDEX_DIRECTORY);
         let is_table = |path: &Path| path.parent().is_some_and(|parent| parent.ends_with(TABLES_DIRECTORY));
-        copy_tree(&index, &shadow.copy.join(INDEX_DIRECTORY), &is_table).map_err(failed(&index))?;
+        for name in [INDEX_DIRECTORY, MIGRATION_DIRECTORY] {
+            let index = directory.join(name);
+            copy_tree(&index, &shadow.copy.join(name), &is_table).map_err(failed(&index))?;
+        }
         Ok(shadow)
     }
 

@@ -237,7 +237,6 @@ impl FlatFiles {
 
     /// Moves the files of the same kind from another directory to the end of these files. The next time that the store
     /// is opened, it finds their records.
-    /// If a file cannot be moved, the others are moved all the same.
     pub fn adopt(&self, directory: &Path) -> Result<()> {
         let others = Self::open(directory, self.kind, Position::default(), self.file_limit);
         let mut next = self.numbers()?.last().map_or(0, |last| last.saturating_add(1));

@@ -15,6 +15,7 @@ pub mod filters;
 pub mod flat;
 pub mod holdings;
 pub mod index;
+mod migrate;
 pub mod open;
 pub mod prune;
 pub mod query;
@@ -31,7 +32,6 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError, RwLock};
 
-use serde::de::DeserializeOwned;
 use tally_node_core::chain::filters::FilterRecord;
 use tally_node_core::chain::signatures::Verification;
 use tally_node_core::chain::store::{BlockUndo, ChainStore, CoinStats, IndexRecord, StoreError};
@@ -49,7 +49,7 @@ use damage::DamageReports;
 use filters::Filters;
 use flat::{FlatError, FlatFiles, Kind, MAX_PAYLOAD_SIZE, Place};
 use index::{IndexStore, Range, Table, end_of};
-use records::Meta;
+use records::{Content, Meta, TagKey};
 use writer::Progress;
 
 pub use damage::StoreWatch;
@@ -71,6 +71,7 @@ pub struct Store {
 struct Inner {
     directory: PathBuf,
     index: Box<dyn IndexStore>,
+    tag_key: TagKey,
     blocks: FlatFiles,
     undo: FlatFiles,
     /// Write-locked while the index changes, so that a reader of several records sees one state.
@@ -174,7 +175,7 @@ impl Inner {
         }
     }
 
-    fn read<T: DeserializeOwned>(&self, table: Table, key: &[u8]) -> Result<Option<T>> {
+    fn read<T: Content>(&self, table: Table, key: &[u8]) -> Result<Option<T>> {
         records::read(self.index.as_ref(), table, key)
     }
 
@@ -242,7 +243,7 @@ impl Inner {
     }
 
     /// Visits the decoded records of a range as long as `visit` returns true.
-    fn walk<T: DeserializeOwned>(
+    fn walk<T: Content>(
         &self,
         table: Table,
         range: Range<'_>,
@@ -257,7 +258,7 @@ impl Inner {
     }
 
     /// Visits all decoded records of a table whose keys begin with `prefix`.
-    fn for_each<T: DeserializeOwned>(
+    fn for_each<T: Content>(
         &self,
         table: Table,
         prefix: &[u8],

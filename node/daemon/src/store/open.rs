@@ -1,6 +1,6 @@
 //! Opens a data directory after any end of the last process.
 //!
-//! The index is dropped and rebuilt from the flat files if it is missing, damaged, unfinished, of an older version,
+//! The index is dropped and rebuilt from the flat files if it is missing, damaged, unfinished, older than any release,
 //! ahead of the files, or marked as damaged by an earlier process. After any other failure it may be sound: then it
 //! stays, and the directory does not open. [`evidence`] decides the doubtful cases. An index that the files cannot
 //! replace is kept (`set_aside`).
@@ -10,7 +10,6 @@
 //! stored but not connected. [`Store::catch_up`] connects them.
 
 pub mod evidence;
-mod version;
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -29,14 +28,14 @@ use tally_process::files::FileLock;
 use tally_process::system::sync_directory;
 
 use self::evidence::confirmed;
-use self::version::Version;
 use super::directory::{
     BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, LockError, REBUILD_FILE, block_files, genesis_text, has_blocks,
     is_pruned, is_unused, prepare, read_if_there, remove_if_there,
 };
 use super::flat::{FILE_SIZE_LIMIT, FlatError, FlatFiles, Found, Kind, Place, ScanReport};
 use super::index::{Engine, IndexBatch, IndexError, IndexStore, MemoryIndex, Table};
-use super::records::{self, INDEX_VERSION, META_KEY, Meta, Rebuilding};
+use super::migrate::{OLD_VERSION, migrate};
+use super::records::{self, INDEX_VERSION, META_KEY, Meta, Rebuilding, TagKey, Version};
 use super::set_aside::keep_if_irreplaceable;
 use super::writer::{DELAY, StoreWriter};
 use super::{Inner, Result, Store};
@@ -115,6 +114,8 @@ pub enum OpenError {
     EngineFails { engine: Engine, source: IndexError },
     #[error("the index in {} has version {version}, but this program reads only versions up to {INDEX_VERSION}", directory.display())]
     NewerIndex { directory: PathBuf, version: u32 },
+    #[error("cannot convert the index in {} to its new format: {reason}", directory.display())]
+    Migration { directory: PathBuf, reason: String },
     #[error(transparent)]
     Index(#[from] IndexError),
     #[error(transparent)]
@@ -185,7 +186,7 @@ fn open_index(config: &StoreConfig) -> Result<(Box<dyn IndexStore>, Meta), Unusa
     let meta = records::read::<Meta>(index.as_ref(), Table::Meta, META_KEY).map_err(OpenError::Store)?;
     match meta {
         None => Err(Unusable::Empty),
-        Some(meta) if meta.version != INDEX_VERSION => {
+        Some(meta) if meta.version < OLD_VERSION => {
             Err(Unusable::Bad("it was written by another version of the program".to_owned()))
         }
         Some(meta) if meta.genesis != config.genesis => {
@@ -272,9 +273,14 @@ fn open_as_left(config: &StoreConfig, lock: &Arc<FileLock>) -> Result<Opened, Un
     }
     let (index, meta) = match open_index(config) {
         Err(Unusable::Empty | Unusable::Bad(_)) if is_unused(config)? => return Err(Unusable::HalfMade),
+        Ok((old, meta)) if meta.version == OLD_VERSION => {
+            migrate(config, find_engine(&config.directory.join(INDEX_DIRECTORY))?, old)?;
+            open_index(config)?
+        }
         opened => opened?,
     };
-    let store = Store::assemble(config, index, lock, meta);
+    let tag_key = TagKey::of_index(index.as_ref()).map_err(OpenError::Store)?;
+    let store = Store::assemble(config, index, tag_key, lock, meta);
     match store.recover() {
         Ok(recovered) => Ok(Opened { store, rebuild: None, interrupted: false, recovered }),
         Err(StoreError::Damaged { what }) => Err(Unusable::Bad(what)),
@@ -341,11 +347,17 @@ impl Store {
     /// Opens a store whose index is in memory, for tests. The flat files are in `config.directory`.
     pub fn open_with_memory_index(config: &StoreConfig) -> Result<Self, OpenError> {
         let lock = Arc::new(prepare(config)?);
-        Ok(Self::assemble(config, Box::new(MemoryIndex::default()), &lock, new_meta(config, Rebuilding::No)))
+        Ok(Self::assemble(
+            config,
+            Box::new(MemoryIndex::default()),
+            TagKey::random()?,
+            &lock,
+            new_meta(config, Rebuilding::No),
+        ))
     }
 
     /// The reason why [`Store::open`] would drop the index, if it would. This changes nothing, except that it may
-    /// remove a torn record at the end of the files.
+    /// convert an old index, or remove a torn record at the end of the files.
     pub fn inspect(config: &StoreConfig) -> Result<Option<String>, OpenError> {
         let lock = Arc::new(prepare(config)?);
         problem_of(config, confirmed(config, || open_as_left(config, &lock)))
@@ -449,18 +461,25 @@ impl Store {
         check_drive(config, engine)?;
 
         let index = engine.open(&path, config.engine_cache_bytes).map_err(StoreError::from)?;
-        let store = Self::assemble(config, index, lock, new_meta(config, rebuilding));
+        let store = Self::assemble(config, index, TagKey::random()?, lock, new_meta(config, rebuilding));
 
         // Before the first block: beside blocks, an index without a description has lost it.
         store.inner.commit(IndexBatch::default(), store.meta())?;
         Ok(store)
     }
 
-    fn assemble(config: &StoreConfig, index: Box<dyn IndexStore>, lock: &Arc<FileLock>, meta: Meta) -> Self {
+    fn assemble(
+        config: &StoreConfig,
+        index: Box<dyn IndexStore>,
+        tag_key: TagKey,
+        lock: &Arc<FileLock>,
+        meta: Meta,
+    ) -> Self {
         let blocks = config.directory.join(BLOCKS_DIRECTORY);
         let inner = Inner {
             directory: config.directory.clone(),
             index,
+            tag_key,
             blocks: FlatFiles::open(&blocks, Kind::Block, meta.blocks_end, config.file_limit),
             undo: FlatFiles::open(&blocks, Kind::Undo, meta.undo_end, config.file_limit),
             meta: RwLock::new(meta),

@@ -9,7 +9,7 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height};
 
 use super::index::{Range, Table, end_of};
-use super::records::{self, HistoryRow, Meta, TransactionPlace};
+use super::records::{self, HistoryRow, LockTag, Meta, TransactionPlace};
 use super::{Inner, Result, Store, damaged};
 
 /// What transactions did to a lock, with their places in the chain.
@@ -110,18 +110,19 @@ impl View<'_> {
         after: Option<&OutPoint>,
         max: usize,
     ) -> Result<(Vec<(OutPoint, Coin)>, bool)> {
-        let from = after.map(|outpoint| records::unspent_key(lock, outpoint));
-        let from = from.as_ref().map_or(lock.as_bytes().as_slice(), |key| key);
-        let end = end_of(lock.as_bytes());
-        let range = Range { from, to: end.as_deref(), backwards: false };
-        self.unspent_in(range, after, max)
+        let tag = self.tag(lock);
+        let from = after.map(|outpoint| records::unspent_key(tag, outpoint));
+        let from = from.as_ref().map_or(tag.as_bytes(), |key| key);
+        let end = end_of(tag.as_bytes());
+        self.unspent_in(lock, Range { from, to: end.as_deref(), backwards: false }, after, max)
     }
 
     /// Whether a lock has more than `max` unspent coins. This is much faster than reading them.
     pub(super) fn has_more_unspent(&self, lock: &LockHash, max: usize) -> Result<bool> {
-        let end = end_of(lock.as_bytes());
+        let tag = self.tag(lock);
+        let end = end_of(tag.as_bytes());
         let mut count = 0;
-        self.inner.walk(Table::Unspent, Range::of_prefix(lock.as_bytes(), &end), |_, (): ()| {
+        self.inner.walk(Table::Unspent, Range::of_prefix(tag.as_bytes(), &end), |_, (): ()| {
             count += 1;
             Ok(count <= max)
         })?;
@@ -130,21 +131,23 @@ impl View<'_> {
 
     /// At most `max` unspent coins that one transaction paid to a lock.
     pub(super) fn unspent_of(&self, lock: &LockHash, txid: Txid, max: usize) -> Result<Vec<(OutPoint, Coin)>> {
-        let from = records::unspent_key(lock, &OutPoint { txid, index: 0 });
-        let to = records::unspent_key(lock, &OutPoint { txid, index: u32::MAX });
-        let (coins, _) = self.unspent_in(Range { from: &from, to: Some(&to), backwards: false }, None, max)?;
+        let tag = self.tag(lock);
+        let from = records::unspent_key(tag, &OutPoint { txid, index: 0 });
+        let to = records::unspent_key(tag, &OutPoint { txid, index: u32::MAX });
+        let (coins, _) = self.unspent_in(lock, Range { from: &from, to: Some(&to), backwards: false }, None, max)?;
         Ok(coins)
     }
 
     fn unspent_in(
         &self,
+        lock: &LockHash,
         range: Range<'_>,
         after: Option<&OutPoint>,
         max: usize,
     ) -> Result<(Vec<(OutPoint, Coin)>, bool)> {
         let mut outpoints = Vec::new();
         self.inner.walk(Table::Unspent, range, |key, (): ()| {
-            let outpoint = key.get(32..).and_then(records::outpoint_of);
+            let outpoint = key.get(LockTag::SIZE..).and_then(records::outpoint_of);
             let outpoint = outpoint.ok_or_else(|| odd_key(Table::Unspent, key))?;
             if after != Some(&outpoint) {
                 outpoints.push(outpoint);
@@ -156,7 +159,11 @@ impl View<'_> {
         let mut coins = Vec::with_capacity(outpoints.len());
         for outpoint in outpoints {
             let missing = || damaged(&format!("the coin {outpoint} has a row by lock, but is missing"));
-            coins.push((outpoint, self.coin(&outpoint)?.ok_or_else(missing)?));
+            let coin = self.coin(&outpoint)?.ok_or_else(missing)?;
+            // Another lock may have the same tag.
+            if coin.output.lock == *lock {
+                coins.push((outpoint, coin));
+            }
         }
         Ok((coins, more))
     }
@@ -178,7 +185,8 @@ impl View<'_> {
     /// The history of a lock in the blocks of `heights`, oldest first, and whether there is more. Returns `max` rows,
     /// and the rest of the last block.
     pub fn history(&self, lock: &LockHash, heights: RangeInclusive<Height>, max: usize) -> Result<(Rows, bool)> {
-        let key = |height, position| records::history_key(lock, TransactionPlace { height, position });
+        let tag = self.tag(lock);
+        let key = |height, position| records::history_key(tag, TransactionPlace { height, position });
         let (from, to) = (key(*heights.start(), 0), key(*heights.end(), u32::MAX));
         let (mut rows, mut more) = (Rows::new(), false);
         self.walk_history(Range { from: &from, to: Some(&to), backwards: false }, |place, row| {
@@ -193,15 +201,16 @@ impl View<'_> {
 
     /// What the coinbase of a block paid to a lock.
     pub(super) fn coinbase_row(&self, lock: &LockHash, height: Height) -> Result<Option<HistoryRow>> {
-        self.inner.read(Table::History, &records::history_key(lock, TransactionPlace { height, position: 0 }))
+        self.inner.read(Table::History, &records::history_key(self.tag(lock), TransactionPlace { height, position: 0 }))
     }
 
     /// The history of a lock, newest first: at most `max` rows before a place, or before the end.
     pub fn history_before(&self, lock: &LockHash, before: Option<TransactionPlace>, max: usize) -> Result<Rows> {
-        let before = before.map(|place| records::history_key(lock, place).to_vec());
-        let to = before.or_else(|| end_of(lock.as_bytes()));
+        let tag = self.tag(lock);
+        let before = before.map(|place| records::history_key(tag, place).to_vec());
+        let to = before.or_else(|| end_of(tag.as_bytes()));
         let mut rows = Vec::new();
-        self.walk_history(Range { from: lock.as_bytes(), to: to.as_deref(), backwards: true }, |place, row| {
+        self.walk_history(Range { from: tag.as_bytes(), to: to.as_deref(), backwards: true }, |place, row| {
             rows.push((place, row));
             rows.len() < max
         })?;
@@ -217,7 +226,9 @@ impl View<'_> {
         max: usize,
         rows_read: usize,
     ) -> Result<(Rows, Option<TransactionPlace>)> {
-        let (from, to) = (records::history_key(lock, from), end_of(lock.as_bytes()));
+        let tag = self.tag(lock);
+        let from = records::history_key(tag, from);
+        let to = end_of(tag.as_bytes());
         let (mut rows, mut left, mut stopped_at) = (Vec::new(), rows_read, None);
         self.walk_history(Range { from: &from, to: to.as_deref(), backwards: false }, |place, row| {
             if row.spent > Amount::ZERO {
@@ -228,6 +239,10 @@ impl View<'_> {
             stopped_at.is_none()
         })?;
         Ok((rows, stopped_at))
+    }
+
+    fn tag(&self, lock: &LockHash) -> LockTag {
+        self.inner.tag_key.tag(lock)
     }
 
     fn walk_history(

@@ -6,6 +6,7 @@
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use siphasher::sip128::SipHasher24;
 use tally_node_core::chain::store::{CoinStats, StoreError};
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, SetDigest, Txid};
@@ -16,10 +17,13 @@ use super::flat::{Kind, Position};
 use super::index::{IndexBatch, IndexStore, Table};
 use super::{Result, damaged};
 
-/// The version of the index's format. An index of another version is dropped and rebuilt.
-pub const INDEX_VERSION: u32 = 4;
+/// The version of the index's format. `migrate` converts the one before, and a newer one is refused.
+pub const INDEX_VERSION: u32 = 5;
 
 pub const META_KEY: &[u8] = b"meta";
+
+/// The record of [`Table::Meta`] that has the [`TagKey`].
+pub const TAG_KEY_KEY: &[u8] = b"tags";
 
 /// The keys of lost records in [`Table::Meta`] have this prefix before their key in [`Table::Places`].
 pub const LOST_PREFIX: &[u8] = b"lost";
@@ -64,8 +68,50 @@ pub enum Rebuilding {
     Connecting,
 }
 
+/// Stands for a lock in the keys of the index, in a third of its size.
+///
+/// It is a hash with a secret key. The first bytes of the lock would not do: anybody can pay to a lock that begins like
+/// another, and the payment would appear in the other's history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct LockTag([u8; LockTag::SIZE]);
+
+impl LockTag {
+    /// Among a billion locks, two have the same tag with a chance of one in two million.
+    pub const SIZE: usize = 10;
+
+    pub fn as_bytes(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+/// The secret behind the [`LockTag`]s of one index.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub struct TagKey([u8; 16]);
+
+impl TagKey {
+    pub fn random() -> Result<Self> {
+        let mut key = [0; 16];
+        let failed = |error: getrandom::Error| StoreError::Io {
+            action: "get random bytes".to_owned(),
+            reason: error.to_string(),
+        };
+        getrandom::fill(&mut key).map_err(failed)?;
+        Ok(Self(key))
+    }
+
+    /// The key of an index that has a description.
+    pub fn of_index(index: &dyn IndexStore) -> Result<Self> {
+        read(index, Table::Meta, TAG_KEY_KEY)?.ok_or_else(|| damaged("the index has lost the key of its rows by lock"))
+    }
+
+    pub fn tag(&self, lock: &LockHash) -> LockTag {
+        let hash = SipHasher24::new_with_key(&self.0).hash(lock.as_bytes()).as_bytes();
+        LockTag(std::array::from_fn(|index| hash[index]))
+    }
+}
+
 /// What a transaction paid to a lock and spent from it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryRow {
     pub txid: Txid,
     /// Sum of its outputs to the lock.
@@ -94,30 +140,86 @@ fn checksum(table: Table, key: &[u8], content: &[u8]) -> [u8; CHECKSUM_SIZE] {
     crc32c::crc32c_append(sum, content).to_le_bytes()
 }
 
+/// What a record holds. Most have the encoding of the wire.
+pub trait Content: Sized {
+    fn append_to(&self, bytes: &mut Vec<u8>);
+
+    fn from_bytes(bytes: &[u8]) -> Option<Self>;
+}
+
+impl<T: Serialize + DeserializeOwned> Content for T {
+    fn append_to(&self, bytes: &mut Vec<u8>) {
+        encode::append(self, bytes);
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        encode::decode(bytes, bytes.len()).ok()
+    }
+}
+
+/// The first field of [`Meta`]. It is read before the others, which a newer program may have changed.
+pub struct Version(pub u32);
+
+impl Content for Version {
+    fn append_to(&self, bytes: &mut Vec<u8>) {
+        self.0.append_to(bytes);
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        bytes.first_chunk().map(|version| Self(u32::from_le_bytes(*version)))
+    }
+}
+
+/// The history is most of the index, and most of its amounts are zero or small. So each amount is a length, and then its
+/// bytes without the leading zeros.
+impl Content for HistoryRow {
+    fn append_to(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(self.txid.as_bytes());
+        for amount in [self.received, self.spent, self.fee] {
+            let notches = amount.to_notches();
+            let zeros = notches.leading_zeros().to_le_bytes()[0] / 8;
+            bytes.push(8 - zeros);
+            bytes.extend_from_slice(&notches.to_be_bytes()[usize::from(zeros)..]);
+        }
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (txid, mut rest) = bytes.split_first_chunk()?;
+        let mut amount = || {
+            let length = rest.split_off_first().filter(|length| **length <= 8)?;
+            let digits = rest.split_off(..usize::from(*length))?;
+            Some(Amount::from_notches(digits.iter().fold(0, |notches, digit| notches << 8 | u64::from(*digit))))
+        };
+
+        let row = Self { txid: Txid::from_bytes(*txid), received: amount()?, spent: amount()?, fee: amount()? };
+        rest.is_empty().then_some(row)
+    }
+}
+
 /// Appends the value of a record: its content and the checksum.
-pub(super) fn seal<T: Serialize>(table: Table, key: &[u8], content: &T, bytes: &mut Vec<u8>) {
+pub(super) fn seal(table: Table, key: &[u8], content: &impl Content, bytes: &mut Vec<u8>) {
     let start = bytes.len();
-    encode::append(content, bytes);
+    content.append_to(bytes);
     let sum = checksum(table, key, &bytes[start..]);
     bytes.extend_from_slice(&sum);
 }
 
 /// The content of a record's value, if the checksum matches.
-pub fn open<T: DeserializeOwned>(table: Table, key: &[u8], value: &[u8]) -> Result<T> {
+pub fn open<T: Content>(table: Table, key: &[u8], value: &[u8]) -> Result<T> {
     let (content, sum) = value.split_last_chunk().ok_or_else(|| damaged_record(table, key))?;
     if checksum(table, key, content) != *sum {
         return Err(damaged_record(table, key));
     }
-    encode::decode(content, content.len()).map_err(|_| damaged_record(table, key))
+    T::from_bytes(content).ok_or_else(|| damaged_record(table, key))
 }
 
-pub fn read<T: DeserializeOwned>(index: &dyn IndexStore, table: Table, key: &[u8]) -> Result<Option<T>> {
+pub fn read<T: Content>(index: &dyn IndexStore, table: Table, key: &[u8]) -> Result<Option<T>> {
     let value = index.get(table, key)?;
     value.map(|value| open(table, key, &value)).transpose()
 }
 
 impl IndexBatch {
-    pub fn put_record<T: Serialize>(&mut self, table: Table, key: impl AsRef<[u8]>, content: &T) {
+    pub fn put_record(&mut self, table: Table, key: impl AsRef<[u8]>, content: &impl Content) {
         let key = key.as_ref();
         self.put_with(table, key, |bytes| seal(table, key, content, bytes));
     }
@@ -155,28 +257,28 @@ pub fn height_key(height: Height) -> Vec<u8> {
     height.get().to_be_bytes().to_vec()
 }
 
-pub fn unspent_key(lock: &LockHash, outpoint: &OutPoint) -> [u8; 68] {
-    let mut key = [0; 68];
-    key[..32].copy_from_slice(lock.as_bytes());
-    key[32..].copy_from_slice(&outpoint_key(outpoint));
+/// Key of [`Table::Unspent`]: sorts by lock, then by outpoint.
+pub fn unspent_key(lock: LockTag, outpoint: &OutPoint) -> [u8; LockTag::SIZE + 36] {
+    let mut key = [0; LockTag::SIZE + 36];
+    key[..LockTag::SIZE].copy_from_slice(&lock.0);
+    key[LockTag::SIZE..].copy_from_slice(&outpoint_key(outpoint));
     key
 }
 
 /// Key of [`Table::History`]: sorts by lock, then as the chain does.
-pub fn history_key(lock: &LockHash, place: TransactionPlace) -> [u8; 40] {
-    let mut key = [0; 40];
-    key[..32].copy_from_slice(lock.as_bytes());
-    key[32..36].copy_from_slice(&place.height.get().to_be_bytes());
-    key[36..].copy_from_slice(&place.position.to_be_bytes());
+pub fn history_key(lock: LockTag, place: TransactionPlace) -> [u8; LockTag::SIZE + 8] {
+    let mut key = [0; LockTag::SIZE + 8];
+    key[..LockTag::SIZE].copy_from_slice(&lock.0);
+    key[LockTag::SIZE..][..4].copy_from_slice(&place.height.get().to_be_bytes());
+    key[LockTag::SIZE + 4..].copy_from_slice(&place.position.to_be_bytes());
     key
 }
 
+/// The place at the end of a key of [`Table::History`].
 pub fn history_place(key: &[u8]) -> Option<TransactionPlace> {
-    let (height, position) = key.get(32..)?.split_first_chunk::<4>()?;
-    Some(TransactionPlace {
-        height: Height::new(u32::from_be_bytes(*height)),
-        position: u32::from_be_bytes(position.try_into().ok()?),
-    })
+    let (rest, position) = key.split_last_chunk()?;
+    let height = rest.last_chunk()?;
+    Some(TransactionPlace { height: Height::new(u32::from_be_bytes(*height)), position: u32::from_be_bytes(*position) })
 }
 
 /// The fee; zero for a coinbase.
@@ -188,3 +290,6 @@ pub fn fee(transaction: &Transaction, spent: &[Coin]) -> Amount {
         _ => Amount::ZERO,
     }
 }
+
+#[cfg(test)]
+mod tests;

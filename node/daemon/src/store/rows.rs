@@ -8,7 +8,6 @@
 
 use std::ops::ControlFlow;
 
-use serde::Serialize;
 use tally_node_core::chain::store::BlockUndo;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
@@ -16,7 +15,7 @@ use tally_primitives::units::Amount;
 
 use super::buffer::{Buffer, Change, Log, Move};
 use super::index::{IndexBatch, Table, Write, Writes};
-use super::records::{self, HistoryRow, Meta, TransactionPlace};
+use super::records::{self, Content, HistoryRow, LockTag, Meta, TagKey, TransactionPlace};
 use super::{Inner, Result, damaged};
 
 /// The usual size of a row's key and value.
@@ -32,7 +31,7 @@ struct MovedTransaction {
 
 /// What one of these transactions pays to a lock and spends from it.
 struct Transfer {
-    lock: LockHash,
+    lock: LockTag,
     /// The index in [`Rows::transactions`].
     transaction: u32,
     received: Amount,
@@ -41,7 +40,7 @@ struct Transfer {
 
 /// A coin that enters the UTXO set or leaves it.
 struct UnspentRow<'a> {
-    lock: LockHash,
+    lock: LockTag,
     outpoint: &'a OutPoint,
     is_unspent: bool,
 }
@@ -89,7 +88,7 @@ impl<'a> Rows<'a> {
         rows.records.sort();
         rows.sort_transactions();
         rows.sort_history();
-        rows.add_coins(buffer);
+        rows.add_coins(&store.tag_key, buffer);
         Ok(rows)
     }
 
@@ -119,7 +118,7 @@ impl<'a> Rows<'a> {
             }
 
             let known = step.ids.as_ref().and_then(|ids| ids.txids.get(position as usize).copied());
-            self.add_transfers(transaction, spent);
+            self.add_transfers(&store.tag_key, transaction, spent);
             self.transactions.push(MovedTransaction {
                 txid: known.unwrap_or_else(|| transaction.txid()),
                 place: TransactionPlace { height, position },
@@ -131,11 +130,15 @@ impl<'a> Rows<'a> {
     }
 
     /// Adds a transfer for each output and each input of the next transaction.
-    fn add_transfers(&mut self, next: &Transaction, spent: &[Coin]) {
+    fn add_transfers(&mut self, key: &TagKey, next: &Transaction, spent: &[Coin]) {
         // No buffer has that many.
         let transaction = u32::try_from(self.transactions.len()).unwrap_or(u32::MAX);
-        let nothing =
-            |lock: &LockHash| Transfer { lock: *lock, transaction, received: Amount::ZERO, spent: Amount::ZERO };
+        let nothing = |lock: &LockHash| Transfer {
+            lock: key.tag(lock),
+            transaction,
+            received: Amount::ZERO,
+            spent: Amount::ZERO,
+        };
 
         for output in &next.outputs {
             self.history.push(Transfer { received: output.value, ..nothing(&output.lock) });
@@ -177,14 +180,18 @@ impl<'a> Rows<'a> {
         });
     }
 
-    fn add_coins(&mut self, buffer: &'a Buffer) {
+    fn add_coins(&mut self, key: &TagKey, buffer: &'a Buffer) {
         self.coins = buffer.coins.iter().map(|coin| ByHash::new(&coin.0.txid, coin)).collect();
         self.coins.sort_unstable_by_key(|row| (row.start, row.item.0));
 
         self.unspent.reserve_exact(buffer.coins.len());
         for (outpoint, change) in &buffer.coins {
             if let Change::Made(coin) | Change::Spent(coin) = change {
-                self.unspent.push(UnspentRow { lock: coin.output.lock, outpoint, is_unspent: change.now().is_some() });
+                self.unspent.push(UnspentRow {
+                    lock: key.tag(&coin.output.lock),
+                    outpoint,
+                    is_unspent: change.now().is_some(),
+                });
             }
         }
         self.unspent.sort_unstable_by_key(|row| (row.lock, row.outpoint));
@@ -213,14 +220,14 @@ impl Writes for Rows<'_> {
         for row in &self.unspent {
             engine.write(
                 Table::Unspent,
-                &records::unspent_key(&row.lock, row.outpoint),
+                &records::unspent_key(row.lock, row.outpoint),
                 row.is_unspent.then_some(()),
             )?;
         }
         for row in &self.history {
             let MovedTransaction { txid, place, fee, is_connected } = self.transactions[row.transaction as usize];
             let content = HistoryRow { txid, received: row.received, spent: row.spent, fee };
-            engine.write(Table::History, &records::history_key(&row.lock, place), is_connected.then_some(content))?;
+            engine.write(Table::History, &records::history_key(row.lock, place), is_connected.then_some(content))?;
         }
         ControlFlow::Continue(())
     }
@@ -234,7 +241,7 @@ struct RowWriter<'a> {
 
 impl RowWriter<'_> {
     /// Without content, the row is removed.
-    fn write(&mut self, table: Table, key: &[u8], content: Option<impl Serialize>) -> ControlFlow<()> {
+    fn write(&mut self, table: Table, key: &[u8], content: Option<impl Content>) -> ControlFlow<()> {
         self.bytes.clear();
         self.bytes.push(table as u8);
         self.bytes.extend_from_slice(key);

@@ -403,7 +403,8 @@ impl Loading {
                 last = Some(*outpoint);
                 stats.insert(outpoint, coin);
                 self.batch.put_record(Table::Coins, records::outpoint_key(outpoint), coin);
-                self.batch.put_record(Table::Unspent, records::unspent_key(&coin.output.lock, outpoint), &());
+                let lock = self.store.inner.tag_key.tag(&coin.output.lock);
+                self.batch.put_record(Table::Unspent, records::unspent_key(lock, outpoint), &());
             }
             self.commit()?;
             progress(stats.count.min(self.head.coins), self.head.coins);

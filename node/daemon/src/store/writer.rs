@@ -41,7 +41,7 @@ use super::buffer::{Appended, Buffer, Change};
 use super::flat::Kind;
 use super::index::{IndexBatch, Table, Writes};
 use super::open::hit;
-use super::records::{META_KEY, Meta};
+use super::records::{META_KEY, Meta, TAG_KEY_KEY};
 use super::rows::Rows;
 use super::{Inner, Result, Store, records};
 
@@ -116,6 +116,7 @@ impl Inner {
     /// Adds the description of the index, which every commit has.
     pub(super) fn describe(&self, batch: &mut IndexBatch, meta: &Meta) {
         batch.put_record(Table::Meta, META_KEY, meta);
+        batch.put_record(Table::Meta, TAG_KEY_KEY, &self.tag_key);
     }
 
     fn commit_described(&self, writes: &dyn Writes, meta: Meta) -> Result<()> {

@@ -9,6 +9,7 @@ mod kill;
 mod load;
 mod methods;
 mod metrics;
+mod migrate;
 mod network;
 mod peers;
 mod process;

@@ -77,7 +77,7 @@ impl Scene {
         let of_repair = ["rebuild.", "undo.delete"].iter().any(|name| point.starts_with(name));
         match self {
             Self::Mining | Self::Sync | Self::Reorganisation => {
-                !of_repair && !["mark.", "flat."].iter().any(|name| point.starts_with(name))
+                !of_repair && !["mark.", "flat.", "migrate."].iter().any(|name| point.starts_with(name))
             }
             Self::Reindex => of_repair || point.starts_with("undo.a") || point.starts_with("index."),
             Self::Repair => of_repair || point.starts_with("mark.") || point.starts_with("index."),

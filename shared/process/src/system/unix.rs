@@ -270,6 +270,13 @@ pub fn bytes_on_disk(metadata: &fs::Metadata) -> u64 {
     metadata.len().min(metadata.blocks() * 512)
 }
 
+/// The space on the disk of `path` that a user may still fill, if the system tells it.
+pub fn free_bytes(path: &Path) -> Option<u64> {
+    // Some network drives answer with zeros.
+    let disk = rustix::fs::statvfs(path).ok().filter(|disk| disk.f_blocks > 0)?;
+    Some(disk.f_bavail.saturating_mul(disk.f_frsize))
+}
+
 /// Without `SO_REUSEADDR`, connections that are still closing would block a listener's port after a restart.
 pub const NEEDS_REUSE_ADDRESS: bool = true;
 

@@ -306,6 +306,11 @@ pub fn bytes_on_disk(metadata: &fs::Metadata) -> u64 {
     metadata.len()
 }
 
+/// `None`: the standard library cannot ask for free space.
+pub fn free_bytes(_: &Path) -> Option<u64> {
+    None
+}
+
 /// Changes nothing: there is no such limit.
 pub fn limit_unsent<S>(_: &S, _: u32) {}
 

@@ -24,7 +24,7 @@ use super::json_of;
 use crate::rpc::{Context, Result, store_error};
 use crate::store::Store;
 use crate::store::query::{QueryError, View};
-use crate::store::records::{HistoryRow, TransactionPlace, outpoint_key, outpoint_of, unspent_key};
+use crate::store::records::{HistoryRow, TransactionPlace, outpoint_key, outpoint_of};
 
 const MAX_ADDRESSES: usize = 1000;
 
@@ -355,7 +355,7 @@ impl CoinPlace {
     fn to_text(self) -> String {
         match self {
             Self::Waiting(outpoint) => hex::encode(outpoint_key(&outpoint)),
-            Self::Chain(lock, outpoint) => hex::encode(unspent_key(&lock, &outpoint)),
+            Self::Chain(lock, outpoint) => hex::encode(lock.as_bytes()) + &hex::encode(outpoint_key(&outpoint)),
         }
     }
 }

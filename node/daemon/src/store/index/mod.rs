@@ -54,9 +54,9 @@ pub enum Table {
     Active,
     /// Txid → height and position, in the active chain.
     Transactions,
-    /// Lock and OutPoint → nothing: the unspent coins of a lock.
+    /// A lock's tag and OutPoint → nothing: the unspent coins of a lock.
     Unspent,
-    /// Lock, height and position → what a transaction did to the lock.
+    /// A lock's tag, height and position → what a transaction did to the lock.
     History,
 }
 

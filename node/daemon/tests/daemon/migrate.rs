@@ -1,0 +1,141 @@
+//! A node starts on an index of version 4, and is killed or runs out of space while it converts it.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::ops::ControlFlow;
+use std::path::Path;
+
+use serde_json::{Value, json};
+use tally_node::store::index::{Engine, IndexBatch, Table};
+use tally_node::store::records::{self, HistoryRow, LockTag, META_KEY, Meta, TAG_KEY_KEY, TagKey};
+use tally_node_core::testing::{allocations, lock_of, params, pay_on, rich_key};
+use tally_primitives::address::Address;
+use tally_primitives::encode;
+use tally_primitives::hash::LockHash;
+use tally_testing::node::{Place, TestNode, somebody, stderr};
+
+use super::repair::{FAILPOINTS, copy};
+
+const CONVERTING: &str = "converting the index";
+
+/// Everybody who has coins on the test's chain. Two locks differ only in their last byte.
+fn addresses() -> Vec<Address> {
+    let mut twin = *somebody().lock.as_bytes();
+    twin[31] ^= 1;
+    let locks = [lock_of(&rich_key()), somebody().lock, LockHash::from_bytes(twin)];
+    locks.map(|lock| Address::new(params().address_prefix.clone(), lock)).to_vec()
+}
+
+fn answers(node: &TestNode) -> Vec<Value> {
+    let mut answers = vec![node.call("gettxoutsetinfo", &[])["hash"].clone()];
+    for address in addresses() {
+        answers.push(node.call("getaddresshistory", &[json!([address])]));
+        answers.push(node.call("getaddressutxos", &[json!([address])]));
+    }
+    answers
+}
+
+/// Makes the data directory `old`, and returns what its node answered.
+fn old_directory(place: &Place, engine: Engine) -> Vec<Value> {
+    let node = place.start("old", &["--index-engine", engine.name()]);
+    let payment = pay_on(&params(), &allocations(&params())[0], 5_000);
+    node.call("sendrawtransaction", &[json!(hex::encode(encode::encode(&payment)))]);
+    node.generate(3);
+    node.generate_to(2, &addresses()[2]);
+
+    let answers = answers(&node);
+    let transactions = |index: usize| answers[index]["transactions"].as_array().unwrap().len();
+    assert_eq!([1, 3, 5].map(transactions), [2, 3, 2]);
+    assert_eq!(node.stop(), Some(0));
+
+    write_version_4(engine, &place.data_dir("old").join("index"));
+    answers
+}
+
+/// Rewrites an index as version 4 had it: whole locks in the keys, and amounts of eight bytes.
+fn write_version_4(engine: Engine, path: &Path) {
+    let index = engine.open(path, 1 << 20).unwrap();
+    let key = TagKey::of_index(index.as_ref()).unwrap();
+    let locks: BTreeMap<_, _> =
+        addresses().iter().map(|address| (key.tag(&address.lock).as_bytes().to_vec(), address.lock)).collect();
+
+    let mut batch = IndexBatch::default();
+    for table in [Table::Unspent, Table::History] {
+        let visit = &mut |key: &[u8], value: &[u8]| {
+            let (tag, rest) = key.split_at(LockTag::SIZE);
+            let old_key = [locks[tag].as_bytes(), rest].concat();
+            batch.remove(table, key);
+            if table == Table::History {
+                let row: HistoryRow = records::open(table, key, value).unwrap();
+                batch.put_record(table, old_key, &(row.txid, row.received, row.spent, row.fee));
+            } else {
+                batch.put_record(table, old_key, &());
+            }
+            ControlFlow::Continue(())
+        };
+        index.iter(table, &[], visit).unwrap();
+    }
+
+    let meta: Meta = records::read(index.as_ref(), Table::Meta, META_KEY).unwrap().unwrap();
+    batch.put_record(Table::Meta, META_KEY, &Meta { version: 4, ..meta });
+    batch.remove(Table::Meta, TAG_KEY_KEY);
+    index.commit(&batch).unwrap();
+}
+
+/// Starts the node, and returns its log.
+fn assert_has_everything(place: &Place, name: &str, engine: Engine, expected: &[Value]) -> String {
+    let node = place.start(name, &[]);
+    let log = node.log();
+    assert_eq!(answers(&node), expected, "{name}");
+    assert!(!log.contains("from the block files"), "{name}: {log}");
+    assert!(!node.data_dir.join("migrating-index").exists(), "{name}");
+    assert_eq!(Engine::found_in(&node.data_dir.join("index")), Some(engine));
+    assert_eq!(node.call("verifychain", &[json!(4), json!(0)]), json!(true));
+    log
+}
+
+#[test]
+fn an_old_index_is_converted_on_every_engine() {
+    for engine in Engine::ALL {
+        let place = Place::new(&params());
+        let expected = old_directory(&place, engine);
+        assert!(assert_has_everything(&place, "old", engine, &expected).contains(CONVERTING));
+    }
+}
+
+#[test]
+fn a_kill_or_a_full_disk_at_any_step_loses_nothing() {
+    for engine in Engine::ALL {
+        let place = Place::new(&params());
+        let expected = old_directory(&place, engine);
+
+        for point in ["index.commit.inside", "migrate.copied", "migrate.moved", "migrate.switched"] {
+            for action in ["kill", "full"] {
+                let name = format!("{engine}-{point}-{action}");
+                copy(&place.data_dir("old"), &place.data_dir(&name));
+
+                let mut node = TestNode::spawn_with(&place, &name, &[], &[(FAILPOINTS, &format!("{point}={action}"))]);
+                assert_eq!(node.wait(), (action == "full").then_some(1), "{name}: {}", node.log());
+                assert!(action == "kill" || node.log().contains("No space left"), "{name}: {}", node.log());
+
+                assert_has_everything(&place, &name, engine, &expected);
+                fs::remove_dir_all(place.data_dir(&name)).unwrap();
+            }
+        }
+    }
+}
+
+/// The copy must not give a damaged row a new checksum.
+#[test]
+fn damage_in_an_old_index_is_found() {
+    let place = Place::new(&params());
+    old_directory(&place, Engine::Fjall);
+
+    let mut batch = IndexBatch::default();
+    batch.put(Table::History, [7; 40], [0; 60]);
+    Engine::Fjall.open(&place.data_dir("old").join("index"), 1 << 20).unwrap().commit(&batch).unwrap();
+
+    let output = place.offline("check", "old", &[]);
+    assert!(stderr(&output).contains("table \"history\" is damaged"), "{}", stderr(&output));
+    assert!(!place.data_dir("old").join("migrating-index").exists());
+}
