@@ -208,7 +208,7 @@ pub(super) struct Progress {
     /// When the last one came, and how long the index waits after it.
     came: Option<Instant>,
     delay: Duration,
-    /// The time between the last two. While they come quickly, a flush waits for more.
+    /// The longest recent time between two of them. While they keep coming, a flush waits for more.
     gap: Duration,
     /// How many change sets have come, and how many of them are synced in the flat files, and in the index.
     handed_over: u64,
@@ -276,6 +276,13 @@ impl Progress {
             return Ok(Step::Flush(self.handed_over));
         }
         Err(Some(rest))
+    }
+
+    /// Change sets often come in pairs. The time within a pair says nothing about when the next one comes.
+    fn note_arrival(&mut self, now: Instant) {
+        let last_gap = self.came.map_or(Duration::ZERO, |came| now - came).min(FLUSH_INTERVAL);
+        self.gap = last_gap.max(self.gap * 7 / 8);
+        self.came = Some(now);
     }
 
     fn time_until_flush(&self, store: &Inner) -> Duration {
@@ -392,8 +399,7 @@ impl StoreWriter {
         let mut progress = lock(&inner.progress);
         progress.handed_over += 1;
         progress.uncounted += changes.coins.len().max(MAX_UNCOUNTED / 16);
-        progress.gap = progress.came.map_or(Duration::ZERO, |came| came.elapsed());
-        progress.came = Some(Instant::now());
+        progress.note_arrival(Instant::now());
         inner.changed.notify_all();
         Ok(())
     }

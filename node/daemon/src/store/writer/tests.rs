@@ -1,7 +1,7 @@
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::store::ChainStore;
@@ -113,6 +113,16 @@ fn only_a_small_buffer_waits_for_more_blocks() {
     }
     assert!(matches!(progress.next_sync(&store.inner), Ok(Step::Sync(1))));
     assert!(progress.time_until_flush(&store.inner) <= FLUSH_INTERVAL);
+}
+
+#[test]
+fn a_pair_of_change_sets_is_not_the_end_of_a_sync() {
+    let mut progress = Progress::default();
+    let start = Instant::now();
+    for milliseconds in [0, 800, 801] {
+        progress.note_arrival(start + Duration::from_millis(milliseconds));
+    }
+    assert_eq!(progress.gap, Duration::from_millis(700));
 }
 
 #[test]
