@@ -14,7 +14,7 @@ use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::Amount;
 
 use super::buffer::{Buffer, Change, Log, Move};
-use super::index::{IndexBatch, Table, Write, Writes};
+use super::index::{IndexBatch, Table, Write, Writes, fetch_each};
 use super::records::{self, Content, HistoryRow, LockTag, Meta, TagKey, TransactionPlace};
 use super::{Inner, Result, damaged};
 
@@ -22,6 +22,7 @@ use super::{Inner, Result, damaged};
 const ROW_BYTES: usize = 60;
 
 /// A transaction that joins the active chain or leaves it.
+#[derive(Clone, Copy)]
 struct MovedTransaction {
     txid: Txid,
     place: TransactionPlace,
@@ -74,6 +75,9 @@ pub(super) struct Rows<'a> {
 impl<'a> Rows<'a> {
     pub fn of(store: &Inner, buffer: &'a Buffer, log: Log, meta: &Meta) -> Result<Self> {
         let mut rows = Self { transactions: Vec::with_capacity(log.transactions), ..Self::default() };
+        // A usual payment has two outputs, and one or two inputs.
+        rows.history.reserve(4 * log.transactions);
+
         store.describe(&mut rows.records, meta);
         for ((kind, hash), place) in &buffer.places {
             rows.records.put_record(Table::Places, records::place_key(*kind, hash), place);
@@ -208,24 +212,21 @@ impl Writes for Rows<'_> {
         let mut engine = RowWriter { visit, bytes: Vec::new() };
 
         self.records.iter().filter(|write| write.table < Table::Coins).try_for_each(&mut engine.visit)?;
-        for ByHash { item: (outpoint, change), .. } in &self.coins {
-            engine.write(Table::Coins, &records::outpoint_key(outpoint), change.now())?;
+        for (outpoint, coin) in
+            fetch_each(&self.coins, |ByHash { item: (outpoint, change), .. }| (**outpoint, change.now()))
+        {
+            engine.write(Table::Coins, &records::outpoint_key(&outpoint), coin)?;
         }
         self.records.iter().filter(|write| write.table > Table::Coins).try_for_each(&mut engine.visit)?;
 
-        for row in &self.by_txid {
-            let moved = &self.transactions[row.item as usize];
+        for moved in fetch_each(&self.by_txid, |row| self.transactions[row.item as usize]) {
             engine.write(Table::Transactions, moved.txid.as_bytes(), moved.is_connected.then_some(moved.place))?;
         }
-        for row in &self.unspent {
-            engine.write(
-                Table::Unspent,
-                &records::unspent_key(row.lock, row.outpoint),
-                row.is_unspent.then_some(()),
-            )?;
+        for (row, outpoint) in fetch_each(&self.unspent, |row| (row, *row.outpoint)) {
+            engine.write(Table::Unspent, &records::unspent_key(row.lock, &outpoint), row.is_unspent.then_some(()))?;
         }
-        for row in &self.history {
-            let MovedTransaction { txid, place, fee, is_connected } = self.transactions[row.transaction as usize];
+        for (row, moved) in fetch_each(&self.history, |row| (row, self.transactions[row.transaction as usize])) {
+            let MovedTransaction { txid, place, fee, is_connected } = moved;
             let content = HistoryRow { txid, received: row.received, spent: row.spent, fee };
             engine.write(Table::History, &records::history_key(row.lock, place), is_connected.then_some(content))?;
         }

@@ -127,8 +127,7 @@ impl IndexBatch {
     }
 
     pub fn iter(&self) -> impl Iterator<Item = Write<'_>> {
-        // After sorting, the writes lie all over the memory. The processor fetches several in the time of one.
-        self.entries.chunks(32).flat_map(|some| some.iter().map(|entry| self.write(entry)).collect::<Vec<_>>())
+        fetch_each(&self.entries, |entry| self.write(entry))
     }
 
     /// Sorts the writes by table and key. Of several writes to the same key, the last one remains.
@@ -193,6 +192,12 @@ impl Writes for IndexBatch {
         sorted.sort();
         sorted.iter().try_for_each(visit)
     }
+}
+
+/// Follows references that were sorted, and so point all over the memory. The processor fetches several in the time of
+/// one, so they are followed in groups.
+pub fn fetch_each<'a, R, T>(references: &'a [R], fetch: impl Fn(&'a R) -> T) -> impl Iterator<Item = T> {
+    references.chunks(32).flat_map(move |group| group.iter().map(&fetch).collect::<Vec<_>>())
 }
 
 /// Keys and values are far below 4 GiB, because engines refuse long ones.

@@ -30,7 +30,7 @@ use self::fjall::{FjallIndex, Limits};
 use self::redb::{FILE, RedbIndex};
 use self::sled::SledIndex;
 
-pub use self::batch::{IndexBatch, Write, Writes};
+pub use self::batch::{IndexBatch, Write, Writes, fetch_each};
 pub use self::cause::{IndexError, UNEXPLAINED};
 
 pub type Result<T, E = IndexError> = std::result::Result<T, E>;
