@@ -104,7 +104,8 @@ pub fn refuse_to_lose_coins(config: &StoreConfig) -> Result<()> {
     let Some(reason) = reason.or_else(second) else {
         return Ok(());
     };
-    let (engine, hint) = match config.engine.filter(|_| Store::has_other_engine(config)) {
+    let has_other_engine = Store::has_other_engine(config)?;
+    let (engine, hint) = match config.engine.filter(|_| has_other_engine) {
         Some(engine) => (
             format!(" with {engine}"),
             "leave out --index-engine, TALLY_INDEX_ENGINE, and `index-engine` in the configuration file: the index keeps its engine",
@@ -124,8 +125,10 @@ pub fn has_second(data_dir: &Path) -> bool {
 
 /// The same if the index is sound, but another engine is configured than the one that made it.
 pub fn refuse_to_change_engine(config: &StoreConfig) -> Result<()> {
-    if Store::has_other_engine(config) { refuse_to_lose_coins(config) } else { Ok(()) }
+    if Store::has_other_engine(config)? { refuse_to_lose_coins(config) } else { Ok(()) }
 }
+
+const ONLY_A_COPY: &str = "nothing is changed: a check converts only a temporary copy. Make room for it, or set TMPDIR";
 
 /// The hint for errors of the system, such as a full disk.
 pub(super) const REFUSED: &str = "nothing is lost: make room on the disk, check its permissions, or raise the limits of open files, of their size and of threads (ulimit -n, -f and -u), and try again";
@@ -315,14 +318,18 @@ fn describe(outcome: &Checked) -> String {
 
 /// Checks without repairing. This is all that can be done on a read-only disk.
 fn check_only(location: &Location, args: &CheckArgs, bar: &Bar) -> Result<Checked> {
-    let shadow = Shadow::if_read_only(location.data_dir())?;
-    let Some(shadow) = shadow else {
-        return check(&location.store, location, args, bar);
+    let shadow = match Shadow::if_read_only(location.data_dir())? {
+        Some(shadow) => shadow,
+        // The old program may still be in use.
+        None if Store::has_old_index(&location.store)? => Shadow::of(location.data_dir())?,
+        None => return check(&location.store, location, args, bar),
     };
+
     let config = shadow.config(&location.store);
     let outcome = check(&config, location, args, bar).map_err(|error| {
         let message = shadow.translate(&error.message);
-        CommandError { message, ..error }
+        let error = CommandError { message, ..error };
+        if error.message.starts_with("cannot convert") { error.with_hint(ONLY_A_COPY) } else { error }
     })?;
     Ok(Checked { problem: outcome.problem.map(|problem| shadow.translate(&problem)), ..outcome })
 }

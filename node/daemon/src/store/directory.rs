@@ -112,18 +112,14 @@ pub const SET_ASIDE_DIRECTORY: &str = "set-aside";
 /// Directory of a new index that shows whether the engine works. It exists only for a moment.
 pub const TRIAL_DIRECTORY: &str = "trial-index";
 
-/// Directory of the old and the new index while one is converted into the other.
-pub const MIGRATION_DIRECTORY: &str = "migrating-index";
-
 /// Names that a node replaces or removes in its data directory.
-const NAMES: [&str; 15] = [
+const NAMES: [&str; 14] = [
     GENESIS_FILE,
     INDEX_DIRECTORY,
     REBUILD_FILE,
     filters::DIRECTORY,
     SECOND_DIRECTORY,
     TRIAL_DIRECTORY,
-    MIGRATION_DIRECTORY,
     LOCK_FILE,
     COOKIE_FILE,
     NODE_FILE,
@@ -334,9 +330,9 @@ fn may_be_shared(entry: &DirEntry) -> bool {
 /// Directory of fjall's tables, which never change once they are written.
 const TABLES_DIRECTORY: &str = "tables";
 
-/// A temporary copy of a data directory that cannot be written, because it is on a read-only disk or belongs to another
-/// user. The storage engines write even when they only open an index, so `node check` opens the copy. Finished files are
-/// links in it, so it takes little room. Dropping this removes it.
+/// A temporary copy of a data directory, which `node check` opens if the original cannot or must not be written: the
+/// storage engines write even when they only open an index, and an old index is converted. Finished files are links in
+/// it. Dropping this removes it.
 pub struct Shadow {
     original: PathBuf,
     copy: PathBuf,
@@ -348,7 +344,7 @@ impl Shadow {
         if can_write(directory) { Ok(None) } else { Self::of(directory).map(Some) }
     }
 
-    fn of(directory: &Path) -> Result<Self, OpenError> {
+    pub fn of(directory: &Path) -> Result<Self, OpenError> {
         let lock = share_lock(directory)?;
         let failed = |path: &Path| {
             let path = path.to_owned();
@@ -363,11 +359,9 @@ impl Shadow {
         let growing = newest_files(&blocks).map_err(failed(&blocks))?;
         copy_tree(&blocks, &shadow.copy.join(BLOCKS_DIRECTORY), &|path| !growing.iter().any(|file| file == path))
             .map_err(failed(&blocks))?;
+        let index = directory.join(INDEX_DIRECTORY);
         let is_table = |path: &Path| path.parent().is_some_and(|parent| parent.ends_with(TABLES_DIRECTORY));
-        for name in [INDEX_DIRECTORY, MIGRATION_DIRECTORY] {
-            let index = directory.join(name);
-            copy_tree(&index, &shadow.copy.join(name), &is_table).map_err(failed(&index))?;
-        }
+        copy_tree(&index, &shadow.copy.join(INDEX_DIRECTORY), &is_table).map_err(failed(&index))?;
         Ok(shadow)
     }
 

@@ -1,14 +1,14 @@
 //! Converts an index of version 4. Its rows by address begin with the whole lock, and its history has amounts of eight
 //! bytes. Every new row follows from an old one, so pruned nodes and those from a snapshot need no blocks.
 //!
-//! The old index is only read until the new one is complete, so neither a kill nor a full disk loses anything:
+//! The old index is only read until the new one is complete, so neither a kill nor a full disk loses anything. All of it
+//! happens inside `index`, which may be a link or a disk of its own. The name of one directory says how far it has come:
 //!
-//! 1. The rows are copied into `migrating-index/new`. That index is closed, opened again, and compared with what was written.
-//! 2. `index` becomes `migrating-index/old`.
-//! 3. `migrating-index/new` becomes `index`.
-//! 4. `migrating-index` is deleted.
+//! 1. The rows are copied into `migration-copying`. That index is closed, opened again, and compared with what was written.
+//! 2. It is renamed to `migration-copied`, and the old index's files are deleted.
+//! 3. It is renamed to `migration-moving`, and its files move up into `index`.
 //!
-//! The next start finishes steps 3 and 4 ([`finish`]), or begins again with step 1.
+//! The next start repeats step 1, or finishes steps 2 and 3 ([`finish`]).
 
 use std::fs;
 use std::io;
@@ -19,11 +19,11 @@ use serde::{Deserialize, Serialize};
 use tally_node_core::chain::store::StoreError;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::units::Amount;
-use tally_process::files::{create_directory, sync_name};
-use tally_process::system::free_bytes;
+use tally_process::files::list_directory;
+use tally_process::system::{free_bytes, sync_directory};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use super::directory::{INDEX_DIRECTORY, MIGRATION_DIRECTORY};
+use super::directory::INDEX_DIRECTORY;
 use super::index::{Engine, IndexBatch, IndexError, IndexStore, Table, Writes};
 use super::open::{OpenError, StoreConfig};
 use super::records::{self, HistoryRow, INDEX_VERSION, META_KEY, Meta, TAG_KEY_KEY, TagKey};
@@ -33,8 +33,9 @@ use crate::machine::failpoint;
 /// The version that all earlier releases have written.
 pub const OLD_VERSION: u32 = 4;
 
-const NEW: &str = "new";
-const OLD: &str = "old";
+const COPYING: &str = "migration-copying";
+const COPIED: &str = "migration-copied";
+const MOVING: &str = "migration-moving";
 
 /// Bytes of keys and values in one commit.
 const BATCH_BYTES: usize = 16 << 20;
@@ -70,11 +71,10 @@ pub fn migrate(config: &StoreConfig, engine: Engine, old: Box<dyn IndexStore>) -
     let directory = &config.directory;
     tracing::info!(from = OLD_VERSION, to = INDEX_VERSION, "converting the index to its new format");
 
-    let migrated = copy(config, engine, old.as_ref()).and_then(|()| {
+    let index = directory.join(INDEX_DIRECTORY);
+    let migrated = copy(&index, engine, config.engine_cache_bytes, old.as_ref()).and_then(|()| {
         drop(old);
-        failpoint::hit("migrate.copied")?;
-        rename(&directory.join(INDEX_DIRECTORY), &directory.join(MIGRATION_DIRECTORY).join(OLD))?;
-        Ok(failpoint::hit("migrate.moved")?)
+        Ok(advance(&index, COPYING, COPIED)?)
     });
 
     // After a failure, this frees the space of the copy.
@@ -86,40 +86,57 @@ pub fn migrate(config: &StoreConfig, engine: Engine, old: Box<dyn IndexStore>) -
     }
 }
 
-/// Puts a complete new index in the place of the old one if that has left, and deletes everything else of a migration.
-pub fn finish(directory: &Path) -> Result<(), OpenError> {
-    let migration = directory.join(MIGRATION_DIRECTORY);
-    let index = directory.join(INDEX_DIRECTORY);
-    let new = migration.join(NEW);
-
+/// Replaces the old index by a complete copy, or deletes an incomplete one.
+pub fn finish(data_dir: &Path) -> Result<(), OpenError> {
+    let index = data_dir.join(INDEX_DIRECTORY);
     let finish = || {
-        if !migration.try_exists()? {
-            return Ok(());
+        if index.join(COPYING).exists() {
+            fs::remove_dir_all(index.join(COPYING))?;
         }
-        if !index.try_exists()? && migration.join(OLD).try_exists()? && new.try_exists()? {
-            rename(&new, &index)?;
-            failpoint::hit("migrate.switched")?;
+        if let Some(engine) = Engine::found_in(&index.join(COPIED)) {
+            delete_old_files(&index, engine)?;
+            advance(&index, COPIED, MOVING)?;
         }
-        fs::remove_dir_all(&migration)
+        if index.join(MOVING).exists() { move_new_files(&index) } else { Ok(()) }
     };
-    finish().map_err(|source| OpenError::Io { action: "finish the migration in", path: migration.clone(), source })
+    finish().map_err(|source| OpenError::Io { action: "finish converting", path: index.clone(), source })
 }
 
-/// Renames so that it survives a power cut.
-fn rename(from: &Path, to: &Path) -> io::Result<()> {
-    fs::rename(from, to)?;
-    sync_name(to)?;
-    sync_name(from)
+/// Begins the next step. What was done before survives a power cut, and so does the new name.
+fn advance(index: &Path, from: &str, to: &str) -> io::Result<()> {
+    failpoint::hit("migrate.advance")?;
+    sync_directory(index)?;
+    fs::rename(index.join(from), index.join(to))?;
+    sync_directory(index)
+}
+
+fn delete_old_files(index: &Path, engine: Engine) -> io::Result<()> {
+    for entry in list_directory(index)? {
+        if entry.file_name().to_str().is_some_and(|name| engine.owns(name)) {
+            failpoint::hit("migrate.delete")?;
+            if entry.file_type()?.is_dir() { fs::remove_dir_all(entry.path())? } else { fs::remove_file(entry.path())? }
+        }
+    }
+    Ok(())
+}
+
+fn move_new_files(index: &Path) -> io::Result<()> {
+    let moving = index.join(MOVING);
+    for entry in list_directory(&moving)? {
+        failpoint::hit("migrate.move")?;
+        fs::rename(entry.path(), index.join(entry.file_name()))?;
+    }
+
+    sync_directory(index)?;
+    fs::remove_dir_all(moving)?;
+    sync_directory(index)
 }
 
 /// Step 1.
-fn copy(config: &StoreConfig, engine: Engine, old: &dyn IndexStore) -> Result<(), Failure> {
-    check_space(&config.directory)?;
-    let migration = config.directory.join(MIGRATION_DIRECTORY);
-    create_directory(&migration)?;
-    sync_name(&migration)?;
+fn copy(index: &Path, engine: Engine, cache_bytes: u64, old: &dyn IndexStore) -> Result<(), Failure> {
+    check_space(index)?;
 
-    let open = || engine.open(&migration.join(NEW), config.engine_cache_bytes).map_err(new_index_failed);
+    let open = || engine.open(&index.join(COPYING), cache_bytes).map_err(new_index_failed);
     let tag_key = TagKey::random().map_err(|error| Failure::New(error.to_string()))?;
     let mut copy = NewIndex { index: open()?, tag_key, batch: IndexBatch::default(), written: RowSum::default() };
     copy.batch.put_record(Table::Meta, TAG_KEY_KEY, &tag_key);
@@ -139,9 +156,9 @@ fn copy(config: &StoreConfig, engine: Engine, old: &dyn IndexStore) -> Result<()
 }
 
 /// The new index is smaller than the old one, but an engine needs room to merge.
-fn check_space(directory: &Path) -> Result<(), Failure> {
-    let needed = directory_bytes(&directory.join(INDEX_DIRECTORY));
-    match free_bytes(directory) {
+fn check_space(index: &Path) -> Result<(), Failure> {
+    let needed = directory_bytes(index);
+    match free_bytes(index) {
         Some(free) if free < needed => Err(Failure::New(format!(
             "that needs {} MB of free space, and the disk has {} MB",
             needed.div_ceil(1_000_000),

@@ -377,8 +377,19 @@ impl Store {
         Ok((is_ours && !is_right).then(|| format!("{} does not name the chain of the block files", path.display())))
     }
 
-    pub fn has_other_engine(config: &StoreConfig) -> bool {
-        other_engine(config).is_some()
+    pub fn has_other_engine(config: &StoreConfig) -> Result<bool, OpenError> {
+        if config.engine.is_none() || !config.directory.join(INDEX_DIRECTORY).exists() {
+            return Ok(false);
+        }
+        // Only when an interrupted migration is finished does the index show its engine.
+        let _lock = prepare(config)?;
+        Ok(other_engine(config).is_some())
+    }
+
+    /// Whether opening would convert the index, so that older programs could not read it any more.
+    pub fn has_old_index(config: &StoreConfig) -> Result<bool, OpenError> {
+        let _lock = prepare(config)?;
+        Ok(read_meta(config)?.is_some_and(|meta| meta.version == OLD_VERSION))
     }
 
     /// Why the index cannot be built from the block files: the first blocks were pruned or lost, or the coins came from

@@ -29,8 +29,8 @@ fn addresses() -> Vec<Address> {
 fn answers(node: &TestNode) -> Vec<Value> {
     let mut answers = vec![node.call("gettxoutsetinfo", &[])["hash"].clone()];
     for address in addresses() {
-        answers.push(node.call("getaddresshistory", &[json!([address])]));
-        answers.push(node.call("getaddressutxos", &[json!([address])]));
+        answers.push(node.call("getaddresshistory", &[json!({ "addresses": [address] })]));
+        answers.push(node.call("getaddressutxos", &[json!({ "addresses": [address] })]));
     }
     answers
 }
@@ -82,13 +82,20 @@ fn write_version_4(engine: Engine, path: &Path) {
     index.commit(&batch).unwrap();
 }
 
+fn assert_no_copy_is_left(data_dir: &Path) {
+    for entry in fs::read_dir(data_dir.join("index")).unwrap() {
+        let name = entry.unwrap().file_name();
+        assert!(!name.to_str().unwrap().starts_with("migration"), "{name:?} in {}", data_dir.display());
+    }
+}
+
 /// Starts the node, and returns its log.
 fn assert_has_everything(place: &Place, name: &str, engine: Engine, expected: &[Value]) -> String {
     let node = place.start(name, &[]);
     let log = node.log();
     assert_eq!(answers(&node), expected, "{name}");
     assert!(!log.contains("from the block files"), "{name}: {log}");
-    assert!(!node.data_dir.join("migrating-index").exists(), "{name}");
+    assert_no_copy_is_left(&node.data_dir);
     assert_eq!(Engine::found_in(&node.data_dir.join("index")), Some(engine));
     assert_eq!(node.call("verifychain", &[json!(4), json!(0)]), json!(true));
     log
@@ -109,20 +116,56 @@ fn a_kill_or_a_full_disk_at_any_step_loses_nothing() {
         let place = Place::new(&params());
         let expected = old_directory(&place, engine);
 
-        for point in ["index.commit.inside", "migrate.copied", "migrate.moved", "migrate.switched"] {
+        // redb has one file, so only the others can be half deleted or half moved.
+        let visit = if engine == Engine::Redb { 1 } else { 2 };
+        let points = [
+            ("index.commit.inside", 1),
+            ("migrate.advance", 1),
+            ("migrate.delete", visit),
+            ("migrate.advance", 2),
+            ("migrate.move", visit),
+        ];
+
+        for (point, visit) in points {
             for action in ["kill", "full"] {
-                let name = format!("{engine}-{point}-{action}");
+                let name = format!("{engine}-{point}-{action}-{visit}");
                 copy(&place.data_dir("old"), &place.data_dir(&name));
 
-                let mut node = TestNode::spawn_with(&place, &name, &[], &[(FAILPOINTS, &format!("{point}={action}"))]);
+                let failure = format!("{point}={action}@{visit}");
+                let mut node = TestNode::spawn_with(&place, &name, &[], &[(FAILPOINTS, &failure)]);
                 assert_eq!(node.wait(), (action == "full").then_some(1), "{name}: {}", node.log());
-                assert!(action == "kill" || node.log().contains("No space left"), "{name}: {}", node.log());
+                assert!(action == "kill" || node.log().contains("no storage space"), "{name}: {}", node.log());
 
                 assert_has_everything(&place, &name, engine, &expected);
                 fs::remove_dir_all(place.data_dir(&name)).unwrap();
             }
         }
     }
+}
+
+#[test]
+fn an_index_behind_a_link_stays_there_with_other_files() {
+    let place = Place::new(&params());
+    let expected = old_directory(&place, Engine::Fjall);
+    let link = place.data_dir("old").join("index");
+    fs::rename(&link, place.data_dir("elsewhere")).unwrap();
+    std::os::unix::fs::symlink("../elsewhere", &link).unwrap();
+    fs::write(link.join("notes"), "mine").unwrap();
+
+    assert_has_everything(&place, "old", Engine::Fjall, &expected);
+    assert!(link.is_symlink());
+    assert_eq!(fs::read_to_string(link.join("notes")).unwrap(), "mine");
+}
+
+/// The old program would drop a converted index, and a pruned chain with it.
+#[test]
+fn a_check_leaves_an_old_index_as_it_is() {
+    let place = Place::new(&params());
+    let expected = old_directory(&place, Engine::Fjall);
+
+    let output = place.offline("check", "old", &[]);
+    assert!(output.status.success(), "{}", stderr(&output));
+    assert!(assert_has_everything(&place, "old", Engine::Fjall, &expected).contains(CONVERTING));
 }
 
 /// The copy must not give a damaged row a new checksum.
@@ -137,5 +180,4 @@ fn damage_in_an_old_index_is_found() {
 
     let output = place.offline("check", "old", &[]);
     assert!(stderr(&output).contains("table \"history\" is damaged"), "{}", stderr(&output));
-    assert!(!place.data_dir("old").join("migrating-index").exists());
 }

@@ -346,7 +346,7 @@ pub(super) async fn until_stopped<R>(work: impl Future<Output = Result<R>>, stop
     tokio::select! {
         done = work => done,
         () = too_late => Err(CommandError::failure("stopped before the store was ready")
-            .with_hint("nothing is lost: the next start continues the work")),
+            .with_hint("nothing is lost: the next start continues or repeats the work")),
     }
 }
 

@@ -43,7 +43,7 @@ use crate::machine::{self, failpoint};
 const KEYSPACE: &str = "index";
 /// fjall's directory that has a numbered directory for each keyspace.
 const KEYSPACES: &str = "keyspaces";
-const JOURNAL: &str = "recent.log";
+pub(super) const JOURNAL: &str = "recent.log";
 /// The epoch: how often the tables have been written. This key is after those of all tables.
 const EPOCH_KEY: [u8; 1] = [u8::MAX];
 

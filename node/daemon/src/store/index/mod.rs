@@ -172,6 +172,15 @@ impl Engine {
         }
     }
 
+    /// Whether the engine makes a file or directory of this name at the top of its index.
+    pub fn owns(self, name: &str) -> bool {
+        match self {
+            Self::Fjall => ["keyspaces", "lock", "version", fjall::JOURNAL].contains(&name) || name.ends_with(".jnl"),
+            Self::Sled => ["blobs", "conf", "db"].contains(&name) || name.starts_with("snap."),
+            Self::Redb => name == FILE,
+        }
+    }
+
     /// The engine that made the index in `directory`; `None` if there is no index.
     pub fn found_in(directory: &Path) -> Option<Self> {
         Self::ALL.into_iter().find(|engine| directory.join(engine.mark()).exists())

@@ -174,6 +174,10 @@ fn every_engine_is_recognised_by_what_it_leaves() {
         let store = engine.open(&path, CACHE).unwrap();
         drop(store);
         assert_eq!(Engine::found_in(&path), Some(engine));
+        for entry in std::fs::read_dir(&path).unwrap() {
+            let name = entry.unwrap().file_name();
+            assert!(engine.owns(name.to_str().unwrap()), "{engine}: {name:?}");
+        }
         assert_eq!(engine.name().parse::<Engine>().unwrap(), engine);
     }
     assert!("leveldb".parse::<Engine>().unwrap_err().to_string().contains("leveldb"));
