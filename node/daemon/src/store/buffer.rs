@@ -89,6 +89,7 @@ pub(super) struct Buffer {
 pub(super) struct Log {
     pub headers: Vec<IndexRecord>,
     pub moves: Vec<Move>,
+    /// The transactions of `moves`. Large ones count several times, as if each changed four coins.
     pub transactions: usize,
 }
 
@@ -109,12 +110,14 @@ impl Buffer {
     /// Whether the buffer must be flushed before the next change set. Half of `cache_bytes` is for the coins of the two
     /// buffers, and half for the rows of one flush.
     pub fn is_full(&self, cache_bytes: usize) -> bool {
-        // A map that has no room doubles.
+        let max_coins = cache_bytes / 4 / COIN_BYTES;
+
+        // A map that has no room doubles. One block with very many outputs may have made it do so.
         let capacity = self.coins.capacity();
         let has_room = self.coins.len() + CHANGE_SET_COINS.min(capacity / 4) <= capacity;
-        let may_double = 2 * capacity * COIN_BYTES <= cache_bytes / 4;
+        let takes_more_coins = (has_room || 2 * capacity <= max_coins) && self.coins.len() <= max_coins;
 
-        self.since.is_some() && (!(has_room || may_double) || self.log_bytes() > cache_bytes / 2)
+        self.since.is_some() && (!takes_more_coins || self.log_bytes() > cache_bytes / 2)
     }
 
     pub fn add(&mut self, changes: &ChangeSet, places: Vec<Appended>, ends: (Position, Position)) {
@@ -168,7 +171,10 @@ impl Log {
             |is_connected| move |hash: &BlockHash| Move { hash: *hash, is_connected, ids: ids.get(hash).cloned() };
         self.moves.extend(changes.disconnected.iter().map(moves(false)));
         self.moves.extend(changes.connected.iter().map(moves(true)));
-        self.transactions += changes.ids.iter().map(|(_, ids)| ids.txids.len()).sum::<usize>();
+
+        // Disconnected blocks come without ids.
+        let with_ids: usize = changes.ids.iter().map(|(_, ids)| ids.txids.len()).sum();
+        self.transactions += with_ids.max(changes.coins.len() / 4);
         self.headers.extend_from_slice(&changes.index);
     }
 }

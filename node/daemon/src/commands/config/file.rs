@@ -73,7 +73,7 @@ const FORMS: [(&str, &str, &str); 53] = [
     ("network", "the name of a network, or a network file", "'testnet'"),
     ("data-dir", "a directory", "'~/chain'"),
     ("index-engine", "fjall, sled or redb", "'fjall'"),
-    ("cache", "a number of MiB", "128"),
+    ("cache", "a number of MiB", "48"),
     ("no-batch-verify", "true or false", "true"),
     ("log", "a log level, or levels by module", "'info,tally_node::rpc=debug'"),
     ("log-json", "true or false", "true"),

@@ -208,8 +208,8 @@ pub struct StoreArgs {
     /// block files [default: the engine of the existing index; fjall for a new one]
     #[arg(long, value_name = "ENGINE", env = "TALLY_INDEX_ENGINE")]
     pub index_engine: Option<Engine>,
-    /// Most memory for changes that are not in the index yet, in MiB; a small chain uses less [default: 128, or an eighth of a
-    /// container's memory]
+    /// Most memory for changes that are not in the index yet, in MiB. More makes a long sync a little faster
+    /// [default: 48, or an eighth of a container's memory]
     #[arg(long, value_name = "MIB", env = "TALLY_CACHE", value_parser = clap::value_parser!(u32).range(1..))]
     pub cache: Option<u32>,
     /// Verify old blocks with libsecp256k1 too. By default a reindex and the first sync after a start use faster

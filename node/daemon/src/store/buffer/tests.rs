@@ -59,6 +59,18 @@ fn a_larger_cache_makes_larger_buffers() {
 }
 
 #[test]
+fn a_map_that_has_doubled_takes_no_more_coins() {
+    let mut buffers = Buffers::default();
+    buffers.current.coins.reserve(200_000);
+
+    let mut steps = 0..;
+    while !buffers.current.is_full(default_cache_bytes()) {
+        buffers.current.add(&change_set(steps.next().unwrap()), Vec::new(), Default::default());
+    }
+    assert_eq!(buffers.current.coins.len(), 119_000);
+}
+
+#[test]
 fn a_quiet_node_gives_its_maps_back() {
     let mut buffers = Buffers::default();
     buffers.current.add(&change_set(0), Vec::new(), Default::default());
