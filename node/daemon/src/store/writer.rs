@@ -190,11 +190,34 @@ const SMALL_BUFFER_BYTES: usize = 128 << 10;
 const SMALL_BUFFER_DELAYS: u32 = 240;
 
 /// The flush computes the figures of the UTXO set, because hashing a new block's coins at once would delay its relay. But
-/// until then the change sets stay in memory. So this many changes, or 16 change sets, are hashed without a flush.
+/// until then the change sets stay in memory. So this many changes are hashed without a flush.
 const MAX_UNCOUNTED: usize = 10_000;
 
-/// With this many, the thread that should hash them is waiting for the disk. Then [`StoreWriter::put`] does it.
-const UNCOUNTED_LIMIT: usize = 8 * MAX_UNCOUNTED;
+/// And so are this many small change sets. They are counted apart: otherwise the empty blocks before a large one would
+/// cause its coins to be hashed at once.
+const MAX_UNCOUNTED_SETS: usize = 16;
+
+/// With this many times as much, the thread that should hash them is waiting for the disk. Then [`StoreWriter::put`] does it.
+const STALLED: usize = 8;
+
+/// Change sets that the figures of the UTXO set do not include yet.
+#[derive(Default)]
+struct Uncounted {
+    changes: usize,
+    small_sets: usize,
+}
+
+impl Uncounted {
+    fn add(&mut self, changes: usize) {
+        self.changes += changes;
+        self.small_sets += usize::from(changes < MAX_UNCOUNTED / MAX_UNCOUNTED_SETS);
+    }
+
+    /// How many times the limit is reached.
+    fn excess(&self) -> usize {
+        (self.changes / MAX_UNCOUNTED).max(self.small_sets / MAX_UNCOUNTED_SETS)
+    }
+}
 
 /// With this many replies waiting for the disk, the node waits too. Clients that disconnect leave theirs behind.
 const MAX_ANSWERS: usize = 1_024;
@@ -214,8 +237,7 @@ pub(super) struct Progress {
     handed_over: u64,
     synced: u64,
     stored: u64,
-    /// Changes that the figures of the UTXO set do not include yet: see [`MAX_UNCOUNTED`].
-    uncounted: usize,
+    uncounted: Uncounted,
     /// This many must be in the index without delay.
     wanted: u64,
     /// Replies to send when this many are synced, or in the index.
@@ -247,8 +269,8 @@ impl Progress {
             return Ok(Step::Answer(answer));
         }
         // Before the sync: on a slow disk there is always something to sync. But a miner's reply comes first.
-        if self.uncounted >= MAX_UNCOUNTED && self.when_synced.is_empty() {
-            self.uncounted = 0;
+        if self.uncounted.excess() > 0 && self.when_synced.is_empty() {
+            self.uncounted = Uncounted::default();
             return Ok(Step::Count);
         }
         let can_wait = self.when_synced.is_empty() && !self.closed && store.small_buffer_age().is_some();
@@ -272,7 +294,7 @@ impl Progress {
 
         let rest = self.time_until_flush(store);
         if store.is_due() || self.closed || self.stored < self.wanted || rest.is_zero() {
-            self.uncounted = 0;
+            self.uncounted = Uncounted::default();
             return Ok(Step::Flush(self.handed_over));
         }
         Err(Some(rest))
@@ -390,15 +412,15 @@ impl StoreWriter {
         let inner = &self.store.inner;
         let is_full = |progress: &mut Progress| !progress.failed && inner.is_full(&lock(&inner.buffers).current);
         drop(inner.changed.wait_while(lock(&inner.progress), is_full));
-        if lock(&inner.progress).uncounted >= UNCOUNTED_LIMIT {
+        if lock(&inner.progress).uncounted.excess() >= STALLED {
             inner.count_coins();
-            lock(&inner.progress).uncounted = 0;
+            lock(&inner.progress).uncounted = Uncounted::default();
         }
 
         self.store.add(&changes)?;
         let mut progress = lock(&inner.progress);
         progress.handed_over += 1;
-        progress.uncounted += changes.coins.len().max(MAX_UNCOUNTED / 16);
+        progress.uncounted.add(changes.coins.len());
         progress.note_arrival(Instant::now());
         inner.changed.notify_all();
         Ok(())

@@ -11,7 +11,7 @@ use tally_primitives::sync::lock;
 use tally_primitives::transaction::OutPoint;
 use tempfile::TempDir;
 
-use super::{FLUSH_INTERVAL, Progress, Step, StoreWriter};
+use super::{FLUSH_INTERVAL, Progress, Step, StoreWriter, Uncounted};
 use crate::store::Store;
 use crate::store::open::StoreConfig;
 
@@ -123,6 +123,18 @@ fn a_pair_of_change_sets_is_not_the_end_of_a_sync() {
         progress.note_arrival(start + Duration::from_millis(milliseconds));
     }
     assert_eq!(progress.gap, Duration::from_millis(700));
+}
+
+#[test]
+fn empty_blocks_do_not_cause_a_large_one_to_be_hashed() {
+    let mut uncounted = Uncounted::default();
+    for changes in [1; 15].into_iter().chain([6_000]) {
+        uncounted.add(changes);
+    }
+    assert_eq!(uncounted.excess(), 0);
+
+    uncounted.add(1);
+    assert_eq!(uncounted.excess(), 1);
 }
 
 #[test]
