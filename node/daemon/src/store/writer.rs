@@ -238,6 +238,8 @@ pub(super) struct Progress {
     synced: u64,
     stored: u64,
     uncounted: Uncounted,
+    /// When the last flush ended, until the index is told that the store is at rest.
+    flushed: Option<Instant>,
     /// This many must be in the index without delay.
     wanted: u64,
     /// Replies to send when this many are synced, or in the index.
@@ -254,6 +256,8 @@ enum Step {
     Count,
     /// Write the buffer into the index, which then has this many change sets.
     Flush(u64),
+    /// Tell the index that the store is at rest.
+    Tidy,
     Answer(Answer),
     End,
 }
@@ -289,7 +293,7 @@ impl Progress {
             return Ok(Step::End);
         }
         if self.stored == self.handed_over {
-            return if self.closed { Ok(Step::End) } else { Err(None) };
+            return if self.closed { Ok(Step::End) } else { self.next_at_rest() };
         }
 
         let rest = self.time_until_flush(store);
@@ -298,6 +302,21 @@ impl Progress {
             return Ok(Step::Flush(self.handed_over));
         }
         Err(Some(rest))
+    }
+
+    fn note_flush(&mut self, upto: u64) {
+        self.stored = upto;
+        self.flushed = Some(Instant::now());
+    }
+
+    fn next_at_rest(&mut self) -> Result<Step, Option<Duration>> {
+        let rest = self.delay.saturating_sub(self.flushed.ok_or(None)?.elapsed());
+        if !rest.is_zero() {
+            return Err(Some(rest));
+        }
+
+        self.flushed = None;
+        Ok(Step::Tidy)
     }
 
     /// Change sets often come in pairs. The time within a pair says nothing about when the next one comes.
@@ -335,10 +354,11 @@ fn work(store: &Store, next: Next) -> Result<()> {
             Step::Count => inner.count_coins(),
             Step::Flush(upto) => {
                 store.flush()?;
-                lock(&inner.progress).stored = upto;
+                lock(&inner.progress).note_flush(upto);
                 inner.changed.notify_all();
                 store.prune()?;
             }
+            Step::Tidy => inner.index.tidy(),
             Step::Answer(answer) => {
                 answer();
                 inner.changed.notify_all();

@@ -9,6 +9,7 @@
 //! - Each run has an epoch. It shows which frames of the journal are already in the tables.
 //! - fjall merges tables in a thread of its own. After a failure there (damage, or a refusal of the system) it accepts
 //!   no more writes and does not say why. So `verify` reads all tables from the disk, as merging does.
+//! - A read searches every run. So when the store is at rest after many commits, `tidy` merges all of them.
 //! - Every block of a table has a checksum (xxh3), which fjall checks on each read. Still, every call runs under
 //!   `catch_unwind`.
 
@@ -20,6 +21,7 @@ use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use fjall::compaction::Leveled;
@@ -29,7 +31,7 @@ use fjall::config::{
 use fjall::{AbstractTree, CompressionType, Database, Keyspace, KeyspaceCreateOptions, PersistMode, SeqNo};
 use tally_primitives::sync::lock;
 use tally_process::files::list_directory;
-use tally_process::system::be_less_urgent;
+use tally_process::system::{be_less_urgent, free_bytes};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::journal::Journal;
@@ -48,11 +50,15 @@ pub(super) const JOURNAL: &str = "recent.log";
 const EPOCH_KEY: [u8; 1] = [u8::MAX];
 
 /// Number of runs that are merged together, size of a table file, and size of a block in it.
-const RUNS_MERGED: u8 = 24;
+const RUNS_MERGED: u8 = 8;
 const FILE_SIZE: u64 = 32 * 1024 * 1024;
 const BLOCK_SIZE: u32 = 4096;
 /// Bits per key in the Bloom filters. With 10 bits, one in a hundred reads of a missing key reads a block in vain.
 const FILTER_BITS: f32 = 10.0;
+
+/// At rest everything is merged into one run, if the unmerged runs are this part of the index. Smaller ones are not worth
+/// writing the whole index again.
+const TIDY_PART: u64 = 8;
 
 /// A commit waits for merging if more tables than this are unmerged, but not longer than [`MAX_WAIT`].
 const MAX_UNMERGED: usize = 40;
@@ -84,6 +90,8 @@ pub struct FjallIndex {
     limits: Limits,
     /// The process is about to end, so nothing waits for merging.
     is_hurried: AtomicBool,
+    /// The last thread that [`IndexStore::tidy`] has started.
+    tidying: Mutex<Option<JoinHandle<()>>>,
 }
 
 struct Tables {
@@ -132,6 +140,7 @@ impl FjallIndex {
             directory: directory.to_owned(),
             limits,
             is_hurried: AtomicBool::new(false),
+            tidying: Mutex::default(),
         })
     }
 
@@ -201,17 +210,6 @@ impl FjallIndex {
         Ok(())
     }
 
-    /// Lets fjall delete the tables that it has merged. It keeps them for snapshots until the next merge, and the index
-    /// takes twice its size. We take no snapshots, and a walk holds its own tables.
-    fn delete_merged_tables(&self) {
-        let deleted = self.tables().and_then(|Tables { keyspace, .. }| {
-            guarded(|| keyspace.tree.get_version_history_lock().maintenance(keyspace.path(), SeqNo::MAX))
-        });
-        if let Err(error) = deleted {
-            tracing::warn!(%error, "cannot delete merged tables of the index");
-        }
-    }
-
     /// Waits if too many runs are unmerged, because each of them makes reads slower. A commit is much faster than its
     /// merging.
     fn wait_for_merging(&self, keyspace: &Keyspace) {
@@ -236,7 +234,7 @@ impl IndexStore for FjallIndex {
         self.write(&mut writer, writes)?;
         writer.failed = false;
 
-        self.delete_merged_tables();
+        delete_merged_tables(&self.tables()?.keyspace);
         Ok(())
     }
 
@@ -277,6 +275,25 @@ impl IndexStore for FjallIndex {
         })
     }
 
+    fn tidy(&self) {
+        let Ok(Tables { keyspace, .. }) = self.tables() else { return };
+        let mut tidying = lock(&self.tidying);
+        if tidying.as_ref().is_some_and(|thread| !thread.is_finished()) {
+            return;
+        }
+
+        // Runs are at least as large as a full overlay, except those that a stop has left.
+        let bytes = keyspace.disk_space();
+        let unmerged = keyspace.tree.current_version().l0().size();
+        let is_worth_it = unmerged >= (bytes / TIDY_PART).max(self.limits.overlay as u64);
+        let has_room = || free_bytes(&self.directory).is_none_or(|free| free > 2 * bytes);
+        if is_worth_it && has_room() {
+            let keyspace = keyspace.clone();
+            // Without a thread, the runs are merged later.
+            *tidying = std::thread::Builder::new().name("tidy".to_owned()).spawn(move || merge_all(&keyspace)).ok();
+        }
+    }
+
     fn hurry(&self) {
         self.is_hurried.store(true, Ordering::Relaxed);
     }
@@ -294,8 +311,26 @@ impl Drop for FjallIndex {
                 tracing::warn!(%error, "cannot write the last changes to the index's tables");
             }
         });
+
+        // The thread must not write into a directory that counts as closed.
+        let _ = lock(&self.tidying).take().map(JoinHandle::join);
         let tables = self.tables.take();
         drop_guarded(move || drop(tables));
+    }
+}
+
+fn merge_all(keyspace: &Keyspace) {
+    match guarded(|| keyspace.major_compact()) {
+        Ok(()) => delete_merged_tables(keyspace),
+        Err(error) => tracing::warn!(%error, "cannot merge the tables of the index"),
+    }
+}
+
+/// Lets fjall delete the tables that it has merged. It would keep them for snapshots until the next merge, and the index
+/// would take twice its size. We take no snapshots, and a walk holds its own tables.
+fn delete_merged_tables(keyspace: &Keyspace) {
+    if let Err(error) = guarded(|| keyspace.tree.get_version_history_lock().maintenance(keyspace.path(), SeqNo::MAX)) {
+        tracing::warn!(%error, "cannot delete merged tables of the index");
     }
 }
 

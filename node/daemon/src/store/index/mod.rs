@@ -130,6 +130,9 @@ pub trait IndexStore: Send + Sync {
     /// Checks everything that the engine itself can check.
     fn verify(&self) -> Result<()>;
 
+    /// No commit is expected soon, so this is the time for work that makes reads faster. It does not wait for that work.
+    fn tidy(&self) {}
+
     /// The process is about to end: from now on, commits do not wait for work that the next start can do.
     fn hurry(&self) {}
 

@@ -263,6 +263,23 @@ fn flipped_bits_in_fjalls_table_lists_are_found() {
     fjall::check_versions(&path).unwrap();
 }
 
+#[test]
+fn fjall_merges_its_runs_at_rest() {
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().join("index");
+    let tables = || files(&path.join("keyspaces/1/tables")).len();
+    let store = fjall_with(&path, Limits { run: 0, overlay: 0 }).unwrap();
+    for key in 0..5 {
+        store.commit(&put(Table::Coins, &[key], &[1])).unwrap();
+    }
+    assert_eq!(tables(), 5);
+
+    store.tidy();
+    drop(store);
+    assert_eq!(tables(), 1);
+    assert_eq!(keys(Engine::Fjall.open(&path, CACHE).unwrap().as_ref(), Table::Coins, &[]).len(), 5);
+}
+
 fn files(directory: &Path) -> Vec<std::path::PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(directory).unwrap() {

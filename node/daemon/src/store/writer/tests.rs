@@ -138,6 +138,18 @@ fn empty_blocks_do_not_cause_a_large_one_to_be_hashed() {
 }
 
 #[test]
+fn the_index_is_tidied_once_when_nothing_follows_a_flush() {
+    let mut progress = Progress { delay: NEVER, ..Progress::default() };
+    assert!(matches!(progress.next_at_rest(), Err(None)));
+
+    progress.note_flush(1);
+    assert!(matches!(progress.next_at_rest(), Err(Some(_))));
+    progress.delay = Duration::ZERO;
+    assert!(matches!(progress.next_at_rest(), Ok(Step::Tidy)));
+    assert!(matches!(progress.next_at_rest(), Err(None)));
+}
+
+#[test]
 fn a_reader_triggers_a_flush_of_the_index() {
     let directory = TempDir::new().unwrap();
     let mut written = Written::open(directory.path(), NEVER);
