@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use tally_node_core::chain::coins::CoinFigures;
-use tally_node_core::chain::ids::{BlockIds, IdMap};
+use tally_node_core::chain::ids::IdMap;
 use tally_node_core::chain::store::{ChangeSet, CoinChange, IndexRecord};
-use tally_primitives::hash::BlockHash;
+use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint};
 
 use super::flat::{Kind, Place, Position};
@@ -67,7 +67,8 @@ impl Change {
 pub(super) struct Move {
     pub hash: BlockHash,
     pub is_connected: bool,
-    pub ids: Option<Arc<BlockIds>>,
+    /// Empty if the chain has not passed them on.
+    pub txids: Vec<Txid>,
 }
 
 #[derive(Default)]
@@ -167,8 +168,8 @@ impl Buffer {
 impl Log {
     fn add(&mut self, changes: &ChangeSet) {
         let ids: &HashMap<_, _> = &changes.ids.iter().cloned().collect();
-        let moves =
-            |is_connected| move |hash: &BlockHash| Move { hash: *hash, is_connected, ids: ids.get(hash).cloned() };
+        let txids = move |hash: &BlockHash| ids.get(hash).map(|ids| ids.txids.clone()).unwrap_or_default();
+        let moves = |is_connected| move |hash: &BlockHash| Move { hash: *hash, is_connected, txids: txids(hash) };
         self.moves.extend(changes.disconnected.iter().map(moves(false)));
         self.moves.extend(changes.connected.iter().map(moves(true)));
 

@@ -72,7 +72,7 @@ pub fn migrate(config: &StoreConfig, engine: Engine, old: Box<dyn IndexStore>) -
     tracing::info!(from = OLD_VERSION, to = INDEX_VERSION, "converting the index to its new format");
 
     let index = directory.join(INDEX_DIRECTORY);
-    let migrated = copy(&index, engine, config.engine_cache_bytes, old.as_ref()).and_then(|()| {
+    let migrated = copy(&index, engine, old.as_ref()).and_then(|()| {
         drop(old);
         Ok(advance(&index, COPYING, COPIED)?)
     });
@@ -133,10 +133,10 @@ fn move_new_files(index: &Path) -> io::Result<()> {
 }
 
 /// Step 1.
-fn copy(index: &Path, engine: Engine, cache_bytes: u64, old: &dyn IndexStore) -> Result<(), Failure> {
+fn copy(index: &Path, engine: Engine, old: &dyn IndexStore) -> Result<(), Failure> {
     check_space(index)?;
 
-    let open = || engine.open(&index.join(COPYING), cache_bytes).map_err(new_index_failed);
+    let open = || engine.open(&index.join(COPYING)).map_err(new_index_failed);
     let tag_key = TagKey::random().map_err(|error| Failure::New(error.to_string()))?;
     let mut copy = NewIndex { index: open()?, tag_key, batch: IndexBatch::default(), written: RowSum::default() };
     copy.batch.put_record(Table::Meta, TAG_KEY_KEY, &tag_key);

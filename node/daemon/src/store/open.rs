@@ -44,7 +44,6 @@ use crate::machine::failpoint;
 /// The default limit of the memory for changes that are not in the index yet, in bytes. A buffer then has room for
 /// 114,688 coins.
 const DEFAULT_CACHE_BYTES: u64 = 48 * 1024 * 1024;
-const ENGINE_CACHE_BYTES: u64 = 16 * 1024 * 1024;
 
 #[derive(Clone, Debug)]
 pub struct StoreConfig {
@@ -55,7 +54,6 @@ pub struct StoreConfig {
     pub engine: Option<Engine>,
     /// Maximum memory for changes that are not in the index yet, in bytes.
     pub cache_bytes: u64,
-    pub engine_cache_bytes: u64,
     pub file_limit: u64,
     /// Maximum size of all blocks and undo data in bytes. Above it, the oldest files are deleted.
     pub prune_target: Option<u64>,
@@ -70,7 +68,6 @@ impl StoreConfig {
             genesis,
             engine: None,
             cache_bytes: DEFAULT_CACHE_BYTES,
-            engine_cache_bytes: ENGINE_CACHE_BYTES,
             file_limit: FILE_SIZE_LIMIT,
             prune_target: None,
             verification: Verification::default(),
@@ -174,7 +171,7 @@ fn open_index(config: &StoreConfig) -> Result<(Box<dyn IndexStore>, Meta), Unusa
     let path = config.directory.join(INDEX_DIRECTORY);
     let engine = find_engine(&path)?;
     check_drive(config, engine)?;
-    let index = engine.open(&path, config.engine_cache_bytes).map_err(|error| OpenError::Store(error.into()))?;
+    let index = engine.open(&path).map_err(|error| OpenError::Store(error.into()))?;
 
     let version = records::read::<Version>(index.as_ref(), Table::Meta, META_KEY).map_err(OpenError::Store)?;
     if let Some(Version(version)) = version
@@ -471,7 +468,7 @@ impl Store {
         let engine = config.engine.or(Engine::found_in(&path)).unwrap_or_else(|| Engine::default_in(&config.directory));
         check_drive(config, engine)?;
 
-        let index = engine.open(&path, config.engine_cache_bytes).map_err(StoreError::from)?;
+        let index = engine.open(&path).map_err(StoreError::from)?;
         let store = Self::assemble(config, index, TagKey::random()?, lock, new_meta(config, rebuilding));
 
         // Before the first block: beside blocks, an index without a description has lost it.

@@ -121,7 +121,7 @@ impl<'a> Rows<'a> {
                 return Err(damaged(&format!("the undo data of block {hash} do not fit its transactions")));
             }
 
-            let known = step.ids.as_ref().and_then(|ids| ids.txids.get(position as usize).copied());
+            let known = step.txids.get(position as usize).copied();
             self.add_transfers(&store.tag_key, transaction, spent);
             self.transactions.push(MovedTransaction {
                 txid: known.unwrap_or_else(|| transaction.txid()),

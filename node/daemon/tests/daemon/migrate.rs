@@ -54,7 +54,7 @@ fn old_directory(place: &Place, engine: Engine) -> Vec<Value> {
 
 /// Rewrites an index as version 4 had it: whole locks in the keys, and amounts of eight bytes.
 fn write_version_4(engine: Engine, path: &Path) {
-    let index = engine.open(path, 1 << 20).unwrap();
+    let index = engine.open(path).unwrap();
     let key = TagKey::of_index(index.as_ref()).unwrap();
     let locks: BTreeMap<_, _> =
         addresses().iter().map(|address| (key.tag(&address.lock).as_bytes().to_vec(), address.lock)).collect();
@@ -176,7 +176,7 @@ fn damage_in_an_old_index_is_found() {
 
     let mut batch = IndexBatch::default();
     batch.put(Table::History, [7; 40], [0; 60]);
-    Engine::Fjall.open(&place.data_dir("old").join("index"), 1 << 20).unwrap().commit(&batch).unwrap();
+    Engine::Fjall.open(&place.data_dir("old").join("index")).unwrap().commit(&batch).unwrap();
 
     let output = place.offline("check", "old", &[]);
     assert!(stderr(&output).contains("table \"history\" is damaged"), "{}", stderr(&output));

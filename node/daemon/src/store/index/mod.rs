@@ -39,6 +39,11 @@ pub type Result<T, E = IndexError> = std::result::Result<T, E>;
 /// that somebody may read later.
 pub const NICENESS: i32 = 10;
 
+/// fjall's cache. With half of it, listing the coins of a miner takes half as long again.
+const BLOCK_CACHE_BYTES: u64 = 8 << 20;
+/// The cache of sled and redb.
+const PAGE_CACHE_BYTES: u64 = 16 << 20;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Table {
@@ -199,12 +204,12 @@ impl Engine {
         if Self::default().works_in(directory) { Self::default() } else { Self::Redb }
     }
 
-    /// Opens the index in `directory`, or makes an empty one; `cache_bytes` is the engine's own cache.
-    pub fn open(self, directory: &Path, cache_bytes: u64) -> Result<Box<dyn IndexStore>> {
+    /// Opens the index in `directory`, or makes an empty one.
+    pub fn open(self, directory: &Path) -> Result<Box<dyn IndexStore>> {
         Ok(match self {
-            Self::Fjall => Box::new(FjallIndex::open(directory, cache_bytes, Limits::USUAL)?),
-            Self::Sled => Box::new(SledIndex::open(directory, cache_bytes)?),
-            Self::Redb => Box::new(RedbIndex::open(directory, cache_bytes)?),
+            Self::Fjall => Box::new(FjallIndex::open(directory, BLOCK_CACHE_BYTES, Limits::USUAL)?),
+            Self::Sled => Box::new(SledIndex::open(directory, PAGE_CACHE_BYTES)?),
+            Self::Redb => Box::new(RedbIndex::open(directory, PAGE_CACHE_BYTES)?),
         })
     }
 }

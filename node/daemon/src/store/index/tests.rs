@@ -19,9 +19,9 @@ type Open = fn(&Path) -> Result<Box<dyn IndexStore>, IndexError>;
 
 /// Every engine, and fjall with limits that make each commit take another path.
 const ENGINES: [(&str, Open); 5] = [
-    ("sled", |path| Engine::Sled.open(path, CACHE)),
-    ("redb", |path| Engine::Redb.open(path, CACHE)),
-    ("fjall", |path| Engine::Fjall.open(path, CACHE)),
+    ("sled", |path| Engine::Sled.open(path)),
+    ("redb", |path| Engine::Redb.open(path)),
+    ("fjall", |path| Engine::Fjall.open(path)),
     ("fjall, a run for nearly every commit", |path| fjall_with(path, Limits { run: 12, overlay: 4 })),
     ("fjall, a run for some commits", |path| fjall_with(path, Limits { run: 40, overlay: 60 })),
 ];
@@ -171,7 +171,7 @@ fn every_engine_is_recognised_by_what_it_leaves() {
         let directory = TempDir::new().unwrap();
         let path = directory.path().join("index");
         assert_eq!(Engine::found_in(&path), None);
-        let store = engine.open(&path, CACHE).unwrap();
+        let store = engine.open(&path).unwrap();
         drop(store);
         assert_eq!(Engine::found_in(&path), Some(engine));
         for entry in std::fs::read_dir(&path).unwrap() {
@@ -230,8 +230,8 @@ fn an_index_in_use_is_not_damaged() {
     for engine in [Engine::Fjall, Engine::Redb] {
         let directory = TempDir::new().unwrap();
         let path = directory.path().join("index");
-        let first = engine.open(&path, CACHE).unwrap();
-        let error = engine.open(&path, CACHE).err().unwrap();
+        let first = engine.open(&path).unwrap();
+        let error = engine.open(&path).err().unwrap();
         assert!(matches!(error, IndexError::Io { .. }), "{engine}: {error}");
         first.commit(&put(Table::Coins, &[1], &[1])).unwrap();
     }
@@ -277,7 +277,7 @@ fn fjall_merges_its_runs_at_rest() {
     store.tidy();
     drop(store);
     assert_eq!(tables(), 1);
-    assert_eq!(keys(Engine::Fjall.open(&path, CACHE).unwrap().as_ref(), Table::Coins, &[]).len(), 5);
+    assert_eq!(keys(Engine::Fjall.open(&path).unwrap().as_ref(), Table::Coins, &[]).len(), 5);
 }
 
 fn files(directory: &Path) -> Vec<std::path::PathBuf> {

@@ -84,20 +84,20 @@ fn require_working_engine(config: &StoreConfig) -> Result<(), OpenError> {
         return Err(OpenError::Io { action: "remove", path, source });
     }
 
-    let outcome = write_and_read(engine, &path, config.engine_cache_bytes);
+    let outcome = write_and_read(engine, &path);
     // If it stays, it does no harm.
     let _ = fs::remove_dir_all(&path);
     outcome.map_err(|source| OpenError::EngineFails { engine, source })
 }
 
-fn write_and_read(engine: Engine, path: &Path, cache_bytes: u64) -> Result<(), IndexError> {
+fn write_and_read(engine: Engine, path: &Path) -> Result<(), IndexError> {
     const KEY: &[u8] = b"trial";
 
     let mut batch = IndexBatch::default();
     batch.put(Table::Meta, KEY, KEY);
-    engine.open(path, cache_bytes)?.commit(&batch)?;
+    engine.open(path)?.commit(&batch)?;
 
-    let index = engine.open(path, cache_bytes)?;
+    let index = engine.open(path)?;
     index.verify()?;
     match index.get(Table::Meta, KEY)? {
         Some(value) if value == KEY => Ok(()),

@@ -89,7 +89,7 @@ fn a_newer_index_is_refused_and_kept() {
     let config = config(directory.path());
     let meta = open(directory.path()).store.meta();
     let commit = |batch: IndexBatch| {
-        let index = Engine::Fjall.open(&directory.path().join("index"), config.engine_cache_bytes).unwrap();
+        let index = Engine::Fjall.open(&directory.path().join("index")).unwrap();
         index.commit(&batch).unwrap();
     };
 

@@ -72,7 +72,7 @@ fn an_unreadable_index_is_kept() {
     let directory = TempDir::new().unwrap();
     let (tip, stats) = busy_chain(directory.path());
     let config = config(directory.path());
-    let elsewhere = Engine::Fjall.open(&directory.path().join("index"), config.engine_cache_bytes).unwrap();
+    let elsewhere = Engine::Fjall.open(&directory.path().join("index")).unwrap();
     let refused = [
         Store::open(&config).err(),
         Store::inspect(&config).err(),
