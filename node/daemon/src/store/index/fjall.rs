@@ -76,7 +76,7 @@ pub struct Limits {
 
 impl Limits {
     /// The overlay then takes up to 15 MB of memory, and 30 ms to read from the journal. A full buffer of the store is
-    /// a run, even the smallest.
+    /// a run.
     pub const USUAL: Self = Self { run: 3 * 1024 * 1024, overlay: 8 * 1024 * 1024 };
 }
 
@@ -282,7 +282,7 @@ impl IndexStore for FjallIndex {
             return;
         }
 
-        // Runs are at least as large as a full overlay, except those that a stop has left.
+        // Each stop leaves a small run, which is not worth a merge.
         let bytes = keyspace.disk_space();
         let unmerged = keyspace.tree.current_version().l0().size();
         let is_worth_it = unmerged >= (bytes / TIDY_PART).max(self.limits.overlay as u64);
