@@ -66,8 +66,7 @@ impl Entry {
 
     /// The locks of the coins that it spends and makes. An input shows the spending policy whose hash is the lock.
     pub fn locks(&self) -> impl Iterator<Item = LockHash> {
-        let spent = self.transaction.inputs.iter().map(|input| input.witness.policy.hash());
-        spent.chain(self.transaction.outputs.iter().map(|output| output.lock))
+        locks_of(&self.transaction)
     }
 
     pub(crate) fn totals(&self) -> Totals {
@@ -77,6 +76,11 @@ impl Entry {
     pub(crate) fn as_member(&self) -> Member {
         Member::new(self.sequence, self.fee, self.size)
     }
+}
+
+fn locks_of(transaction: &Transaction) -> impl Iterator<Item = LockHash> {
+    let spent = transaction.inputs.iter().map(|input| input.witness.policy.hash());
+    spent.chain(transaction.outputs.iter().map(|output| output.lock))
 }
 
 /// The first bytes of a lock. Whole locks would make the index more than twice as large.
@@ -93,6 +97,9 @@ pub struct Pool {
     by_wtxid: BTreeMap<Wtxid, u64>,
     pub(super) spenders: BTreeMap<OutPoint, u64>,
     by_lock: BTreeSet<(LockPrefix, u64)>,
+    /// Transactions that have left but are still in `by_lock`, with their numbers. The next insertion removes them there,
+    /// so that the relay of a block does not wait for it.
+    departed: Vec<(Arc<Transaction>, u64)>,
     by_time: BTreeSet<(Timestamp, u64)>,
     /// Clusters with at least two members, by the lowest number in each.
     pub(crate) clusters: BTreeMap<u64, Cluster>,
@@ -263,6 +270,12 @@ impl Pool {
 
     /// Adds an entry. Nothing here may spend its coins or its outputs. An entry that was here before keeps its number.
     pub fn insert(&mut self, mut entry: Entry) {
+        for (transaction, number) in std::mem::take(&mut self.departed) {
+            for lock in locks_of(&transaction) {
+                self.by_lock.remove(&(prefix_of(&lock), number));
+            }
+        }
+
         if entry.sequence == 0 {
             self.sequence += 1;
             entry.sequence = self.sequence;
@@ -342,9 +355,7 @@ impl Pool {
         for input in &entry.transaction.inputs {
             self.spenders.remove(&input.outpoint);
         }
-        for lock in entry.locks() {
-            self.by_lock.remove(&(prefix_of(&lock), entry.sequence));
-        }
+        self.departed.push((Arc::clone(&entry.transaction), entry.sequence));
         self.by_time.remove(&(entry.time, entry.sequence));
         self.memory = self.memory.saturating_sub(entry.memory());
         self.bytes = self.bytes.saturating_sub(entry.size);
