@@ -229,7 +229,7 @@ macro_rules! hex_bytes {
     ($name:ident, $size:literal, $order:expr, $error:ty, $refuse:expr) => {
         impl core::fmt::Display for $name {
             fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-                f.pad(&hex::encode($order(self.0)))
+                f.pad(&const_hex::encode($order(self.0)))
             }
         }
 
