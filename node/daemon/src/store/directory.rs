@@ -31,7 +31,7 @@ pub const GENESIS_FILE: &str = "genesis";
 /// Marks the index as damaged, with the reason: the next start rebuilds it.
 pub const REBUILD_FILE: &str = "rebuild-index";
 
-/// Makes the directories, takes the lock, finishes an interrupted migration, and checks that the directory belongs to this chain.
+/// Makes the directories, takes the lock, and checks that the directory belongs to this chain.
 pub fn prepare(config: &StoreConfig) -> Result<FileLock, OpenError> {
     refuse_foreign_files(&config.directory)?;
     let path = config.directory.clone();
@@ -40,8 +40,7 @@ pub fn prepare(config: &StoreConfig) -> Result<FileLock, OpenError> {
         path,
         source,
     })?;
-    let lock = lock_directory(&config.directory)?;
-    migrate::finish(&config.directory)?;
+    let lock = lock_index(&config.directory)?;
     // Without it, only a warning is lost that may never be needed.
     let _ = disks::remember(&config.directory);
     let path = config.directory.join(GENESIS_FILE);
@@ -57,6 +56,13 @@ pub fn prepare(config: &StoreConfig) -> Result<FileLock, OpenError> {
         return Err(OpenError::OtherChain { directory: config.directory.clone(), found, expected: config.genesis });
     }
     std::fs::write(&path, genesis_text(config)).map_err(|source| OpenError::Io { action: "write", path, source })?;
+    Ok(lock)
+}
+
+/// Takes the lock, and finishes an interrupted migration. Until then the index may lack files.
+pub fn lock_index(directory: &Path) -> Result<FileLock, OpenError> {
+    let lock = lock_directory(directory)?;
+    migrate::finish(directory)?;
     Ok(lock)
 }
 

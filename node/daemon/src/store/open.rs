@@ -30,7 +30,7 @@ use tally_process::system::sync_directory;
 use self::evidence::confirmed;
 use super::directory::{
     BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, LockError, REBUILD_FILE, block_files, genesis_text, has_blocks,
-    is_pruned, is_unused, prepare, read_if_there, remove_if_there,
+    is_pruned, is_unused, lock_index, prepare, read_if_there, remove_if_there,
 };
 use super::flat::{FILE_SIZE_LIMIT, FlatError, FlatFiles, Found, Kind, Place, ScanReport};
 use super::index::{Engine, IndexBatch, IndexError, IndexStore, MemoryIndex, Table};
@@ -385,7 +385,8 @@ impl Store {
 
     /// Whether opening would convert the index, so that older programs could not read it any more.
     pub fn has_old_index(config: &StoreConfig) -> Result<bool, OpenError> {
-        let _lock = prepare(config)?;
+        // `prepare` would mend the genesis file, which a check has to report.
+        let _lock = lock_index(&config.directory)?;
         Ok(read_meta(config)?.is_some_and(|meta| meta.version == OLD_VERSION))
     }
 
