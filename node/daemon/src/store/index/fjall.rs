@@ -92,6 +92,8 @@ pub struct FjallIndex {
     is_hurried: AtomicBool,
     /// The last thread that [`IndexStore::tidy`] has started.
     tidying: Mutex<Option<JoinHandle<()>>>,
+    /// Such a thread is at work, or has failed. Each failure leaves files until the next start, so there is only one.
+    is_tidying: Arc<AtomicBool>,
 }
 
 struct Tables {
@@ -141,6 +143,7 @@ impl FjallIndex {
             limits,
             is_hurried: AtomicBool::new(false),
             tidying: Mutex::default(),
+            is_tidying: Arc::default(),
         })
     }
 
@@ -277,21 +280,28 @@ impl IndexStore for FjallIndex {
 
     fn tidy(&self) {
         let Ok(Tables { keyspace, .. }) = self.tables() else { return };
-        let mut tidying = lock(&self.tidying);
-        if tidying.as_ref().is_some_and(|thread| !thread.is_finished()) {
-            return;
-        }
 
         // Each stop leaves a small run, which is not worth a merge.
         let bytes = keyspace.disk_space();
         let unmerged = keyspace.tree.current_version().l0().size();
         let is_worth_it = unmerged >= (bytes / TIDY_PART).max(self.limits.overlay as u64);
         let has_room = || free_bytes(&self.directory).is_none_or(|free| free > 2 * bytes);
-        if is_worth_it && has_room() {
-            let keyspace = keyspace.clone();
-            // Without a thread, the runs are merged later.
-            *tidying = std::thread::Builder::new().name("tidy".to_owned()).spawn(move || merge_all(&keyspace)).ok();
+        if !is_worth_it || !has_room() || self.is_tidying.swap(true, Ordering::Relaxed) {
+            return;
         }
+
+        let keyspace = keyspace.clone();
+        let is_tidying = Arc::clone(&self.is_tidying);
+        let merge = move || match guarded(|| keyspace.major_compact()) {
+            Ok(()) => {
+                delete_merged_tables(&keyspace);
+                drop(keyspace);
+                is_tidying.store(false, Ordering::Relaxed);
+            }
+            Err(error) => tracing::warn!(%error, "cannot merge the tables of the index"),
+        };
+        // Without a thread, fjall merges the runs later.
+        *lock(&self.tidying) = std::thread::Builder::new().name("tidy".to_owned()).spawn(merge).ok();
     }
 
     fn hurry(&self) {
@@ -316,13 +326,6 @@ impl Drop for FjallIndex {
         let _ = lock(&self.tidying).take().map(JoinHandle::join);
         let tables = self.tables.take();
         drop_guarded(move || drop(tables));
-    }
-}
-
-fn merge_all(keyspace: &Keyspace) {
-    match guarded(|| keyspace.major_compact()) {
-        Ok(()) => delete_merged_tables(keyspace),
-        Err(error) => tracing::warn!(%error, "cannot merge the tables of the index"),
     }
 }
 
