@@ -12,6 +12,7 @@ use tally_process::shell;
 use tally_room::access::Client;
 use tally_testnet_core::attack::{Terms, formula};
 use tally_testnet_core::state::Agreement;
+use tally_testnet_core::words::share_in;
 
 use super::parse_hash_rate;
 use super::status::Report;
@@ -26,8 +27,8 @@ Examples:
 
 An attack that fails is not an error: the verdict tells how it ended. Exit codes: 0 done, 1 any other error, 2 wrong usage, 5 nodes do not run or do not answer.")]
 pub struct AttackArgs {
-    /// The attacker's share of the whole hash rate
-    #[arg(long, value_name = "Q", default_value = "0.6", value_parser = number_in(0.01..=0.99, "a share between 0.01 and 0.99, such as 0.6"))]
+    /// The attacker's share of the whole hash rate, e.g. 0.3 or 51%
+    #[arg(long, value_name = "Q", default_value = "0.6", value_parser = share_in(0.01..=0.99, "a share between 0.01 and 0.99, such as 0.6 or 60%"))]
     pub share: f64,
     /// Confirmations that the merchant waits for before shipping the goods
     #[arg(long, value_name = "Z", default_value_t = 3, value_parser = clap::value_parser!(u32).range(0..=100))]
@@ -76,7 +77,6 @@ fn mining_rate(text: &str) -> Result<u64, String> {
 pub fn run(args: &AttackArgs) -> Result<(), Error> {
     let interrupts = Interrupts::catch()?;
     let programs = Programs::find()?;
-    programs.miner()?;
     let terms = formula::terms(args.share, args.confirmations, args.give_up);
     if let Some(runs) = args.repeat {
         return series(args, runs, terms, &programs, &interrupts);

@@ -20,9 +20,19 @@ fn the_defaults_are_those_of_the_book() {
 }
 
 #[test]
+fn a_share_may_be_in_percent() {
+    for (text, share) in [("51%", 0.51), ("33.3 %", 0.333), ("1%", 0.01), ("99%", 0.99)] {
+        assert_eq!(parse(&["--share", text]).map(|args| args.share), Ok(share));
+    }
+}
+
+#[test]
 fn impossible_races_are_refused() {
     for (arguments, reason) in [
         (["--share", "1"], "between 0.01 and 0.99"),
+        (["--share", "51"], "such as 0.6 or 60%"),
+        (["--share", "0.5%"], "between 0.01 and 0.99"),
+        (["--share", "%"], "between 0.01 and 0.99"),
         (["--share", "0"], "between 0.01 and 0.99"),
         (["--share", "NaN"], "between 0.01 and 0.99"),
         (["--spacing", "0.01"], "from 0.2 to 600"),

@@ -21,6 +21,7 @@ use tally_net::terminal::{number_in, print_json, print_line};
 use tally_process::help::{self, Groups};
 use tally_process::lines::note_slow_build;
 use tally_testnet_core::attack::formula::{Race, Rule};
+use tally_testnet_core::words::share_in;
 
 use crate::simulated::accounts::AccountsLab;
 use crate::simulated::cap::Cap;
@@ -114,7 +115,7 @@ Examples:
         #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_MBIT)))]
         mbit: u32,
         /// Share of lost packets, in the experiments with loss
-        #[arg(long, value_name = "P", default_value = "0.005", value_parser = number_in(0.0..=0.1, "a share from 0 to 0.1"))]
+        #[arg(long, value_name = "P", default_value = "0.005", value_parser = share_in(0.0..=0.1, "a share from 0 to 0.1"))]
         loss: f64,
         #[command(flatten)]
         measure: MeasureArgs,
@@ -273,7 +274,7 @@ Examples:
         #[arg(long, value_name = "A,…", value_delimiter = ',', default_value = "0.3,0.35,0.4,0.45", value_parser = below_half())]
         share: Vec<f64>,
         /// Share of the honest hash rate that mines on the selfish miner's block when two blocks compete
-        #[arg(long, value_name = "G", default_value = "0", value_parser = number_in(0.0..=1.0, "a share from 0 to 1"))]
+        #[arg(long, value_name = "G", default_value = "0", value_parser = share_in(0.0..=1.0, "a share from 0 to 1"))]
         gamma: f64,
         /// Blocks in each world
         #[arg(long, value_name = "N", default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1_000..=1_000_000_000))]
@@ -375,7 +376,7 @@ Examples:
         #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
         stake: u32,
         /// Share of the epochs whose votes arrive one epoch late
-        #[arg(long, value_name = "P", default_value = "0", value_parser = number_in(0.0..=1.0, "a share from 0 to 1"))]
+        #[arg(long, value_name = "P", default_value = "0", value_parser = share_in(0.0..=1.0, "a share from 0 to 1"))]
         late: f64,
         /// When a block is final
         #[arg(long, value_enum, default_value_t = FinalityChoice::Streamlet)]
@@ -467,7 +468,7 @@ pub fn run(lab: LabCommand) -> Result<(), Error> {
 
 fn below_half() -> impl TypedValueParser<Value = f64> {
     let why = "with one half the attacker always wins, and just below it the race takes very long";
-    number_in(f64::MIN_POSITIVE..=0.49, format!("a share between 0 and 0.49: {why}"))
+    share_in(f64::MIN_POSITIVE..=0.49, format!("a share between 0 and 0.49: {why}"))
 }
 
 fn load() -> impl TypedValueParser<Value = f64> {
