@@ -59,6 +59,9 @@ pub struct Race {
 /// after about 20 blocks.
 const GIVES_UP_BEYOND_CONFIRMATIONS: u32 = 7;
 
+/// The search for enough confirmations ends soon after this many.
+pub(super) const NOBODY_WAITS_LONGER: u32 = 100_000;
+
 pub fn terms(share: f64, confirmations: u32, give_up_at: Option<u32>) -> Terms {
     let usual = confirmations.saturating_add(GIVES_UP_BEYOND_CONFIRMATIONS);
     Terms { share, confirmations, give_up_at: give_up_at.unwrap_or(usual) }
@@ -76,19 +79,29 @@ impl Race {
     pub fn success(&self, confirmations: u32) -> f64 {
         let odds = self.odds();
         let goal = confirmations + self.rule.needed();
+        let others = 1.0 - self.share;
+
+        // From about a thousand confirmations on, p^z is too small for a float, and the rest of a term is too large. So
+        // `weight` takes the factors p one at a time, as it grows.
+        let mut weight = 1.0;
+        let mut missing_factors = confirmations.cast_signed();
+
         let mut failure = 0.0;
-        let mut probability = (1.0 - self.share).powi(confirmations.cast_signed());
         for found in 0..goal.saturating_sub(self.premined) {
             let short = goal - self.premined - found;
-            failure += probability * (1.0 - odds.powi(short.cast_signed()));
-            probability *= self.share * f64::from(confirmations + found) / f64::from(found + 1);
+            failure += weight * others.powi(missing_factors) * (1.0 - odds.powi(short.cast_signed()));
+
+            weight *= self.share * f64::from(confirmations + found) / f64::from(found + 1);
+            while weight > 1.0 && missing_factors > 0 {
+                weight *= others;
+                missing_factors -= 1;
+            }
         }
         1.0 - failure
     }
 
     /// The fewest confirmations with which the attacker wins less often than this.
     pub fn confirmations_needed(&self, risk: f64) -> u32 {
-        const NOBODY_WAITS_LONGER: u32 = 100_000;
         let is_enough = |confirmations: &u32| self.success(*confirmations) < risk;
         let (mut low, mut high) = (0, 1);
         while !is_enough(&high) && high < NOBODY_WAITS_LONGER {
