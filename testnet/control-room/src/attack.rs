@@ -21,7 +21,7 @@ pub fn attack_runs() -> Error {
     Refusal::plain("refusal.attack-runs").with_hint("hint.wait").with_code(1).into()
 }
 
-/// How long an attack may take to stop before it is killed: longer than its miner and its node may take together.
+/// How long an attack may take to stop before it is killed: longer than its node may take.
 const STOP_LIMIT: Duration = Duration::from_secs(20);
 
 /// How long the node of a killed attack may take to end.
@@ -145,7 +145,7 @@ impl AttackProcess {
         lock(&self.seen).take().is_some()
     }
 
-    /// Whether the watched attack was killed. Then this also clears away its node and its miner.
+    /// Whether the watched attack was killed. Then this also clears away its node.
     pub fn is_killed(&self, layout: &Layout) -> bool {
         let mut seen = lock(&self.seen);
         let Some(silence) = seen.map(|seen| seen.elapsed()).filter(|silence| *silence >= LOOK_EVERY) else {
@@ -172,8 +172,7 @@ pub fn is_running(layout: &Layout) -> bool {
     attackers.is_ok_and(|attackers| attackers.is_locked().unwrap_or(true))
 }
 
-/// Removes the unfinished record of a killed attack, and ends its node and its miner. Does nothing while an attack
-/// runs.
+/// Removes the unfinished record of a killed attack, and ends its node. Does nothing while an attack runs.
 fn clear_killed(layout: &Layout) {
     let Ok(attackers) = Layout::open(Some(&layout.attackers_dir())) else {
         return remove_unfinished(layout);

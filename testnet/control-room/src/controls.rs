@@ -43,8 +43,17 @@ pub struct Controls {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MinerSpeed {
     pace: Pace,
-    /// Whether all miners are paused because an attack waits for the lecturer.
+    /// Whether an attack has reported a pause. The page shows it, and the phones follow it. The nodes' miners are
+    /// paused by their supervisor.
     is_held: bool,
+    /// Whether that attack waits for the control `go_on`.
+    can_go_on: bool,
+}
+
+impl MinerSpeed {
+    fn current(self) -> f64 {
+        if self.is_held { 0.0 } else { self.pace.speed }
+    }
 }
 
 impl Controls {
@@ -138,19 +147,16 @@ impl Controls {
     pub fn follow_attack(&self, state: Option<AttackState>) -> Pace {
         if let Some(state) = state {
             self.attack.watch(&state);
-            self.hold(state.is_waiting());
-            self.hub.with(|room, now_ms| room.attack(Some(state), now_ms));
+            self.show_attack(Some(state));
         }
         lock(&self.miner_speed).pace
     }
 
-    /// A killed attack cannot report its end. The page would show it forever, and nobody would wake the miners that it
-    /// has paused.
+    /// A killed attack cannot report its end. The page would show it forever, and the phones would stay paused.
     pub fn forget_unfinished_attack(&self) {
         if self.attack.stop_watching() {
-            self.hub.with(|room, now_ms| room.attack(None, now_ms));
+            self.show_attack(None);
         }
-        self.hold(false);
     }
 
     /// Saves the network, unless it is under attack.
@@ -284,35 +290,42 @@ impl Controls {
         }
         let mut miners = lock(&self.miner_speed);
         miners.pace.speed = speed;
-        self.tell_miners(*miners);
+
+        self.hub.with(|room, now_ms| room.speed(miners.current(), now_ms));
+        self.tell_phones(*miners);
+        self.net.set_speed(speed, false);
         Ok(())
     }
 
-    /// Pauses all miners while an attack waits for the lecturer, or lets them continue at the speed that was set.
-    fn hold(&self, is_held: bool) {
+    fn show_attack(&self, state: Option<AttackState>) {
         let mut miners = lock(&self.miner_speed);
-        if std::mem::replace(&mut miners.is_held, is_held) != is_held {
-            self.tell_miners(*miners);
+        let was_held = miners.is_held;
+        miners.is_held = state.as_ref().is_some_and(AttackState::holds_miners);
+        miners.can_go_on = state.as_ref().is_some_and(|state| state.waits_for.is_some());
+
+        // Both at once, or a mission would take the pause for the user's.
+        self.hub.with(|room, now_ms| {
+            room.speed(miners.current(), now_ms);
+            room.attack(state, now_ms);
+        });
+        if miners.is_held != was_held {
+            self.tell_phones(*miners);
         }
     }
 
     fn go_on(&self) -> Result<Answer, Error> {
         let mut miners = lock(&self.miner_speed);
-        if !miners.is_held {
+        if !miners.can_go_on {
             return Err(Refusal::plain("refusal.nobody-waits").into());
         }
         miners.pace.steps += 1;
         Ok(Answer::Done {})
     }
 
-    /// Tells the page, the phones and the nodes.
-    fn tell_miners(&self, miners: MinerSpeed) {
-        let speed = if miners.is_held { 0.0 } else { miners.pace.speed };
-        self.hub.with(|room, now_ms| room.speed(speed, now_ms));
+    fn tell_phones(&self, miners: MinerSpeed) {
         if let Some(class) = &self.class {
-            class.set_speed(speed);
+            class.set_speed(miners.current());
         }
-        self.net.set_speed(speed, miners.is_held);
     }
 
     fn pay(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Answer, Error> {

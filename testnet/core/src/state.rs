@@ -227,7 +227,7 @@ impl NetworkState {
                 Sentence::new("condition.slowed", json!({ "percent": percent })).with_command("speed 1")
             }
             Mining::Paused => plain("condition.paused").with_command("speed 1"),
-            Mining::HeldByAttack => plain("condition.held").with_command("stop-attack"),
+            Mining::HeldByAttack => plain("condition.held"),
             Mining::NoHashRate => plain("condition.no-hash-rate").with_command("mine"),
             Mining::OnlyStratum => plain("condition.only-stratum"),
         })

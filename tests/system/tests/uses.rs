@@ -51,8 +51,8 @@ fn why_does_nobody_do_this_to_bitcoin() {
         "Compared with mining openly and paying Bob:",
         "+50   took back her payment",
         "-50   shipped the goods for nothing",
-        "which nobody gets",
-        "Her real cost is a majority of the hardware: 9 times that of all others.",
+        "block rewards",
+        "Alice had 9 times the hardware of all others",
     ];
     user.sees("testnet attack --auto --dir testnet/data --share 0.9", &bill);
     user.sees("wallet history bob", &["+50.00000000 lost in a reorganisation"]);

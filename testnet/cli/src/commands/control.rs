@@ -21,8 +21,8 @@ use tally_testnet_core::words::counted;
 use super::{CommonArgs, nodes, parse_node};
 
 /// Why a network stands still that somebody left in the middle of a lesson.
-pub const ATTACK_WAITS: &str =
-    "note: an attack in the control room waits to go on, and all miners are paused; `testnet stop-attack` ends it";
+pub const ATTACK_WAITS: &str = "note: an attack waits to go on, and all miners are paused; continue it where it was \
+                                started. `testnet stop-attack` ends one of the control room";
 
 /// The exit code of `wallet send` for a payment without an answer.
 const NO_ANSWER: u8 = 5;

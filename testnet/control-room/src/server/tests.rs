@@ -339,7 +339,6 @@ fn an_attack_learns_the_miners_speed() {
     report(Some(AttackState { phase: Phase::Mining, waits_for: Some(Phase::Shipped), ..AttackState::default() }));
     let speed = || serde_json::from_str::<Value>(&fixture.get("/api/state").1).expect("JSON")["speed"].clone();
     assert_eq!(speed(), json!(0.0));
-    assert_eq!(fixture.control(&json!({ "action": "speed", "factor": 0.25 })).1["attack_waits"], true);
     assert_eq!(fixture.control(&json!({ "action": "go_on" })).0, 200);
     assert_eq!(report(None), Pace { speed: 0.25, steps: 1 });
     report(Some(AttackState { phase: Phase::Shipped, ..AttackState::default() }));

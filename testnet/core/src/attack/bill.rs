@@ -4,11 +4,12 @@
 //! and the rewards of the dropped branch are a loss. This assumes a constant difficulty, and leaves out fees.
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
 
 use crate::languages::Said;
+use crate::words::{percent, to_hundredths};
 
 /// The gains and losses of an attack that has ended. Terminals and pages only lay it out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,19 +50,17 @@ impl Bill {
         let risked = rewards(params, finish.fork, finish.attacker_blocks);
         let dropped = rewards(params, finish.fork, finish.honest_blocks);
 
-        let took_back = Said::new("bill.took-back", json!({ "n": finish.attacker_blocks }));
         let miners = match finish.honest_blocks {
             0 => Said::plain("bill.none-dropped"),
             blocks => Said::new("bill.dropped", json!({ "n": blocks })),
         };
-        let stakes = json!({ "risked": in_tally(risked), "price": in_tally(finish.price) });
 
         Bill {
-            alice: BillItem::gain(finish.price, took_back),
+            alice: BillItem::gain(finish.price, Said::plain("bill.took-back")),
             bob: BillItem::loss(finish.price, Said::plain("bill.robbed")),
             honest_miners: BillItem::loss(dropped, miners),
             risked,
-            remarks: vec![Said::new("bill.risked", stakes), hardware(finish.share)],
+            remarks: vec![stakes(finish)],
         }
     }
 
@@ -109,24 +108,12 @@ pub fn rewards(params: &Params, fork: Height, blocks: u32) -> Amount {
     Amount::from_notches((1..=blocks).map(subsidy).fold(0, u64::saturating_add))
 }
 
-/// What made a successful attack possible.
-fn hardware(share: f64) -> Said {
+/// What a successful attack took.
+fn stakes(finish: &Finish) -> Said {
+    let Finish { share, attacker_blocks, .. } = *finish;
     if share > 0.5 {
-        Said::new("bill.majority", json!({ "times": number(to_hundredths(share / (1.0 - share))) }))
+        Said::new("bill.majority", json!({ "times": to_hundredths(share / (1.0 - share)), "n": attacker_blocks }))
     } else {
-        Said::new("bill.luck", json!({ "percent": number(to_hundredths(100.0 * share)) }))
+        Said::new("bill.minority", json!({ "percent": percent(share), "n": attacker_blocks }))
     }
-}
-
-fn to_hundredths(value: f64) -> f64 {
-    (100.0 * value).round() / 100.0
-}
-
-fn in_tally(amount: Amount) -> Value {
-    number(amount.to_notches() as f64 / Amount::ONE_TALLY.to_notches() as f64)
-}
-
-/// A number and not a text, so that a page writes its decimals in the reader's language. A whole one has no `.0`.
-fn number(value: f64) -> Value {
-    value.to_string().parse().unwrap_or_default()
 }

@@ -1,6 +1,6 @@
 //! The 51 % attack, phase by phase: Alice pays Bob, and mines in private a chain in which the same coin goes back to
-//! herself. When Bob has shipped the goods and her chain has more work, she publishes it. And the states of all attacks
-//! as JSON, also of those that only a simulated network has.
+//! herself. When Bob has shipped the goods and her chain is ahead, she publishes it. And the states of all attacks as
+//! JSON, also of those that only a simulated network has.
 //!
 //! This module only decides and reports. `testnet attack` carries the attack out with real nodes, and the playground
 //! with simulated ones. Both pass the chains to [`AttackState::see`], and the same conditions tell them when the next
@@ -11,6 +11,7 @@
 
 pub mod bill;
 pub mod formula;
+mod lessons;
 
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -31,8 +32,12 @@ use bill::{Bill, Finish};
 #[serde(default)]
 pub struct AttackState {
     pub phase: Phase,
-    /// The next phase, if it waits for a lecturer. All miners are paused until then.
+    /// Whether all miners should pause: while the attack waits for a lecturer, and while the race starts or ends.
+    pub is_paused: bool,
+    /// The next phase, if it waits for a lecturer on the page.
     pub waits_for: Option<Phase>,
+    /// The next phase, if it waits for a lecturer in a terminal.
+    pub waits_for_enter: Option<Phase>,
     #[serde(flatten)]
     pub terms: Terms,
     /// In milliseconds since the Unix epoch.
@@ -42,6 +47,10 @@ pub struct AttackState {
     pub fork_hash: Option<BlockHash>,
     /// The payment to the merchant.
     pub payment: Option<Txid>,
+    /// The block of the honest branch that contains that payment.
+    pub payment_height: Option<Height>,
+    /// What became of that payment, if the attack has ended early.
+    pub payment_said: Option<Said>,
     /// The payment of the same coin to the attacker.
     pub conflict: Option<Txid>,
     pub coins: Option<Coins>,
@@ -49,7 +58,7 @@ pub struct AttackState {
     pub confirmations_seen: u32,
     pub honest_blocks: u32,
     pub attacker_blocks: u32,
-    /// The blocks that the attacker has found before the others followed her.
+    /// The blocks that the attacker has found, the lowest first.
     pub blocks: Vec<PrivateBlock>,
     pub node: Option<AttackersNode>,
     /// A line for each phase, for people.
@@ -141,6 +150,12 @@ pub struct Verdict {
     pub probability_by_theory: f64,
     /// What each side gained or lost. The record of an older version has none.
     pub bill: Option<Bill>,
+    /// How rare this result is, if it was unlikely.
+    #[serde(rename = "luck_said")]
+    pub luck: Option<Said>,
+    /// How many confirmations the merchant should wait for against such an attacker.
+    #[serde(rename = "advice_said")]
+    pub advice: Option<Said>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -176,18 +191,60 @@ pub struct AttackersNode {
 /// What Bob is paid, in TALLY.
 pub const PRICE_TALLY: u64 = 50;
 
+/// The attacker prefers coins that are worth this much, in TALLY, so that the pictures show real change.
+pub const PRICE_WITH_CHANGE_TALLY: u64 = PRICE_TALLY + 10;
+
 /// What the nodes know of the two chains.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Chains {
     /// The end of the chain of the merchant's node.
     pub honest: (Height, Work),
+    /// The greatest height of any honest node, and the most work of any. A block may not have reached the merchant yet.
+    pub best_honest_height: Height,
+    pub best_honest_work: Work,
     /// Of the payment, on the merchant's node.
     pub confirmations: u32,
-    /// The blocks above the fork in the chain of the attacker's node, and that chain's work.
+    /// The attacker's own blocks above the fork in the chain of her node, and that chain's work.
     pub blocks: Vec<PrivateBlock>,
     pub work: Work,
     /// Whether the honest nodes have the attacker's first block in their chains; `None` if only some do.
     pub published: Option<bool>,
+}
+
+impl Chains {
+    /// Includes the tip of an honest node in what the attacker must beat.
+    pub fn add_honest_tip(&mut self, height: Height, work: Work) {
+        self.best_honest_height = self.best_honest_height.max(height);
+        self.best_honest_work = self.best_honest_work.max(work);
+    }
+}
+
+/// How long the miners stay paused after the attacker has published. If the nodes still disagree then, only further
+/// blocks can decide.
+pub const PUBLISHING_PAUSE_SECONDS: u64 = 10;
+
+/// What the merchant's node says about his payment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PaymentStatus {
+    NotSent,
+    InMempool,
+    Confirmed(u32),
+    /// Its chain contains the attacker's payment to herself.
+    Replaced,
+    /// The node is down, or has neither payment.
+    Unknown,
+}
+
+impl PaymentStatus {
+    pub fn said(self) -> Said {
+        match self {
+            PaymentStatus::NotSent => Said::plain("story.not-paid"),
+            PaymentStatus::InMempool => Said::plain("story.payment-waits"),
+            PaymentStatus::Confirmed(blocks) => Said::new("story.payment-stays", json!({ "n": blocks })),
+            PaymentStatus::Replaced => Said::plain("story.payment-gone"),
+            PaymentStatus::Unknown => Said::plain("story.payment-unknown"),
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -199,7 +256,7 @@ pub enum Step {
     /// When all honest nodes have the same tip, give them the payment, and the attacker's node the other one. Start her
     /// miner, and call [`AttackState::paid`].
     Pay,
-    /// Connect the attacker's node to the others.
+    /// Pause all miners, and connect the attacker's node to the others.
     Publish,
     /// Ask the merchant's node which payment its chain has, and call [`AttackState::conclude`].
     Judge,
@@ -213,7 +270,11 @@ impl AttackState {
 
     /// Whether the attack waits until somebody lets it continue. All miners pause in the meantime.
     pub fn is_waiting(&self) -> bool {
-        self.waits_for.is_some()
+        self.waits_for.is_some() || self.waits_for_enter.is_some()
+    }
+
+    pub fn holds_miners(&self) -> bool {
+        self.is_paused || self.is_waiting()
     }
 
     pub fn is_finished(&self) -> bool {
@@ -224,17 +285,19 @@ impl AttackState {
     pub fn see(&mut self, chains: Chains) {
         self.chains = chains;
         let Chains { honest: (height, _), confirmations, blocks, published, .. } = &self.chains;
-        // When the nodes have moved to the other chain, new blocks do not belong to the race any more.
+
+        // When the nodes have moved to the other chain, their tip is not on the honest branch any more.
         if *published == Some(false) {
             self.honest_blocks = height.get().saturating_sub(self.fork_height.unwrap_or_default().get());
+            self.payment_height = confirmations.checked_sub(1).and_then(|above| height.checked_sub_blocks(above));
         }
-        // From then on, honest miners build on her chain too, and her node has their blocks.
-        let is_hers = *published == Some(false) && blocks.first() == self.blocks.first();
-        if self.phase < Phase::Publishing || is_hers {
+        self.confirmations_seen = self.confirmations_seen.max(*confirmations);
+
+        // If her node has left her branch, that branch stays as it was last seen.
+        if self.phase < Phase::Publishing || blocks.first() == self.blocks.first() {
             self.blocks.clone_from(blocks);
             self.attacker_blocks = u32::try_from(blocks.len()).unwrap_or(u32::MAX);
         }
-        self.confirmations_seen = self.confirmations_seen.max(*confirmations);
     }
 
     /// An honest block may come without the payment while the attacker has none. Then the race has not begun: she must
@@ -251,7 +314,9 @@ impl AttackState {
 
     /// Lets a phase begin as soon as it is due.
     pub fn allow(&mut self, phase: Phase) {
-        (self.allowed, self.waits_for) = (phase, None);
+        self.allowed = phase;
+        self.waits_for = None;
+        self.waits_for_enter = None;
     }
 
     /// Decides what follows from the chains as they are now.
@@ -259,7 +324,7 @@ impl AttackState {
         let next = match self.phase {
             Phase::Preparing => Phase::Paying,
             Phase::Paying | Phase::Mining if self.has_enough_confirmations() => Phase::Shipped,
-            Phase::Shipped if self.attacker_has_more_work() => Phase::Publishing,
+            Phase::Shipped if self.attacker_leads() => Phase::Publishing,
             Phase::Publishing => return if self.is_decided() { Step::Judge } else { Step::Wait },
             Phase::Done => return Step::Wait,
             _ if self.attacker_is_too_far_behind() => return Step::Judge,
@@ -289,8 +354,14 @@ impl AttackState {
 
     /// Whether the honest nodes would switch to the attacker's branch if they saw it.
     pub fn attacker_has_more_work(&self) -> bool {
-        let (_, honest_work) = self.chains.honest;
-        self.chains.work > honest_work && !self.blocks.is_empty()
+        self.chains.work > self.chains.best_honest_work && !self.blocks.is_empty()
+    }
+
+    /// Whether the attacker may publish. Nodes compare only work, and with a changing difficulty a shorter branch can
+    /// have more. She also waits until hers is longer, because the formula and the pictures count blocks.
+    pub fn attacker_leads(&self) -> bool {
+        let is_longer = self.blocks.last().is_some_and(|tip| tip.height > self.chains.best_honest_height);
+        is_longer && self.attacker_has_more_work()
     }
 
     /// Whether the attacker gives up.
@@ -298,8 +369,8 @@ impl AttackState {
         self.honest_blocks >= self.attacker_blocks.saturating_add(self.terms.give_up_at)
     }
 
-    /// Whether one branch has won after the attacker has published hers. If an honest block comes at the last moment,
-    /// the race goes on in public. If even the attacker's own node has left her chain, the others were faster.
+    /// Whether one branch has won after the attacker has published hers. A miner that cannot be paused may find a
+    /// block at the last moment. If even the attacker's own node has left her chain, the others were faster.
     pub fn is_decided(&self) -> bool {
         let has_left = self.chains.blocks.first() != self.blocks.first();
         self.chains.published == Some(true) || (self.chains.published == Some(false) && has_left)
@@ -339,13 +410,7 @@ impl AttackState {
     /// The attacker publishes her branch.
     pub fn publish(&mut self) {
         let counts = json!({ "own": self.attacker_blocks, "honest": self.honest_blocks });
-        let story = if self.attacker_blocks > self.honest_blocks {
-            Said::new("story.longer", counts)
-        } else {
-            // The difficulty changes with the time between blocks.
-            Said::new("story.heavier", counts)
-        };
-        self.tell(Phase::Publishing, story);
+        self.tell(Phase::Publishing, Said::new("story.longer", counts));
     }
 
     /// The end, as the merchant's node `asked` says. `replaced` is the number of blocks that it disconnected for the
@@ -358,6 +423,8 @@ impl AttackState {
         let finish = self.finish();
         let bill =
             if replaced.is_some() { Bill::of_success(&finish, params) } else { Bill::of_failure(&finish, params) };
+        // The theory knows no miner who beats her while she publishes.
+        let is_in_theory = replaced.is_some() || gave_up;
         let verdict = Verdict {
             double_spent: replaced.is_some(),
             confirmations_seen: self.confirmations_seen,
@@ -367,6 +434,8 @@ impl AttackState {
             seconds,
             probability_by_theory: self.probability_by_theory,
             bill: Some(bill),
+            luck: lessons::luck(self.probability_by_theory, replaced.is_some()).filter(|_| is_in_theory),
+            advice: Some(lessons::advice(self.terms.share)),
         };
         self.verdict = Some(verdict.clone());
 
@@ -382,7 +451,7 @@ impl AttackState {
             (false, true) => Said::new("story.gave-up", values),
             (false, false) => Said::new("story.too-late", values),
         };
-        self.tell(Phase::Done, story);
+        self.end(story);
         verdict
     }
 
@@ -399,8 +468,20 @@ impl AttackState {
 
     /// The attack ends without a result. `why` is a sentence or a string.
     pub fn end_early(&mut self, why: Value) {
+        self.end(Said::new("story.early", json!({ "why": why })));
+    }
+
+    /// Follows [`AttackState::end_early`], and says what became of the merchant's payment.
+    pub fn tell_payment(&mut self, status: PaymentStatus) {
+        self.payment_said = Some(status.said());
+        self.story.push(status.said());
+    }
+
+    fn end(&mut self, story: Said) {
+        self.is_paused = false;
         self.waits_for = None;
-        self.tell(Phase::Done, Said::new("story.early", json!({ "why": why })));
+        self.waits_for_enter = None;
+        self.tell(Phase::Done, story);
     }
 
     /// Begins a phase, and says what it is about.

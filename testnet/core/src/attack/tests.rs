@@ -5,6 +5,8 @@ use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
 use super::bill::Bill;
+use super::formula::{probability, terms};
+use super::lessons::{advice, luck};
 use super::{AttackState, Chains, Coins, Phase, PrivateBlock, Step, Terms};
 
 const FORK: u32 = 10;
@@ -39,6 +41,8 @@ fn chains(honest: u8, own: u8) -> Chains {
     };
     Chains {
         honest: (Height::new(height(honest)), work(height(honest))),
+        best_honest_height: Height::new(height(honest)),
+        best_honest_work: work(height(honest)),
         confirmations: honest.into(),
         blocks: (1..=own).map(block).collect(),
         work: work(height(own)),
@@ -62,9 +66,42 @@ fn she_publishes_after_the_goods_are_shipped() {
     assert_eq!(step(&mut attack, Chains { published: Some(true), ..chains(5, 4) }), Step::Judge);
     attack.conclude("node-1", Some(2), 1.0, &Params::devnet());
     let verdict = attack.verdict.as_ref().expect("it is over");
-    assert_eq!((verdict.double_spent, verdict.honest_blocks, verdict.attacker_blocks), (true, 2, 3));
-    assert_eq!(attack.blocks.len(), 3, "anybody may have found the fourth block");
+    assert_eq!((verdict.double_spent, verdict.honest_blocks, verdict.attacker_blocks), (true, 2, 4));
+    assert_eq!(attack.payment_height, Some(Height::new(FORK + 1)));
     assert_eq!((attack.phase, attack.story.len()), (Phase::Done, 5), "a line for each phase after the first");
+}
+
+#[test]
+fn she_needs_more_blocks_and_more_work() {
+    let mut attack = paid(Phase::Done);
+    assert_eq!(step(&mut attack, Chains { work: work(99), ..chains(2, 2) }), Step::Wait, "her blocks were harder");
+    assert_eq!(step(&mut attack, Chains { work: work(12), ..chains(2, 3) }), Step::Wait, "her blocks were easier");
+
+    let mut with_unrelayed_block = chains(2, 3);
+    with_unrelayed_block.add_honest_tip(Height::new(13), work(13));
+    assert_eq!(step(&mut attack, with_unrelayed_block), Step::Wait);
+    assert_eq!(step(&mut attack, chains(3, 4)), Step::Publish);
+}
+
+/// The expected numbers follow from the closed form of Grunspan and Pérez-Marco.
+#[test]
+fn bob_learns_how_long_to_wait() {
+    for (percent, needed) in [(10, 6), (20, 13), (30, 32), (45, 539), (49, 13_533)] {
+        let expected = format!("Against {percent} %, Bob needs {needed} confirmations to keep his risk below 0.1 %.");
+        assert_eq!(advice(f64::from(percent) / 100.0).to_string(), expected);
+    }
+    assert_eq!(advice(0.499).to_string(), "So close to one half, even 100000 confirmations are not safe.");
+    assert_eq!(advice(0.5).to_string(), "Against one half, no number of confirmations is safe.");
+    assert_eq!(advice(0.51).to_string(), "Against a majority, no number of confirmations is safe.");
+}
+
+#[test]
+fn only_an_unlikely_result_is_called_luck() {
+    let said = |share, has_won| luck(probability(&terms(share, 3, None)), has_won).map(|said| said.to_string());
+    assert_eq!(said(0.6, false).unwrap(), "Alice was unlucky: this happens once in 110 attacks.");
+    assert_eq!(said(0.25, true).unwrap(), "Alice was lucky: this happens once in 11 attacks.");
+    assert_eq!(said(0.99, false).unwrap(), "Alice was unlucky: this happens less than once in a million attacks.");
+    assert_eq!([said(0.6, true), said(0.25, false), said(0.45, true)], [None, None, None]);
 }
 
 #[test]
@@ -137,13 +174,7 @@ fn published(share: f64) -> AttackState {
 fn a_success_gains_only_the_payment() {
     let bill = bill_of(published(0.6), Some(3), 0);
     assert_eq!(gains(&bill), [50.0, -50.0, -150.0]);
-    assert_eq!(
-        remarks(&bill),
-        [
-            "Alice risked 200 TALLY in rewards to gain 50.",
-            "Her real cost is a majority of the hardware: 1.5 times that of all others."
-        ]
-    );
+    assert_eq!(remarks(&bill), ["Alice had 1.5 times the hardware of all others, and risked 4 block rewards."]);
 }
 
 #[test]
@@ -151,13 +182,13 @@ fn the_bill_follows_the_halvings() {
     // Block 11 pays 25 TALLY, and blocks 12 to 14 pay 12.5.
     let bill = bill_of(published(0.6), Some(3), 6);
     assert_eq!(gains(&bill), [50.0, -50.0, -50.0]);
-    assert_eq!(remarks(&bill)[0], "Alice risked 62.5 TALLY in rewards to gain 50.");
+    assert_eq!(bill.risked.short(), "62.5");
 }
 
 #[test]
 fn one_half_is_not_a_majority() {
     let bill = bill_of(published(0.5), Some(3), 0);
-    assert_eq!(remarks(&bill)[1], "She was lucky: she has only 50 % of the hardware.");
+    assert_eq!(remarks(&bill), ["Alice had 50 % of the hardware, and risked 4 block rewards."]);
 }
 
 #[test]
@@ -167,7 +198,7 @@ fn giving_up_costs_her_rewards() {
 
     let bill = bill_of(attack, None, 0);
     assert_eq!(gains(&bill), [-100.0, 0.0, 0.0]);
-    assert_eq!(bill.alice.reason.to_string(), "2 rewards of blocks that nobody follows");
+    assert_eq!(bill.alice.reason.to_string(), "lost 2 block rewards");
     assert_eq!(bill.bob.reason.to_string(), "keeps the payment");
     assert!(bill.remarks.is_empty());
 }

@@ -11,12 +11,13 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`network`] | the testnet that an attack makes for itself |
-//! | [`nodes`] | the honest nodes, and the attacker's node with her miner |
+//! | [`nodes`] | the honest nodes, and the attacker's node |
 //! | [`payments`] | the two transactions that spend the same coin |
 //! | [`merchant`] | the merchant's wallet, which notices the lost payment |
 //! | [`outcome`] | the result of an attack, and of a series |
 //! | [`reporter`] | passes the attack's state to its file and to the control room |
-//! | [`screen`] | draws the race in a terminal |
+//! | [`picture`] | the race and its bill as lines of text |
+//! | [`screen`] | shows the attack in a terminal or a pipe, and waits for Enter |
 //! | [`race`] | carries out each step of the story |
 
 mod merchant;
@@ -24,12 +25,13 @@ mod network;
 mod nodes;
 mod outcome;
 mod payments;
+mod picture;
 pub mod race;
 mod reporter;
 mod screen;
 
 use serde_json::json;
-use tally_testnet_core::attack::Phase;
+use tally_testnet_core::attack::{PaymentStatus, Phase};
 use tally_testnet_core::languages::Said;
 
 use crate::files::Error;
@@ -47,7 +49,7 @@ pub use screen::AttackScreen;
 ///
 /// In a lesson, the race pauses before each phase until the lecturer continues it. One pause is here, and the others
 /// are in the calls that end a phase.
-fn double_spend(mut race: Race<'_, '_>) -> Result<Outcome, Error> {
+fn double_spend(race: &mut Race<'_, '_>) -> Result<Outcome, Error> {
     // 1. The attacker signs two transactions that spend the same coin: one pays the merchant, the other pays herself.
     // Her node disconnects and keeps the second.
     let payments = race.sign_conflicting_payments()?;
@@ -70,9 +72,9 @@ fn double_spend(mut race: Race<'_, '_>) -> Result<Outcome, Error> {
     // 4. The merchant's node reports enough confirmations, and he ships the goods.
     race.ship_goods()?;
 
-    // 5. As soon as her branch has more work, her node connects again. The others download her blocks and reorganise,
-    // unless honest blocks overtake her first. The transaction to the merchant is then lost, because its coin is spent.
-    if race.watch_until_attacker_has_more_work()? == Decision::GiveUp {
+    // 5. As soon as her branch is longer and has more work, all miners pause, and her node connects again. The others
+    // download her blocks and reorganise. The transaction to the merchant is then lost, because its coin is spent.
+    if race.watch_until_attacker_leads()? == Decision::GiveUp {
         return race.stop_and_get_verdict(&payments);
     }
     race.reconnect_attacker()?;
@@ -81,21 +83,43 @@ fn double_spend(mut race: Race<'_, '_>) -> Result<Outcome, Error> {
 }
 
 /// Attacks a running network. An attack that fails is a result, not an error.
-pub fn run(context: AttackContext<'_>) -> Result<Outcome, Error> {
+pub fn run(mut context: AttackContext<'_>) -> Result<Outcome, Error> {
     let dir = AttackersDir::take(context.layout)?;
     let mut reporter = AttackReporter::new(context.layout, context.terms, context.room);
 
-    let result = Race::prepare(context, dir, &mut reporter).and_then(double_spend);
+    let (error, payment) = match Race::prepare(&mut context, dir, &mut reporter) {
+        Ok(mut race) => match double_spend(&mut race) {
+            Ok(outcome) => return Ok(outcome),
+            Err(error) => (error, race.abandon()),
+        },
+        Err(error) => (error, PaymentStatus::NotSent),
+    };
 
-    if let Err(error) = &result {
-        reporter.now.end_early(match error {
-            Error::Interrupted => json!(Said::plain("story.stopped")),
-            other => json!(other.to_string()),
-        });
-        // The first error matters more than one about the report.
-        let _ = reporter.sync();
+    // The first error matters more than one about the report.
+    let _ = report_early_end(&error, payment, &mut reporter, context.screen);
+    Err(error)
+}
+
+fn report_early_end(
+    error: &Error,
+    payment: PaymentStatus,
+    reporter: &mut AttackReporter<'_>,
+    screen: &mut AttackScreen,
+) -> Result<(), Error> {
+    // A lesson may be interrupted after its verdict.
+    if reporter.now.is_finished() {
+        return reporter.sync();
     }
-    result
+
+    let is_interrupted = matches!(error, Error::Interrupted);
+    reporter.now.end_early(if is_interrupted { json!(Said::plain("story.stopped")) } else { json!(error.to_string()) });
+    reporter.now.tell_payment(payment);
+    let reported = reporter.sync();
+
+    if is_interrupted || payment != PaymentStatus::NotSent {
+        screen.end_early(&payment.said())?;
+    }
+    reported
 }
 
 #[expect(deprecated, reason = "released paths keep working")]

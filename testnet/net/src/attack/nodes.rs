@@ -1,33 +1,29 @@
-//! The nodes of both sides: the honest ones as RPC shows them, and the attacker's node with her miner. These have a
-//! directory of their own, so the next attack finds whatever a killed one left behind.
+//! The nodes of both sides: the honest ones as RPC shows them, and the attacker's node, which mines as they do. It has
+//! a directory of its own, so the next attack finds whatever a killed one left behind.
 
 use std::cmp::Reverse;
-use std::fs::{self, File};
-use std::io::{BufRead, BufReader};
+use std::fs;
 use std::net::SocketAddr;
-use std::process::{Child, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
-use tally_process::system::CommandExt;
 use tally_process::threads;
-use tally_rpc::chain::{ChainTip, ChainTipStatus, HeaderInfo};
+use tally_rpc::chain::{BlockInfo, ChainTip, ChainTipStatus, HeaderInfo};
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, VERIFY_ALREADY_IN_CHAIN};
-use tally_testnet_core::attack::PrivateBlock;
+use tally_testnet_core::attack::{PaymentStatus, PrivateBlock};
 use tally_testnet_core::languages::Said;
 use tally_testnet_core::topology;
 
 use crate::files::copy::copy_chain;
-use crate::files::{self, ATTACKER, Error, Layout};
-use crate::network::{self, NodeState, Program, Programs, Settings, State};
-use crate::nodes::{Plan, Supervisor, end_attackers, end_child, links, patient_client, raw_block};
+use crate::files::{ATTACKER, Error, Layout, PEOPLE};
+use crate::network::{self, NodeState, Programs, Settings, State};
+use crate::nodes::{Mining, Plan, Supervisor, end_attackers, links, patient_client, raw_block};
 use crate::terminal::Interrupts;
 use crate::testnet::progress::{Starting, Wait};
 
@@ -63,6 +59,18 @@ impl NamedNode {
             Err(ClientError::Rpc(error)) if error.code == INVALID_ADDRESS_OR_KEY => Ok(0),
             Err(source) => Err(Error::node(&self.name, source)),
         }
+    }
+
+    pub(super) fn status_of(&self, payment: &Txid, conflict: &Txid) -> Result<PaymentStatus, Error> {
+        // The mempool comes first, because a block may take the payment from there at any moment.
+        if self.client.mempool_entry(payment).is_ok() {
+            return Ok(PaymentStatus::InMempool);
+        }
+        Ok(match self.confirmations(payment)? {
+            0 if self.confirmations(conflict)? > 0 => PaymentStatus::Replaced,
+            0 => PaymentStatus::Unknown,
+            confirmations => PaymentStatus::Confirmed(confirmations),
+        })
     }
 }
 
@@ -129,6 +137,16 @@ impl Honest {
         Ok(sum)
     }
 
+    /// Whether no node that answers lets its miner work.
+    pub(super) fn are_paused(&self) -> Result<bool, Error> {
+        let infos = self.ask_all(|node| node.ask(Client::mining_info))?;
+        Ok(infos.into_iter().filter_map(|info| info.miner).all(|miner| miner.limit == Some(0.0)))
+    }
+
+    pub(super) fn tips(&self) -> Result<Vec<Tip>, Error> {
+        self.ask_all(NamedNode::tip)
+    }
+
     /// The cap on the blocks of a rush hour. An older node has none, and does not know the question.
     pub(super) fn block_cap(&self) -> Option<u64> {
         self.merchants().client.mempool_queue().ok()?.blockcap
@@ -136,13 +154,7 @@ impl Honest {
 
     /// The tip, if all nodes that answer have the same one.
     pub(super) fn common_tip(&self) -> Result<Option<Tip>, Error> {
-        let first = self.merchants().tip()?;
-        for node in self.others() {
-            if unless_gone(node.ask(Client::best_block_hash))?.is_some_and(|tip| tip != first.hash) {
-                return Ok(None);
-            }
-        }
-        Ok(Some(first))
+        self.tips().map(|tips| unanimous(&tips))
     }
 
     /// By how many blocks the lowest node is behind the highest.
@@ -169,18 +181,34 @@ impl Honest {
     /// Whether the chains of all nodes contain a block; `None` if only some do.
     pub(super) fn have(&self, height: Height, block: &BlockHash) -> Result<Option<bool>, Error> {
         let has = |node: &NamedNode| Ok(node.block_at(height)?.as_ref() == Some(block));
-        let first = has(self.merchants())?;
-        for node in self.others() {
-            if unless_gone(has(node))?.is_some_and(|other| other != first) {
-                return Ok(None);
-            }
+        self.ask_all(has).map(|answers| unanimous(&answers))
+    }
+
+    /// The same for a branch; `None` also while its last block is on the way. The attacker's node stops after the
+    /// verdict, and nobody else has that block.
+    pub(super) fn have_branch(&self, first: &PrivateBlock, last: Option<&PrivateBlock>) -> Result<Option<bool>, Error> {
+        match (self.have(first.height, &first.hash)?, last) {
+            (Some(true), Some(last)) => Ok(self.have(last.height, &last.hash)?.filter(|have| *have)),
+            (have_first, _) => Ok(have_first),
         }
-        Ok(Some(first))
+    }
+
+    /// The answers of all nodes that run, the merchant's first.
+    fn ask_all<T>(&self, ask: impl Fn(&NamedNode) -> Result<T, Error>) -> Result<Vec<T>, Error> {
+        let mut answers = vec![ask(self.merchants())?];
+        for node in self.others() {
+            answers.extend(unless_gone(ask(node))?);
+        }
+        Ok(answers)
     }
 
     fn others(&self) -> impl Iterator<Item = &NamedNode> {
         self.nodes[1..].iter().map(|(node, _)| node)
     }
+}
+
+fn unanimous<T: Copy + PartialEq>(answers: &[T]) -> Option<T> {
+    answers.first().copied().filter(|first| answers.iter().all(|answer| answer == first))
 }
 
 /// A node that does not answer may come back, so that is not an error. Only the merchant's node must be there.
@@ -191,7 +219,7 @@ fn unless_gone<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
     }
 }
 
-/// How long a node that was left behind, or a miner, may take to end.
+/// How long a node that was left behind may take to end.
 const STOP_LIMIT: Duration = Duration::from_secs(5);
 
 /// How long an attack waits for the control room, which may still be ending the node of one that was killed.
@@ -239,17 +267,20 @@ impl Drop for AttackersDir {
     }
 }
 
-/// The attacker's node, and the miner that works for it.
+/// The name that the attacker writes into her coinbases.
+const MINER_NAME: &str = PEOPLE[0];
+
+/// The attacker's node. Dropping it stops the node, and then removes its directory.
 #[derive(Debug)]
 pub(super) struct Attacker {
     supervisor: Supervisor,
     pub(super) node: NamedNode,
-    miner: Option<Child>,
+    hash_rate: f64,
     dir: AttackersDir,
 }
 
 impl Attacker {
-    /// Starts the node without any peers. First removes what a killed attack left behind.
+    /// Starts the node without any peers, and with a paused miner. First removes what a killed attack left behind.
     pub(super) fn start(
         net: &Layout,
         dir: AttackersDir,
@@ -276,26 +307,27 @@ impl Attacker {
         }
 
         fs::copy(net.network_file(), layout.network_file()).map_err(Error::file("copy", net.network_file()))?;
-        let index_engine = Settings::load(net)?.and_then(|settings| settings.index_engine);
-        let plan = Plan { index_engine, ..Plan::new(name, &programs.node) };
-        let mut supervisor = Supervisor::start(layout, vec![plan])?;
+        let settings = Settings::of_existing(net)?;
+        let mining = Some(Mining { address: settings.alice, limit: 0.0 });
+        let plan = Plan { index_engine: settings.index_engine, mining, ..Plan::new(name, &programs.node) };
+        let mut supervisor = Supervisor::start_named(layout, vec![plan], 1.0, Some(MINER_NAME))?;
+
         let node = wait_until_ready(&mut supervisor, interrupts)?;
         let client = patient_client(layout, &node).ok_or_else(|| layout.not_running())?;
         let node = NamedNode { name: ATTACKER.to_owned(), client };
         // Blocks on demand may be dated ahead of the machine's clock. Without the same date the node would refuse them.
         let ahead = Settings::load(net)?.map_or(0, |settings| settings.clock_ahead_seconds);
         node.ask(|client| client.set_clock_ahead(ahead))?;
-        Ok(Attacker { supervisor, node, miner: None, dir })
+        Ok(Attacker { supervisor, node, hash_rate: 0.0, dir })
     }
 
-    /// Fails if the node or the miner has ended: there is no race without them.
+    /// Fails if the node has ended: there is no race without it.
     pub(super) fn check(&mut self) -> Result<(), Error> {
-        self.supervisor.check(Some(ATTACKER))?;
-        let Some(status) = self.miner.as_mut().and_then(|miner| miner.try_wait().ok().flatten()) else {
-            return Ok(());
-        };
-        let log = files::last_lines(&self.dir.layout.miner_log(), 0, 3).join(" / ");
-        Err(Error::NodeFailed { name: "the attacker's miner".to_owned(), how: format!("ended: {status}"), log })
+        self.supervisor.check(Some(ATTACKER))
+    }
+
+    pub(super) fn stop(&mut self) {
+        self.supervisor.stop(|| false);
     }
 
     pub(super) fn link(&self, honest: &Honest) -> Result<(), Error> {
@@ -381,52 +413,40 @@ impl Attacker {
         }
     }
 
-    /// Starts the miner with this hash rate, in H/s. It pays `address`.
-    pub(super) fn mine(&mut self, miner: &Program, address: &Address, hashrate: f64) -> Result<(), Error> {
-        let log = self.dir.layout.miner_log();
-        let errors = File::create(&log).map_err(Error::file("make", &log))?;
-        let mut command = miner.command();
-        command.args(["run", "--json", "--threads", "1", "--rpc", self.node.client.url(), "--cookie"]);
-        command.arg(self.dir.layout.cookie(&topology::node_name(0)));
-        command.args(["--address", &address.to_string(), "--limit", &hashrate.to_string()]);
-        // If we are killed, the miner goes on until the control room, `testnet down` or the next attack ends it.
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(errors).process_group(0);
-        let mut child = command.spawn().map_err(miner.start_error())?;
-        let said = child.stdout.take();
-        self.miner = Some(child);
-        // Nobody needs its report, but a full pipe would stop it.
-        threads::spawn("miner-output", move || {
-            said.map(|said| BufReader::new(said).lines().map_while(Result::ok).for_each(drop))
-        })
-        .map_err(Error::system("start a thread"))?;
+    /// In H/s; 0 pauses her miner.
+    pub(super) fn set_hash_rate(&mut self, rate: f64) -> Result<(), Error> {
+        if rate != self.hash_rate {
+            self.node.ask(|client| client.set_mining_limit(Some(rate)))?;
+            self.hash_rate = rate;
+        }
         Ok(())
     }
 
-    pub(super) fn stop_mining(&mut self) {
-        if let Some(mut miner) = self.miner.take() {
-            end_child(&mut miner, STOP_LIMIT);
-        }
-    }
-
-    /// The blocks above the fork of the chain that ends at `tip`, the lowest first. It follows the links from block to
-    /// block: if it asked by height, a reorganisation could mix two branches.
-    pub(super) fn blocks_above(&self, fork: Height, tip: &Tip) -> Result<Vec<PrivateBlock>, Error> {
+    /// Her own blocks above the fork of the chain that ends at `tip`, the lowest first. It follows the links from block
+    /// to block: if it asked by height, a reorganisation could mix two branches. `known` is an earlier answer.
+    pub(super) fn blocks_above(
+        &self,
+        fork: Height,
+        tip: &Tip,
+        known: &[PrivateBlock],
+    ) -> Result<Vec<PrivateBlock>, Error> {
         let mut blocks = Vec::new();
         let mut next = Some(tip.hash).filter(|_| tip.height > fork);
         while let Some(hash) = next {
-            let HeaderInfo { height, previousblockhash, .. } = self.node.ask(|client| client.header(&hash))?;
-            blocks.extend(previousblockhash.map(|prev| PrivateBlock { hash, prev, height }));
+            if known.last().is_some_and(|block| block.hash == hash) {
+                blocks.extend(known.iter().rev());
+                break;
+            }
+
+            let BlockInfo { header, miner, .. } = self.node.ask(|client| client.block(&hash))?;
+            let HeaderInfo { height, previousblockhash, .. } = header;
+            if miner.is_some_and(|name| name.as_str() == MINER_NAME) {
+                blocks.extend(previousblockhash.map(|prev| PrivateBlock { hash, prev, height }));
+            }
             next = previousblockhash.filter(|_| height > fork.next());
         }
         blocks.reverse();
         Ok(blocks)
-    }
-}
-
-impl Drop for Attacker {
-    fn drop(&mut self) {
-        self.stop_mining();
-        self.supervisor.stop(|| false);
     }
 }
 

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use tally_process::files::is_held;
 use tally_testnet_core::attack::formula::probability;
 use tally_testnet_core::attack::{AttackState, Terms};
 
@@ -11,7 +12,9 @@ use crate::network::Clock;
 
 /// Whether an attack on this network waits until somebody lets it continue.
 pub fn attack_waits(layout: &Layout) -> bool {
-    files::json_in(&layout.attack()).is_some_and(|attack: AttackState| attack.is_waiting())
+    // A killed attack leaves its record behind.
+    is_held(&layout.attack_lock())
+        && files::json_in(&layout.attack()).is_some_and(|attack: AttackState| attack.is_waiting())
 }
 
 /// What the control room answers to an attack. Without a room, miners work at their full hash rates.

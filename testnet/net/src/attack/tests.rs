@@ -9,7 +9,7 @@ use tally_testnet_core::attack::formula::{probability, terms};
 use tally_testnet_core::attack::{AttackState, Coins, Phase, Terms, Verdict};
 
 use super::nodes::longest_disconnected;
-use super::{AttackReporter, Outcome, Pace, Series, screen};
+use super::{AttackReporter, Outcome, Pace, Series, picture};
 use crate::files::{Error, Layout};
 use crate::terminal::Colours;
 
@@ -23,6 +23,8 @@ fn outcome(terms: Terms, double_spent: bool) -> Outcome {
         seconds: 1.5,
         probability_by_theory: probability(&terms),
         bill: None,
+        luck: None,
+        advice: None,
     };
     let txid = |byte| Txid::from_bytes([byte; 32]);
     Outcome {
@@ -121,7 +123,7 @@ fn the_record_is_only_written_after_changes() {
 }
 
 fn drawn(now: &AttackState, columns: usize) -> Vec<String> {
-    screen::draw_race(now, Colours::default(), columns)
+    picture::draw_race(now, Colours::default(), columns)
 }
 
 /// A race that both sides have begun, for a payment with two confirmations.
@@ -163,8 +165,35 @@ fn with_coins(mut now: AttackState) -> AttackState {
 fn ended(replaced: Option<u32>) -> Vec<String> {
     let mut now = with_coins(race(Phase::Publishing, 2, 3));
     now.chains.confirmations = 2 - replaced.unwrap_or(0);
-    now.conclude("node-1", replaced, 1.0, &Params::devnet());
-    drawn(&now, 80)
+    let verdict = now.conclude("node-1", replaced, 1.0, &Params::devnet());
+    picture::draw_report(&now, &verdict, 80)
+}
+
+fn last_screen_of_win(honest_blocks: u32) -> Vec<String> {
+    let mut now = with_coins(race(Phase::Publishing, honest_blocks, honest_blocks + 1));
+    let verdict = now.conclude("node-1", Some(honest_blocks), 1.0, &Params::devnet());
+    picture::draw_last_screen(&now, &verdict, Colours::default(), 80)
+}
+
+#[test]
+fn the_last_screen_ends_with_the_verdict() {
+    let expected = "  #12 ┬─pay──✗─✗─✗     honest: 3 blocks, dropped (40 % of the hash rate)
+      └─back─■─■─■─■   attacker: 4 blocks, published (60 %)
+
+  ┌──○ 100, one coin of Alice, spent twice
+  ├╌►✗ 50 to Bob, ✗ 50 change           0101010101…010101
+  └─►● 50 ● 50 back to Alice            0000000000…000000
+
+Compared with mining openly and paying Bob:
+  Alice           +50   took back her payment
+  Bob             -50   shipped the goods for nothing
+  honest miners  -150   lost 3 block rewards
+Alice had 1.5 times the hardware of all others, and risked 4 block rewards.
+Work can undo a payment, but never forge one: that needs the owner's key.
+
+DOUBLE SPEND: Bob has shipped the goods, and Alice has her coin back.
+Against a majority, no number of confirmations is safe. Try --share 30%.";
+    assert_eq!(last_screen_of_win(3).join("\n"), expected);
 }
 
 #[test]
@@ -196,24 +225,23 @@ fn the_end_shows_who_has_the_coin() {
 fn the_end_shows_the_bill() {
     let bill = |replaced| {
         let lines = ended(replaced).into_iter().skip_while(|line| !line.starts_with("Compared"));
-        lines.take_while(|line| !line.is_empty()).collect::<Vec<_>>()
+        lines.take_while(|line| !line.starts_with("Work")).collect::<Vec<_>>()
     };
     assert_eq!(
         bill(Some(2)),
         [
             "Compared with mining openly and paying Bob:",
-            "  Alice           +50   took back her payment; earns her 3 rewards anyway",
+            "  Alice           +50   took back her payment",
             "  Bob             -50   shipped the goods for nothing",
-            "  honest miners  -100   2 rewards, which nobody gets",
-            "Alice risked 150 TALLY in rewards to gain 50.",
-            "Her real cost is a majority of the hardware: 1.5 times that of all others.",
+            "  honest miners  -100   lost 2 block rewards",
+            "Alice had 1.5 times the hardware of all others, and risked 3 block rewards.",
         ]
     );
     assert_eq!(
         bill(None),
         [
             "Compared with mining openly and paying Bob:",
-            "  Alice          -150   3 rewards of blocks that nobody follows",
+            "  Alice          -150   lost 3 block rewards",
             "  Bob               0   keeps the payment",
             "  honest miners     0   keep their rewards",
         ]
@@ -223,10 +251,19 @@ fn the_end_shows_the_bill() {
 #[test]
 fn every_picture_fits_80_columns() {
     let running = |honest, hers| drawn(&with_coins(race(Phase::Mining, honest, hers)), 80);
-    for line in [running(500, 0), running(500, 510), ended(Some(2)), ended(None)].concat() {
+    for line in [
+        running(500, 0),
+        running(500, 510),
+        ended(Some(2)),
+        ended(None),
+        last_screen_of_win(6),
+        last_screen_of_win(300),
+    ]
+    .concat()
+    {
         assert!(line.chars().count() <= 80, "{line}");
     }
-    assert!(running(500, 0)[0].starts_with("  #12 ┬─pay──+487─■"));
+    assert!(running(500, 0)[0].starts_with("  #12 ┬─pay──+486──■"));
 }
 
 #[test]
@@ -235,7 +272,7 @@ fn the_longer_chain_is_drawn_longer() {
         let lines = drawn(&race(Phase::Mining, honest, hers), columns);
         [0, 1].map(|row| lines[row].chars().skip(7).take_while(|sign| *sign != ' ').collect::<String>())
     };
-    assert_eq!(chains(9, 22, 61), ["─pay──+8─■", "─back─+8─□─+11─□─□"]);
+    assert_eq!(chains(9, 22, 61), ["─pay───+8───■", "─back──+18──□─□─□─□"]);
 
     for honest in 0..60 {
         for hers in 0..60 {

@@ -402,7 +402,17 @@ impl Layout {
         self.dir.join(ATTACKER)
     }
 
-    /// The errors of the attacker's miner.
+    /// An attack holds this lock while it runs.
+    pub(crate) fn attack_lock(&self) -> PathBuf {
+        self.attackers_dir().join(testnet::LOCK_FILE)
+    }
+
+    /// An attack holds this lock while all miners should pause.
+    pub(crate) fn pause_lock(&self) -> PathBuf {
+        self.attackers_dir().join("pause.lock")
+    }
+
+    /// Attacks of older versions have left this file behind.
     pub fn miner_log(&self) -> PathBuf {
         self.dir.join("miner.log")
     }

@@ -5,6 +5,7 @@ pub mod cables;
 pub mod homes;
 pub mod links;
 pub mod own_program;
+mod pause;
 pub(crate) mod peers;
 mod plan;
 pub mod processes;
@@ -15,6 +16,7 @@ use std::time::{Duration, Instant};
 
 use tally_launch::NodeProcess;
 use tally_primitives::sync::lock;
+use tally_process::files::is_held;
 use tally_process::system::{End, ending_signal};
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::topology::Link;
@@ -23,6 +25,7 @@ use crate::files::{self, Error, Layout, logs};
 use crate::network::saved::date;
 use crate::network::{Addresses, Conditions, NodeState, Settings, State};
 use own_program::{OwnProgram, make_checkpoint, restore_checkpoint};
+use pause::PausableMiner;
 
 pub use cables::{Cable, Wiring, delay};
 pub use homes::Homes;
@@ -51,6 +54,10 @@ pub struct Supervisor {
     clock_ahead_seconds: u32,
     /// The share of their hash rates at which all miners work.
     speed: f64,
+    /// Whether an attack asks all miners to pause.
+    should_pause: bool,
+    /// The name in all coinbases, in place of each node's own.
+    miner_name: Option<&'static str>,
     next_log_check: Instant,
 }
 
@@ -88,9 +95,18 @@ struct Node {
     is_switching: bool,
     /// Why its own program did not start.
     program_failure: Option<String>,
+    miner: PausableMiner,
 }
 
 impl Node {
+    fn state(&self) -> NodeState {
+        let pid = match &self.phase {
+            Phase::Starting { process } | Phase::Ready { process, .. } => Some(process.pid()),
+            Phase::Waiting { .. } | Phase::Down => None,
+        };
+        NodeState { name: self.plan.name.clone(), pid, addresses: self.addresses }
+    }
+
     /// Prepares the node's chain for its program, and returns the plan with that program.
     fn prepare(&mut self, layout: &Layout, speed: f64) -> Result<Plan, Error> {
         let mut plan = self.plan.at_speed(speed);
@@ -119,17 +135,28 @@ impl Supervisor {
 
     /// The same with miners that work at a share of their hash rates.
     pub fn start_at_speed(layout: &Layout, plans: Vec<Plan>, speed: f64) -> Result<Supervisor, Error> {
+        Supervisor::start_named(layout, plans, speed, None)
+    }
+
+    pub(crate) fn start_named(
+        layout: &Layout,
+        plans: Vec<Plan>,
+        speed: f64,
+        miner_name: Option<&'static str>,
+    ) -> Result<Supervisor, Error> {
         let mut supervisor = Supervisor {
             layout: layout.clone(),
             nodes: Vec::new(),
             wiring: Wiring::default(),
             clock_ahead_seconds: 0,
             speed,
+            should_pause: false,
+            miner_name,
             next_log_check: Instant::now(),
         };
         for plan in plans {
             restore_checkpoint(layout, &plan.name)?;
-            let process = plan.at_speed(speed).start(layout, plan.preferred, &[])?;
+            let process = plan.at_speed(speed).start(layout, plan.preferred, &[], miner_name)?;
             supervisor.nodes.push(Node {
                 plan,
                 log_start: process.log_start(),
@@ -139,6 +166,7 @@ impl Supervisor {
                 own_program: None,
                 is_switching: false,
                 program_failure: None,
+                miner: PausableMiner::default(),
             });
         }
         Ok(supervisor)
@@ -146,6 +174,7 @@ impl Supervisor {
 
     /// Looks at all nodes once, and reports what happened. It never waits, so call it often.
     pub fn tick(&mut self, now: Instant) -> Vec<(usize, Notice)> {
+        self.follow_attack();
         let notices = (0..self.nodes.len()).filter_map(|index| Some((index, self.look_at(index, now)?))).collect();
 
         // Only afterwards, because the notice of a crash quotes the log.
@@ -154,6 +183,28 @@ impl Supervisor {
             self.rotate_logs();
         }
         notices
+    }
+
+    /// Pauses the miners while an attack asks for that, and resumes them afterwards.
+    pub(crate) fn follow_attack(&mut self) {
+        self.should_pause = is_held(&self.layout.pause_lock());
+
+        for node in self.nodes.iter_mut().filter(|node| matches!(node.phase, Phase::Ready { .. })) {
+            let Some(mining) = &node.plan.mining else { continue };
+            let state = node.state();
+            node.miner.update(self.should_pause, mining.limit * self.speed, || client(&self.layout, &state));
+        }
+    }
+
+    /// Whether an attack asks for a pause, or a miner has yet to resume after one.
+    pub(crate) fn is_paused_by_attack(&self) -> bool {
+        let is_paused = |index: usize| self.is_ready(index) && self.nodes[index].miner.is_paused();
+        self.should_pause || (0..self.nodes.len()).any(is_paused)
+    }
+
+    /// The limits to send to the nodes after a change. During a pause there are none: its end brings them.
+    pub(crate) fn limits_to_send(&self) -> Vec<Option<f64>> {
+        if self.should_pause { Vec::new() } else { self.limits() }
     }
 
     fn rotate_logs(&mut self) {
@@ -264,6 +315,12 @@ impl Supervisor {
     }
 
     fn start_again(&mut self, index: usize, now: Instant) -> Option<Notice> {
+        let mut speed = self.speed;
+        if self.should_pause {
+            speed = 0.0;
+            self.nodes[index].miner = PausableMiner::unknown();
+        }
+
         let node = &self.nodes[index];
         if let Some(pid) = processes::process_of(&self.layout, &node.plan.name) {
             self.nodes[index].phase = Phase::Starting { process: Process::Found(pid) };
@@ -280,8 +337,8 @@ impl Supervisor {
             .filter(|link| !self.wiring.cut.contains(link))
             .filter_map(|link| self.wiring.address(&nodes, link))
             .collect();
-        let plan = self.nodes[index].prepare(&self.layout, self.speed);
-        match plan.and_then(|plan| plan.start(&self.layout, usual, &peers)) {
+        let plan = self.nodes[index].prepare(&self.layout, speed);
+        match plan.and_then(|plan| plan.start(&self.layout, usual, &peers, self.miner_name)) {
             Ok(process) => {
                 self.nodes[index].log_start = process.log_start();
                 self.nodes[index].phase = Phase::Starting { process: Process::Started(process) };
@@ -330,19 +387,11 @@ impl Supervisor {
 
     /// The nodes as `state.json` lists them.
     pub fn state(&self) -> State {
-        let node = |node: &Node| NodeState {
-            name: node.plan.name.clone(),
-            pid: match &node.phase {
-                Phase::Starting { process } | Phase::Ready { process, .. } => Some(process.pid()),
-                Phase::Waiting { .. } | Phase::Down => None,
-            },
-            addresses: node.addresses,
-        };
         let routers = self.wiring.homes.as_ref().map(|homes| homes.routers.clone()).unwrap_or_default();
         let own_program = |index| Some((index, self.own_program(index)?.version));
         State {
             own_programs: (0..self.nodes.len()).filter_map(own_program).collect(),
-            nodes: self.nodes.iter().map(node).collect(),
+            nodes: self.nodes.iter().map(Node::state).collect(),
             routers,
             cut: self.wiring.cut.clone(),
             ..State::default()
@@ -431,7 +480,8 @@ impl Supervisor {
 
     /// Whether the miner of any node works.
     pub fn mines(&self) -> bool {
-        self.limits().into_iter().enumerate().any(|(index, limit)| limit > Some(0.0) && !self.is_down(index))
+        let works = |(index, limit)| limit > Some(0.0) && !self.is_down(index);
+        !self.should_pause && self.limits().into_iter().enumerate().any(works)
     }
 
     /// Whether no node makes blocks: those that are up neither mine nor let miners connect.
@@ -459,7 +509,7 @@ impl Supervisor {
         self.speed = speed;
     }
 
-    /// The hash rate that each node's miner may have now, in H/s; `None` for a node that does not mine.
+    /// The hash rate that each node's miner has outside of a pause, in H/s; `None` for a node that does not mine.
     pub fn limits(&self) -> Vec<Option<f64>> {
         self.nodes.iter().map(|node| node.plan.mining.as_ref().map(|mining| mining.limit * self.speed)).collect()
     }

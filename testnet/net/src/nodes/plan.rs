@@ -110,12 +110,14 @@ impl Plan {
         plan
     }
 
-    /// Starts the node at its `usual` addresses, or on free ports. It dials `peers`.
+    /// Starts the node at its `usual` addresses, or on free ports. It dials `peers`. Without a `miner_name`, its
+    /// blocks carry the name of the node.
     pub(super) fn start(
         &self,
         layout: &Layout,
         usual: Option<Addresses>,
         peers: &[String],
+        miner_name: Option<&str>,
     ) -> Result<NodeProcess, Error> {
         // A restored checkpoint may have changed the directory since the last check.
         layout.check()?;
@@ -123,7 +125,7 @@ impl Plan {
 
         let log = layout.node_log(&self.name);
         let mut command = self.program.command_in(layout.dir());
-        command.args(self.arguments(layout, usual, peers));
+        command.args(self.arguments(layout, usual, peers, miner_name.unwrap_or(&self.name)));
         if let Ok(Some(settings)) = Settings::load(layout) {
             command.env(CLOCK_AHEAD_VARIABLE, settings.clock_ahead_seconds.to_string());
         }
@@ -136,7 +138,7 @@ impl Plan {
         }
     }
 
-    fn arguments(&self, layout: &Layout, usual: Option<Addresses>, peers: &[String]) -> Vec<String> {
+    fn arguments(&self, layout: &Layout, usual: Option<Addresses>, peers: &[String], miner_name: &str) -> Vec<String> {
         let local = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let (mut listen, rpc, web) = match (self.ports, usual) {
             (Some(ports), _) => (local(ports.peers), local(ports.rpc), local(ports.explorer)),
@@ -177,7 +179,7 @@ impl Plan {
         for peer in peers {
             add("--connect", peer.clone());
         }
-        add("--mine-name", self.name.clone());
+        add("--mine-name", miner_name.to_owned());
         if let Some(mining) = &self.mining {
             add("--mine", mining.address.to_string());
             add("--mine-threads", "1".to_owned());

@@ -65,7 +65,8 @@ pub fn end_child(child: &mut Child, limit: Duration) {
     }
 }
 
-/// Ends an attacker's nodes and miner. The miner is recognised by the node's cookie file on its command line.
+/// Ends an attacker's node. In older versions her miner is a process too, with the node's cookie file on its command
+/// line.
 pub fn end_attackers(attackers: &Layout, limit: Duration) {
     let cookie = attackers.cookie(&topology::node_name(0));
     for CommandLine { pid, words } in command_lines() {

@@ -79,9 +79,10 @@ impl Testnet {
             return Err(Refusal::about("refusal.no-miner", name).with_code(1).into());
         }
         self.save_state()?;
-        if node.pid.is_some() {
-            let now = self.supervisor().limits()[index];
-            self.client(&node)?.set_mining_limit(now).map_err(|error| Error::node(name, error))?;
+
+        let limits = self.supervisor().limits_to_send();
+        if let Some(limit) = limits.get(index).filter(|_| node.pid.is_some()) {
+            self.client(&node)?.set_mining_limit(*limit).map_err(|error| Error::node(name, error))?;
         }
         Ok(Answer::Limited { node: name.to_owned(), rate })
     }
@@ -198,14 +199,15 @@ impl Testnet {
         links::set_cut(&self.layout, &nodes, &wiring, link, wiring.cut.contains(&link))
     }
 
-    /// Makes all miners work at this share of their hash rates, from 0 to 1. `is_held` says that an attack is the cause.
-    /// A node that does not answer learns it when it starts again.
+    /// Makes all miners work at this share of their hash rates, from 0 to 1. A node that does not answer learns it
+    /// when it starts again. With `is_held`, the network's state names an attack as the cause;
+    /// [`attack::run`](crate::attack::run) pauses the miners without this call.
     pub fn set_speed(&self, speed: f64, is_held: bool) {
         let (limits, nodes) = {
             let mut supervisor = self.supervisor();
             supervisor.set_speed(speed);
             self.is_held.store(is_held, Ordering::SeqCst);
-            (supervisor.limits(), supervisor.state().nodes)
+            (supervisor.limits_to_send(), supervisor.state().nodes)
         };
 
         thread::scope(|scope| {
@@ -299,8 +301,8 @@ impl Testnet {
     }
 
     pub fn obstacles(&self) -> Obstacles {
-        let nobody_mines = self.supervisor().is_idle();
-        Obstacles { nobody_mines, attack_waits: self.is_held.load(Ordering::SeqCst) }
+        let supervisor = self.supervisor();
+        Obstacles { nobody_mines: supervisor.is_idle(), attack_waits: self.is_held_by_attack(&supervisor) }
     }
 
     /// Waits until messages over a cable are slow. A node that hangs must not turn this into an error: the link is slow

@@ -67,7 +67,7 @@ pub struct Testnet {
     /// What `state.json` and `condition.json` hold.
     saved_state: Mutex<Option<State>>,
     saved_condition: Mutex<Option<Value>>,
-    /// Whether an attack has paused the miners.
+    /// As [`Testnet::set_speed`] got it.
     is_held: AtomicBool,
     is_stopping: AtomicBool,
     claim: Mutex<Option<Claim>>,
@@ -226,7 +226,7 @@ impl Testnet {
         let supervisor = self.supervisor();
         let speed = supervisor.conditions().speed;
         let mining = match (supervisor.mines(), supervisor.is_idle()) {
-            _ if self.is_held.load(Ordering::SeqCst) => Mining::HeldByAttack,
+            _ if self.is_held_by_attack(&supervisor) => Mining::HeldByAttack,
             (true, _) if speed < 1.0 => Mining::Slowed { percent: whole((speed * 100.0).round()) },
             (true, _) => Mining::Running { spacing_seconds: self.spacing_seconds },
             (false, false) => Mining::OnlyStratum,
@@ -234,6 +234,10 @@ impl Testnet {
             (false, true) => Mining::NoHashRate,
         };
         State { mining, ..supervisor.state() }
+    }
+
+    fn is_held_by_attack(&self, supervisor: &Supervisor) -> bool {
+        supervisor.is_paused_by_attack() || self.is_held.load(Ordering::SeqCst)
     }
 
     /// Asks all nodes, and saves the network's condition.
@@ -283,6 +287,7 @@ impl Testnet {
         // `testnet person` may have added a person.
         let people_changed = people::all(&self.layout, &self.settings).is_ok_and(|people| people != upkeep.people);
         if notices.is_empty() && !people_changed {
+            self.save_pause();
             return Ok(());
         }
 
@@ -297,6 +302,15 @@ impl Testnet {
             upkeep.notices.push(describe(notice, &state.nodes[*node]));
         }
         Ok(())
+    }
+
+    /// Saves the state if an attack's pause has begun or ended.
+    fn save_pause(&self) {
+        let was_held = lock(&self.saved_state).as_ref().is_some_and(|state| state.mining == Mining::HeldByAttack);
+        if was_held != self.obstacles().attack_waits {
+            // A full disk must not end the network.
+            let _ = self.save_state();
+        }
     }
 
     /// Saves what runs now: for `status`, and for the next `up` should this one crash.

@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use tally_process::files::is_held;
 use tally_testnet_core::languages::Said;
 
 use super::{Survey, Testnet};
@@ -15,6 +16,9 @@ const BUSY_PAUSE: Duration = Duration::from_millis(100);
 
 /// The same at other times. Monitors redraw this often.
 const IDLE_PAUSE: Duration = Duration::from_millis(500);
+
+/// How soon an attack gets its pause. Until then, the attacker may lose a lead that the theory counts as a win.
+const FOLLOW_ATTACK_EVERY: Duration = Duration::from_millis(10);
 
 /// How often the nodes are asked if no monitor follows their events.
 const ASK_EVERY: Duration = Duration::from_secs(2);
@@ -100,7 +104,24 @@ impl Testnet {
         let pause = if is_busy { BUSY_PAUSE } else { IDLE_PAUSE };
         let pause = end.map_or(pause, |end| end.saturating_duration_since(Instant::now()).min(pause));
 
-        !interrupts.wait(pause) && end.is_none_or(|end| Instant::now() < end)
+        let is_under_attack = is_held(&self.layout.attack_lock()) || self.supervisor().is_paused_by_attack();
+        let is_interrupted =
+            if is_under_attack { self.follow_attack(pause, interrupts) } else { interrupts.wait(pause) };
+
+        !is_interrupted && end.is_none_or(|end| Instant::now() < end)
+    }
+
+    /// Pauses and resumes the miners between two rounds. Returns true at once if there is an interrupt.
+    fn follow_attack(&self, time: Duration, interrupts: &Interrupts) -> bool {
+        let end = Instant::now() + time;
+        while Instant::now() < end {
+            self.supervisor().follow_attack();
+            self.save_pause();
+            if interrupts.wait(FOLLOW_ATTACK_EVERY) {
+                return true;
+            }
+        }
+        false
     }
 }
 

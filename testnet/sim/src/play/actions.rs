@@ -5,6 +5,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::miner_name::MinerName;
 use tally_primitives::units::{Amount, Height};
 use tally_testnet_core::controls::{self, read_amount};
 use tally_testnet_core::languages::Said;
@@ -195,8 +196,14 @@ impl Play {
         Ok(Done::Mined { hash, height })
     }
 
-    /// A host finds a block now. An attacker's coinbase names nobody.
+    /// A host finds a block now. The coinbase of a selfish pool or of an eclipse names nobody.
     pub(super) fn find_block(&mut self, host: usize) -> Option<(BlockHash, Height)> {
+        if let Some(alice) = self.double_spender_at(host) {
+            let rewards = alice.lock;
+            let memo = alice.name.parse::<MinerName>().ok()?.memo_part();
+            return self.world.find_block_on(host, rewards, &memo);
+        }
+
         let rewards = self.people.last()?.lock;
         let memo = if host < self.settings().nodes { memo_of(host) } else { Vec::new() };
         self.world.find_block_on(host, rewards, &memo)

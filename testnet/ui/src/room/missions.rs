@@ -425,8 +425,8 @@ fn three_blocks(facts: &Facts, _: &Memory) -> Outcome {
 
 fn standstill(facts: &Facts, _: &Memory) -> Outcome {
     let nodes = facts.running.len();
-    // While an attack waits for the lecturer, the miners pause by themselves.
-    let is_held = facts.room.attack.as_ref().is_some_and(AttackState::is_waiting);
+    // An attack's pause does not count.
+    let is_held = facts.room.attack.as_ref().is_some_and(AttackState::holds_miners);
     let is_still = (facts.room.speed <= 0.0 && !is_held) || rates(facts).is_empty();
     let waits = |payment: &PaymentView| payment.blocks.is_empty() && payment.nodes.len() == nodes;
     result(is_still && nodes > 0 && facts.payments().any(waits), json!({ "nodes": nodes }))

@@ -62,6 +62,27 @@ fn a_majority_takes_its_coin_back() {
     assert!(attack.blocks.iter().all(|block| chain.is_active(&block.hash)), "her blocks are in the chain");
 }
 
+/// Blocks take a tenth of their spacing from node to node, and the difficulty changes quickly.
+#[test]
+fn the_bill_counts_the_blocks_that_pay_her() {
+    for seed in 0..20 {
+        let settings =
+            Settings { spacing_seconds: 3, half_life_blocks: 10, delay: Delay::Constant { ms: 300 }, ..small(seed) };
+        let (mut play, attack) = attacked(settings, if seed % 2 == 0 { 55 } else { 90 }, 2);
+        let verdict = attack.verdict.clone().expect("it has ended");
+        if !verdict.double_spent {
+            assert!(attack.attacker_is_too_far_behind(), "seed {seed}: {:?}", attack.story);
+            continue;
+        }
+
+        super::settle(&mut play);
+        let coins = play.world().hosts()[0].disk().coins_of(&play.people()[0].lock);
+        let rewards = coins.iter().filter(|(_, coin)| coin.coinbase && Some(coin.height) > attack.fork_height);
+        assert_eq!(rewards.count(), verdict.attacker_blocks as usize, "seed {seed}");
+        assert!(verdict.attacker_blocks > verdict.honest_blocks, "seed {seed}: {verdict:?}");
+    }
+}
+
 #[test]
 fn a_lecturer_steps_through_an_attack() {
     let mut play = play(small(2));
@@ -98,6 +119,8 @@ fn one_attacker_at_a_time() {
     act(&mut play, Action::Attack { share: 0.3, confirmations: 3, steps: false });
     act(&mut play, Action::StopAttack {});
     assert_eq!(play.attack().map(|attack| attack.phase), Some(Phase::Done));
+    let payment = play.attack().and_then(|attack| attack.payment_said.clone()).expect("a sentence");
+    assert_eq!(payment.to_string(), "Bob's payment is in the mempool, without a confirmation.");
     act(&mut play, Action::Eclipse { node: 0 });
 }
 

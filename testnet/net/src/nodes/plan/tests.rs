@@ -33,7 +33,7 @@ fn a_plan_becomes_a_command_line() {
         ..Plan::new("node-1".to_owned(), &PathBuf::from("/bin/node").into())
     };
     let line = |plan: &Plan, usual, peers: &[_]| {
-        plan.arguments(&layout, usual, peers).join(" ").replace(&layout.dir().display().to_string(), "D")
+        plan.arguments(&layout, usual, peers, &plan.name).join(" ").replace(&layout.dir().display().to_string(), "D")
     };
     let common = "run --network D/network.toml --data-dir D/node-1";
     let mining = format!("--mine {address} --mine-threads 1 --mine-limit 100000");

@@ -12,7 +12,7 @@ use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
-use tally_testnet_core::attack::{Eclipse, PRICE_TALLY, PrivateBlock};
+use tally_testnet_core::attack::{Eclipse, PRICE_TALLY, PRICE_WITH_CHANGE_TALLY, PrivateBlock};
 use tally_testnet_core::languages::Said;
 
 use crate::network::Link;
@@ -159,7 +159,11 @@ impl Play {
     fn sign_twice(&self, merchant: usize, node: usize) -> Result<DoubleSpend, Refusal> {
         let amount = Amount::from_tally(PRICE_TALLY).unwrap_or_default();
         let order = |to| Order { from: ATTACKER, to, amount, fee_rate: people::FEE_RATE };
-        let coins = self.coins_for(&order(merchant), node)?;
+
+        let with_change =
+            Order { amount: Amount::from_tally(PRICE_WITH_CHANGE_TALLY).unwrap_or_default(), ..order(merchant) };
+        let coins = self.coins_for(&with_change, node).or_else(|_| self.coins_for(&order(merchant), node))?;
+
         let sign = |to| Arc::new(self.sign(&order(to), &coins));
         Ok(DoubleSpend { payment: sign(merchant), conflict: sign(ATTACKER) })
     }

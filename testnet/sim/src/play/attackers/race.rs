@@ -3,12 +3,16 @@
 
 use serde_json::json;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::units::Height;
 use tally_testnet_core::attack::formula::{probability, terms};
-use tally_testnet_core::attack::{AttackState, AttackersNode, Chains, Phase, Step};
+use tally_testnet_core::attack::{
+    AttackState, AttackersNode, Chains, PUBLISHING_PAUSE_SECONDS, PaymentStatus, Phase, PrivateBlock, Step,
+};
 use tally_testnet_core::languages::Said;
 
 use crate::events::VirtualTime;
-use crate::play::attackers::{Kind, MERCHANT};
+use crate::play::attackers::{ATTACKER, Kind, MERCHANT};
+use crate::play::people::Person;
 use crate::play::settings::within;
 use crate::play::{Done, Play, Refusal};
 use crate::world::news::{Alarm, What};
@@ -23,6 +27,8 @@ const MAX_LOOKS: u32 = 300;
 
 /// How long the honest nodes may take to get her chain.
 const PUBLISH_MICROS: u64 = 120_000_000;
+
+const PUBLISHING_PAUSE_MICROS: u64 = PUBLISHING_PAUSE_SECONDS * 1_000_000;
 
 #[derive(Debug)]
 pub(in crate::play) struct Race {
@@ -73,6 +79,11 @@ impl Play {
         Ok(Done::Changed)
     }
 
+    /// Alice, if this host mines her branch of a 51 % attack.
+    pub(in crate::play) fn double_spender_at(&self, host: usize) -> Option<&Person> {
+        (self.attacker.at_work == Some(Kind::Attack) && host == self.spare(0)).then(|| &self.people[ATTACKER])
+    }
+
     /// The node that the merchant asks: his home node, or another one while that is down.
     fn merchants(&self) -> usize {
         let home = self.people[MERCHANT].home;
@@ -80,8 +91,12 @@ impl Play {
         if honest.contains(&home) { home } else { honest.first().copied().unwrap_or(home) }
     }
 
-    /// While an attack waits for the lecturer, all miners pause.
+    /// While an attack waits for the lecturer or publishes, all miners pause.
     fn hold_miners(&mut self, held: bool) {
+        if let Some(race) = self.attacker.attack.as_mut() {
+            race.shown.is_paused = held;
+        }
+
         self.mining.is_held = held;
         self.mining.change(&mut self.world);
         // While nobody mines, nothing else would tell that the attack waits.
@@ -96,8 +111,11 @@ impl Play {
         };
         match race.shown.next_step() {
             Step::Wait => {
-                if race.published_at.is_some_and(|at| now.micros_since(at) >= PUBLISH_MICROS) {
+                let undecided_for = race.published_at.map_or(0, |at| now.micros_since(at));
+                if undecided_for >= PUBLISH_MICROS {
                     self.conclude();
+                } else if undecided_for >= PUBLISHING_PAUSE_MICROS && race.shown.is_paused {
+                    self.hold_miners(false);
                 }
             }
             Step::Ask(next) => {
@@ -164,14 +182,24 @@ impl Play {
         let (Some(honest), Some(own)) = (self.world.node(merchants), self.world.node(attacker)) else {
             return;
         };
-        let (honest, own) = (honest.chain(), own.chain());
-        let chains = Chains {
-            honest: (honest.tip().height, honest.tip().work),
+
+        // Her node stops after the verdict, so that must wait for her last block.
+        let is_active = |block: Option<&PrivateBlock>| block.is_some_and(|block| honest.chain().is_active(&block.hash));
+        let hers = self.her_blocks_above(fork);
+        let published = if is_active(blocks.first()) { is_active(hers.last()).then_some(true) } else { Some(false) };
+
+        let mut chains = Chains {
+            honest: (honest.chain().tip().height, honest.chain().tip().work),
             confirmations: self.confirmations(merchants, &payment, fork),
-            blocks: self.private_blocks(attacker, self.blocks_above(attacker, fork)),
-            work: own.tip().work,
-            published: Some(blocks.first().is_some_and(|first| honest.is_active(&first.hash))),
+            blocks: hers,
+            work: own.chain().tip().work,
+            published,
+            ..Chains::default()
         };
+        for node in self.honest().into_iter().filter_map(|node| self.world.node(node)) {
+            chains.add_honest_tip(node.chain().tip().height, node.chain().tip().work);
+        }
+
         self.follow([merchants, attacker]);
         let Some(race) = self.attacker.attack.as_mut() else {
             return;
@@ -180,6 +208,17 @@ impl Play {
         if !race.shown.has_begun() {
             self.move_start(merchants, attacker);
         }
+    }
+
+    /// After she has published, the chain of her node may contain blocks of others too.
+    fn her_blocks_above(&self, fork: Height) -> Vec<PrivateBlock> {
+        let host = self.spare(0);
+        let paid_lock =
+            |hash: &BlockHash| Some(self.world.body(host, hash)?.transactions.first()?.outputs.first()?.lock);
+
+        let mut hashes = self.blocks_above(host, fork);
+        hashes.retain(|hash| paid_lock(hash) == Some(self.people[ATTACKER].lock));
+        self.private_blocks(host, hashes)
     }
 
     /// An honest block came without the payment, from a node that was down when it was made. The attacker builds on it.
@@ -193,6 +232,8 @@ impl Play {
 
     /// The attacker's node calls honest ones, which then switch to the chain with more work.
     fn publish(&mut self) {
+        self.hold_miners(true);
+
         let attacker = self.spare(0);
         for node in self.some_honest() {
             self.world.call_again((attacker, node));
@@ -201,7 +242,9 @@ impl Play {
         if let Some(race) = self.attacker.attack.as_mut() {
             race.published_at = Some(now);
         }
-        self.world.set_alarm(PUBLISH_MICROS, Alarm::Attack(self.attacker.turn));
+        for micros in [PUBLISHING_PAUSE_MICROS, PUBLISH_MICROS] {
+            self.world.set_alarm(micros, Alarm::Attack(self.attacker.turn));
+        }
     }
 
     fn conclude(&mut self) {
@@ -220,9 +263,33 @@ impl Play {
     }
 
     fn end_early(&mut self, why: &Said) {
+        let payment = self.payment_status();
         if let Some(race) = self.attacker.attack.as_mut() {
             race.shown.end_early(json!(why));
+            race.shown.tell_payment(payment);
         }
         self.end_attacking();
+    }
+
+    fn payment_status(&self) -> PaymentStatus {
+        let Some(&AttackState { fork_height: Some(fork), payment: Some(payment), conflict: Some(conflict), .. }) =
+            self.attack()
+        else {
+            return PaymentStatus::NotSent;
+        };
+
+        // Her branch spreads from any node that has it.
+        if self.honest().into_iter().any(|node| self.confirmations(node, &conflict, fork) > 0) {
+            return PaymentStatus::Replaced;
+        }
+
+        let merchants = self.merchants();
+        match self.confirmations(merchants, &payment, fork) {
+            0 if self.world.node(merchants).is_some_and(|node| node.mempool().contains(&payment)) => {
+                PaymentStatus::InMempool
+            }
+            0 => PaymentStatus::Unknown,
+            confirmations => PaymentStatus::Confirmed(confirmations),
+        }
     }
 }

@@ -1,5 +1,11 @@
 //! The 51 % attack, with real nodes, miners and wallets. The shares are so extreme that the outcome does not depend on chance.
 
+mod facts;
+mod lesson;
+mod odds;
+mod pause;
+mod story;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -99,8 +105,7 @@ fn a_strong_attacker_undoes_a_payment() {
     );
     assert!(outcome["confirmations_seen"].as_u64() >= Some(1), "{outcome}");
     assert!(outcome["reorg_depth"].as_u64() >= Some(1), "{outcome}");
-    // The difficulty changes here, so the same number of blocks may be more work.
-    assert!(outcome["attacker_blocks"].as_u64() >= outcome["honest_blocks"].as_u64(), "{outcome}");
+    assert!(outcome["attacker_blocks"].as_u64() > outcome["honest_blocks"].as_u64(), "{outcome}");
 
     for node in 0..2 {
         let client = net.client(node);
@@ -198,8 +203,8 @@ fn an_interrupted_attack_leaves_nothing() {
         let record: Value = serde_json::from_str(&fs::read_to_string(network.join("attack.json")).ok()?).ok()?;
         (record["phase"] == "mining").then_some(())
     });
-    // Two honest nodes, the attacker's, and its miner.
-    assert_eq!(processes_below(dir.path()).len(), 4);
+    // Two honest nodes, and the attacker's.
+    assert_eq!(processes_below(dir.path()).len(), 3);
     signal(attack.id(), End::Ask);
     let output = attack.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(1));
@@ -227,7 +232,6 @@ fn down_stops_the_nodes_of_a_killed_attack() {
     assert!(!processes_below(&net.layout.attackers_dir()).is_empty(), "a killed attack cleans up");
     assert_eq!(outcome(testnet(["down", "--dir"]).arg(dir.path())).0, 0);
     assert_eq!(net.ended().0, 0);
-    // `down` asks the miner to end, but does not wait for it.
     until("nothing runs", || processes_below(dir.path()).is_empty().then_some(()));
     assert!(!net.layout.attackers_dir().exists() && !net.layout.attack().exists());
 }

@@ -1,26 +1,29 @@
 //! Carries out each step of [`double_spend`](super::double_spend) on real nodes, in the order of that story.
 //! [`AttackState`] decides when a step is due, as it does for the simulated nodes of the playground.
 //!
-//! The race needs a sharp start. The payment goes to all honest nodes at the same moment, and the attacker's miner
-//! starts at that moment. Miners include a new payment at once, except in the half second after they got new work, so
-//! the attack waits for a quiet moment.
-//!
-//! In a lesson, each phase waits for the lecturer. On a terminal that is Enter, and the race goes on in the meantime.
-//! The control room pauses all miners instead.
+//! The theory needs a sharp start and a sharp end. So all miners pause while the attacker pays, and again while she
+//! publishes or gives up: see `pause.rs`.
+
+mod pause;
 
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
+use tally_primitives::hash::Txid;
 use tally_primitives::human::HashRate;
 use tally_primitives::params::Params;
 use tally_primitives::units::FeeRate;
+use tally_process::files::FileLock;
 use tally_rpc::client::Client;
-use tally_testnet_core::attack::{AttackState, AttackersNode, Phase, Terms};
+use tally_testnet_core::attack::{
+    AttackState, AttackersNode, Chains, PUBLISHING_PAUSE_SECONDS, PaymentStatus, Phase, Terms,
+};
 use tally_testnet_core::crowd;
 use tally_testnet_core::languages::Said;
+use tally_testnet_core::words::percent;
 
-use super::merchant::MerchantsWallet;
+use super::merchant::WalletSync;
 use super::nodes::{Attacker, AttackersDir, Honest, Tip, longest_disconnected};
 use super::outcome::Outcome;
 use super::payments::{Payments, SignedPayment};
@@ -31,11 +34,11 @@ use crate::network::{Programs, Settings, State, Wallet, rules};
 use crate::terminal::Interrupts;
 use crate::testnet::progress::Wait;
 
-/// After this time on the same tip all miners include new payments at once.
-const CALM: Duration = Duration::from_millis(600);
+/// A node's miner includes a new transaction within half a second, also while it is paused.
+const TEMPLATE_DELAY: Duration = Duration::from_millis(600);
 
-/// How long to wait for such a moment. Where blocks come too fast for it, any moment will do.
-const CALM_LIMIT: Duration = Duration::from_secs(30);
+/// How long the honest nodes may disagree without coming closer.
+const AGREEMENT_LIMIT: Duration = Duration::from_secs(30);
 
 /// How long the attacker's coins may take to get into a block.
 const COINS_LIMIT: Duration = Duration::from_secs(60);
@@ -56,7 +59,8 @@ pub struct AttackContext<'a> {
     pub programs: &'a Programs,
     pub interrupts: &'a Interrupts,
     pub screen: &'a mut AttackScreen,
-    /// Supervises the honest nodes, unless another process does. Its error ends the attack.
+    /// Supervises the honest nodes, unless another process does. Their supervisor pauses their miners. An error ends
+    /// the attack.
     pub look_after: &'a mut dyn FnMut() -> Result<(), Error>,
     pub room: CallRoom<'a>,
     pub terms: Terms,
@@ -71,24 +75,24 @@ pub(super) enum Decision {
     GiveUp,
 }
 
-/// Both sides of a running attack. Dropping it stops the attacker's node and her miner.
+/// Both sides of a running attack. Dropping it stops the attacker's node, and ends a pause.
 pub(super) struct Race<'a, 'r> {
-    context: AttackContext<'a>,
+    context: &'r mut AttackContext<'a>,
     reporter: &'r mut AttackReporter<'a>,
     settings: Settings,
     params: Params,
     /// The honest nodes as they ran at the start.
     processes: State,
     honest: Honest,
+    /// Held while all miners should pause. Its file is in the attacker's directory, so it is dropped first.
+    pause_lock: Option<FileLock>,
     attacker: Attacker,
-    /// `None` in a series. Waiting for the wallet would lower the attacker's chance a little, and a series measures it.
-    merchants_wallet: Option<MerchantsWallet>,
     /// The hash rates at full pace, in H/s.
     honest_rate: f64,
     attacker_rate: f64,
-    /// The share of her rate at which the attacker's miner works.
-    speed: f64,
     is_racing: bool,
+    /// Whether the honest miners have followed the pause. The attacker's miner works exactly when they do.
+    are_miners_paused: bool,
     /// The tips of the merchant's node and of the attacker's at the last poll.
     honest_tip: Option<Tip>,
     attacker_tip: Option<Tip>,
@@ -100,11 +104,11 @@ pub(super) struct Race<'a, 'r> {
 impl<'a, 'r> Race<'a, 'r> {
     /// Starts the attacker's node, and returns when it has the chain of the honest nodes.
     pub(super) fn prepare(
-        context: AttackContext<'a>,
+        context: &'r mut AttackContext<'a>,
         dir: AttackersDir,
         reporter: &'r mut AttackReporter<'a>,
     ) -> Result<Race<'a, 'r>, Error> {
-        let AttackContext { layout, programs, interrupts, terms, .. } = context;
+        let AttackContext { layout, programs, interrupts, terms, .. } = *context;
         reporter.sync()?;
 
         let settings = Settings::of_existing(layout)?;
@@ -113,6 +117,7 @@ impl<'a, 'r> Race<'a, 'r> {
         let honest = Honest::find(layout, &processes)?;
 
         // The nodes report their limits at the present pace.
+        pause::wait_for_end_of_earlier_pause(context)?;
         let present_rate = honest.hash_rate()?;
         let speed = reporter.pace.speed;
         if present_rate <= 0.0 || speed <= 0.0 {
@@ -121,7 +126,7 @@ impl<'a, 'r> Race<'a, 'r> {
         let honest_rate = present_rate / speed;
         let attacker_rate = honest_rate * terms.share / (1.0 - terms.share);
 
-        wait_for_agreement(&honest, layout, interrupts)?;
+        wait_for_agreement(&honest, context)?;
 
         let mut report = |said: Said| {
             context.screen.tell(&said.to_string())?;
@@ -139,8 +144,6 @@ impl<'a, 'r> Race<'a, 'r> {
         let rpc = attacker.node.client.url().to_owned();
         reporter.now.node = Some(AttackersNode { name: attacker.node.name.clone(), rpc });
 
-        let is_series = context.screen.is_silent();
-        let merchants_wallet = (!is_series).then(|| MerchantsWallet::new(&programs.wallet, layout, &processes.nodes));
         Ok(Race {
             shown_lines: reporter.now.story.len(),
             context,
@@ -149,12 +152,12 @@ impl<'a, 'r> Race<'a, 'r> {
             params,
             processes,
             honest,
+            pause_lock: None,
             attacker,
-            merchants_wallet,
             honest_rate,
             attacker_rate,
-            speed,
             is_racing: false,
+            are_miners_paused: false,
             honest_tip: None,
             attacker_tip: None,
             paid_at: Instant::now(),
@@ -214,7 +217,7 @@ impl<'a, 'r> Race<'a, 'r> {
             "rate": HashRate::new(self.honest_rate).to_string(),
             "nodes": self.honest.nodes.len(),
             "own": HashRate::new(self.attacker_rate).to_string(),
-            "percent": format!("{:.0}", 100.0 * self.context.terms.share),
+            "percent": percent(self.context.terms.share),
             "height": self.attacker.node.tip()?.height,
             "chance": chance,
             "risk": risk,
@@ -223,43 +226,37 @@ impl<'a, 'r> Race<'a, 'r> {
         self.show()
     }
 
-    /// Waits until all honest nodes have had the same tip for a moment. The attacker's node is disconnected, so it gets
-    /// their blocks over RPC.
+    /// Pauses the miners at a moment when all honest nodes have the same tip. The attacker's node is disconnected, so
+    /// it gets their blocks over RPC.
     pub(super) fn copy_honest_chain_to_attacker(&mut self) -> Result<Tip, Error> {
-        let end = Instant::now() + CALM_LIMIT;
-        let mut since = Instant::now();
-        let mut fork = self.attacker.node.tip()?;
-
         loop {
-            self.supervise()?;
+            self.pause_miners()?;
             if let Some(tip) = self.honest.common_tip()? {
-                if tip.hash != fork.hash {
-                    self.attacker.move_to(self.honest.merchants(), &tip)?;
-                    fork = tip;
-                    since = Instant::now();
-                }
-                if since.elapsed() >= CALM || Instant::now() >= end {
-                    return Ok(fork);
-                }
-            } else if Instant::now() >= end + CALM_LIMIT {
-                return Err(no_agreement(self.context.layout, 2 * CALM_LIMIT));
+                self.attacker.move_to(self.honest.merchants(), &tip)?;
+                return Ok(tip);
             }
-            self.context.interrupts.pause(POLL_EVERY)?;
+
+            // Only a block ends a tie.
+            self.resume_miners()?;
+            wait_for_agreement(&self.honest, self.context)?;
         }
     }
 
     pub(super) fn send_to_honest_nodes(&mut self, payment: &SignedPayment) -> Result<(), Error> {
         self.paid_at = Instant::now();
+        self.state_mut().payment = Some(payment.txid);
         self.honest.send(&payment.hex)
     }
 
-    /// Starts the attacker's miner. Both branches are counted from `fork`.
+    /// The attacker's miner starts when the pause ends. Both branches are counted from `fork`.
     pub(super) fn start_private_branch(&mut self, fork: &Tip, payments: &Payments) -> Result<(), Error> {
-        self.is_racing = true;
-        self.restart_miner()?;
-
         self.state_mut().start_at(fork.height, fork.hash);
         self.state_mut().paid(&payments.to_merchant.transaction, &payments.to_attacker.transaction);
+
+        self.is_racing = true;
+        self.show()?;
+
+        self.context.interrupts.pause(TEMPLATE_DELAY)?;
         self.poll_tips()
     }
 
@@ -272,27 +269,40 @@ impl<'a, 'r> Race<'a, 'r> {
         self.show()
     }
 
-    pub(super) fn watch_until_attacker_has_more_work(&mut self) -> Result<Decision, Error> {
-        self.watch_until(AttackState::attacker_has_more_work, Phase::Publishing)
+    /// If she leads, the miners stay paused, so that she still leads when her blocks arrive.
+    pub(super) fn watch_until_attacker_leads(&mut self) -> Result<Decision, Error> {
+        while self.watch_until(AttackState::attacker_leads, Phase::Publishing)? == Decision::Continue {
+            // The merchant's wallet must see the payment before the reorg removes it.
+            self.pause_miners()?;
+            self.sync_merchants_wallet()?;
+
+            self.poll_tips()?;
+            if self.state().attacker_leads() {
+                return Ok(Decision::Continue);
+            }
+        }
+        Ok(Decision::GiveUp)
     }
 
-    /// Follows both branches until `is_due` holds and the lecturer has allowed the `next` phase. The attacker may lose
-    /// her lead while the lecturer talks, so the condition is tested again afterwards.
+    /// Follows both branches until `is_due` holds and the lecturer has allowed the `next` phase. A last block may come
+    /// while a pause begins, so each condition is tested again during the pause.
     fn watch_until(&mut self, is_due: fn(&AttackState) -> bool, next: Phase) -> Result<Decision, Error> {
         loop {
-            // The merchant's wallet must see the payment before the reorg removes it.
-            let waits_for_wallet =
-                next == Phase::Publishing && self.merchants_wallet.as_ref().is_some_and(MerchantsWallet::is_syncing);
+            let is_due = is_due(self.state());
+            if is_due && (next <= self.state().allowed || !self.has_lecturer()) {
+                self.state_mut().allow(next);
+                return Ok(Decision::Continue);
+            }
 
-            if is_due(self.state()) && !waits_for_wallet {
-                if next <= self.state().allowed {
-                    return Ok(Decision::Continue);
-                }
-                self.wait_for_lecturer(next)?;
-            } else if self.state().attacker_is_too_far_behind() {
-                return Ok(Decision::GiveUp);
-            } else {
+            if !is_due && !self.state().attacker_is_too_far_behind() {
+                self.resume_miners()?;
                 self.context.interrupts.pause(POLL_EVERY)?;
+            } else if !self.state().is_paused {
+                self.pause_miners()?;
+            } else if is_due {
+                self.wait_for_lecturer(next)?;
+            } else {
+                return Ok(Decision::GiveUp);
             }
             self.poll_tips()?;
         }
@@ -305,50 +315,76 @@ impl<'a, 'r> Race<'a, 'r> {
         self.attacker.link(&self.honest)
     }
 
-    /// Usually the attacker's branch wins. But honest blocks at the last moment may still overtake it.
+    /// The attacker's branch wins, unless a miner that cannot be paused has found a block. After a tie, the race goes
+    /// on in public.
     pub(super) fn wait_until_one_branch_wins(&mut self) -> Result<(), Error> {
-        self.poll_tips()?;
-        while !self.state().is_decided() {
-            self.context.interrupts.pause(POLL_EVERY)?;
+        let resume_at = Instant::now() + Duration::from_secs(PUBLISHING_PAUSE_SECONDS);
+        loop {
             self.poll_tips()?;
+            if self.state().is_decided() {
+                return Ok(());
+            }
+
+            if Instant::now() >= resume_at {
+                self.resume_miners()?;
+            }
+            self.context.interrupts.pause(POLL_EVERY)?;
         }
-        Ok(())
     }
 
     /// Ends the race, and asks the merchant's node which of the two payments its chain contains.
-    pub(super) fn stop_and_get_verdict(mut self, payments: &Payments) -> Result<Outcome, Error> {
+    pub(super) fn stop_and_get_verdict(&mut self, payments: &Payments) -> Result<Outcome, Error> {
         let seconds = self.paid_at.elapsed().as_secs_f64();
         self.is_racing = false;
-        self.attacker.stop_mining();
+        self.update_attackers_miner()?;
+        self.wait_for_last_blocks()?;
+        self.poll_tips()?;
 
         let node = self.honest.merchants();
         let payment = payments.to_merchant.txid;
         let conflict = payments.to_attacker.txid;
-        let confirmations = node.confirmations(&payment)?;
-        let double_spent = confirmations == 0 && node.confirmations(&conflict)? > 0;
+        let double_spent = node.status_of(&payment, &conflict)? == PaymentStatus::Replaced;
         let tips = node.ask(Client::chain_tips)?;
         let asked = node.name.clone();
 
         // This sync writes the loss into the wallet's file. So far only its cache knows the payment.
         if double_spent {
-            self.sync_merchants_wallet();
+            self.sync_merchants_wallet()?;
         }
+        self.resume_miners()?;
 
         let state = &mut self.reporter.now;
         let gave_up = state.phase < Phase::Publishing;
         let reorg_depth = double_spent.then(|| longest_disconnected(&tips, state.fork_height.unwrap_or_default()));
-        state.chains.confirmations = confirmations;
         let verdict = state.conclude(&asked, reorg_depth, seconds, &self.params);
 
         self.show()?;
-        self.wait_for_lecturer(Phase::Done)?;
+        self.wait_for_enter(Phase::Done)?;
 
         let state = self.state();
         Ok(Outcome { verdict, terms: state.terms, gave_up, shipped: state.has_shipped(), payment, conflict, asked })
     }
+
+    /// Ends a race that was interrupted or has failed, and finds out what became of the merchant's payment.
+    pub(super) fn abandon(mut self) -> PaymentStatus {
+        // Her node may be publishing, which would change the answer.
+        self.attacker.stop();
+
+        let Some(payment) = self.state().payment else {
+            return PaymentStatus::NotSent;
+        };
+        let conflict = self.state().conflict.unwrap_or_default();
+        let status = self.honest.merchants().status_of(&payment, &conflict).unwrap_or(PaymentStatus::Unknown);
+
+        if status == PaymentStatus::Replaced {
+            // Only another interrupt makes this fail.
+            let _ = self.sync_merchants_wallet();
+        }
+        status
+    }
 }
 
-/// What all steps share: polling the nodes, showing the race, and keeping to the lecturer's pace.
+/// What all steps share: polling the nodes, and showing the race.
 impl Race<'_, '_> {
     fn state(&self) -> &AttackState {
         &self.reporter.now
@@ -369,26 +405,18 @@ impl Race<'_, '_> {
         }
 
         let mut chains = self.state().chains.clone();
-        let honest_tip = self.honest.merchants().tip()?;
-        if self.honest_tip.replace(honest_tip) != Some(honest_tip) {
-            chains.honest = (honest_tip.height, honest_tip.work);
-            chains.confirmations = self.honest.merchants().confirmations(&payment)?;
-        }
+        let honest_tip = self.poll_honest_nodes(&payment, &mut chains)?;
 
         let attacker_tip = self.attacker.node.tip()?;
         if self.attacker_tip.replace(attacker_tip) != Some(attacker_tip) {
-            chains.blocks = self.attacker.blocks_above(fork, &attacker_tip)?;
+            chains.blocks = self.attacker.blocks_above(fork, &attacker_tip, &chains.blocks)?;
             chains.work = attacker_tip.work;
         }
 
         chains.published = match self.state().blocks.first() {
-            Some(first) if phase == Phase::Publishing => self.honest.have(first.height, &first.hash)?,
+            Some(first) if phase == Phase::Publishing => self.honest.have_branch(first, chains.blocks.last())?,
             _ => Some(false),
         };
-
-        if chains.confirmations > 0 && self.state().confirmations_seen == 0 {
-            self.sync_merchants_wallet();
-        }
 
         self.state_mut().see(chains);
         if !self.state().has_begun() {
@@ -397,10 +425,31 @@ impl Race<'_, '_> {
         self.show()
     }
 
-    fn sync_merchants_wallet(&mut self) {
-        if let Some(wallet) = &mut self.merchants_wallet {
-            wallet.start_sync();
+    /// Returns the tip of the merchant's node.
+    fn poll_honest_nodes(&mut self, payment: &Txid, chains: &mut Chains) -> Result<Tip, Error> {
+        // The confirmations belong to a tip only if no block has come between the questions.
+        let node = self.honest.merchants();
+        let mut tip = node.tip()?;
+        while self.honest_tip.replace(tip) != Some(tip) {
+            chains.honest = (tip.height, tip.work);
+            chains.confirmations = node.confirmations(payment)?;
+            tip = node.tip()?;
         }
+
+        // She decides only during a pause, so the other nodes are not asked at other times.
+        let tips = if self.state().is_paused { self.honest.tips()? } else { vec![tip] };
+        for tip in tips {
+            chains.add_honest_tip(tip.height, tip.work);
+        }
+        Ok(tip)
+    }
+
+    fn sync_merchants_wallet(&self) -> Result<(), Error> {
+        let sync = WalletSync::start(&self.context.programs.wallet, self.context.layout, &self.processes.nodes);
+        while !sync.is_over() {
+            self.context.interrupts.pause(POLL_EVERY)?;
+        }
+        Ok(())
     }
 
     /// An honest block came without the payment. The attacker builds on it when all honest nodes have it: of two blocks
@@ -421,97 +470,37 @@ impl Race<'_, '_> {
     /// Follows the pace of the control room. Fails if a program that the race needs has ended.
     fn supervise(&mut self) -> Result<(), Error> {
         (self.context.look_after)()?;
+        self.attacker.check()?;
 
         self.reporter.sync()?;
-        let before = std::mem::replace(&mut self.speed, self.reporter.pace.speed);
-        if before.total_cmp(&self.speed).is_ne() {
-            self.restart_miner()?;
-        }
-
-        self.attacker.check()
+        self.update_attackers_miner()
     }
 
     fn show(&mut self) -> Result<(), Error> {
-        let story = &self.reporter.now.story;
-        for line in &story[self.shown_lines..] {
-            self.context.screen.tell(&line.to_string())?;
-        }
-        self.shown_lines = story.len();
-
         if self.reporter.has_changed() {
             self.reporter.sync()?;
         }
-        self.context.screen.show(&self.reporter.now)
-    }
 
-    /// In a lesson, waits until somebody says that the next phase may begin.
-    pub(super) fn wait_for_lecturer(&mut self, next: Phase) -> Result<(), Error> {
-        if self.context.steps {
-            return if next == Phase::Done { Ok(()) } else { self.wait_for_control_room(next) };
-        }
-
-        let what = match next {
-            Phase::Shipped => "Bob ships the goods",
-            Phase::Publishing => "Alice publishes her chain",
-            Phase::Done => "end, and stop everything that was started",
-            _ => "Alice pays Bob, and her miner starts in private",
-        };
-        if self.context.screen.ask(what)? {
-            while !self.context.screen.is_answered()? {
-                self.poll_tips()?;
-                self.context.interrupts.pause(POLL_EVERY)?;
-            }
-        }
-
-        self.state_mut().allow(next);
-        Ok(())
-    }
-
-    /// The room pauses the honest miners as soon as it gets `waits_for`.
-    fn wait_for_control_room(&mut self, next: Phase) -> Result<(), Error> {
-        let before = self.reporter.pace.steps;
-        self.state_mut().waits_for = Some(next);
-        self.restart_miner()?;
-        self.reporter.sync()?;
-
-        while self.reporter.pace.steps == before {
-            self.poll_tips()?;
-            self.context.interrupts.pause(POLL_EVERY)?;
-        }
-
-        self.state_mut().allow(next);
-        self.reporter.sync()?;
-        self.restart_miner()
-    }
-
-    /// Stops the attacker's miner, and starts it at the present pace unless the race is paused. Mining has no memory,
-    /// so this loses nothing.
-    fn restart_miner(&mut self) -> Result<(), Error> {
-        self.attacker.stop_mining();
-
-        let rate = self.attacker_rate * self.speed;
-        if !self.is_racing || self.state().is_waiting() || rate <= 0.0 {
-            return Ok(());
-        }
-        self.attacker.mine(self.context.programs.miner()?, &self.settings.alice, rate)
+        let now = &self.reporter.now;
+        let new_lines = &now.story[self.shown_lines..];
+        self.shown_lines = now.story.len();
+        self.context.screen.show(now, new_lines)
     }
 }
 
 /// Waits until the honest nodes are at one tip. If the network is partitioned, the attacker's links would heal it, and
 /// half of the miners would not take part in the race.
-fn wait_for_agreement(honest: &Honest, layout: &Layout, interrupts: &Interrupts) -> Result<(), Error> {
-    let mut wait = Wait::start_at(Reverse(honest.spread()), CALM_LIMIT);
+fn wait_for_agreement(honest: &Honest, context: &mut AttackContext<'_>) -> Result<(), Error> {
+    let mut wait = Wait::start_at(Reverse(honest.spread()), AGREEMENT_LIMIT);
     while honest.common_tip()?.is_none() {
         if wait.has_stalled(Instant::now(), || Reverse(honest.spread())) {
-            return Err(no_agreement(layout, wait.elapsed()));
+            let missing = "the nodes do not agree on a tip: are links cut?".to_owned();
+            return Err(context.layout.not_in_sync(wait.elapsed(), missing));
         }
-        interrupts.pause(ASK_EVERY)?;
+        (context.look_after)()?;
+        context.interrupts.pause(ASK_EVERY)?;
     }
     Ok(())
-}
-
-fn no_agreement(layout: &Layout, waited: Duration) -> Error {
-    layout.not_in_sync(waited, "the nodes do not agree on a tip: are links cut?".to_owned())
 }
 
 #[expect(deprecated, reason = "released paths keep working")]

@@ -1,0 +1,249 @@
+//! The race and its bill as lines of text.
+
+use tally_primitives::flow::CoinState;
+use tally_primitives::hash::Txid;
+use tally_primitives::human::ShortId;
+use tally_primitives::units::Amount;
+use tally_process::signs;
+use tally_testnet_core::attack::bill::Bill;
+use tally_testnet_core::attack::{AttackState, Coins, Phase, Verdict};
+use tally_testnet_core::languages::Said;
+use tally_testnet_core::words::{counted, percent};
+
+use crate::terminal::Colours;
+
+/// Both chains, the coin that is spent twice, and what the merchant and the attacker have.
+pub(super) fn draw_race(now: &AttackState, colours: Colours, columns: usize) -> Vec<String> {
+    let has_won = now.verdict.as_ref().map(|verdict| verdict.double_spent);
+
+    let mut lines = draw_chains(now, &branches(now, has_won), colours, columns);
+    let share = |part: f64| format!("{} % {}", percent(part), signs::bar(part, 10));
+    let shares = format!("hash rate: honest {}  attacker {}", share(1.0 - now.terms.share), share(now.terms.share));
+    lines.extend([format!("{}{}", " ".repeat(root(now).len()), shares.trim_end()), String::new()]);
+
+    lines.extend(now.coins.iter().flat_map(|coins| draw_coins(now, coins, has_won)));
+    lines.push(format!("  Bob, the merchant     {}", merchant(now)));
+    lines.push(format!("  Alice, the attacker   {}", attacker(now)));
+    if has_won == Some(true) {
+        lines.push(format!("{:24}and her coin back; her blocks pay * ×{}", "", now.attacker_blocks));
+    }
+
+    let legend = legend_of(&lines);
+    lines.extend([String::new(), colours.faint(&legend)]);
+    lines
+}
+
+/// The end of an attack for a pipe, which has got the verdict as a line of the story.
+pub(super) fn draw_report(now: &AttackState, verdict: &Verdict, columns: usize) -> Vec<String> {
+    let mut lines = draw_race(now, Colours::default(), columns);
+    lines.push(String::new());
+    lines.extend(verdict.bill.iter().flat_map(draw_bill));
+    lines.extend(draw_lessons(now, verdict));
+    lines
+}
+
+/// The end of an attack for a terminal. It fits 24 rows.
+pub(super) fn draw_last_screen(now: &AttackState, verdict: &Verdict, colours: Colours, columns: usize) -> Vec<String> {
+    let has_won = Some(verdict.double_spent);
+    let with_shares = |unit: &str| {
+        let [mut honest, mut hers] = branches(now, has_won);
+        honest.caption += &format!(" ({} %{unit})", percent(1.0 - now.terms.share));
+        hers.caption += &format!(" ({} %)", percent(now.terms.share));
+        [honest, hers]
+    };
+
+    // A long race needs the room for its blocks.
+    let mut both = with_shares(" of the hash rate");
+    if room_for_blocks(now, &both, columns) < now.honest_blocks.max(now.attacker_blocks) as usize {
+        both = with_shares("");
+    }
+
+    let mut lines = draw_chains(now, &both, colours, columns);
+    lines.push(String::new());
+    lines.extend(now.coins.iter().flat_map(|coins| draw_coins(now, coins, has_won)));
+    lines.extend(verdict.bill.iter().flat_map(draw_bill));
+
+    let result = if verdict.double_spent { Some(SUCCESS.to_owned()) } else { now.story.last().map(Said::to_string) };
+    lines.extend(result.map(|line| colours.strong(&line)));
+    lines.extend(draw_lessons(now, verdict));
+    lines
+}
+
+const SUCCESS: &str = "DOUBLE SPEND: Bob has shipped the goods, and Alice has her coin back.";
+
+/// How rare the result is, and how long Bob should wait.
+fn draw_lessons(now: &AttackState, verdict: &Verdict) -> impl Iterator<Item = String> {
+    let suggestion = if now.terms.share >= 0.5 { " Try --share 30%." } else { "" };
+    let advice = verdict.advice.iter().map(move |advice| format!("{advice}{suggestion}"));
+    verdict.luck.iter().map(Said::to_string).chain(advice)
+}
+
+/// How a branch is drawn.
+struct BranchStyle {
+    /// The sign of a block.
+    sign: &'static str,
+    /// Follows the number of blocks.
+    fate: &'static str,
+}
+
+const PUBLIC: BranchStyle = BranchStyle { sign: "■", fate: "" };
+const PRIVATE: BranchStyle = BranchStyle { sign: "□", fate: ", in private" };
+const PUBLISHED: BranchStyle = BranchStyle { sign: "■", fate: ", published" };
+const DROPPED: BranchStyle = BranchStyle { sign: "✗", fate: ", dropped" };
+
+struct Branch {
+    blocks: usize,
+    sign: &'static str,
+    caption: String,
+}
+
+/// The honest branch, and the attacker's.
+fn branches(now: &AttackState, has_won: Option<bool>) -> [Branch; 2] {
+    let (honest, hers) = match has_won {
+        Some(true) => (DROPPED, PUBLISHED),
+        Some(false) => (PUBLIC, DROPPED),
+        None if now.phase == Phase::Publishing => (PUBLIC, PUBLISHED),
+        None => (PUBLIC, PRIVATE),
+    };
+
+    let branch = |who: &str, blocks: u32, style: BranchStyle| Branch {
+        blocks: blocks as usize,
+        sign: style.sign,
+        caption: format!("{who}: {}{}", counted(blocks, "block"), style.fate),
+    };
+    [branch("honest", now.honest_blocks, honest), branch("attacker", now.attacker_blocks, hers)]
+}
+
+/// The last block that both chains contain.
+fn root(now: &AttackState) -> String {
+    format!("  #{} ", now.fork_height.unwrap_or_default())
+}
+
+/// The width of `└─back`, and of the gap before the caption.
+const LABEL_COLUMNS: usize = 9;
+
+/// A fold, such as `──+26─`, is as wide as this many blocks.
+const FOLD_BLOCKS: usize = 3;
+
+/// How many blocks fit between the label and the caption. Each takes two columns.
+fn room_for_blocks(now: &AttackState, [honest, hers]: &[Branch; 2], columns: usize) -> usize {
+    let text = root(now).len() + LABEL_COLUMNS + honest.caption.len().max(hers.caption.len());
+    (columns.saturating_sub(text) / 2).max(FOLD_BLOCKS + 2)
+}
+
+/// Both chains, one above the other.
+fn draw_chains(now: &AttackState, both: &[Branch; 2], colours: Colours, columns: usize) -> Vec<String> {
+    let [honest, hers] = both;
+    let longest = honest.blocks.max(hers.blocks);
+    let room = room_for_blocks(now, both, columns).min(longest);
+
+    // Both shrink by the same factor, so that the longer one is drawn longer.
+    let draw = |branch: &Branch| {
+        let length = (branch.blocks * room / longest.max(1)).max(FOLD_BLOCKS + 1);
+        format!("{:<width$}   {}", draw_blocks(branch, length), branch.caption, width = 2 * room)
+    };
+
+    let root = root(now);
+    let indent = " ".repeat(root.len());
+    vec![format!("{root}┬─pay─{}", draw(honest)), colours.bad(&format!("{indent}└─back{}", draw(hers)))]
+}
+
+/// A branch in the room for `length` blocks. If it has more, the lowest are folded.
+fn draw_blocks(branch: &Branch, length: usize) -> String {
+    let block = format!("─{}", branch.sign);
+    if branch.blocks <= length {
+        return block.repeat(branch.blocks);
+    }
+
+    let shown = length - FOLD_BLOCKS;
+    format!("─{:─^5}{}", format!("+{}", branch.blocks - shown), block.repeat(shown))
+}
+
+/// Each sign, and its meaning.
+const LEGEND: [(char, &str); 7] = [
+    ('■', "block"),
+    ('□', "private block"),
+    ('●', "unspent coin"),
+    ('○', "spent coin"),
+    ('◌', "unconfirmed"),
+    ('✗', "dropped"),
+    ('*', "block reward"),
+];
+
+/// Explains the signs that these lines have.
+fn legend_of(lines: &[String]) -> String {
+    let used = LEGEND.iter().filter(|(sign, _)| lines.iter().any(|line| line.contains(*sign)));
+    let entries: Vec<String> = used.map(|(sign, meaning)| format!("{sign} {meaning}")).collect();
+    format!("  {}", entries.join("   "))
+}
+
+/// The bill, and an empty line.
+fn draw_bill(bill: &Bill) -> Vec<String> {
+    let miners = Said::plain("bill.miners").to_string();
+    let items = [("Alice", &bill.alice), ("Bob", &bill.bob), (miners.as_str(), &bill.honest_miners)];
+    let width = items.iter().map(|(_, item)| with_sign(item.net).len()).max().unwrap_or(0);
+
+    let mut lines = vec![Said::plain("bill.title").to_string()];
+    lines.extend(items.map(|(who, item)| format!("  {who:<13}  {:>width$}   {}", with_sign(item.net), item.reason)));
+    lines.extend(bill.remarks.iter().map(Said::to_string));
+    lines.extend([LESSON.to_owned(), String::new()]);
+    lines
+}
+
+/// Notches as TALLY, such as `+50`, `-12.5` or `0`.
+fn with_sign(notches: i64) -> String {
+    let tally = Amount::from_notches(notches.unsigned_abs()).short();
+    match notches {
+        0 => tally,
+        1.. => format!("+{tally}"),
+        _ => format!("-{tally}"),
+    }
+}
+
+const LESSON: &str = "Work can undo a payment, but never forge one: that needs the owner's key.";
+
+/// One coin with two arrows.
+fn draw_coins(now: &AttackState, coins: &Coins, has_won: Option<bool>) -> [String; 4] {
+    let (payment, conflict) = match has_won {
+        Some(true) => (CoinState::Lost, CoinState::Unspent),
+        Some(false) => (CoinState::Unspent, CoinState::Lost),
+        None if now.chains.confirmations > 0 => (CoinState::Unspent, CoinState::Waiting),
+        None => (CoinState::Waiting, CoinState::Waiting),
+    };
+    let coin = |state, value: &Amount| format!("{} {}", signs::coin(state, false), value.short());
+    let change = coins.change.map(|change| format!(", {} change", coin(payment, &change))).unwrap_or_default();
+    let back: Vec<String> = coins.back.iter().map(|value| coin(conflict, value)).collect();
+    let arrow = |corner: char, state, outputs: String, txid: Option<Txid>| {
+        let line = if state == CoinState::Lost { '╌' } else { '─' };
+        format!("  {corner}{line}►{outputs:<34} {}", ShortId::WIDE.of(txid.unwrap_or_default()))
+    };
+    let inputs = if coins.inputs == 1 { "one coin".to_owned() } else { counted(coins.inputs, "coin") };
+    [
+        format!("  ┌──{}, {inputs} of Alice, spent twice", coin(CoinState::Spent, &coins.spent)),
+        arrow('├', payment, format!("{} to Bob{change}", coin(payment, &coins.price)), now.payment),
+        arrow('└', conflict, format!("{} back to Alice", back.join(" ")), now.conflict),
+        String::new(),
+    ]
+}
+
+fn merchant(now: &AttackState) -> String {
+    let seen = format!("sees {} of {} confirmations", now.chains.confirmations, now.terms.confirmations);
+    match (now.has_shipped(), now.chains.confirmations) {
+        (true, 0) => "has shipped the goods, and the payment is gone".to_owned(),
+        (true, seen) => format!("has shipped the goods, and sees {}", counted(seen, "confirmation")),
+        (false, _) => format!("{seen}; keeps the goods"),
+    }
+}
+
+fn attacker(now: &AttackState) -> String {
+    let (own, others) = (now.attacker_blocks, now.honest_blocks);
+    let lead = match own.cmp(&others) {
+        std::cmp::Ordering::Greater => format!("{} ahead", counted(own - others, "block")),
+        std::cmp::Ordering::Equal => "level".to_owned(),
+        std::cmp::Ordering::Less => {
+            format!("{} behind (gives up {} behind)", counted(others - own, "block"), now.terms.give_up_at)
+        }
+    };
+    let goods = if now.has_shipped() { "; has the goods" } else { "" };
+    format!("{lead}{goods}")
+}

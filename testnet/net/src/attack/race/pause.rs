@@ -1,0 +1,158 @@
+//! Stops the race: for Enter, for the page, and before the attacker pays, publishes or gives up.
+//!
+//! The attack holds a lock, and the supervisor of the honest nodes pauses their miners for as long. The attacker's miner
+//! stops and starts when theirs do. Mining has no memory, so a pause favours neither side.
+
+use std::time::{Duration, Instant};
+
+use tally_process::files::{FileLock, open_lock_file};
+use tally_testnet_core::attack::Phase;
+use tally_testnet_core::state::Mining;
+
+use super::{AttackContext, POLL_EVERY, Race};
+use crate::files::{Error, Layout};
+use crate::network::State;
+
+/// How long the supervisor may take to pause or resume. One of an older version never does, and the race goes on.
+const SUPERVISOR_LIMIT: Duration = Duration::from_secs(10);
+
+/// Short, because in this time only one side mines.
+const LOOK_EVERY: Duration = Duration::from_millis(5);
+
+/// If no tip has changed for this time, the miners have submitted their last blocks.
+const QUIET: Duration = Duration::from_millis(200);
+
+/// How long those may take to reach all nodes. Across a cut link they never do.
+const RELAY_LIMIT: Duration = Duration::from_secs(3);
+
+impl Race<'_, '_> {
+    /// Returns when both branches stand still.
+    pub(super) fn pause_miners(&mut self) -> Result<(), Error> {
+        if self.pause_lock.is_some() {
+            return Ok(());
+        }
+
+        let path = self.context.layout.pause_lock();
+        let lock = FileLock::acquire(|| open_lock_file(&path), SUPERVISOR_LIMIT);
+        self.pause_lock = Some(lock.map_err(|error| Error::other(format!("cannot lock {}: {error}", path.display())))?);
+
+        self.are_miners_paused = wait_for_supervisor(self.context, || self.honest.are_paused())?;
+        self.update_attackers_miner()?;
+
+        // The control room pauses the phones of a class.
+        self.state_mut().is_paused = true;
+        self.reporter.sync()?;
+        self.wait_for_last_blocks()
+    }
+
+    pub(super) fn resume_miners(&mut self) -> Result<(), Error> {
+        if self.pause_lock.is_none() {
+            return Ok(());
+        }
+
+        // Limits that were 0 before the pause stay so. Then only the supervisor can say that it has ended.
+        self.pause_lock = None;
+        let layout = self.context.layout;
+        wait_for_supervisor(self.context, || Ok(!self.honest.are_paused()? || has_pause_ended(layout)?))?;
+
+        self.are_miners_paused = false;
+        self.update_attackers_miner()?;
+
+        self.state_mut().is_paused = false;
+        self.reporter.sync()
+    }
+
+    pub(super) fn update_attackers_miner(&mut self) -> Result<(), Error> {
+        let speed = if self.is_racing && !self.are_miners_paused { self.reporter.pace.speed } else { 0.0 };
+        self.attacker.set_hash_rate(self.attacker_rate * speed)
+    }
+
+    /// Waits for blocks that were found just before a miner stopped.
+    pub(super) fn wait_for_last_blocks(&self) -> Result<(), Error> {
+        let end = Instant::now() + RELAY_LIMIT;
+        let mut before = Vec::new();
+        loop {
+            let mut tips = self.honest.tips()?;
+            let is_relayed = tips.iter().all(|tip| tip.work == tips[0].work);
+            tips.push(self.attacker.node.tip()?);
+
+            if (is_relayed && tips == before) || Instant::now() >= end {
+                return Ok(());
+            }
+            before = tips;
+            self.context.interrupts.pause(QUIET)?;
+        }
+    }
+
+    pub(super) fn has_lecturer(&self) -> bool {
+        self.context.steps || self.context.screen.is_lesson()
+    }
+
+    /// In a lesson, pauses until somebody says that the next phase may begin.
+    pub(in crate::attack) fn wait_for_lecturer(&mut self, next: Phase) -> Result<(), Error> {
+        if self.has_lecturer() {
+            self.pause_miners()?;
+            if self.context.steps {
+                self.wait_for_page(next)?;
+            } else {
+                self.state_mut().waits_for_enter = Some(next);
+                self.wait_for_enter(next)?;
+            }
+        }
+
+        self.state_mut().allow(next);
+        self.reporter.sync()
+    }
+
+    fn wait_for_page(&mut self, next: Phase) -> Result<(), Error> {
+        let before = self.reporter.pace.steps;
+        self.state_mut().waits_for = Some(next);
+        self.poll_until(|race| Ok(race.reporter.pace.steps != before))
+    }
+
+    /// Returns at once outside of a lesson.
+    pub(super) fn wait_for_enter(&mut self, next: Phase) -> Result<(), Error> {
+        let what = match next {
+            Phase::Shipped => "Bob ships the goods",
+            Phase::Publishing => "Alice publishes her chain",
+            Phase::Done => "end, and stop everything that was started",
+            _ => "Alice pays Bob, and her miner starts in private",
+        };
+        if self.context.screen.ask(what)? { self.poll_until(|race| race.context.screen.is_answered()) } else { Ok(()) }
+    }
+
+    /// Blocks of other miners, and blocks on demand, come during a pause too.
+    fn poll_until(&mut self, is_over: impl Fn(&mut Self) -> Result<bool, Error>) -> Result<(), Error> {
+        while !is_over(self)? {
+            self.poll_tips()?;
+            self.context.interrupts.pause(POLL_EVERY)?;
+        }
+        Ok(())
+    }
+}
+
+/// The attack before this one may have been killed a moment ago.
+pub(super) fn wait_for_end_of_earlier_pause(context: &mut AttackContext<'_>) -> Result<(), Error> {
+    let layout = context.layout;
+    wait_for_supervisor(context, || has_pause_ended(layout)).map(drop)
+}
+
+fn has_pause_ended(layout: &Layout) -> Result<bool, Error> {
+    Ok(State::load(layout)?.is_none_or(|state| state.mining != Mining::HeldByAttack))
+}
+
+/// Returns false if the time is over.
+fn wait_for_supervisor(
+    context: &mut AttackContext<'_>,
+    is_done: impl Fn() -> Result<bool, Error>,
+) -> Result<bool, Error> {
+    let end = Instant::now() + SUPERVISOR_LIMIT;
+    while Instant::now() < end {
+        (context.look_after)()?;
+        if is_done()? {
+            return Ok(true);
+        }
+        context.interrupts.pause(LOOK_EVERY)?;
+    }
+    Ok(false)
+}
