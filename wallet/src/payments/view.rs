@@ -239,6 +239,16 @@ impl Wallet {
         find_rival(nodes, &payment.inputs, suspects.take(MAX_SUCCESSORS)).ok()?
     }
 
+    /// Searches the payer's addresses for another transaction that spends a coin of `payment`. This needs a node.
+    pub(super) fn rival_of(&self, nodes: &mut Nodes, payment: &Transaction) -> Result<Option<Transaction>> {
+        let mut payer = Foreign::default();
+        self.ask_about_locks(nodes, payment.inputs.iter().map(lock_of).collect(), &mut payer)?;
+
+        let txid = payment.txid();
+        let suspects = payer.spenders.into_values().flatten().rev().filter(|suspect| *suspect != txid);
+        find_rival(nodes, &payment.inputs, suspects)
+    }
+
     pub(super) fn addresses_of(&self, locks: &BTreeSet<LockHash>) -> Vec<Address> {
         locks.iter().map(|lock| self.address_to(*lock)).collect()
     }

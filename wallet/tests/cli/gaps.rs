@@ -59,6 +59,7 @@ fn a_payment_that_never_confirmed_closes_no_gap() {
     let sent = run(&home, "bob", &["send", &last, "1", "--yes"]).json();
     assert_eq!(run(&home, "alice", &["balance"]).json()["pending"], TALLY);
     run(&home, "bob", &["cancel", sent["txid"].as_str().unwrap(), "--yes"]).json();
+    assert!(run(&home, "alice", &["balance"]).stderr.contains("of 1.00000000 TALLY is lost"));
     assert_eq!(new().stderr, "", "the twentieth");
     new();
     let beyond = new();

@@ -203,3 +203,35 @@ fn a_bump_shortens_the_recipient_of_the_rest() {
     run(&home, "alice", &["bump", &second, "--from-payment", "--yes"]).json();
     assert_eq!(pending("bob"), 7 * TALLY, "the second time, too");
 }
+
+#[test]
+fn a_recipient_sees_an_unconfirmed_payment_lost() {
+    let (home, node, alice, bob) = two_wallets("taken back");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    let first = txid(&run(&home, "alice", &["send", &bob, "6", "--yes"]));
+    assert_eq!(run(&home, "bob", &["balance"]).json()["pending"], 6 * TALLY);
+
+    let bumped = txid(&run(&home, "alice", &["bump", &first, "--yes"]));
+    assert_eq!(run(&home, "bob", &["balance"]).stderr, "", "a higher fee is not a loss");
+
+    let winner = txid(&run(&home, "alice", &["cancel", &bumped, "--yes"]));
+    node.mine();
+    let told = run(&home, "bob", &["balance"]).stderr;
+    assert!(told.contains(&format!("{bumped} of 6.00000000 TALLY is lost: {winner} spends the same coin")), "{told}");
+
+    let history = run(&home, "bob", &["history"]);
+    assert_eq!(history.stderr, "", "once is enough");
+    assert_eq!(history.json().as_array().unwrap().len(), 1);
+    assert_eq!(entry(&home, "bob", &bumped)["ended"], json!({"reason": "lost", "net": 6 * TALLY}));
+}
+
+#[test]
+fn an_emptied_mempool_is_no_loss() {
+    let (home, node, alice, bob) = two_wallets("emptied");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    run(&home, "alice", &["send", &bob, "6", "--yes"]).json();
+    run(&home, "bob", &["balance"]).json();
+
+    node.forget();
+    assert_eq!(run(&home, "bob", &["history"]).json(), json!([]));
+}

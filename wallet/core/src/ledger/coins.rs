@@ -306,6 +306,9 @@ impl fmt::Display for Ending {
             (EndReason::Replaced, Some(by)) => write!(f, "{} replaced by {by}", self.net),
             (EndReason::Replaced, None) => write!(f, "{} replaced", self.net),
             (EndReason::Lost, _) if self.is_reorganised => write!(f, "{} lost in a reorganisation", self.net),
+            (EndReason::Lost, _) if self.net.to_notches() > 0 => {
+                write!(f, "{} lost: the payer's coin is gone", self.net)
+            }
             (EndReason::Lost, _) => write!(f, "{} lost with a coin that it spent", self.net),
         }
     }

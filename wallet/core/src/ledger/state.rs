@@ -58,7 +58,7 @@ pub struct State {
     /// Transactions that were reported and are gone, for the history: payments from others, and attempts of finished orders.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub ended: BTreeMap<Txid, EndedPayment>,
-    /// Unconfirmed payments from others that have a label or a frozen coin. If the payer replaces one, both move to the new payment.
+    /// Payments from others that the payer can still replace. Labels and frozen coins then move to the new payment.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub noted: BTreeMap<Txid, NotedPayment>,
     /// What the owner must hear, and has not seen yet.
