@@ -31,7 +31,7 @@ pub enum CoinState {
 pub enum Role {
     /// Money for somebody else.
     Payment,
-    /// It returns to the lock of an input.
+    /// It returns to the lock of an input, or to another lock that is known as the payer's.
     Change,
     /// Of two outputs, only the other one has a round amount.
     GuessedChange,
@@ -43,12 +43,15 @@ pub const CROWD_MEMO: &[u8] = b"crowd";
 /// People type amounts that are multiples of 0.001 TALLY. Change is what a fee leaves, and is seldom one.
 const ROUND_NOTCHES: u64 = 100_000;
 
+fn is_round(output: &Output) -> bool {
+    output.value.to_notches().is_multiple_of(ROUND_NOTCHES)
+}
+
 /// The role of each output.
 pub fn roles(transaction: &Transaction) -> Vec<Role> {
     let mut spent: Vec<LockHash> = transaction.inputs.iter().map(|input| input.witness.policy.hash()).collect();
     spent.sort_unstable();
     let returns = |output: &Output| spent.binary_search(&output.lock).is_ok();
-    let is_round = |output: &Output| output.value.to_notches().is_multiple_of(ROUND_NOTCHES);
     let may_guess = !transaction.is_coinbase()
         && matches!(&transaction.outputs[..], [a, b] if is_round(a) != is_round(b) && !returns(a) && !returns(b));
     let role = |output: &Output| match output {
@@ -67,6 +70,16 @@ pub fn paid(transaction: &Transaction) -> Amount {
     sum(counted.map(|(output, _)| output.value))
 }
 
+/// The outputs of a payment to oneself without its change. Of two amounts, the payer has typed the round one.
+pub fn paid_to_self(outputs: &[Output]) -> &[Output] {
+    match outputs {
+        [a, b] if a.lock != b.lock && is_round(a) != is_round(b) => {
+            core::slice::from_ref(if is_round(a) { a } else { b })
+        }
+        all => all,
+    }
+}
+
 /// Who pays whom, as far as their locks have names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Parties<'a> {
@@ -79,7 +92,7 @@ pub struct Parties<'a> {
 }
 
 impl<'a> Parties<'a> {
-    /// Looks up the locks of a transaction.
+    /// Looks up the locks of a transaction. [`Owners`](crate::owners::Owners) can also name change.
     pub fn of(transaction: &Transaction, names: &'a Names) -> Parties<'a> {
         let payers = transaction.inputs.iter().map(|input| input.witness.policy.hash());
         let outputs = transaction.outputs.iter().zip(roles(transaction));
@@ -145,7 +158,7 @@ pub fn rounded(value: Amount) -> Amount {
     Amount::from_notches(notches.saturating_add(step / 2) / step * step)
 }
 
-fn sum(values: impl Iterator<Item = Amount>) -> Amount {
+pub(crate) fn sum(values: impl Iterator<Item = Amount>) -> Amount {
     Amount::checked_sum(values).unwrap_or(Amount::from_notches(u64::MAX))
 }
 

@@ -65,6 +65,7 @@
 //! | [`filter_commitment`] | what a coinbase says about the filters below it |
 //! | [`address`] | bech32m addresses |
 //! | [`names`] | names that somebody has given to addresses |
+//! | [`owners`] | who pays whom, as far as the owners of the locks are known |
 //! | [`deployment`] | changes of the rules, and how a network decides about them |
 //! | [`params`] | networks and network files |
 //! | [`twins`] | networks that are taken for each other |
@@ -92,6 +93,7 @@ pub mod lattice_hash;
 pub mod merkle;
 pub mod miner_name;
 pub mod names;
+pub mod owners;
 pub mod params;
 pub mod pow;
 pub mod printable;

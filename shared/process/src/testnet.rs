@@ -1,5 +1,6 @@
 //! The local testnet, as every program finds it. This module never writes to a network's directory.
 
+pub mod address_list;
 pub mod elsewhere;
 mod trust;
 
@@ -11,6 +12,7 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use tally_primitives::address::Address;
 use tally_primitives::names::{Name, Names};
+use tally_primitives::owners::Owners;
 use tally_primitives::{params, text};
 
 use crate::files::{is_held, list_directory};
@@ -203,6 +205,11 @@ impl LocalTestnet {
     /// Its people and their addresses; nobody if the file is missing or damaged.
     pub fn people(&self) -> Names {
         read_text(&self.dir.join(NAMES_FILE)).and_then(|text| Names::from_toml(&text).ok()).unwrap_or_default()
+    }
+
+    /// Its people with all addresses that their wallets list.
+    pub fn owners(&self) -> Owners {
+        address_list::read_owners(&self.dir, self.people())
     }
 
     /// The names of its people for a message: `alice, bob, miner`.

@@ -8,6 +8,7 @@ use tally_primitives::conflict::Outcome;
 use tally_primitives::flow::{self, Parties, Pile, Role};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::names::Names;
+use tally_primitives::owners::Owners;
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::Height;
 
@@ -81,6 +82,21 @@ impl TransactionFate {
 
     /// One sentence that says who pays whom, or what has become of the payment.
     pub fn headline(&self, names: &Names) -> String {
+        self.headline_with(&Owners::from(names.clone()))
+    }
+
+    /// Replaces the node's guesses about change, if the owners of the outputs show it.
+    pub fn learn_change(&mut self, owners: &Owners) {
+        // The winner of a conflict keeps the guesses that follow from its rival.
+        for (role, known) in self.roles.iter_mut().zip(owners.known_roles(&self.transaction).unwrap_or_default()) {
+            if known == Role::Change || self.won_against.is_none() {
+                *role = known;
+            }
+        }
+    }
+
+    /// Like [`TransactionFate::headline`], for people with several addresses.
+    pub fn headline_with(&self, owners: &Owners) -> String {
         if self.transaction.is_coinbase() {
             return match self.place.height() {
                 Height::GENESIS => "The first coins of the network".to_owned(),
@@ -88,7 +104,7 @@ impl TransactionFate {
             };
         }
 
-        let parties = Parties::of(&self.transaction, names);
+        let parties = owners.parties(&self.transaction);
         let amount = parties.amount.short();
         if self.place.is_lost() {
             return match self.lost_to.as_ref().map(|winner| winner.outcome) {
@@ -101,7 +117,7 @@ impl TransactionFate {
         }
 
         if let Some(loser) = &self.won_against {
-            let lost = payment("a", &Parties::of(&loser.transaction, names));
+            let lost = payment("a", &owners.parties(&loser.transaction));
             match loser.outcome {
                 Outcome::Replaced => {}
                 Outcome::Cancelled => return format!("The cancellation of {lost}"),
@@ -110,6 +126,7 @@ impl TransactionFate {
         }
 
         match (parties.payer, parties.payee) {
+            (Some(payer), Some(payee)) if payer == payee => format!("{amount} TALLY return to {payer}"),
             (Some(payer), Some(payee)) => format!("{payer} pays {payee} {amount} TALLY"),
             (None, Some(payee)) => format!("{payee} gets {amount} TALLY"),
             (Some(payer), None) if !self.roles.contains(&Role::Payment) => format!("{amount} TALLY return to {payer}"),

@@ -1,6 +1,7 @@
 //! The files of a wallet, which survive a crash at any moment, and what is in them. The points at which tests end the
 //! program are here too, because they are the library's other door to the outside.
 
+pub(crate) mod address_list;
 pub mod archive;
 pub mod armour;
 pub mod cache;

@@ -8,6 +8,7 @@ use std::{env, fs, io};
 use serde::{Deserialize, Serialize};
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::names::{self, Name, Names};
+use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_primitives::text::BYTE_ORDER_MARK;
 use tally_process::files::{beside, create_directory};
@@ -28,9 +29,10 @@ use super::notices::note_new_certificate;
 use super::prompt::PassphraseSource;
 use super::{Notices, ProgramError};
 use crate::events::EventSink;
-use crate::files::network;
 use crate::files::replace::{folder_of, is_same_file, read_text, write_atomically};
 use crate::files::wallet_file::{Closed, FileError, Mark};
+use crate::files::{address_list, network};
+use crate::keys::Addresses;
 use crate::payments::{OnlineWallet, OrderHandling, SyncOptions, Wallet};
 use crate::sources::light::LightClient;
 use crate::sources::{Endpoint, Nodes, RpcNodes, Scope};
@@ -258,7 +260,20 @@ impl Context {
             self.passphrase.forget(&self.wallet);
         }
 
-        Ok(Wallet::without_cache(opened?, params, self.events())?)
+        let wallet = Wallet::without_cache(opened?, params, self.events())?;
+        // The list would reveal what a passphrase hides.
+        if passphrase.is_none() && self.is_of_testnet_person() {
+            let addresses = Addresses::new(&wallet.account, wallet.params.address_prefix.clone());
+            // Without the list, views only show fewer names.
+            let _ = address_list::update(&self.wallet, addresses, wallet.file.state().rows);
+        }
+        Ok(wallet)
+    }
+
+    fn is_of_testnet_person(&self) -> bool {
+        let Some(testnet) = self.testnet() else { return false };
+        let wallet_of = |name: &Name| testnet.dir().join(format!("{name}.wallet"));
+        testnet.people().0.iter().any(|(name, _)| is_same_file(&wallet_of(name), &self.wallet))
     }
 
     /// Opens the wallet if that needs no question: for commands that also work without a wallet.
@@ -296,6 +311,14 @@ impl Context {
     /// The names for what commands print. A damaged file of names must not prevent a payment to an address.
     pub fn readable_names(&self) -> Names {
         self.names_and_people().unwrap_or_default()
+    }
+
+    /// The same, with all addresses of the local testnet's people.
+    pub fn owners(&self) -> Owners {
+        match self.testnet() {
+            Some(testnet) => testnet::address_list::read_owners(testnet.dir(), self.readable_names()),
+            None => self.readable_names().into(),
+        }
     }
 
     /// Also the people of the wallet's local testnet, unless the owner uses their names for other addresses.

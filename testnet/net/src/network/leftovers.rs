@@ -4,7 +4,7 @@
 //! An ending alone proves nothing: `notes.tmp` and `alice.wallet.new` are the user's.
 
 use tally_process::files::final_name;
-use tally_process::testnet::TRUST_FILE;
+use tally_process::testnet::{TRUST_FILE, address_list};
 
 use super::saved::UNPACKING;
 use super::{people, wallets};
@@ -50,7 +50,8 @@ fn is_named_after_own_file(layout: &Layout, name: &str) -> bool {
     let Some(owner) = wallets::owner_of(name) else { return false };
     // A command that outlives its wallet makes these two again.
     let is_made_again = FIRST_OWNERS.contains(&owner) && (name.ends_with(".lock") || name.ends_with(".cache"));
-    is_made_again || owner.strip_suffix(wallets::FRESH).is_some_and(is_person)
+    let is_address_list = is_person(owner) && name.ends_with(address_list::ENDING);
+    is_made_again || is_address_list || owner.strip_suffix(wallets::FRESH).is_some_and(is_person)
 }
 
 /// `7-3fa9`, or `7` up to wallet format 6.

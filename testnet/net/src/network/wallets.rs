@@ -13,6 +13,7 @@ use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 use tally_process::files::{beside, sync_name};
 use tally_process::system::replace_file;
+use tally_process::testnet::address_list;
 use tally_process::threads;
 use tally_testnet_core::answer::Payment;
 use tally_testnet_core::topology::{home, node_name};
@@ -270,7 +271,8 @@ pub const SAVED: [&str; 2] = [RECEIPTS, ".names"];
 /// The owner of a wallet's file, by its name: `carol` for `carol.wallet` and for `carol.wallet.cache`.
 pub fn owner_of(file: &str) -> Option<&str> {
     let (owner, ending) = file.split_once(".wallet")?;
-    (!owner.is_empty() && ENDINGS.contains(&ending)).then_some(owner)
+    let is_known = ENDINGS.contains(&ending) || ending == address_list::ENDING;
+    (!owner.is_empty() && is_known).then_some(owner)
 }
 
 /// Whether a person's wallet was made for the network of this name.
@@ -283,9 +285,12 @@ fn forget_chain(layout: &Layout, person: &str) -> Result<(), Error> {
     remove(layout, person, &[".cache", ".headers", ".light"])
 }
 
-/// Removes those files of a person's wallet that have these endings.
+/// Removes those files of a person's wallet that have these endings. Its list of addresses goes with the wallet file.
 pub fn remove(layout: &Layout, person: &str, endings: &[&str]) -> Result<(), Error> {
-    endings.iter().try_for_each(|ending| files::remove_if_there(&beside(&layout.wallet(person), ending)))
+    let list = endings.contains(&"").then_some(&address_list::ENDING);
+    list.into_iter()
+        .chain(endings)
+        .try_for_each(|ending| files::remove_if_there(&beside(&layout.wallet(person), ending)))
 }
 
 /// The configuration beside a wallet. Its paths are relative to the network's directory, so that the directory may

@@ -7,7 +7,8 @@ use tally_primitives::address::Address;
 use tally_primitives::conflict::{Conflict, Outcome};
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
-use tally_primitives::names::{Name, Names};
+use tally_primitives::names::Name;
+use tally_primitives::owners::Owners;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::fate::Rival;
@@ -125,12 +126,12 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     };
     let winner = if lost { winner_against(&mut wallet, &mut nodes, &txid)? } else { None };
     let place = info.place.as_ref().filter(|place| place.in_active_chain);
-    let names = context.names().unwrap_or_default();
-    let inputs = inputs_of(&mut wallet, &names, &snapshot, &info)?;
+    let owners = context.owners();
+    let inputs = inputs_of(&mut wallet, &owners, &snapshot, &info)?;
     let mut outputs = Vec::new();
     for output in &info.vout {
         let coin = OutPoint { txid, index: output.n };
-        let part = part(&mut wallet, &names, output, coin)?;
+        let part = part(&mut wallet, &owners, output, coin)?;
         let state = match place {
             _ if lost => Some(CoinState::Lost),
             None => Some(CoinState::Waiting),
@@ -231,7 +232,7 @@ fn describe_absent(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot, txid
 }
 
 /// The inputs whose coins are known.
-fn inputs_of(wallet: &mut Wallet, names: &Names, snapshot: &Snapshot, info: &TransactionInfo) -> Result<Vec<Part>> {
+fn inputs_of(wallet: &mut Wallet, owners: &Owners, snapshot: &Snapshot, info: &TransactionInfo) -> Result<Vec<Part>> {
     let mut inputs = Vec::new();
     for input in &info.vin {
         if let InputInfo::Spend(spend) = input
@@ -239,7 +240,7 @@ fn inputs_of(wallet: &mut Wallet, names: &Names, snapshot: &Snapshot, info: &Tra
         {
             let coin = OutPoint { txid: spend.txid, index: spend.vout };
             let height = snapshot.history.iter().find(|entry| entry.txid == coin.txid).and_then(|entry| entry.height);
-            inputs.push(Part { coin: Some(coin.to_string()), height, ..part(wallet, names, output, coin)? });
+            inputs.push(Part { coin: Some(coin.to_string()), height, ..part(wallet, owners, output, coin)? });
         }
     }
     Ok(inputs)
@@ -255,7 +256,7 @@ fn is_unspent(nodes: &mut Nodes, snapshot: &Snapshot, coin: OutPoint, is_ours: b
 }
 
 /// Describes the output that created `coin`.
-fn part(wallet: &mut Wallet, names: &Names, output: &OutputInfo, coin: OutPoint) -> Result<Part> {
+fn part(wallet: &mut Wallet, owners: &Owners, output: &OutputInfo, coin: OutPoint) -> Result<Part> {
     let ours = wallet.path_of(&output.lock)?.is_some();
     let state = wallet.file.state();
     Ok(Part {
@@ -265,7 +266,7 @@ fn part(wallet: &mut Wallet, names: &Names, output: &OutputInfo, coin: OutPoint)
         ours,
         label: state.label_of_output(&coin, &output.lock).cloned(),
         policy: state.policies.get(&output.lock).map(|known| known.name.clone()),
-        name: names.of(&output.lock).cloned(),
+        name: owners.of(&output.lock).cloned(),
         change: wallet.is_change(&output.lock),
         state: None,
         height: None,

@@ -6,8 +6,7 @@ use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
 use tally_primitives::clocks::BlockTime;
 use tally_primitives::flow::{self, Parties};
 use tally_primitives::hash::BlockHash;
-use tally_primitives::miner_name::MinerName;
-use tally_primitives::names::Names;
+use tally_primitives::owners::Owners;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 use tally_primitives::{date, encode};
@@ -35,12 +34,12 @@ pub fn overview(source: &Source) -> Result<Shown> {
     while let Some(hash) = next.filter(|_| rows.len() < LAST_BLOCKS) {
         let header = source.node.header(&hash)?;
         let transactions = transactions_of(source, &hash)?;
-        let miner = transactions.first().and_then(MinerName::of_coinbase);
+        let miner = transactions.first().and_then(|coinbase| source.owners.miner(coinbase, header.height));
         let summary = match &transactions[..] {
             [] => "pruned".to_owned(),
             [_] => String::new(),
-            [_, only] => summary(only, &source.names),
-            [_, first, others @ ..] => format!("{}, and {} more", summary(first, &source.names), others.len()),
+            [_, only] => summary(only, &source.owners),
+            [_, first, others @ ..] => format!("{}, and {} more", summary(first, &source.owners), others.len()),
         };
 
         blocks.push(
@@ -71,7 +70,7 @@ pub fn overview(source: &Source) -> Result<Shown> {
 pub fn block(source: &Source, hash: &BlockHash) -> Result<Shown> {
     let header = source.node.header(hash)?;
     let transactions = transactions_of(source, hash)?;
-    let miner = transactions.first().and_then(MinerName::of_coinbase);
+    let miner = transactions.first().and_then(|coinbase| source.owners.miner(coinbase, header.height));
 
     let mined_by = miner.as_ref().map(|miner| format!(", mined by {miner}")).unwrap_or_default();
     let standing = match usize::try_from(header.confirmations) {
@@ -95,7 +94,7 @@ pub fn block(source: &Source, hash: &BlockHash) -> Result<Shown> {
     for transaction in transactions.iter().take(MAX_ROWS) {
         let text = match header.height {
             Height::GENESIS => format!("{}, the first coins", flow::paid(transaction).short()),
-            _ => summary(transaction, &source.names),
+            _ => summary(transaction, &source.owners),
         };
         lines.push(format!("  {}  {text}", findable(&transaction.txid(), tip)));
     }
@@ -105,7 +104,7 @@ pub fn block(source: &Source, hash: &BlockHash) -> Result<Shown> {
     }
 
     let entry = |transaction: &Transaction| {
-        let Parties { payer, payee, amount } = Parties::of(transaction, &source.names);
+        let Parties { payer, payee, amount } = source.owners.parties(transaction);
         json!({ "txid": transaction.txid(), "payer": payer, "payee": payee, "paid": amount })
     };
     json["miner"] = json!(miner);
@@ -130,19 +129,13 @@ pub fn fetch<T: DeserializeOwned>(source: &Source, method: &str, id: &Value) -> 
 }
 
 /// `alice → bob 12.5`. An address without a name is a question mark.
-pub fn summary(transaction: &Transaction, names: &Names) -> String {
-    let Parties { payer, payee, amount } = Parties::of(transaction, names);
-    let amount = amount.short();
+pub fn summary(transaction: &Transaction, owners: &Owners) -> String {
+    let amount = owners.paid(transaction).short();
     if transaction.is_coinbase() {
         return format!("* {amount} reward");
     }
-    if payer.or(payee).is_none() {
-        return format!("{amount} TALLY");
-    }
 
-    let is_to_self = !flow::roles(transaction).contains(&flow::Role::Payment);
-    let payee = if is_to_self { payer } else { payee };
-    let [payer, payee] = [payer, payee].map(|name| name.map_or_else(|| "?".to_owned(), ToString::to_string));
+    let Some(parties) = owners.describe(transaction) else { return format!("{amount} TALLY") };
     let arrow = if signs::shown("►").is_ascii() { "->" } else { "→" };
-    format!("{payer} {arrow} {payee} {amount}")
+    format!("{} {amount}", parties.replace('→', arrow))
 }

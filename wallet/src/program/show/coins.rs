@@ -29,13 +29,13 @@ pub fn of_address(source: &Source, address: &Address, lists_all: bool) -> Result
         None => source.node.address_utxos(addresses).map(|all| summarize(all.utxos, all.height))?,
     };
 
-    let name = source.names.of(&address.lock).map(|name| format!(" of {name}")).unwrap_or_default();
+    let name = source.owners.of(&address.lock).map(|name| format!(" of {name}")).unwrap_or_default();
     Ok(list(source, &format!("This address{name}"), address, &coins))
 }
 
 /// A person's change goes to new addresses, and only that person's wallet knows them.
 pub fn of_person(source: &Source, address: &Address, lists_all: bool) -> Result<Shown> {
-    let (Some(testnet), Some(node), Some(name)) = (&source.testnet, &source.local, source.names.of(&address.lock))
+    let (Some(testnet), Some(node), Some(name)) = (&source.testnet, &source.local, source.owners.of(&address.lock))
     else {
         return of_address(source, address, lists_all);
     };
@@ -154,7 +154,7 @@ fn list(source: &Source, owner: &str, address: &Address, summary: &AddressSummar
         lines.push("  --json lists all of them".to_owned());
     }
 
-    let name = source.names.of(&address.lock);
+    let name = source.owners.of(&address.lock);
     let json =
         json!({ "name": name, "address": address, "balance": balance, "unconfirmed": unconfirmed, "coins": coins });
     Shown { lines, json }

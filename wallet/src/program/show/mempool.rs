@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 use tally_primitives::clocks::NodeDate;
-use tally_primitives::flow::{CROWD_MEMO, Parties};
+use tally_primitives::flow::CROWD_MEMO;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::FeeRate;
@@ -49,7 +49,7 @@ fn list(source: &Source, entries: &BTreeMap<Txid, MempoolEntry>) -> Result<Vec<S
     let mut rows = Vec::new();
     for (txid, entry) in sorted.into_iter().take(MAX_ROWS) {
         let transaction = fetch(source, "getrawtransaction", &json!(txid))?;
-        let payment = transaction.map(|transaction| summary(&transaction, &source.names)).unwrap_or_default();
+        let payment = transaction.map(|transaction| summary(&transaction, &source.owners)).unwrap_or_default();
         rows.push([short(txid), clocks.age(NodeDate(entry.time)).short(), rate(entry).to_string(), payment]);
     }
 
@@ -75,11 +75,10 @@ fn marked_payments(source: &Source, queue: &MempoolQueue) -> Result<BTreeMap<Txi
 
     let is_rush_hour = transactions.iter().any(|transaction| transaction.memo == CROWD_MEMO);
     let is_marked = |transaction: &&Transaction| {
-        let Parties { payer, payee, .. } = Parties::of(transaction, &source.names);
-        payer.or(payee).is_some() || (is_rush_hour && transaction.memo != CROWD_MEMO)
+        source.owners.describe(transaction).is_some() || (is_rush_hour && transaction.memo != CROWD_MEMO)
     };
     let marked = transactions.iter().filter(is_marked).take(MAX_ROWS);
-    Ok(marked.map(|transaction| (transaction.txid(), summary(transaction, &source.names))).collect())
+    Ok(marked.map(|transaction| (transaction.txid(), summary(transaction, &source.owners))).collect())
 }
 
 fn draw_queue(queue: &MempoolQueue, marked: &BTreeMap<Txid, String>) -> Vec<String> {

@@ -50,7 +50,7 @@ fn check_transaction(source: &Source, transaction: &Transaction, hex: &str) -> R
         _ => "already in the mempool".to_owned(),
     };
 
-    let mut shown = draw(format!("{}, {standing}", summary(transaction, &source.names)), &report);
+    let mut shown = draw(format!("{}, {standing}", summary(transaction, &source.owners)), &report);
     shown.json["txid"] = json!(transaction.txid());
     Ok(shown)
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use tally_primitives::clocks::{Clocks, MachineTime};
-use tally_primitives::names::Names;
+use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_process::lines;
 use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet};
@@ -50,7 +50,7 @@ pub struct SourceArgs {
 
 pub struct Source {
     pub node: Client,
-    pub names: Names,
+    pub owners: Owners,
     /// Both are `None` for any other node.
     pub testnet: Option<LocalTestnet>,
     pub local: Option<LocalNode>,
@@ -97,7 +97,7 @@ impl Source {
         let is_named = wanted.is_some();
         Ok(Source {
             node: client(&local),
-            names: testnet.people(),
+            owners: testnet.owners(),
             testnet: Some(testnet),
             local: Some(local),
             is_named,
@@ -152,7 +152,7 @@ impl Source {
         let endpoint = typed_endpoint(&options, params).map_err(ProgramError::from)?;
 
         let node = Client::new(endpoint.url, endpoint.auth).telling(lines::say);
-        Ok(Source { node, names: Names::default(), testnet: None, local: None, is_named: true })
+        Ok(Source { node, owners: Owners::default(), testnet: None, local: None, is_named: true })
     }
 }
 

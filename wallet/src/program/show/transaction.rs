@@ -7,7 +7,7 @@ use tally_primitives::conflict::Outcome;
 use tally_primitives::date;
 use tally_primitives::flow::{CoinState, Role};
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::names::Names;
+use tally_primitives::owners::Owners;
 use tally_primitives::transaction::{Coin, Input, OutPoint};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::signs;
@@ -19,9 +19,10 @@ use crate::ledger::{readable, saturating_sum};
 use crate::program::flow::{Flow, Row, counted};
 
 pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
-    let fate = source.node.transaction_fate(txid, None)?;
-    let picture = Picture { fate: &fate, names: &source.names };
-    let headline = fate.headline(&source.names);
+    let mut fate = source.node.transaction_fate(txid, None)?;
+    fate.learn_change(&source.owners);
+    let picture = Picture { fate: &fate, owners: &source.owners };
+    let headline = fate.headline_with(&source.owners);
 
     let mut lines = vec![headline.clone(), standing(source, fate.place)];
     lines.extend(fate.lost_to.as_ref().map(|winner| sentence(winner, Outcome::about_loser)));
@@ -47,19 +48,19 @@ pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
 
 pub fn coin(source: &Source, coin: OutPoint) -> Result<Shown> {
     let fate = source.node.transaction_fate(&coin.txid, Some(coin.index))?;
-    let picture = Picture { fate: &fate, names: &source.names };
+    let picture = Picture { fate: &fate, owners: &source.owners };
     let index = coin.index as usize;
     let output =
         fate.transaction.outputs.get(index).ok_or_else(|| ShowError::NotFound(format!("there is no coin {coin}")))?;
 
     let (state, status) = picture.status_of(index);
     let sign = signs::coin(state, picture.is_reward()).to_string();
-    let name = source.names.of(&output.lock);
+    let name = source.owners.of(&output.lock);
     let owner = name.map(|name| format!(" of {name}")).unwrap_or_default();
     let address = picture.address(output.lock);
     let lines = vec![
         format!("{} {} TALLY{owner}, {status}", signs::shown(&sign), output.value.short()),
-        format!("  made by  {}  {}", short(&coin.txid), fate.headline(&source.names)),
+        format!("  made by  {}  {}", short(&coin.txid), fate.headline_with(&source.owners)),
         format!("           {}", standing(source, fate.place)),
         format!("  address  {address}"),
         format!("\nCoin {coin}"),
@@ -92,7 +93,7 @@ fn sentence(rival: &Rival, words: fn(Outcome) -> [&'static str; 2]) -> String {
 
 struct Picture<'a> {
     fate: &'a TransactionFate,
-    names: &'a Names,
+    owners: &'a Owners,
 }
 
 impl Picture<'_> {
@@ -179,7 +180,7 @@ impl Picture<'_> {
     }
 
     fn owner(&self, lock: &LockHash) -> String {
-        self.names.of(lock).map(|name| format!("{name}, ")).unwrap_or_default()
+        self.owners.of(lock).map(|name| format!("{name}, ")).unwrap_or_default()
     }
 
     fn address(&self, lock: LockHash) -> Address {

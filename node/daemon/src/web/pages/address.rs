@@ -98,7 +98,7 @@ pub(super) async fn read(app: &App, text: &str, asked: &Asked) -> Result<Address
         Reading { view: &store.view(), unconfirmed, holdings }.page(address, before, page)
     });
     let page = read.await??;
-    Ok(AddressPage { name: app.names().await?.of(&page.lock).cloned(), ..page })
+    Ok(AddressPage { name: app.owners().await?.of(&page.lock).cloned(), ..page })
 }
 
 /// The coins up to the end of a page, and one that shows whether the list goes on.

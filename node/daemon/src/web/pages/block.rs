@@ -7,14 +7,16 @@ use serde::Serialize;
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::store::BlockUndo;
 use tally_primitives::block::Block;
-use tally_primitives::flow::{self, CoinState};
+use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::miner_name::MinerName;
+use tally_primitives::owners::Owners;
 use tally_primitives::transaction::{Coin, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::chain::HeaderInfo;
 
 use super::{App, Asked};
+use crate::machine::task::blocking;
 use crate::rpc::methods::chain::{body, header_info, undo};
 use crate::store::records::fee;
 use crate::web::parts::{self, Failure, MAX_TILES, Memo, Page, Paging, Piece, Pieces, Result};
@@ -49,6 +51,8 @@ struct Body {
     claimed: Amount,
     /// The name in the coinbase. Anybody can write any name there.
     miner: Option<MinerName>,
+    /// That name, or else the owner of the reward.
+    mined_by: Option<MinerName>,
     memo: Memo,
     #[serde(flatten)]
     paging: Paging,
@@ -68,6 +72,9 @@ struct Row {
     value: Amount,
     /// Without the change, which may be a guess.
     paid: Amount,
+    /// `alice → bob`, if one of them has a name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    parties: Option<String>,
     fee: Option<Amount>,
 }
 
@@ -89,8 +96,10 @@ pub(super) async fn read(app: &App, id: &str, asked: &Asked) -> Result<BlockPage
         page.header.n_tx = block.transactions.len() as u64;
         // A block that was never connected has no undo data, and a block without payments needs none.
         let undo = undo(context, hash).await?;
-        page.body =
-            Some(Body::of(&block, undo.as_ref(), Paging::of(asked.page, block.transactions.len(), TRANSACTIONS)?));
+        let paging = Paging::of(asked.page, block.transactions.len(), TRANSACTIONS)?;
+        let owners = app.owners().await?;
+        let height = page.header.height;
+        page.body = Some(blocking(move || Body::of(&block, height, undo.as_ref(), paging, &owners)).await?);
     }
     Ok(page)
 }
@@ -109,7 +118,7 @@ fn about(chain: &Chain, hash: &BlockHash) -> Option<(HeaderInfo, ChainStatus)> {
 }
 
 impl Body {
-    fn of(block: &Block, undo: Option<&Arc<BlockUndo>>, paging: Paging) -> Self {
+    fn of(block: &Block, height: Height, undo: Option<&Arc<BlockUndo>>, paging: Paging, owners: &Owners) -> Self {
         let spent = |position: usize| -> Option<&[Coin]> {
             let index = position.checked_sub(1)?;
             undo.and_then(|undo| undo.spent.get(index)).map(Vec::as_slice)
@@ -125,7 +134,8 @@ impl Body {
             inputs: transaction.inputs.len(),
             outputs: transaction.outputs.len(),
             value: value(transaction),
-            paid: flow::paid(transaction),
+            paid: owners.paid(transaction),
+            parties: owners.describe(transaction),
             fee: fee_of(position, transaction),
         };
         let coinbase = block.transactions.first();
@@ -135,7 +145,7 @@ impl Body {
                 txid,
                 size,
                 rate: fee_of(position, transaction).map(|fee| FeeRate::of(fee, size)),
-                paid: flow::paid(transaction),
+                paid: owners.paid(transaction),
             }
         };
         let rest = payments().skip(MAX_TILES).map(|(_, transaction)| transaction.encoded_size()).sum();
@@ -144,6 +154,7 @@ impl Body {
             fees: fees.and_then(Amount::checked_sum),
             claimed: coinbase.map_or(Amount::ZERO, value),
             miner: coinbase.and_then(MinerName::of_coinbase),
+            mined_by: coinbase.and_then(|coinbase| owners.miner(coinbase, height)),
             memo: coinbase.map_or_else(Memo::default, Memo::of),
             pieces: Pieces { first: payments().take(MAX_TILES).map(piece).collect(), rest },
             paging,
@@ -230,6 +241,8 @@ impl BlockPage {
                     dt { "Work up to here" } dd { (parts::scaled(header.chainwork.to_f64())) "hashes" }
                     @if let Some(miner) = self.body.as_ref().and_then(|body| body.miner.as_ref()) {
                         dt { "Mined by" } dd { (parts::miner(miner)) " " span.faint { "(the name in the block, not proven)" } }
+                    } @else if let Some(miner) = self.body.as_ref().and_then(|body| body.mined_by.as_ref()) {
+                        dt { "Mined by" } dd { (parts::miner(miner)) " " span.faint { "(the owner of the reward)" } }
                     }
                     @if let Some(body) = &self.body {
                         dt { "Size" } dd { (parts::count(body.size, "byte")) }
@@ -249,7 +262,7 @@ impl BlockPage {
             @for row in &body.transactions {
                 tr {
                     td.number { (row.position) }
-                    td { (parts::transaction(&row.txid, self.elsewhere_in())) @if row.position == 0 { " " span.faint { "coinbase" } } }
+                    td { (parts::transaction(&row.txid, self.elsewhere_in())) @if row.position == 0 { " " span.faint { "coinbase" } } @if let Some(parties) = &row.parties { " " span.faint { (parties) } } }
                     td.number { (row.inputs) }
                     td.number { (row.outputs) }
                     td.number { (row.paid) }

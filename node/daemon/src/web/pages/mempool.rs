@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::mempool::Entry;
-use tally_primitives::flow::{self, CoinState};
+use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::owners::Owners;
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tokio::sync::Mutex;
 
@@ -60,15 +61,19 @@ struct Row {
     fee: Amount,
     rate: FeeRate,
     time: u32,
+    /// `alice → bob`, if one of them has a name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    parties: Option<String>,
 }
 
 pub(super) async fn read(app: &App) -> Result<MempoolPage> {
     let picture = app.pool.picture().await?;
-    Ok(blocking(move || MempoolPage::of(&picture)).await?)
+    let owners = app.owners().await?;
+    Ok(blocking(move || MempoolPage::of(&picture, &owners)).await?)
 }
 
 impl MempoolPage {
-    fn of(picture: &Picture) -> Self {
+    fn of(picture: &Picture, owners: &Owners) -> Self {
         let mut order: Vec<&Entry> = picture.waiting.iter().collect();
         order.sort_unstable_by_key(|entry| (std::cmp::Reverse(entry.rate()), entry.txid));
         let row = |entry: &&Entry| Row {
@@ -77,12 +82,13 @@ impl MempoolPage {
             fee: entry.fee,
             rate: entry.rate(),
             time: entry.time.as_seconds(),
+            parties: owners.describe(&entry.transaction),
         };
         let piece = |entry: &&Entry| Piece {
             txid: entry.txid,
             size: entry.size,
             rate: Some(entry.rate()),
-            paid: flow::paid(&entry.transaction),
+            paid: owners.paid(&entry.transaction),
         };
         let rest = order.iter().skip(MAX_TILES).map(|entry| entry.size).sum();
         Self {
@@ -187,7 +193,7 @@ impl MempoolPage {
         let rows = html! {
             @for row in &self.top {
                 tr {
-                    td { (parts::transaction(&row.txid, None)) }
+                    td { (parts::transaction(&row.txid, None)) @if let Some(parties) = &row.parties { " " span.faint { (parties) } } }
                     td.number { (parts::rate(row.rate)) }
                     td.number { (parts::grouped(row.fee.to_notches())) }
                     td.number { (parts::grouped(row.size as u64)) }

@@ -27,7 +27,9 @@ use axum::routing::{MethodRouter, get};
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 use tally_primitives::names::{self, Names};
+use tally_primitives::owners::Owners;
 use tally_primitives::text;
+use tally_process::testnet::address_list;
 use tally_rpc::fate::Found;
 use tokio::sync::Semaphore;
 
@@ -61,6 +63,15 @@ impl App {
             tracing::warn!("the explorer shows no names: {why}");
         }
         Ok(names.unwrap_or_default())
+    }
+
+    /// On a local testnet, the wallets beside the file of names list more addresses of their owners.
+    async fn owners(&self) -> Result<Owners> {
+        let names = self.names().await?;
+        let dir = self.names.as_deref().and_then(Path::parent).filter(|_| self.context.params.is_local_testnet());
+        let Some(dir) = dir.map(Path::to_owned) else { return Ok(names.into()) };
+
+        Ok(blocking(move || address_list::read_owners(&dir, names)).await?)
     }
 }
 

@@ -12,6 +12,7 @@ use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::human::{HashRate, duration};
 use tally_primitives::miner_name::MinerName;
+use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
@@ -77,6 +78,8 @@ struct BlockRow {
     miner: Option<Address>,
     /// The name in the coinbase. Anybody can write any name there.
     miner_name: Option<MinerName>,
+    /// That name, or else the owner of the address.
+    mined_by: Option<MinerName>,
 }
 
 pub(super) async fn read_tip(app: &App, asked: &Asked) -> Result<TipPage> {
@@ -98,11 +101,13 @@ pub(super) async fn read_tip(app: &App, asked: &Asked) -> Result<TipPage> {
             (state(core, now), mempool, chain.describe_deployments(), last_blocks(core, before))
         })
         .await?;
+
+    let owners = app.owners().await?;
     let mut blocks = Vec::with_capacity(hashes.len());
     for (height, hash) in hashes {
         // A block that has just left the chain is still stored.
         if let Some(block) = body(context, hash).await? {
-            blocks.push(BlockRow::of(&block, height, hash, &context.params));
+            blocks.push(BlockRow::of(&block, height, hash, &context.params, &owners));
         }
     }
     let coins = context.read(|store| store.stats()).await?;
@@ -146,7 +151,7 @@ fn last_blocks(core: &Core, before: Option<Height>) -> Vec<(Height, BlockHash)> 
 }
 
 impl BlockRow {
-    fn of(block: &Block, height: Height, hash: BlockHash, params: &Params) -> Self {
+    fn of(block: &Block, height: Height, hash: BlockHash, params: &Params, owners: &Owners) -> Self {
         let outputs = block.transactions.first().map(|coinbase| coinbase.outputs.as_slice()).unwrap_or_default();
         // The outputs of the genesis block are the network's initial allocations. Nobody mined them.
         let paid = outputs.iter().filter(|_| height > Height::GENESIS).max_by_key(|output| output.value);
@@ -158,6 +163,7 @@ impl BlockRow {
             size: block.encoded_size(),
             miner: paid.map(|output| Address::new(params.address_prefix.clone(), output.lock)),
             miner_name: block.transactions.first().and_then(MinerName::of_coinbase),
+            mined_by: block.transactions.first().and_then(|coinbase| owners.miner(coinbase, height)),
         }
     }
 }
@@ -182,7 +188,7 @@ impl Page for TipPage {
                     td.number { (parts::grouped(block.transactions as u64)) }
                     td.number { (parts::grouped(block.size as u64)) }
                     td {
-                        @if let Some(name) = &block.miner_name { (parts::miner(name)) }
+                        @if let Some(name) = &block.mined_by { (parts::miner(name)) }
                         @else if let Some(miner) = &block.miner { (parts::address(miner)) }
                         @else { span.faint { "nobody" } }
                     }
@@ -276,7 +282,7 @@ fn drawing(blocks: &[BlockRow], waiting: usize) -> Markup {
         ol.strip reversed aria-label="The last blocks, newest first" {
             li { a.cube.next href="/mempool" { strong { "next" } span.band {} span { (parts::count(waiting, "payment")) } span { "waiting" } } }
             @for block in blocks {
-                @let miner = block.miner_name.as_ref();
+                @let miner = block.mined_by.as_ref();
                 @let paying = block.transactions.saturating_sub(1);
                 li {
                     a.cube href={ "/block/" (block.height) } title=[miner.map(|miner| format!("mined by {miner}"))] {

@@ -1,5 +1,5 @@
 //! The top of a transaction's page: who pays whom, and the coins with their links. A name is one that the node's
-//! operator has given to the address.
+//! operator has given to the address, or that of a person of the local testnet.
 
 use maud::{Markup, html};
 use tally_primitives::address::Address;
@@ -7,7 +7,7 @@ use tally_primitives::conflict::Outcome;
 use tally_primitives::flow::{self, CoinState, Pile, Role};
 use tally_primitives::hash::LockHash;
 use tally_primitives::miner_name::MinerName;
-use tally_primitives::names::Names;
+use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::Coin;
 use tally_primitives::units::{Amount, Height};
@@ -21,7 +21,7 @@ pub(super) struct Story<'a> {
     pub fate: &'a TransactionFate,
     /// The output by which the reader has come here.
     pub followed: Option<usize>,
-    pub names: &'a Names,
+    pub owners: &'a Owners,
     pub params: &'a Params,
 }
 
@@ -37,7 +37,7 @@ impl Story<'_> {
                 @else if outcome.is_some() { b { "Replace by fee (RBF):" } " until it is confirmed, a transaction gives way to one with the same input and a higher fee." }
                 @else if self.fate.transaction.is_coinbase() { b { "Coinbase:" } " a block’s first transaction. It makes new coins (the subsidy) and collects the fees." }
                 @else { b { "UTXO:" } " unspent transaction output." }
-                @if roles.contains(&Role::Change) { br; b { "Change:" } " what returns to the payer. Here it goes to the address of an input." }
+                @if roles.contains(&Role::Change) { br; b { "Change:" } " what returns to the payer. Here it goes to a known address of the payer." }
                 @if roles.contains(&Role::GuessedChange) { br; b { "Change:" } " what returns to the payer. Here a guess, because the other amount is round." }
             }
         }
@@ -53,7 +53,7 @@ impl Story<'_> {
 
     fn owner(&self, lock: LockHash) -> Markup {
         html! {
-            @if let Some(name) = self.names.of(&lock) { (name) }
+            @if let Some(name) = self.owners.of(&lock) { (name) }
             @else { span.hash { (parts::short_address(&self.address(lock))) } }
         }
     }
@@ -159,7 +159,7 @@ impl Story<'_> {
         let who = html! {
             @match (role, miner) {
                 (_, Some(miner)) => { bdi { (miner) } " " small { "a claim" } }
-                (Role::GuessedChange, _) if self.names.of(&output.lock).is_none() => { "Change? " small { "a guess" } }
+                (Role::GuessedChange, _) if self.owners.of(&output.lock).is_none() => { "Change? " small { "a guess" } }
                 (Role::Change, _) => { (self.owner(output.lock)) " " small { "change" } }
                 _ => (self.owner(output.lock)),
             }

@@ -82,10 +82,12 @@ pub(super) async fn read(app: &App, txid: &str, asked: &Asked) -> Result<Transac
     let wanted = fate.drawn_outputs(followed).0.into_iter().chain(listed).collect();
     fate.fates = fate::of_outputs(context, transaction, fate.place, wanted).await?;
 
+    let owners = app.owners().await?;
+    fate.learn_change(&owners);
+
     // Checking signatures takes time, so it is done on another thread.
     let params = context.params.clone();
-    let names = app.names().await?;
-    Ok(blocking(move || judge(&Story { fate: &fate, followed, names: &names, params: &params }, paging)).await?)
+    Ok(blocking(move || judge(&Story { fate: &fate, followed, owners: &owners, params: &params }, paging)).await?)
 }
 
 fn judge(story: &Story<'_>, paging: Paging) -> TransactionPage {
@@ -139,7 +141,7 @@ fn judge(story: &Story<'_>, paging: Paging) -> TransactionPage {
         sighash,
         paging,
         outputs: outputs.collect(),
-        headline: story.fate.headline(story.names),
+        headline: story.fate.headline_with(story.owners),
         lost_to: story.fate.lost_to.as_ref().map(RivalRow::of),
         won_against: story.fate.won_against.as_ref().map(RivalRow::of),
         pictures: html! { (story.markup()) (bytes::markup(transaction, paging.skipped())) },
