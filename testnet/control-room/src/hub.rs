@@ -5,12 +5,15 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Condvar, Mutex};
+use std::sync::{Arc, Condvar, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use tally_net::files::Layout;
 use tally_net::network::{Clock, NodeState};
 use tally_net::nodes::{Health, client_with};
+use tally_primitives::owners::Owners;
 use tally_primitives::sync::lock;
+use tally_process::testnet::LocalTestnet;
 use tally_rpc::client::{Auth, Client};
 use tally_stage::model::Event;
 use tally_stage::room::{Room, Setup};
@@ -34,6 +37,8 @@ pub(crate) struct Hub {
     room: Mutex<Room>,
     journal: Mutex<Journal>,
     nodes: Mutex<Vec<NodeState>>,
+    /// Empty if the nodes run elsewhere.
+    layout: OnceLock<Layout>,
     /// Opens the RPC server of a node, by its name.
     pub auth: Box<dyn Fn(&str) -> Auth + Send + Sync>,
     batches: broadcast::Sender<Arc<str>>,
@@ -54,6 +59,7 @@ impl Hub {
             room: Mutex::new(Room::new(setup)),
             journal: Mutex::default(),
             nodes: Mutex::default(),
+            layout: OnceLock::new(),
             auth: Box::new(auth),
             batches: broadcast::channel(BATCHES_KEPT).0,
             warnings: Mutex::default(),
@@ -69,6 +75,17 @@ impl Hub {
     pub fn with<R>(&self, action: impl FnOnce(&mut Room, u64) -> R) -> R {
         let now_ms = self.clock.now_ms();
         action(&mut lock(&self.room), now_ms)
+    }
+
+    /// Call this if the network has a directory on this machine.
+    pub fn set_layout(&self, layout: &Layout) {
+        self.layout.get_or_init(|| layout.clone());
+    }
+
+    /// Reads the addresses that the people's wallets list.
+    pub fn read_owners(&self) -> Owners {
+        let testnet = self.layout.get().and_then(|layout| LocalTestnet::of_network_file(&layout.network_file()));
+        testnet.map(|testnet| testnet.owners()).unwrap_or_default()
     }
 
     pub fn nodes(&self) -> Vec<NodeState> {

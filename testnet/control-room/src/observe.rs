@@ -13,9 +13,11 @@ use tally_net::files;
 use tally_net::network::Addresses;
 use tally_net::nodes::client_with;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::printable;
+use tally_primitives::miner_name::MinerName;
 use tally_primitives::sync::lock;
+use tally_primitives::transaction::MAX_ENCODED_SIZE;
 use tally_primitives::units::Height;
+use tally_primitives::{encode, printable};
 use tally_rpc::auth;
 use tally_rpc::chain::{BlockTransactions, ChainTip, ChainTipStatus, DeploymentInfo, HeaderInfo};
 use tally_rpc::client::{Auth, Client, ClientError};
@@ -276,7 +278,11 @@ impl<'a> Session<'a> {
         match self.client.call::<TransactionInfo>("getrawtransaction", vec![json!(txid), json!(2)]) {
             Ok(info) => {
                 let payment = decoded(&info);
-                self.observer.hub.with(|room, _| room.decoded(&payment));
+                let owners = self.observer.hub.read_owners();
+                self.observer.hub.with(|room, _| {
+                    room.learn_owners(&payment, &owners);
+                    room.decoded(&payment);
+                });
                 Ok(())
             }
             // The payment left the mempool in the meantime.
@@ -395,13 +401,22 @@ impl<'a> Session<'a> {
         self.observer.hub.with(|room, _| room.not_described(hash));
     }
 
+    /// The owner of the reward, for a block whose coinbase names nobody.
+    fn ask_for_miner(&self, header: &HeaderInfo, coinbase: &Txid) -> Option<MinerName> {
+        let arguments = vec![json!(coinbase), json!(0), json!(header.hash)];
+        let hex: String = self.client.call("getrawtransaction", arguments).ok()?;
+        let coinbase = encode::decode_hex(&hex, MAX_ENCODED_SIZE).ok()?;
+
+        self.observer.hub.read_owners().miner(&coinbase, header.height)
+    }
+
     fn read(&self, hash: &BlockHash) -> Result<Described, Over> {
         match self.client.block(hash) {
             Ok(block) => {
                 let BlockTransactions::Ids(txids) = block.tx else {
                     return Err(Over);
                 };
-                let miner = block.miner.map(|miner| miner.to_string());
+                let miner = block.miner.or_else(|| self.ask_for_miner(&block.header, txids.first()?)).map(String::from);
                 Ok(described(&block.header, miner, txids))
             }
             // The node has only its header.

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use tally_primitives::address::Address;
+use tally_primitives::flow;
 use tally_primitives::hash::Txid;
+use tally_primitives::owners;
+use tally_primitives::transaction::Output;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::events::RemovalReason;
 
@@ -170,11 +173,25 @@ impl Room {
         if now_ms.saturating_sub(*asked_ms) < ASKING_MS {
             return None;
         }
-        let unknown = |payment: &&PaymentView| !asked.contains(&payment.txid) && payment.nodes.contains(&node);
+
+        // A block may confirm a payment before anybody has asked.
+        let is_confirmed = |payment: &PaymentView| payment.nodes.is_empty() && payment.height.is_some();
+        let unknown = |payment: &&PaymentView| {
+            !asked.contains(&payment.txid) && (payment.nodes.contains(&node) || is_confirmed(payment))
+        };
         let txid = list.iter().rev().find(unknown)?.txid;
         asked.insert(txid);
         *asked_ms = now_ms;
         Some(txid)
+    }
+
+    /// Learns who owns the addresses of a payment. Call it before [`Room::decoded`].
+    pub fn learn_owners(&mut self, payment: &Decoded, known: &owners::Owners) {
+        for address in payment.spends.iter().chain(payment.pays.iter().map(|(address, _)| address)) {
+            if let Some(name) = known.of(&address.lock) {
+                self.owners.learn(address, &name.to_string());
+            }
+        }
     }
 
     pub fn decoded(&mut self, payment: &Decoded) {
@@ -236,8 +253,8 @@ pub struct Decoded {
 }
 
 /// Finds the payer and the receiver of a payment. The chain contains only addresses. The room knows the first address
-/// of each wallet and learns the others: the owner of one spent coin owns all of them, and outputs that do not go to
-/// the receiver are the payer's change.
+/// of each wallet, and learns the others from the wallets. It never guesses an owner: what looks like change may be a
+/// payment to a stranger.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Owners {
     owners: BTreeMap<Address, String>,
@@ -266,34 +283,52 @@ impl Owners {
         self.told.push_back((txid, parties));
     }
 
-    /// Names the two parties, and learns the addresses that the payment reveals.
-    pub(super) fn name(&mut self, payment: &Decoded) -> Parties {
-        let told = self.told.iter().rev().find(|(txid, _)| *txid == payment.txid).map(|(_, parties)| parties.clone());
-        let spender = payment.spends.iter().find_map(|address| self.owners.get(address).cloned());
-        let Some(from) = told.as_ref().and_then(|told| told.from.clone()).or(spender) else {
-            return self.paid_by_a_stranger(payment);
+    /// Names the two parties.
+    pub(super) fn name(&self, payment: &Decoded) -> Parties {
+        let found = match self.payer_of(payment) {
+            Some(from) => self.paid_by(payment, from),
+            None => self.paid_by_a_stranger(payment),
         };
-        for address in &payment.spends {
-            self.learn(address, &from);
-        }
-        if let Some(told) = told {
-            // If the receiver is a stranger, we cannot know which output is the payment and which the change.
-            if let Some(to) = told.to.clone().filter(|to| *to != from) {
-                self.learn_change(payment, &from, &to);
+
+        match self.told.iter().rev().find(|(txid, _)| *txid == payment.txid) {
+            Some((_, told)) => {
+                Parties { to: told.to.clone().or(found.to.filter(|_| found.from.is_some())), ..told.clone() }
             }
-            return told;
+            None => found,
         }
-        let others = |(address, _): &&(Address, Amount)| self.owners.get(address).is_some_and(|who| *who != from);
-        let Some((address, _)) = payment.pays.iter().find(others) else {
-            let amount = if let [(_, only)] = payment.pays[..] { Some(only) } else { None };
-            return Parties { from: Some(from), to: None, more: 0, amount };
-        };
-        let to = self.owners.get(address).cloned().unwrap_or_default();
-        let paid = || payment.pays.iter().filter(others);
-        let receivers: BTreeSet<&String> = paid().filter_map(|(address, _)| self.owners.get(address)).collect();
-        let (more, amount) = (receivers.len() - 1, Amount::checked_sum(paid().map(|(_, amount)| *amount)));
-        self.learn_change(payment, &from, &to);
-        Parties { from: Some(from), to: Some(to), more, amount }
+    }
+
+    /// The owner of all spent coins.
+    fn payer_of(&self, payment: &Decoded) -> Option<&String> {
+        let payer = self.owners.get(payment.spends.first()?)?;
+        payment.spends.iter().all(|address| self.owners.get(address) == Some(payer)).then_some(payer)
+    }
+
+    fn paid_by(&self, payment: &Decoded, payer: &String) -> Parties {
+        let from = Some(payer.clone());
+        let mut paid = payment.pays.clone();
+        paid.retain(|(address, _)| self.owners.get(address) != Some(payer));
+
+        if paid.is_empty() {
+            let outputs: Vec<Output> =
+                payment.pays.iter().map(|(address, value)| Output { value: *value, lock: address.lock }).collect();
+            let amount = Amount::checked_sum(flow::paid_to_self(&outputs).iter().map(|output| output.value));
+            return Parties { to: from.clone(), from, more: 0, amount };
+        }
+
+        // Without known change, any output to an unknown address may be the change.
+        if paid.len() == payment.pays.len() && paid.len() > 1 {
+            paid.retain(|(address, _)| self.owners.contains_key(address));
+        }
+
+        let receivers: BTreeSet<&String> = paid.iter().filter_map(|(address, _)| self.owners.get(address)).collect();
+        let strangers = paid.iter().filter(|(address, _)| !self.owners.contains_key(address)).count();
+        Parties {
+            from,
+            to: receivers.first().copied().cloned(),
+            more: (receivers.len() + strangers).saturating_sub(1),
+            amount: Amount::checked_sum(paid.iter().map(|(_, amount)| *amount)).filter(|_| !paid.is_empty()),
+        }
     }
 
     fn paid_by_a_stranger(&self, payment: &Decoded) -> Parties {
@@ -305,16 +340,5 @@ impl Owners {
     fn paid_to(&self, payment: &Decoded, to: &str) -> Option<Amount> {
         let own = payment.pays.iter().filter(|(address, _)| self.owners.get(address).is_some_and(|who| who == to));
         own.map(|(_, amount)| *amount).try_fold(Amount::ZERO, Amount::checked_add)
-    }
-
-    /// If one output belongs to the receiver, those without a known owner are the payer's change.
-    fn learn_change(&mut self, payment: &Decoded, from: &str, to: &str) {
-        let is_paid = |(address, _): &(Address, Amount)| self.owners.get(address).is_some_and(|who| who == to);
-        if !payment.pays.iter().any(is_paid) {
-            return;
-        }
-        for (address, _) in &payment.pays {
-            self.learn(address, from);
-        }
     }
 }

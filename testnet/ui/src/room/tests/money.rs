@@ -23,8 +23,9 @@ fn payment(number: u8, from: u8, change: u8) -> Decoded {
 }
 
 #[test]
-fn change_reveals_the_owner_of_an_address() {
+fn a_payment_from_change_names_the_payer() {
     let mut room = room();
+    room.learn_addresses("alice", &[address(7)]);
     for (number, from, change) in [(50, 1, 7), (51, 7, 8)] {
         room.accepted(0, Txid::from_bytes([number; 32]), Amount::ZERO, 1, START_MS);
         assert_eq!(room.payment_to_name(0, START_MS + u64::from(number) * 100), Some(Txid::from_bytes([number; 32])));
@@ -34,6 +35,27 @@ fn change_reveals_the_owner_of_an_address() {
         assert_eq!(shown.amount, Some(Amount::from_notches(10)));
     }
     assert_eq!(room.payment_to_name(0, START_MS * 2), None, "each payment is asked about once");
+}
+
+#[test]
+fn only_the_payers_addresses_get_the_payers_name() {
+    let mut room = room();
+    room.learn_addresses("alice", &[address(7), address(8)]);
+    let mut show = |number: u8, from: u8, pays: &[(u8, &str)]| {
+        let pays = pays.iter().map(|(to, value)| (address(*to), value.parse().expect("an amount"))).collect();
+        let paid = Decoded { pays, ..payment(number, from, 0) };
+        room.accepted(0, paid.txid, Amount::ZERO, 1, START_MS);
+        room.decoded(&paid);
+
+        let shown = room.snapshot(START_MS).payments.pop().expect("it is shown");
+        let names = [shown.from, shown.to].map(|name| name.unwrap_or_else(|| "?".to_owned()));
+        format!("{} +{} {}", names.join(" → "), shown.more, shown.amount.expect("an amount").short())
+    };
+
+    assert_eq!(show(50, 7, &[(7, "50"), (8, "49.9999974")]), "alice → alice +0 50");
+    assert_eq!(show(51, 8, &[(2, "1"), (9, "2"), (7, "46.99")]), "alice → bob +1 3");
+    assert_eq!(show(52, 9, &[(2, "1.99")]), "? → bob +0 1.99");
+    assert_eq!(show(53, 7, &[(9, "5"), (8, "44.99")]), "alice → ? +0 5");
 }
 
 fn coin(value: &str, maturity: Maturity) -> Coin {
