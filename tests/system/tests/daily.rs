@@ -32,6 +32,38 @@ fn a_day_with_tally_installed() {
     spend_a_day(&user);
 }
 
+#[test]
+fn views_name_the_owners_of_change_and_rewards() {
+    let user = User::new();
+    user.start_testnet();
+    let carol = user.json("testnet person carol --with 0")["address"].as_str().unwrap().to_owned();
+    let node = user.json("testnet status")["nodes"][0].clone();
+    let page = |path: &str| {
+        let url = format!("{}/{path}", node["web"].as_str().unwrap());
+        ureq::get(url).call().unwrap().body_mut().read_to_string().unwrap()
+    };
+
+    // Carol's only coin is a reward, so each later payment spends change.
+    user.sees(&format!("testnet rpc generatetoaddress 1 {carol}"), &[]);
+    user.sees("testnet mine --blocks 11", &[]);
+    assert!(eventually(|| user.json("testnet rpc getblockcount --node 2") == 12));
+    for payment in ["bob 1", "bob 2", "carol 3"] {
+        user.sees(&format!("wallet -w carol send {payment} --yes"), &[]);
+    }
+    assert!(eventually(|| user.json("show mempool")["count"] == 3));
+    user.sees("testnet mine", &[]);
+
+    user.sees("show 13", &["carol → bob 1\n", "carol → bob 2\n", "carol → carol 3\n"]);
+    assert_eq!(page("block/13").matches("carol → bob").count(), 2);
+    assert!(page("block/13").contains("carol → carol"));
+
+    let history = user.json("wallet -w carol history");
+    let rewards = history.as_array().unwrap().iter().filter(|entry| entry["reward"] == true);
+    let coinbase = &user.json("show 1")["transactions"][0]["txid"];
+    assert_eq!(rewards.map(|entry| &entry["txid"]).collect::<Vec<_>>(), [coinbase]);
+    user.sees("wallet -w carol history", &["(reward)"]);
+}
+
 fn spend_a_day(user: &User) {
     pay_and_look(user);
     use_a_wallet_and_a_miner(user);

@@ -13,6 +13,7 @@ mod outbox;
 pub mod partial;
 mod policies;
 mod receipts;
+mod rewards;
 mod substitutes;
 mod sync;
 mod view;

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::node::MockNode;
-use super::run::{Home, finish};
+use super::run::{Home, finish, two_wallets};
 
 const TALLY: u64 = 100_000_000;
 
@@ -183,4 +183,23 @@ fn a_message_is_signed_here_and_verified_anywhere() {
     let mut from_input = elsewhere.command(&["verify-message", &alice, "-", signature]);
     assert_eq!(finish(from_input.stdin(std::process::Stdio::piped()), "I live here").code, 0);
     home.run(&["--wallet", "alice", "sign-message", &bob, "x"]).fails_with(2, "is not an address of this wallet");
+}
+
+#[test]
+fn the_history_marks_only_block_rewards() {
+    let (home, node, alice, bob) = two_wallets("rewards");
+    node.pay(&alice, 1000, Some(0), true);
+    node.pay(&alice, 2000, Some(40), false);
+    let reward = node.pay(&alice, 5_000_000_000, Some(1), true).txid.to_string();
+
+    let table = home.run(&["--wallet", "alice", "history"]).stdout;
+    let marked: Vec<&str> = table.lines().filter(|line| line.contains("(reward)")).collect();
+    assert!(matches!(marked[..], [line] if line.contains(&reward)), "{table}");
+    assert_eq!(home.run(&["--wallet", "alice", "history", "--json"]).json()[1]["reward"], true);
+
+    (0..100).for_each(|_| node.mine());
+    home.run(&["--wallet", "alice", "send", &bob, "max", "--yes", "--json"]).json();
+    node.mine();
+    let table = home.run(&["--wallet", "alice", "history"]).stdout;
+    assert_eq!(table.matches("(reward)").count(), 1, "a spent reward keeps its mark: {table}");
 }

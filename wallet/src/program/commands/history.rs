@@ -58,26 +58,41 @@ struct Labelled<'a> {
     /// The names of those who were paid.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     to: Vec<String>,
+    #[serde(rename = "reward", skip_serializing_if = "core::ops::Not::not")]
+    is_reward: bool,
 }
 
 pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<Printed> {
     let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
     let entries: Vec<&Entry> = snapshot.history.iter().take(options.limit.unwrap_or(usize::MAX)).collect();
-    let names = context.readable_names();
-    let is_needed = |entry: &&Entry| wallet.needs_details(entry) || entry.is_ours && !names.0.is_empty();
+    let owners = context.owners();
+    let is_needed = |entry: &&Entry| wallet.needs_details(entry) || entry.is_ours && !owners.names().0.is_empty();
     let unread: Vec<&Entry> = entries.iter().copied().filter(is_needed).collect();
     wallet.read_details(&mut nodes, &snapshot, &unread);
+    let rewards = wallet.find_rewards(&mut nodes, &snapshot);
 
     let names_in = |entry: &Entry| {
         let paid = wallet.recipients_of(entry).into_iter().filter(|_| entry.is_ours);
-        paid.filter_map(|address| names.of(&address.lock)).map(ToString::to_string).collect()
+        paid.filter_map(|address| owners.of(&address.lock)).map(ToString::to_string).collect()
     };
     let shown: Vec<Labelled<'_>> = entries
         .into_iter()
-        .map(|entry| Labelled { label: wallet.label_of(entry), to: names_in(entry), entry })
+        .map(|entry| Labelled {
+            label: wallet.label_of(entry),
+            to: names_in(entry),
+            is_reward: rewards.contains(&entry.txid),
+            entry,
+        })
         .collect();
 
-    let row = |Labelled { entry, label, to }: &Labelled<'_>| {
+    Ok(Printed::new(context, &shown, render_history(&shown)))
+}
+
+fn render_history(shown: &[Labelled<'_>]) -> String {
+    // Rewards share the column of the recipients, because 80 columns have no room for another one.
+    let kind = if shown.iter().any(|shown| shown.is_reward) { "kind" } else { "" };
+
+    let row = |Labelled { entry, label, to, is_reward }: &Labelled<'_>| {
         [
             entry.time.to_string(),
             entry.net.to_string(),
@@ -85,7 +100,7 @@ pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
             text_or(&entry.height, "-"),
             entry.confirmations.to_string(),
             entry.txid.to_string(),
-            few(to, 2),
+            if *is_reward { "(reward)".to_owned() } else { few(to, 2) },
             text_or(label, ""),
             if entry.is_unsent { "not sent yet; the wallet tries again".to_owned() } else { text_or(&entry.ended, "") },
         ]
@@ -98,11 +113,11 @@ pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
         ">confirmations",
         "transaction",
         // An empty column would only make the table wider.
-        if shown.iter().any(|shown| !shown.to.is_empty()) { "to" } else { "" },
+        if shown.iter().any(|shown| !shown.to.is_empty()) { "to" } else { kind },
         if shown.iter().any(|shown| shown.label.is_some()) { "label" } else { "" },
         if shown.iter().any(|shown| shown.entry.ended.is_some() || shown.entry.is_unsent) { "note" } else { "" },
     ];
-    Ok(Printed::new(context, &shown, render(heading, shown.iter().map(row))))
+    render(heading, shown.iter().map(row))
 }
 
 /// The most addresses in one cell. Excel cuts a cell after 32,767 characters, and shifts the rest of the table.
