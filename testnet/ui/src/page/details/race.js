@@ -124,6 +124,7 @@ function hasShipped(attack) {
 
 function merchant(attack) {
     const seen = Math.min(attack.confirmations_seen ?? 0, attack.confirmations);
+    if (attack.payment_said) return told("", attack.payment_said);
     if (attack.verdict?.double_spent) return say("merchant.lost");
     if (attack.verdict) return seen >= attack.confirmations ? say("merchant.paid") : say("merchant.keeps");
     if (!attack.payment) return say("merchant.waits");

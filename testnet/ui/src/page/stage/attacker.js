@@ -132,7 +132,8 @@ export class Attacker {
  * own.
  */
 function stateOf(attack, isPublished) {
-    const isCopying = attack.phase === "preparing" && !attack.waits_for && attack.allowed !== "paying";
+    const isWaiting = attack.waits_for || attack.waits_for_enter;
+    const isCopying = attack.phase === "preparing" && !isWaiting && attack.allowed !== "paying";
     if (isCopying) return { isOpen: true, text: say("attacker.copies") };
     if (isPublished) return { isOpen: true, text: say("attacker.shown") };
     const count = attack.attacker_blocks ?? 0;

@@ -42,6 +42,8 @@ export function sentence(room, picture) {
 }
 
 function duringAttack(attack) {
+    if (attack.waits_for_enter) return waitingForEnter(attack.waits_for_enter);
+
     switch (attack.waits_for) {
         case "paying":
             return parts("sentence.attack.pays");
@@ -62,7 +64,14 @@ function duringAttack(attack) {
     }
 }
 
+/** @param {string} phase The one that a terminal is about to begin. */
+function waitingForEnter(phase) {
+    if (phase === "paying") return parts("sentence.enter.paying");
+    return phase === "shipped" ? parts("sentence.enter.shipped") : parts("sentence.enter.publishing");
+}
+
 function afterAttack(attack) {
+    if (attack.payment_said) return parts("sentence.attack.interrupted", { payment: attack.payment_said });
     if (!attack.verdict) return parts("sentence.attack.stopped");
     return attack.verdict.double_spent ? parts("sentence.attack.won") : parts("sentence.attack.lost");
 }

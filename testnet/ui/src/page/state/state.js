@@ -262,7 +262,11 @@ export class Room {
 
     /** Whether the audience has seen the attacker publish her history. */
     get isPublished() {
-        return this.attack?.phase === "publishing" || this.published === this.attack?.started_ms;
+        const { attack } = this;
+        if (attack?.phase === "publishing") return true;
+
+        // If the race goes on instead, she has lost her lead at the last moment, and her blocks are still secret.
+        return this.published === attack?.started_ms && Boolean(attack.waits_for || attack.is_paused);
     }
 
     /** The name in the attacker's blocks. */

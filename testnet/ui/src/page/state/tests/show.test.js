@@ -111,6 +111,32 @@ test("a stopped attacker shows nothing", async () => {
     assert.equal(stage.said(), "The attack was stopped before its end.");
 });
 
+test("an interrupted attack says what became of the payment", async () => {
+    const stage = await page();
+    const payment = { key: "story.payment-stays", values: { n: 2 } };
+    stage.apply({ type: "attack", attack: attack("mining") });
+    stage.apply({ type: "attack", attack: attack("done", { payment_said: payment }) });
+    assert.equal(stage.said(), "The attack ended early. Bob keeps the payment, which has 2 confirmations.");
+});
+
+test("the page says that a terminal waits", async () => {
+    const stage = await page();
+    stage.apply({ type: "attack", attack: attack("preparing", { waits_for_enter: "paying", is_paused: true }) });
+    assert.equal(stage.said(), "Alice is ready to pay Bob. The attack waits for Enter in the terminal.");
+    assert.equal(stage.shown().attacker?.isOpen, false);
+});
+
+test("an attacker who loses her lead stays secret", async () => {
+    const stage = await page();
+    stage.apply({ type: "attack", attack: attack("shipped", { waits_for: "publishing", is_paused: true }) });
+    stage.known.published = START;
+    assert.match(stage.said(), /^Alice publishes/);
+
+    stage.apply({ type: "attack", attack: attack("shipped", { honest_blocks: 3 }) });
+    assert.match(stage.said(), /until she has more work and more blocks/);
+    assert.equal(stage.shown().attacker?.isOpen, false);
+});
+
 test("an attack from before the page was opened is no news", async () => {
     const stage = await page(state({ height: 1, attack: attack("done", { verdict: { double_spent: true } }) }));
     assert.equal(stage.said(), "4 nodes write one history, block by block.");
