@@ -53,6 +53,14 @@ export class Attacker {
         return Math.max(LEAST_RADIUS, this.network.size.radius);
     }
 
+    /**
+     * Alice stands beside her node, because the picture may be no higher than the node.
+     * @returns {import("./people.js").Spot}
+     */
+    get spot() {
+        return { size: 32, x: -this.radius - 30, y: -4, isLow: true };
+    }
+
     /** The space that it takes from the others. */
     static get width() {
         return 3.2 * LEAST_RADIUS;
@@ -83,7 +91,7 @@ export class Attacker {
             ...words.map((word, line) => text(word, 12 + 31 * (line + 1 - words.length), 30)),
             text(state.text, 43, 23),
         );
-        if (state.owner) body.append(personAt(state.owner, this.radius, true, 0));
+        if (state.owner) body.append(personAt(state.owner, this.spot, true));
         setAttribute(this.root, "class", `enemy t-red ${state.isOpen ? "open" : ""}`);
         this.root.replaceChildren(...(state.isOpen ? this.wires(x, y) : this.wall(x)), body);
     }
@@ -96,12 +104,22 @@ export class Attacker {
         setAttribute(this.goods, "hidden", home === undefined ? "" : null);
         setAttribute(this.goods, "data-holder", holder ?? null);
         if (home === undefined) return;
+
         const node = network.place(home);
-        const { size, x, y } =
-            home === ATTACKER
-                ? standing(this.radius, true, 0)
-                : standing(network.size.isCrowd ? 0 : network.size.radius, network.isLow(home), 0);
-        this.goods.style.transform = `translate(${Math.max(24, node.x + x - size - 16)}px, ${node.y + y + 10}px)`;
+        const { x, y } = this.placeOfGoods(home);
+        this.goods.style.transform = `translate(${Math.max(24, node.x + x)}px, ${node.y + y}px)`;
+    }
+
+    /**
+     * From the middle of their holder's node: below Alice, or to the left of Bob.
+     * @param {number | string} home
+     */
+    placeOfGoods(home) {
+        const { network, spot } = this;
+        if (home === ATTACKER) return { x: spot.x, y: spot.y + spot.size + 20 };
+
+        const { size, x, y } = standing(network.size.isCrowd ? 0 : network.size.radius, network.isLow(home), 0);
+        return { x: x - size - 16, y: y + 10 };
     }
 
     /** Lines to all nodes, unless there are too many. */

@@ -149,7 +149,7 @@ export class Chain {
         const { room } = this;
         if (height === 0) return "";
         if (room.phoneCalled(miner)) return miner;
-        if (room.attack && miner === room.attackersName) return person(THIEF);
+        if (miner === THIEF || (room.attack && miner === room.attackersName)) return person(THIEF);
         return /\d$/.test(miner ?? "") ? say("chain.miner", { node: mark(miner) }) : mark(miner);
     }
 

@@ -8,7 +8,7 @@ import { Chosen } from "./chosen.js";
 import { Dots } from "./dots.js";
 import { byId, mark, setAttribute, setText, sizeOf, svg } from "../common/dom.js";
 import { Knife } from "./knife.js";
-import { clipped, disc, feast, halfWidth, inset, nameTag, personAt } from "./people.js";
+import { clipped, disc, feast, halfWidth, inset, nameTag, personAt, standing } from "./people.js";
 import { fromLeft, layout } from "./places.js";
 import { linkKey } from "../state/state.js";
 import { say } from "../common/words.js";
@@ -216,7 +216,7 @@ export class Network {
     /** The people at a node. An attacker stands at her own one. */
     people(index, radius) {
         const here = this.room.peopleAt(index).filter(({ name }) => name !== this.enemy?.owner);
-        return here.map(({ name }, place) => personAt(name, radius, this.isLow(index), place));
+        return here.map(({ name }, place) => personAt(name, standing(radius, this.isLow(index), place), place === 0));
     }
 
     /** In a crowd, people are drawn over their nodes, and have the colour of the node around them. */
