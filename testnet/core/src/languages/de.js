@@ -9,6 +9,7 @@ export const de = {
     "bar.heal": "Verbinden",
     "bar.crowd": "Stoßzeit",
     "bar.attack": "Angriff",
+    "bar.share": "Alices Anteil",
     "bar.tour": "Einer Zahlung folgen",
     "bar.speed": "Tempo der Miner",
     "bar.miners": "Miner",

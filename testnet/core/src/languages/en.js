@@ -9,6 +9,7 @@ export const en = {
     "bar.heal": "Heal",
     "bar.crowd": "Rush hour",
     "bar.attack": "Attack",
+    "bar.share": "Alice's share",
     "bar.tour": "Follow a payment",
     "bar.speed": "Speed of the miners",
     "bar.miners": "Miners",

@@ -65,7 +65,7 @@ fn result(room: &RoomPage) -> String {
 fn end(room: &RoomPage) {
     go(room, "Go on");
     room.sees("the choice of scenes", || {
-        room.browser.count("#scene [data-scene]") == 6 && room.browser.count("#again[hidden]") == 1
+        room.browser.count("#scene [data-scene]") == 5 && room.browser.count("#again[hidden]") == 1
     });
     room.sees("all links", || room.browser.count("#network .link.up") == 5);
 }
@@ -231,7 +231,7 @@ fn a_payment_on_a_losing_branch() {
 #[test]
 fn the_attack_step_by_step() {
     let room = RoomPage::open(&["--nodes", "2", "--hashrate", "20k", "--spacing", "1"]);
-    play(&room, "attack");
+    room.browser.eval("void (location.hash = 'scene=attack')");
     go(&room, "Start");
     room.sees("the attacker is in the picture, cut off", || room.browser.count("#network .enemy .wall") == 1);
     room.sees("all miners are paused", || {
@@ -292,6 +292,7 @@ fn the_attack_is_one_click_from_the_start() {
     room.sees("the button", || room.browser.count("#live:not([hidden])") == 1);
     room.click("#watch-attack");
     room.offers("Alice pays Bob");
+    assert_eq!(state(&room)["attack"]["share"], 0.6);
     assert_eq!(room.browser.texts("#network .enemy .number"), ["Alice's", "node"]);
     room.browser.no_complaints();
 

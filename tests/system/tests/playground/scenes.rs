@@ -30,7 +30,7 @@ fn scenes(page: &Page) -> Vec<String> {
     page.click("#do-scenes");
     everything_is_in_sight(&page.browser, &SIZES[..3], "the choice of scenes");
     let names =
-        page.browser.eval("[...document.querySelectorAll('#scene [data-scene]')].map((one) => one.dataset.scene)");
+        page.browser.eval("[...document.querySelectorAll('#more-scenes a')].map((one) => one.hash.split('=')[1])");
     let names: Vec<String> = serde_json::from_value(names).expect("names");
     assert!(names.len() >= 8, "{names:?}");
     names

@@ -2,7 +2,7 @@
 // state, and the ways to the tour and the attack.
 
 import { byId, setAttribute, setText } from "../common/dom.js";
-import { leftHalf } from "../course/scenes/scenes.js";
+import { MAJORITY, leftHalf } from "../course/scenes/scenes.js";
 import { say } from "../common/words.js";
 
 export class Bar {
@@ -19,16 +19,29 @@ export class Bar {
         click("do-crowd", () => this.ask("crowd", { on: !room.crowd }));
         click("do-split", () => this.ask("partition", { side: leftHalf(room) }));
         click("do-heal", () => this.ask("heal"));
-        click("do-attack", () => card.start("attack"));
         click("watch-tour", () => card.start("payment", "showing"));
-        click("watch-attack", () => card.start("attack", "showing"));
         click("do-scenes", () => card.menu());
         this.speeds = /** @type {HTMLButtonElement[]} */ ([...document.querySelectorAll("#speeds button")]);
         for (const button of this.speeds)
             button.addEventListener("click", () => this.ask("speed", { factor: Number(button.value) }));
-        for (const id of ["do-pay", "do-crowd", "do-split", "do-heal", "do-attack", "watch-tour", "watch-attack"])
+        for (const id of ["do-pay", "do-crowd", "do-split", "do-heal", "watch-tour", "attack-share", "watch-attack"])
             /** @type {HTMLButtonElement} */ (byId(id)).disabled = !controls.allowed;
         for (const button of this.speeds) button.disabled = !controls.allowed;
+        this.offerAttack(card);
+    }
+
+    /** @param {import("../course/scenes/card.js").Card} card */
+    offerAttack(card) {
+        const button = byId("watch-attack");
+        const share = /** @type {HTMLSelectElement} */ (byId("attack-share"));
+        share.value = String(Math.round(100 * MAJORITY.share));
+        button.addEventListener("click", () => card.showAttack({ ...MAJORITY, share: Number(share.value) / 100 }));
+
+        // A simulated network has its clock in the row above the bar, so the button moves into the bar.
+        if (this.room.source.isSimulated) {
+            byId("do-scenes").before(byId("attack-choice"));
+            setText(button, say("bar.attack"));
+        }
     }
 
     /** The bar shows only errors. The stage shows the effect of a successful action. */

@@ -4,6 +4,9 @@ use maud::{Markup, html};
 
 use super::course;
 
+/// Alice's shares of the hash rate that the stage offers, in percent. The details accept any other.
+const SHARES: [u8; 8] = [10, 20, 30, 40, 51, 60, 75, 90];
+
 pub fn content() -> Markup {
     html! {
         div #stage {
@@ -51,19 +54,30 @@ pub fn content() -> Markup {
     }
 }
 
+fn attack() -> Markup {
+    html! {
+        span #attack-choice data-control="attack" {
+            label data-say-title="race.share" {
+                span data-say="bar.share" {}
+                select #attack-share { @for share in SHARES { option value=(share) { (share) " %" } } }
+            }
+            button #watch-attack .primary type="button" data-say="welcome.attack" {}
+        }
+    }
+}
+
 fn bar() -> Markup {
     html! {
         div #live hidden {
             p #condition {}
             button #watch-tour type="button" data-control="pay" data-say="bar.tour" {}
-            button #watch-attack .primary type="button" data-control="attack" data-say="welcome.attack" {}
+            (attack())
         }
         nav.actions data-say-label="bar.title" {
             button #do-pay type="button" data-control="pay" data-say="bar.pay" {}
             button #do-crowd type="button" data-control="crowd" aria-pressed="false" data-say="bar.crowd" {}
             button #do-split type="button" data-control="partition" data-say="bar.split" {}
             button #do-heal type="button" data-control="heal" data-say="bar.heal" hidden {}
-            button #do-attack type="button" data-control="attack" data-say="bar.attack" {}
             button #do-scenes type="button" data-say="scene.title" {}
             span #more-bar .more {}
             output #network-answer .answer {}

@@ -10,7 +10,7 @@ import { Signals } from "./signals.js";
 import { Spread } from "./spread.js";
 import { refusal, say } from "../../common/words.js";
 
-/** The scene that continues an attack which was started elsewhere. */
+/** This scene has a button of its own. It also continues an attack that was started elsewhere. */
 const ATTACK = "attack";
 /** The figures of scenes, by the part of the state that they show. */
 const CHARTS = { intervals: Histogram, spread: Spread, newRules: Signals };
@@ -59,7 +59,8 @@ export class Card {
         this.title = html("h2", { tabindex: -1 });
         this.said = html("p", { id: "said", role: "status" });
         this.problem = html("p", { class: "bad", role: "alert" });
-        const buttons = this.scenes.map((scene) => {
+        const listed = this.scenes.filter(({ id }) => id !== ATTACK);
+        const buttons = listed.map((scene) => {
             const button = /** @type {HTMLButtonElement} */ (
                 html("button", { type: "button", "data-scene": scene.id }, scene.title)
             );
@@ -128,14 +129,16 @@ export class Card {
      * Starts a scene.
      * @param {string} id
      * @param {"asking" | "showing" | "joining"} [how] Showing asks no question. Joining continues an attack that runs.
+     * @param {import("./scenes.js").Terms | null} [terms] For an attack, in place of the scene's own.
      */
-    async start(id, how = "asking") {
+    async start(id, how = "asking", terms = null) {
         const isJoined = how === "joining";
         this.leave();
         if (!isJoined) this.left = this.room.attack?.started_ms;
         const scene = this.scenes.find((one) => one.id === id);
         const play = new Play(this, this.room, this.source);
         play.asks = how === "asking";
+        play.terms = terms;
         this.play = play;
         this.enter(scene);
         this.title.focus({ preventScroll: true });
@@ -156,6 +159,16 @@ export class Card {
         setText(this.problem, problem ?? "");
         this.isOver = true;
         this.offer(say("scene.next"));
+    }
+
+    /**
+     * Steps through an attack, without a question.
+     * @param {import("./scenes.js").Terms} terms
+     */
+    showAttack(terms) {
+        // A playground may be paused.
+        this.source.pace?.(1);
+        this.start(ATTACK, "showing", terms);
     }
 
     /** Starts another network for the scene. */

@@ -11,7 +11,9 @@ export class Foot {
         /** A button loses the focus while it is hidden, and the next Enter would do nothing. */
         this.hadFocus = false;
         this.go.addEventListener("click", () => page.press());
-        byId("again").addEventListener("click", () => page.card.start(page.card.scene.id));
+        byId("again").addEventListener("click", () =>
+            page.card.start(page.card.scene.id, "asking", page.card.play.terms),
+        );
         byId("close-scene").addEventListener("click", () => {
             if (page.view === "stage") page.card.end();
             else page.question.close();

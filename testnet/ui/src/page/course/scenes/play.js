@@ -20,6 +20,8 @@ export class Play {
         this.isOver = false;
         /** Whether the audience gets the scene's question. */
         this.asks = true;
+        /** What the user has chosen for an attack. @type {import("./scenes.js").Terms | null} */
+        this.terms = null;
         /** How many times as fast as real time the network runs. */
         this.times = 1;
         /**

@@ -224,6 +224,13 @@ const split = {
     },
 };
 
+/** @typedef {{ share: number, confirmations: number }} Terms Alice's share of the hash rate, and what Bob waits for. */
+
+/** @type {Terms} */
+export const MAJORITY = { share: 0.6, confirmations: 2 };
+/** @type {Terms} */
+export const MINORITY = { share: 0.3, confirmations: 6 };
+
 /** From this probability on, an attack "usually" succeeds. */
 const USUALLY = 0.5;
 
@@ -278,13 +285,15 @@ async function beginPhase(play, phase) {
 
 /**
  * The attack against a merchant who waits for some confirmations.
+ * @param {Terms} terms
  * @returns {Pick<Scene, "needs" | "isAboutMoney" | "play">}
  */
-const attackWith = (share, confirmations) => ({
+const attackWith = (terms) => ({
     needs: ["attack", "go_on"],
     isAboutMoney: true,
     play: async (play, isJoined) => {
         const { room } = play;
+        const { share, confirmations } = play.terms ?? terms;
         if (!isJoined) {
             const story = say("scene.attack.begin", { share: percent(share), n: confirmations });
             const answers = [say("scene.attack.never"), say("scene.attack.sometimes"), say("scene.attack.usually")];
@@ -305,7 +314,7 @@ const attackWith = (share, confirmations) => ({
             play.pace(1);
             if (step) await beginPhase(play, step);
             // The more confirmations, the longer the race.
-            play.pace(confirmations);
+            play.pace(Math.max(1, confirmations));
             play.tell(() => {
                 const { phase, allowed, honest_blocks: others, attacker_blocks: hers } = room.attack ?? {};
                 if (phase === "preparing")
@@ -335,10 +344,10 @@ const attackWith = (share, confirmations) => ({
 });
 
 /** @type {Scene} */
-const attack = { id: "attack", title: say("scene.attack"), ...attackWith(0.6, 2) };
+const attack = { id: "attack", title: say("scene.attack"), ...attackWith(MAJORITY) };
 
 /** @type {Scene} */
-const patience = { id: "patience", title: say("scene.patience"), ...attackWith(0.3, 6) };
+const patience = { id: "patience", title: say("scene.patience"), ...attackWith(MINORITY) };
 
 /** Enough blocks for a figure. A real network would take too long. */
 const LUCKY = 50;
