@@ -122,7 +122,7 @@ def split() -> None:
 def attack() -> bool:
     """Returns False if this makes no good film: Alice had too much or too little luck, or the pictures are too few."""
     with control_room() as page:
-        page.press("The 51 % attack", "Start", "Alice pays Bob")
+        page.press("Watch a 51 % attack", "Alice pays Bob")
         page.read("in secret")
         race = page.film("Bob hands over the goods")
         labels = page.browser.find_element("css selector", "#double-spend").get_attribute("textContent") or ""
@@ -134,9 +134,9 @@ def attack() -> bool:
         page.press("Alice shows her history")
         pause = page.film("Ask the nodes")
         page.press("Ask the nodes")
-        page.read("never forge one")
-        result = page.film("Show the answer")
-        save_film("attack.webp", (race, 4), (race[-1:], 3), (pause[-1:], 3), (result, 1.5), (result[-1:], 5))
+        page.read("payment is gone")
+        result = page.film("Back to the network")
+        save_film("attack.webp", (race, 4), (race[-1:], 3), (pause[-1:], 3), (result[-1:], 8))
         return True
 
 

@@ -49,8 +49,8 @@ const SCRIPTS: &[(&str, &str)] = &files![
     "state/state.js" "state/moments.js" "state/show.js"
     // Competing branches, and the whole tree; what happens, and where each payment is, in words.
     "state/histories.js" "state/branches.js" "state/sentence.js" "state/money.js"
-    // Who waits for which block in a rush hour.
-    "state/rush.js"
+    // Who waits for which block in a rush hour; the two histories of a double spend.
+    "state/rush.js" "state/lanes.js"
 
     // Blocks, the queue of a rush hour, and a block's content; the buttons.
     "stage/chain.js" "stage/queue.js" "stage/opened.js" "stage/bar.js"
@@ -58,8 +58,8 @@ const SCRIPTS: &[(&str, &str)] = &files![
     "stage/network.js" "stage/places.js" "stage/dots.js" "stage/chosen.js" "stage/knife.js"
     // What moves between nodes, and when it arrives; people in the network, and their money.
     "stage/pulses.js" "stage/arrivals.js" "stage/people.js" "stage/story.js"
-    // Coins, an attacker, the coin that it spends twice, and what that costs.
-    "stage/coins.js" "stage/attacker.js" "stage/doublespend.js" "stage/bill.js"
+    // Coins, an attacker, the coin that it spends twice, what that costs, and the last screen.
+    "stage/coins.js" "stage/attacker.js" "stage/doublespend.js" "stage/bill.js" "stage/ending.js"
 
     // Facts and news, the tree of blocks, nodes, links, figures.
     "details/head.js" "details/tree.js" "details/nodes.js" "details/links.js" "details/meters.js"
@@ -95,6 +95,7 @@ const SCRIPTS: &[(&str, &str)] = &files![
 pub const STYLES: &str = concat!(
     include_str!("page/details/details.css"),
     include_str!("page/stage/stage.css"),
+    include_str!("page/stage/ending.css"),
     include_str!("page/course/class/question.css"),
     include_str!("page/welcome.css"),
     include_str!("page/course/demos/first.css"),

@@ -10,6 +10,7 @@ import { ClassView } from "./course/class/class.js";
 import { Controls } from "./details/controls.js";
 import { Desk } from "./course/lecture/desk.js";
 import { DoubleSpend } from "./stage/doublespend.js";
+import { Ending } from "./stage/ending.js";
 import { Foot } from "./course/scenes/foot.js";
 import { Hashing } from "./course/demos/hashing.js";
 import { drawHead, drawNews } from "./details/head.js";
@@ -172,6 +173,7 @@ export class Page {
         this.question = new Question(room, source);
         this.card = new Card(room, this.question, this.controls.can, () => this.pulses.moving.length === 0);
         this.bar = new Bar(room, this.controls, this.card);
+        this.ending = new Ending(room, this.card);
         this.welcome = new Welcome(room, this.card);
         this.class = new ClassView(room);
         const first = {
@@ -326,7 +328,7 @@ export class Page {
         const step = this.steps[this.view];
         if (step || this.view !== "stage") return step?.forward() ?? false;
         // A scene starts when the first message has come.
-        return !this.shown || this.card.forward() || (this.room.source.forward?.() ?? false);
+        return !this.shown || this.card.forward() || this.ending.forward() || (this.room.source.forward?.() ?? false);
     }
 
     redraw(part = "all") {
@@ -392,6 +394,7 @@ export class Page {
     }
 
     drawStage(is) {
+        this.ending.draw(this.shown);
         if (is("shape", "blocks", "links", "attack", "speed", "nodes", "crowd", "payments"))
             this.chain.draw(this.shown);
         if (is("shape", "blocks", "attack", "payments", "wallets")) this.doubleSpend.draw(this.shown);

@@ -126,8 +126,8 @@ fn bill_is_right(room: &RoomPage, attack: &Value) {
     let dropped = 50 * attack["verdict"]["honest_blocks"].as_u64().expect("a number");
     assert_eq!(room.browser.texts("#race .bill .net"), ["+50", "−50", format!("−{dropped}").as_str()]);
 
-    let remarks = &room.browser.texts("#race .bill p")[0];
-    assert!(remarks.ends_with("a majority of the hardware: 99 times that of all others."), "{remarks}");
+    let remarks = &room.browser.texts("#race .bill .remarks")[0];
+    assert!(remarks.starts_with("Alice had 99 times the hardware of all others"), "{remarks}");
 }
 
 /// The verdict of the page agrees with the attack's record and with the nodes.

@@ -8,7 +8,7 @@ use super::room::RoomPage;
 
 /// The number of controls that can be used, without those that only change what the page shows.
 fn usable(room: &RoomPage) -> usize {
-    let only_shows = ".looks *, #payments *, #transfers *, #do-scenes, #close-block, #fresh-chain, \
+    let only_shows = ".looks *, #payments *, #transfers *, #do-scenes, #close-block, #fresh-chain, #leave-ending, \
         #whole-hashes, .guess *, #view-hash *, #signed *, \
         #foot *, #view-more *, #view-class *, #latecomers, .tale *, #mission *, #view-missions *, #view-lecture *, #view-notes *";
     room.browser.count(&format!("main :is(button, select, input):not(:disabled):not({only_shows})"))

@@ -253,33 +253,25 @@ fn the_attack_step_by_step() {
     go(&room, "Bob hands over the goods");
     room.sees("she has them", || room.browser.count(".goods[data-holder='alice']") == 1);
     room.sees("she is ahead", || room.browser.texts("#go:not([hidden])") == ["Alice shows her history"]);
-    // The news of the attack stays as long as the miners are paused. The page cannot tell this pause from that of the attack, but the answer can.
-    room.control(&json!({ "action": "speed", "factor": 0 }));
     go(&room, "Alice shows her history");
     room.sees("a pause after she has published", || {
         sentence(&room).ends_with("Only one of the two payments can stay.")
     });
     go(&room, "Ask the nodes");
     room.offers("Show the answer");
-    let lost = "Bob's payment is gone. Work can undo a payment, but never forge one.";
-    room.sees("the sentence", || sentence(&room) == lost);
+    room.sees("the sentence", || sentence(&room) == "Bob's payment is gone.");
     assert_eq!(double_spend(&room), json!(["lost", "unspent"]));
     assert_eq!(room.browser.texts("#double-spend .coin.spent"), ["100"]);
-    assert_eq!(room.browser.texts("[data-person='bob'] .coin.lost"), ["50"]);
+    assert_eq!(room.browser.texts("#double-spend .coin.lost"), ["50", "50"]);
+    assert_eq!(room.browser.eval("document.getElementById('ending-question').checkVisibility()"), true);
     room.sees("her rewards", || room.browser.count("[data-person='alice'] [data-reward]") > 0);
     room.sees("the payment is lost", || payment(&room) == "lost");
     let why = "another payment by Alice spent the same coin";
     room.sees("and why", || room.browser.texts("#transfers .note")[0].ends_with(why));
-    // Their number is luck. Two may be enough: blocks that were found sooner are harder, so they are more work.
+    // Their number is luck.
     let attack = std::fs::read(room.dir().join("attack.json")).expect("the attack's record");
     let attack: Value = serde_json::from_slice(&attack).expect("JSON");
     let hers = attack["blocks"].as_array().expect("blocks");
-    // The page shows only the newest blocks, and more of hers may still arrive. So each look reads blocks and colours together.
-    room.sees("her blocks are red, and no others", || {
-        let shown = "[...document.querySelectorAll('[data-block]')].map((one) => [one.querySelector('.miner').textContent, one.dataset.tone === 'red'])";
-        let shown: Vec<(String, bool)> = serde_json::from_value(room.browser.eval(shown)).expect("blocks");
-        shown.iter().any(|(_, is_red)| *is_red) && shown.iter().all(|(miner, is_red)| (miner == "Alice") == *is_red)
-    });
     go(&room, "Show the answer");
     let said = result(&room);
     assert!(said.starts_with(&format!("✓ Usually. This time she did: her {} secret blocks", hers.len())), "{said}");

@@ -62,7 +62,7 @@ export class Race {
         setText(byId("attacker"), attacker(attack));
         this.tellStory((attack.story ?? []).map((line, index) => told(line, attack.story_said?.[index])));
         this.verdict(attack.verdict);
-        drawBill(this.bill, attack.verdict?.bill);
+        drawBill(this.bill, attack.verdict);
     }
 
     lane(lane, count, kind, confirmations) {

@@ -23,11 +23,11 @@ export const MERCHANT = "bob";
  */
 
 /**
- * The attacker, while there is one. After a success she stays until the audience has read about it.
+ * The attacker, while there is one.
  * @param {import("../state/state.js").Room} room
  * @returns {Enemy | null}
  */
-export function attackerOf({ attack, selfish, moments, isPublished }) {
+export function attackerOf({ attack, selfish, isPublished }) {
     if (attack && attack.phase !== "done")
         return {
             ...stateOf(attack, isPublished),
@@ -35,8 +35,6 @@ export function attackerOf({ attack, selfish, moments, isPublished }) {
             owner: THIEF,
             goods: ["shipped", "publishing"].includes(attack.phase) ? THIEF : MERCHANT,
         };
-    if (moments.attack?.attack.verdict?.double_spent)
-        return { name: say("attacker.node"), owner: THIEF, goods: THIEF, isOpen: true, text: say("attacker.shown") };
     return selfish ? stateOfPool(selfish) : null;
 }
 

@@ -37,10 +37,11 @@ export class Bar {
         share.value = String(Math.round(100 * MAJORITY.share));
         button.addEventListener("click", () => card.showAttack({ ...MAJORITY, share: Number(share.value) / 100 }));
 
-        // A simulated network has its clock in the row above the bar, so the button moves into the bar.
+        // A simulated network has its clock in the row above the bar, so a short form moves into the bar.
         if (this.room.source.isSimulated) {
             byId("do-scenes").before(byId("attack-choice"));
             setText(button, say("bar.attack"));
+            share.previousElementSibling.classList.add("hidden");
         }
     }
 

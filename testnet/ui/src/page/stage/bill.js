@@ -1,33 +1,48 @@
-// The bill of an attack: what each side gained or lost. The attack has counted it (`Bill` in testnet/core), so this
-// only lays it out.
+// The bill of an attack: what each side gained or lost, and what Bob can learn from it. The attack has counted it
+// (`Verdict` in testnet/core), so this only lays it out.
 
 import { html } from "../common/dom.js";
 import { NOTCHES } from "../state/money.js";
 import { figure, say, told } from "../common/words.js";
 
-/** Fills a box with the bill, or hides the box if there is none. */
-export function drawBill(box, bill) {
-    const key = JSON.stringify(bill ?? null);
+/**
+ * Fills a box with the bill, or hides the box if there is none.
+ * @param {HTMLElement} box
+ * @param {Record<string, any> | null} verdict
+ */
+export function drawBill(box, verdict) {
+    const key = JSON.stringify(verdict ?? null);
     if (box.dataset.key === key) return;
     box.dataset.key = key;
+
+    const bill = verdict?.bill;
     box.hidden = !bill;
     if (!bill) return;
 
-    const rows = [row("Alice", bill.alice), row("Bob", bill.bob), row(say("bill.miners"), bill.honest_miners)];
-    const remarks = bill.remarks_said.map((remark) => told("", remark));
+    const items = [item("Alice", bill.alice), item("Bob", bill.bob), item(say("bill.miners"), bill.honest_miners)];
+    // The remarks of an older version lack the number of Alice's blocks.
+    const stakes = bill.remarks_said.map((said) => ({
+        ...said,
+        values: { n: verdict.attacker_blocks, ...said.values },
+    }));
+    const remarks = [...stakes, verdict.luck_said].map((said) => told("", said));
+
     box.replaceChildren(
-        html("table", {}, html("caption", {}, say("bill.title")), html("tbody", {}, ...rows)),
-        html("p", {}, remarks.join(" ")),
+        html("p", { class: "faint" }, say("bill.title")),
+        html("ul", {}, ...items),
+        html("p", { class: "remarks" }, remarks.filter(Boolean).join(" ")),
+        html("p", { class: "advice" }, told("", verdict.advice_said)),
     );
 }
 
-function row(name, { net, reason_said: reason }) {
+function item(name, { net, reason_said: reason }) {
     const sign = net > 0 ? "+" : net < 0 ? "−" : "";
+    const amount = html("b", { class: "net", "data-sign": sign }, `${sign}${figure(Math.abs(net) / NOTCHES, 8)}`);
     return html(
-        "tr",
+        "li",
         {},
-        html("th", { scope: "row" }, name),
-        html("td", { class: "net", "data-sign": sign }, `${sign}${figure(Math.abs(net) / NOTCHES, 8)}`),
-        html("td", {}, told("", reason)),
+        html("b", { class: "party" }, name),
+        html("span", { class: "faint" }, amount, " TALLY"),
+        html("span", { class: "reason" }, told("", reason)),
     );
 }

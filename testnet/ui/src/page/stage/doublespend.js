@@ -4,7 +4,7 @@
 import { THIEF } from "./attacker.js";
 import { coinAt } from "./coins.js";
 import { byId, html, setAttribute, sizeOf, svg } from "../common/dom.js";
-import { person, whereIs } from "../state/money.js";
+import { rowOf } from "../state/lanes.js";
 import { figureOf } from "./people.js";
 import { percent, say } from "../common/words.js";
 
@@ -19,102 +19,12 @@ const LEAST_WIDE = 1140;
 const WIDE = { width: 1780, height: 364, coin: 240, from: 440, to: 1050, spread: 104 };
 /** Here the blocks have rows of their own, above and below the transactions. */
 const NARROW = { width: 890, height: 580, coin: 88, from: 210, to: 670, spread: 96 };
+/** In the narrow layout, the blocks are this far from their transaction. */
+const ROW = 128;
 
-/**
- * One of the two histories.
- * @typedef {object} Lane
- * @property {"public" | "secret"} name
- * @property {string} tone
- * @property {number} blocks Since the fork.
- * @property {number} later Those of them that came after Alice's own, when her history had won.
- * @property {import("./coins.js").CoinState} state Of its transaction's outputs.
- * @property {[number[], string][]} outputs Their values, and who gets them.
- * @property {string} fate
- * @property {number} share Of the hash rate.
- * @property {boolean} isSecret
- * @property {boolean} hasRewards
- */
-
-/**
- * Both histories of an attack. The one that the nodes follow ends at their tip, also after the race.
- * @param {import("../state/state.js").Room} room
- * @returns {Lane[]}
- */
-export function lanesOf(attack, room) {
-    const { coins, verdict, share, attacker_blocks: hers } = attack;
-    const hasWon = verdict?.double_spent ?? room.isRobbed(attack);
-    const hasLost = verdict?.double_spent === false;
-    const others = hasLost ? room.honestLength(attack) : attack.honest_blocks;
-    const later = hasWon ? Math.max(0, room.picture.height - attack.fork_height - hers) : 0;
-
-    const payment = room.payments.get(attack.payment);
-    const place = payment && whereIs(payment, room, room.picture);
-    const waits = place ? place.state === "waits" || place.state === "back" : attack.confirmations_seen === 0;
-
-    /** @type {Lane["outputs"]} */
-    const change = coins.change ? [[[coins.change], say("double.change")]] : [];
-    /** @type {Lane} */
-    const honest = {
-        name: "public",
-        tone: hasWon ? "lost" : "a",
-        blocks: others,
-        later: 0,
-        state: hasWon ? "lost" : waits ? "waiting" : "unspent",
-        outputs: [[[coins.price], say("double.to-bob")], ...change],
-        fate: hasWon ? say("double.dropped") : say("double.public"),
-        share: 1 - share,
-        isSecret: false,
-        hasRewards: false,
-    };
-    const isSecret = !room.isPublished && !verdict && !hasWon;
-    /** @type {Lane} */
-    const secret = {
-        name: "secret",
-        tone: "red",
-        blocks: hers + later,
-        later,
-        state: "waiting",
-        outputs: [[coins.back.slice(0, 2), say("double.back")]],
-        fate: isSecret ? say("chain.secret") : say("chain.ahead"),
-        share,
-        isSecret,
-        hasRewards: hasWon,
-    };
-    if (hasWon) Object.assign(secret, { state: "unspent", fate: say("double.rewards", { n: hers }) });
-    if (hasLost) Object.assign(secret, { state: "lost", tone: "lost", fate: say("double.dropped") });
-    return [honest, secret];
-}
-
-/**
- * A place in both histories: one block, or several that are folded.
- * @typedef {{ last: number, count: number }} Column `last` is counted from the fork.
- */
-
-/**
- * The columns after the first block. Both histories are folded at the same heights, and a column ends at each tip, so
- * the longer history is drawn longer.
- * @param {number[]} lengths Of the two histories.
- * @param {number} places At least 2.
- * @returns {Column[]}
- */
-export function columnsOf(lengths, places) {
-    const shorter = Math.max(1, Math.min(...lengths));
-    const longer = Math.max(1, ...lengths);
-    if (longer === 1) return [];
-
-    const fair = Math.round((places * (shorter - 1)) / (longer - 1));
-    const common = fold(1, shorter, Math.max(1, Math.min(fair, longer > shorter ? places - 1 : places)));
-    return [...common, ...fold(shorter, longer, places - common.length)];
-}
-
-/** The blocks above `base` up to `tip`. The oldest share a column if there are too many. */
-function fold(base, tip, places) {
-    const length = Math.min(tip - base, places);
-    return Array.from({ length }, (_, index) => {
-        const last = tip - length + 1 + index;
-        return { last, count: index === 0 ? last - base : 1 };
-    });
-}
+/** @typedef {import("../state/lanes.js").Lane} Lane */
+/** @typedef {import("../state/lanes.js").Row} Row */
+/** @typedef {import("../state/lanes.js").Cell} Cell */
 
 /** The hash rates of both sides, as one bar below their nodes. @param {Lane[]} lanes */
 function drawShares([honest, secret]) {
@@ -153,16 +63,17 @@ export class DoubleSpend {
         const { width, height, from, to, spread } = this.layout;
         /** Where the first block ends. */
         this.start = this.isWide ? to : from + BLOCK;
-        const places = Math.floor((width - this.start - (this.isWide ? LABELS : 0)) / STEP);
-        const raced = lanes.map(({ blocks, later }) => blocks - later);
-        this.columns = columnsOf(raced, lanes[1].later > 0 ? places - 1 : places);
+        const columns = Math.floor((width - this.start - (this.isWide ? LABELS : 0)) / STEP);
+        const longest = Math.max(...lanes.map(({ blocks }) => blocks));
         this.fork = attack.fork_height;
 
         drawShares(lanes);
         setAttribute(this.drawing, "viewBox", `0 ${-height / 2} ${width} ${height}`);
         const sides = lanes.map(({ blocks, fate }) => `${say("chain.length", { n: blocks })}, ${fate}`);
         setAttribute(this.drawing, "aria-label", `${say("double.label")} ${sides.join("; ")}`);
-        const drawn = lanes.map((lane, row) => this.lane(lane, row === 0 ? -spread : spread));
+        const drawn = lanes.map((lane, index) =>
+            this.lane(lane, rowOf(lane, longest, columns), index === 0 ? -spread : spread),
+        );
         this.drawing.replaceChildren(...drawn, ...this.origin(attack.coins));
     }
 
@@ -180,67 +91,108 @@ export class DoubleSpend {
 
     /** The height of the block that is this many above the fork. */
     height(x, y, above) {
-        const name = String(this.fork + above);
-        return text(x, y + 12, name.length > 3 ? 28 : 38, name, "height");
+        const name = `#${this.fork + above}`;
+        const size = Math.min(32, 112 / name.length);
+        return text(x, y + 0.36 * size, size, name, "height");
     }
 
-    /** @param {Lane} lane */
-    lane(lane, y) {
+    /**
+     * @param {Lane} lane
+     * @param {Row} row
+     * @param {number} y
+     */
+    lane(lane, row, y) {
         const { coin, from, to } = this.layout;
+        const side = Math.sign(y);
+        const indent = STEP * row.indent;
+        const left = this.isWide ? from + indent : from;
+
         const wire = this.isWide
-            ? `M52 0V${y + (y < 0 ? -44 : 44)}H${from}`
-            : `M${from + 48} ${y}v${Math.sign(y) * 128}`;
-        const band = `M${coin} 0C${coin + 80} 0 ${coin + 50} ${y} ${from - 16} ${y}`;
-        const kind = `t-${lane.tone}${lane.isSecret || lane.blocks === 0 ? " secret" : ""}`;
+            ? `M52 0V${y + 44 * side}H${left}`
+            : `M${from + 48} ${y}v${69 * side}h${indent}V${y + ROW * side}`;
+        const band = `M${coin} 0C${coin + 80} 0 ${coin + 50} ${y} ${from - 16} ${y}H${left - 16}`;
+        const kind = `t-${lane.tone}${lane.isSecret || lane.paidIn === null ? " secret" : ""}`;
+
         return svg(
             "g",
             { class: kind, "data-lane": lane.name, "data-state": lane.state },
             svg("path", { class: "link", d: wire }),
-            box(from, y, to - from, 116),
+            box(left, y, to - from, 116),
             svg("path", { class: "band edge", d: band }),
-            svg("path", { class: "arrow", d: `M${from - 18} ${y - 30}l34 30l-34 30z` }),
+            svg("path", { class: "arrow", d: `M${left - 18} ${y - 30}l34 30l-34 30z` }),
             svg("path", { class: "band", d: `${band}h4` }),
-            ...this.outputs(lane, y),
-            ...this.blocks(lane, this.isWide ? y : y + Math.sign(y) * 128),
+            ...this.outputs(lane, left, y),
+            ...this.earlierBlocks(row, y),
+            ...this.blocks(lane, row, this.isWide ? y : y + ROW * side),
             ...this.label(lane, y),
         );
     }
 
     /** @param {Lane} lane */
-    outputs({ outputs, state }, y) {
-        let x = this.layout.from + 66;
+    outputs({ outputs, state }, left, y) {
+        let x = left + 66;
         return outputs.flatMap(([values, owner], index) => {
             const coins = values.map((value, place) => coinAt(x + 84 * place, y, 38, { value, state }));
-            const words = text(x + 84 * values.length - 36, y + 11, index ? 25 : 31, owner, index ? "remark" : "owner");
+            const words = text(x + 84 * values.length - 36, y + 11, index ? 25 : 29, owner, index ? "remark" : "owner");
             x += 84 * values.length + 156;
             return [...coins, words];
         });
     }
 
-    /** In the wide layout, the first block is the end of the transaction's box. @param {Lane} lane */
-    blocks({ name, blocks, later, hasRewards }, y) {
-        const hers = (x, above) => [
-            this.height(x, y - 10, above),
-            text(x, y + 32, 21, person(THIEF), "miner"),
-            ...(hasRewards ? [coinAt(x + 42, y - 44, 20, { value: null, state: "unspent", is_reward: true })] : []),
-        ];
-        const raced = blocks - later;
-        const block = (x, above) => (name === "secret" && above <= raced ? hers(x, above) : [this.height(x, y, above)]);
+    /**
+     * The blocks between the fork and the transaction.
+     * @param {Row} row
+     * @param {number} y
+     */
+    earlierBlocks({ before, indent }, y) {
+        if (!before) return [];
+        if (this.isWide) return this.cell(before, STEP - 8, y + 24 * Math.sign(y));
 
-        const columns = this.columns.filter(({ last }) => last <= raced);
-        if (later > 0) columns.push({ last: blocks, count: later });
-        const others = columns.flatMap(({ last, count }, index) => {
-            const left = this.start + STEP * (index + 1) - BLOCK;
-            const link = svg("path", { class: "link", d: `M${left} ${y}h${BLOCK - STEP}` });
-            const content = count > 1 ? [text(left + 48, y + 12, 32, `+${count}`, "who")] : block(left + 48, last);
-            return [link, box(left, y, BLOCK, BLOCK), ...content];
-        });
+        const { from } = this.layout;
+        const middle = y + ROW * Math.sign(y);
+        const link = svg("path", { class: "link", d: `M${from - STEP} ${middle}H${from + STEP * indent}` });
+        return [link, ...this.cell(before, from - STEP, middle)];
+    }
+
+    /**
+     * The block with the transaction, and those after it. In the wide layout, it is the end of the transaction's box.
+     * @param {Lane} lane
+     * @param {Row} row
+     * @param {number} y
+     */
+    blocks({ paidIn, state, hasRewards }, { indent, after }, y) {
+        const first = this.start - BLOCK + STEP * indent;
+        const reward = (left) =>
+            hasRewards ? [coinAt(left + 90, y - 44, 20, { value: null, state: "unspent", is_reward: true })] : [];
 
         const frame = this.isWide
-            ? svg("path", { class: "divider", d: `M${this.start - BLOCK - 4} ${y - 42}v84` })
-            : box(this.start - BLOCK, y, BLOCK, BLOCK);
-        const x = this.start - 48;
-        return [...others, frame, ...(blocks > 0 ? block(x, 1) : [text(x, y + 14, 40, "?", "who")])];
+            ? svg("path", { class: "divider", d: `M${first - 4} ${y - 42}v84` })
+            : box(first, y, BLOCK, BLOCK);
+        const name =
+            paidIn === null
+                ? text(first + 48, y + 14, 40, state === "lost" ? "–" : "?", "who")
+                : this.height(first + 46, y, paidIn);
+
+        const others = after.flatMap((cell, index) => {
+            const left = first + STEP * (index + 1);
+            const link = svg("path", { class: "link", d: `M${left} ${y}h${BLOCK - STEP}` });
+            return [link, ...this.cell(cell, left, y), ...reward(left)];
+        });
+        return [frame, name, ...reward(first), ...others];
+    }
+
+    /**
+     * @param {Cell} cell
+     * @param {number} left
+     * @param {number} y
+     */
+    cell({ last, count }, left, y) {
+        const x = left + BLOCK / 2;
+        const frame = box(left, y, BLOCK, BLOCK);
+        if (count === 1) return [frame, this.height(x, y, last)];
+
+        const lines = [text(x, y - 2, 32, `${count} `, "who"), text(x, y + 27, 26, say("double.more"), "who")];
+        return [frame, svg("g", { class: "fold" }, ...lines)];
     }
 
     /** @param {Lane} lane */

@@ -35,7 +35,7 @@ pub fn content() -> Markup {
                     }
                 }
             }
-            div #bill .bill hidden {}
+            (ending())
             // What a source of events adds: a panel that covers the people while it is shown, and a row above the bar.
             aside #more-beside .beside {}
             section #opened .opened aria-labelledby="opened-title" hidden {
@@ -50,6 +50,22 @@ pub fn content() -> Markup {
             (bar())
             // It is at the top of the screen. But each block takes a press of Tab, so a keyboard reaches them last.
             section #chain .chain data-say-label="stage.chain" {}
+        }
+    }
+}
+
+/// The last screen of an attack. The picture of the double spend is between its two parts.
+fn ending() -> Markup {
+    html! {
+        p #ending-summary hidden {}
+        section #ending aria-labelledby="ending-summary" tabindex="-1" hidden {
+            div #bill .bill {}
+            p data-say="ending.lesson" {}
+            p #ending-question data-say="scene.attack.ask" {}
+            div #ending-buttons {
+                button #retry-attack type="button" {}
+                button #leave-ending .primary type="button" data-say="ending.leave" {}
+            }
         }
     }
 }

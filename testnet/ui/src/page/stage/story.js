@@ -1,7 +1,5 @@
-// The people with their money, the latest payments, and the bill of an attack.
+// The people with their money, and the latest payments.
 
-import { MERCHANT } from "./attacker.js";
-import { drawBill } from "./bill.js";
 import { pileInLine } from "./coins.js";
 import { arrange, byId, html, keepRows, setAttribute, setText, svg } from "../common/dom.js";
 import { NOTCHES, amount, person, title, whereIs } from "../state/money.js";
@@ -35,7 +33,6 @@ export class Story {
             people.map((wallet) => this.rows.get(wallet.name).root),
         );
         this.drawPayments(picture);
-        drawBill(byId("bill"), picture.doubleSpend?.attack.verdict?.bill);
     }
 
     drawPerson(wallet, picture) {
@@ -67,10 +64,7 @@ export class Story {
         const tone = `t-${picture.tones.get(wallet.node) ?? "plain"}`;
         setAttribute(row.node, "class", `note ${tone}`);
         setAttribute(row.root, "class", tone);
-        // The coin that an attacker has taken back stays in sight for a while.
-        const attack = picture.doubleSpend?.attack;
-        const isRobbed = wallet.name === MERCHANT && attack?.verdict?.double_spent;
-        const piles = [...(wallet.coins ?? []), ...(isRobbed ? [{ value: attack.coins.price, state: "lost" }] : [])];
+        const piles = wallet.coins ?? [];
         const key = JSON.stringify(piles);
         if (key !== row.key) row.coins.replaceChildren(...piles.map(pileInLine));
         row.key = key;

@@ -5,8 +5,6 @@
 import { whereIs } from "./money.js";
 
 const READ_MS = 12_000;
-/** The end of an attack has a bill to read, too. */
-const BILL_MS = 2 * READ_MS;
 /** Nobody could read about a shorter fork. Most of them are only a block that has not reached all nodes yet. */
 const FORK_MS = 600;
 /** More new blocks than this within the time are too many for news and animations. */
@@ -38,8 +36,12 @@ export class Moments {
         this.joined = null;
         /** The latest payment that got its block. @type {{ ends: number, txid: string } | null} */
         this.paid = null;
-        /** The attack that is over. @type {{ ends: number, attack: any } | null} */
+        /** An attack that is over, and has no last screen. @type {{ ends: number, attack: any } | null} */
         this.attack = null;
+        /** The record of the attack whose last screen is shown. Time does not end it. @type {Record<string, any> | null} */
+        this.ending = null;
+        /** When that attack ended, in the network's time. */
+        this.endedAt = 0;
         /** @type {Find | null} */
         this.found = null;
         /** The newest blocks of the last picture. @type {Set<string> | null} */
@@ -62,7 +64,7 @@ export class Moments {
         let isChanged = this.hurry(now.page) || wasFork !== this.isFork;
         for (const name of /** @type {const} */ (["joined", "paid", "attack"])) {
             if (!this[name] || this.watched < this[name].ends) continue;
-            // The result of an attack is the last picture of its scene, until the user goes on.
+            // An interrupted attack is the last picture of its scene, until the user goes on.
             if (name === "attack" && room.isScene && room.source.allowed) continue;
             this[name] = null;
             isChanged = true;
@@ -98,6 +100,7 @@ export class Moments {
         this.followFinds(room, picture);
         this.followFork(room, picture);
         this.followPayments(room, picture);
+        this.followEnding(room);
     }
 
     followBlocks({ height }) {
@@ -167,9 +170,29 @@ export class Moments {
         this.known = { settled, all: new Set(ours.map(({ txid }) => txid)) };
     }
 
-    /** Call this when an attack that ran is over. */
-    end(attack) {
-        this.attack = { ends: this.watched + BILL_MS, attack };
+    /**
+     * A new attack or payment ends the last screen. A payment that the reorg has returned to a mempool is not new.
+     * @param {import("./state.js").Room} room
+     */
+    followEnding(room) {
+        if (!this.ending) return;
+
+        const { payment, conflict, started_ms: started } = this.ending;
+        const isNew = ({ txid, seen_ms: seen }) => seen > this.endedAt && txid !== payment && txid !== conflict;
+        const hasNewPayment = [...room.payments.values()].some((one) => isNew(one) && room.isOurs(one));
+        const hasNewAttack = room.attack && room.attack.started_ms !== started;
+        if (hasNewPayment || hasNewAttack) room.leaveEnding();
+    }
+
+    /**
+     * Call this when an attack that ran is over.
+     * @param {Record<string, any>} attack
+     * @param {number} ms The network's time.
+     */
+    end(attack, ms) {
+        this.ending = attack.verdict && attack.coins ? attack : null;
+        this.endedAt = ms;
+        this.attack = this.ending ? null : { ends: this.watched + 2 * READ_MS, attack };
         this.joined = null;
     }
 }

@@ -24,6 +24,7 @@ export function sentence(room, picture) {
     const { attack, moments } = room;
     if (attack && attack.phase !== "done")
         return room.isPublished ? parts("sentence.attack.shows") : duringAttack(attack);
+    if (moments.ending) return afterAttack(moments.ending);
     if (moments.attack) return afterAttack(moments.attack.attack);
     if (room.eclipse) return eclipsed(room);
     const [refusal] = refusalsOf(room);

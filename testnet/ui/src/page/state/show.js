@@ -2,7 +2,7 @@
 // else.
 
 import { attackerOf } from "../stage/attacker.js";
-import { lanesOf } from "../stage/doublespend.js";
+import { lanesOf } from "./lanes.js";
 import { sentence } from "./sentence.js";
 
 /** There is space for this many payments. */
@@ -12,12 +12,13 @@ const PAYMENTS = 2;
  * @typedef {import("./histories.js").Picture & {
  *     sentence: { text: string, tone?: string }[],
  *     attacker: import("../stage/attacker.js").Enemy | null,
- *     doubleSpend: { attack: any, lanes: import("../stage/doublespend.js").Lane[] } | null,
+ *     doubleSpend: { attack: any, lanes: import("./lanes.js").Lane[] } | null,
+ *     ending: Record<string, any> | null,
  *     found: import("./moments.js").Find | null,
  *     payments: any[],
  *     tints: Map<string, string>,
- * }} Shown `payments` has the newest first, and `tints` the colours of blocks in the common history that had one
- * before.
+ * }} Shown `ending` is the record of the attack whose last screen is shown. `payments` has the newest first, and
+ * `tints` the colours of blocks in the common history that had one before.
  */
 
 /**
@@ -27,16 +28,15 @@ const PAYMENTS = 2;
 export function show(room) {
     const { picture, moments } = room;
     const told = [...room.payments.values()].filter((payment) => !room.isScene || room.isOurs(payment));
-    const hers = moments.attack?.attack.verdict?.double_spent ? [...room.attackers] : [];
-    const ended = moments.attack?.attack.verdict ? moments.attack.attack : null;
-    const attack = room.attack && room.attack.phase !== "done" ? room.attack : ended;
+    const attack = room.attack && room.attack.phase !== "done" ? room.attack : moments.ending;
     return {
         ...picture,
         sentence: sentence(room, picture),
         attacker: attackerOf(room),
         doubleSpend: attack?.coins ? { attack, lanes: lanesOf(attack, room) } : null,
+        ending: moments.ending,
         found: moments.found,
         payments: told.slice(-PAYMENTS).reverse(),
-        tints: new Map([...(moments.joined?.tints ?? []), ...hers.map((hash) => /** @type {const} */ ([hash, "red"]))]),
+        tints: moments.joined?.tints ?? new Map(),
     };
 }

@@ -63,6 +63,8 @@ export class Room {
         this.colours = [];
         /** @type {import("./histories.js").Picture | null} */
         this.picture = null;
+        /** The record of the current attack, or of the last one. */
+        this.attack = null;
         this.reset({});
     }
 
@@ -99,13 +101,10 @@ export class Room {
         this.missions = new Map((snapshot.missions ?? []).map((mission) => [mission.name, mission]));
         /** How the newest block spreads. */
         this.spread = null;
-        this.attack = null;
-        /** The last record of an attack that has succeeded, until the picture shows the same. */
-        this.earlyVerdict = null;
-        // The blocks of the current attack.
-        this.attackers = new Set();
-        // What happened before this page was opened is not news.
-        this.setAttack(snapshot.attack ?? null, false);
+        // What happened before this page was opened is not news, and neither is what a jump in time has skipped. But a
+        // page that reconnects may learn from a snapshot how the attack that it followed has ended.
+        const isFollowed = this.attack?.started_ms === snapshot.attack?.started_ms;
+        this.setAttack(snapshot.attack ?? null, isFollowed && (this.isScene || !this.source.isSimulated));
         this.prune();
         this.touchShape();
         this.touch("all");
@@ -206,6 +205,12 @@ export class Room {
         this.touch("all");
     }
 
+    /** Goes from the last screen of an attack back to the network. */
+    leaveEnding() {
+        this.moments.ending = null;
+        this.touch("all");
+    }
+
     /** Whether the sentence may tell about a payment. Those that the simulator makes up would drown all others. */
     isOurs({ txid }) {
         const { payment, conflict, started_ms: started } = this.attack ?? {};
@@ -262,11 +267,7 @@ export class Room {
 
     /** Whether the audience has seen the attacker publish her history. */
     get isPublished() {
-        const { attack } = this;
-        if (attack?.phase === "publishing") return true;
-
-        // If the race goes on instead, she has lost her lead at the last moment, and her blocks are still secret.
-        return this.published === attack?.started_ms && Boolean(attack.waits_for || attack.is_paused);
+        return this.attack?.phase === "publishing" || this.published === this.attack?.started_ms;
     }
 
     /** The name in the attacker's blocks. */
@@ -295,24 +296,10 @@ export class Room {
         return start === undefined ? clock(ms) : duration(ms - start);
     }
 
-    /** Applies one event. A double spend is not announced before the picture shows it. */
+    /** Applies one event. */
     apply(event) {
         this.latest = Math.max(this.latest, event.time_ms ?? event.block?.seen_ms ?? event.payment?.seen_ms ?? 0);
-
-        if (event.type === "attack" && event.attack?.started_ms !== this.earlyVerdict?.started_ms)
-            this.announceVerdict();
-        if (event.type === "attack" && event.attack?.verdict?.double_spent) this.earlyVerdict = event.attack;
-        else this.change(event);
-
-        const early = this.earlyVerdict;
-        // If her blocks are forgotten, the picture can never show it.
-        if (early && (this.isRobbed(early) || !early.blocks?.some(({ hash }) => this.blocks.has(hash))))
-            this.announceVerdict();
-    }
-
-    announceVerdict() {
-        if (this.earlyVerdict) this.setAttack(this.earlyVerdict);
-        this.earlyVerdict = null;
+        this.change(event);
     }
 
     /** Unknown types are ignored, because a newer server may send more. */
@@ -488,17 +475,16 @@ export class Room {
         this.attack = attack;
         this.touch("attack");
         if (!attack) return;
-        if (
-            isNews &&
-            before &&
-            before.phase !== "done" &&
-            attack.phase === "done" &&
-            attack.started_ms !== this.oldAttack
-        )
-            this.moments.end(attack);
-        if (before?.started_ms !== attack.started_ms) this.attackers.clear();
+
+        // If the race goes on, she has lost her lead at the last moment, and her blocks are still secret.
+        if (!attack.waits_for && !attack.is_paused) this.published = null;
+
+        // The last record of an interrupted attack may follow one that does not tell about the payment yet.
+        const wasOpen = before && (before.phase !== "done" || this.moments.attack?.attack === before);
+        if (isNews && wasOpen && attack.phase === "done" && attack.started_ms !== this.oldAttack)
+            this.moments.end(attack, this.latest);
+
         for (const block of attack.blocks ?? []) {
-            this.attackers.add(block.hash);
             const known = this.blocks.get(block.hash);
             if (known?.miner) continue;
             this.blocks.set(block.hash, this.named(known ?? { private: true, ...block }));
@@ -509,15 +495,10 @@ export class Room {
             this.tell(told(attack.story.at(-1), attack.story_said?.at(-1)));
     }
 
-    /**
-     * The attacker's blocks do not name their miner, but the attack's record tells which they are. She may add some
-     * while she publishes them.
-     */
+    /** A block without a miner's name is the attacker's if the attack's record lists it. */
     named(block) {
-        const isPublic =
-            this.attack?.phase === "publishing" || (this.attack && this.moments.attack?.attack.verdict?.double_spent);
-        if (isPublic && !block.miner && block.height > this.attack.fork_height) this.attackers.add(block.hash);
-        return block.miner || !this.attackers.has(block.hash) ? block : { ...block, miner: this.attackersName };
+        const isHers = !block.miner && this.attack?.blocks?.some(({ hash }) => hash === block.hash);
+        return isHers ? { ...block, miner: this.attackersName } : block;
     }
 
     /** Adds a line of news. The newest is the first. */

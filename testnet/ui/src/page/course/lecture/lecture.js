@@ -94,6 +94,7 @@ export class Lecture {
         setText(byId("lecture-missing"), isLink ? say("lecture.take_home") : (problem ?? ""));
         setText(byId("lecture-link"), isLink ? `#${step.what}` : "");
         if (card.scene && (problem || step?.kind !== "scene")) card.end();
+        if (!card.scene) this.page.room.leaveEnding();
     }
 
     /** Does what a key or a button wants. Without a plan, there is only what the page shows. */

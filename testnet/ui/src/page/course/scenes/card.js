@@ -153,7 +153,24 @@ export class Card {
             this.room.question = scene.title;
             await scene.play(play, isJoined);
         });
-        if (play !== this.play) return;
+        if (play === this.play) this.finish(problem);
+    }
+
+    /**
+     * The scene has told everything, or has failed.
+     * @param {string | null} problem
+     */
+    finish(problem) {
+        const { moments } = this.room;
+        const { ending, endedAt } = moments;
+        // Without a question, the scene is done. The attack's last screen outlives it, and has buttons of its own.
+        if (ending && !this.isAsking) {
+            this.menu();
+            moments.end(ending, endedAt);
+            byId("ending").focus({ preventScroll: true });
+            return;
+        }
+
         this.report(false);
         if (problem) this.question.close();
         setText(this.problem, problem ?? "");

@@ -105,14 +105,13 @@ export class Play {
 
     /**
      * Lets the audience look at what has happened before the answer covers it. No miner changes it in the meantime.
-     * @param {string} [text] In place of the question.
      */
-    async linger(text) {
+    async linger() {
         if (!this.card.isAsking) return;
         this.pace(1);
         await this.hold(true);
         await this.arrival();
-        this.tell(text ?? this.card.question.asked.question);
+        this.tell(this.card.question.asked.question);
         await this.next(say("question.reveal"));
     }
 

@@ -235,9 +235,9 @@ export const MINORITY = { share: 0.3, confirmations: 6 };
 const USUALLY = 0.5;
 
 /** Both histories at the end of an attack. */
-function raceSketch({ attack: { verdict, fork_height: base, payment: txid }, payments, blocks }) {
+function raceSketch({ verdict, fork_height: base, payment_height: paidAt }) {
     const hasWon = verdict.double_spent;
-    const coin = blocks.get(payments.get(txid)?.blocks[0])?.height ?? base + 1;
+    const coin = paidAt ?? base + 1;
     const honest = {
         tone: "a",
         length: hasWon ? verdict.reorg_depth : verdict.honest_blocks,
@@ -334,10 +334,9 @@ const attackWith = (terms) => ({
             ? say("scene.attack.won", { hers: verdict.attacker_blocks, n: verdict.reorg_depth })
             : say("scene.attack.lost");
         const theory = verdict.probability_by_theory;
-        const figure = raceSketch(room);
-        const lesson = verdict.double_spent ? say("scene.attack.safe") : say("scene.attack.kept");
-        if (!play.card.isAsking) return play.result(null, lesson);
-        await play.linger(lesson);
+        const figure = raceSketch(room.attack);
+        if (!play.card.isAsking) return play.result(null, what);
+        await play.linger();
         const reason = `${what} ${say("scene.attack.theory", { share: percent(theory) })}`;
         return play.result(theory >= USUALLY ? 2 : 1, reason, { figure });
     },

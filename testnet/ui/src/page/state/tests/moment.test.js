@@ -6,6 +6,7 @@ import test from "node:test";
 
 import { START, block, orders, room, state, tip } from "./room.js";
 
+const { summaryOf } = await import("../../stage/ending.js");
 const { whereIs } = await import("../money.js");
 const { show } = await import("../show.js");
 
@@ -20,6 +21,7 @@ const record = (phase, more = {}) => ({
     share: 0.6,
     fork_height: 1,
     payment: "t",
+    conflict: "conflict",
     coins: { inputs: 1, spent: PRICE, price: PRICE, back: [PRICE] },
     confirmations_seen: 2,
     honest_blocks: 2,
@@ -64,9 +66,9 @@ async function inEachPicture(check) {
 }
 
 test("Bob's coin is never both alive and struck out", async () => {
-    const last = await inEachPicture(({ doubleSpend: { attack, lanes } }, { wallets }) => {
-        const isStruck = Boolean(attack.verdict) || lanes[0].state === "lost";
-        assert.ok(!isStruck || wallets[0].coins.length === 0);
+    const last = await inEachPicture(({ ending, doubleSpend: { lanes } }, { wallets }) => {
+        // The last screen shows no wallets.
+        assert.ok(ending || lanes[0].state !== "lost" || wallets[0].coins.length === 0);
     });
     assert.ok(last.every(({ doubleSpend }) => doubleSpend.attack.verdict && doubleSpend.lanes[0].state === "lost"));
 });
@@ -74,7 +76,7 @@ test("Bob's coin is never both alive and struck out", async () => {
 test("a struck payment has no confirmations", () =>
     inEachPicture((picture, known) => {
         const place = whereIs(known.payments.get("t"), known, picture);
-        assert.ok(picture.doubleSpend.lanes[0].state !== "lost" || place.state !== "in");
+        assert.ok(picture.ending || picture.doubleSpend.lanes[0].state !== "lost" || place.state !== "in");
     }));
 
 test("a payment is only in a drawn history's block", () =>
@@ -104,24 +106,69 @@ test("the race is counted up to the drawn tip", async () => {
     }
 });
 
-test("after the race, the winning history ends at the tip", async () => {
-    const lengths = ({ doubleSpend }) => doubleSpend.lanes.map(({ blocks }) => blocks);
+test("the last screen stands still", async () => {
+    for (const hasWon of [true, false]) {
+        const { known, draw } = await race("publishing");
+        const first = draw({ type: "attack", attack: record("done", { verdict: { double_spent: hasWon } }) });
 
-    const won = await race("publishing");
-    won.draw(...PUBLISHED, ...found(HERS[2]), ROBBED, WON);
-    const after = won.draw(...found(block(5, "s")));
-    assert.deepEqual([lengths(after), after.doubleSpend.lanes[1].fate], [[2, 4], "3 rewards"]);
+        for (let height = 4; height < 70; height += 1) draw(...found(block(height, hasWon ? "s" : "a")));
+        known.moments.watched += 3_600_000;
 
-    const lost = await race("shipped");
-    lost.draw({ type: "attack", attack: record("done", { verdict: { double_spent: false } }) });
-    assert.deepEqual(lengths(lost.draw(...found(block(4)))), [3, 3]);
+        assert.ok(first.ending);
+        for (const part of ["ending", "doubleSpend", "sentence"]) assert.deepEqual(draw()[part], first[part]);
+    }
 });
 
-test("a verdict does not wait for forgotten blocks", async () => {
+const paying = (txid, ms = START + 9000) => ({ type: "payment", payment: { ...PAYMENT, txid, seen_ms: ms } });
+
+test("a new attack, scene or payment ends the last screen", async () => {
+    const ways = [
+        (known) => known.leaveEnding(),
+        (known) => known.apply({ type: "attack", attack: record("preparing", { started_ms: START + 1 }) }),
+        (known) => known.setScene(true),
+        (known) => known.apply(paying("new")),
+    ];
+    for (const leave of ways) {
+        const { known, draw } = await race("publishing");
+        assert.ok(draw(WON).ending);
+
+        leave(known);
+        assert.equal(draw().ending, null);
+    }
+});
+
+test("old and background payments keep the last screen", async () => {
     const { known, draw } = await race("publishing");
-    draw(WON);
-    for (let height = 5; height < 70; height += 1) draw(...found(block(height, "s")));
-    assert.equal(known.attack.phase, "done");
+    assert.ok(draw(WON, paying("conflict"), paying("old", START)).ending);
+
+    known.source.start_ms = START;
+    assert.ok(draw(paying("background")).ending);
+});
+
+test("a page that reconnects gets the last screen once", async () => {
+    const { known, draw } = await race("publishing");
+    const snapshot = state({ nodes: 2, height: 3, attack: WON.attack });
+    assert.ok(draw(snapshot).ending);
+    assert.ok(draw(snapshot).ending);
+
+    known.leaveEnding();
+    assert.equal(draw(snapshot).ending, null);
+});
+
+test("the last screen says how the race ended", async () => {
+    const lost = { verdict: { double_spent: false } };
+    const cases = [
+        [{}, /3 secret blocks have replaced the 2 that confirmed it/],
+        [{ payment_height: 3 }, /replaced 2 public blocks/],
+        [{ honest_blocks: 0, confirmations_seen: 0 }, /before any block confirmed it/],
+        [{ ...lost, honest_blocks: 13 }, /gave up, with 3 secret blocks against 13/],
+        [{ ...lost, story_said: [{ key: "story.too-late" }] }, /while Alice published/],
+    ];
+    for (const [more, words] of cases) {
+        const { draw } = await race("publishing");
+        const { ending, doubleSpend } = draw({ type: "attack", attack: { ...WON.attack, ...more } });
+        assert.match(summaryOf(ending, doubleSpend.lanes), words);
+    }
 });
 
 test("a payment waits until its block is drawn", async () => {

@@ -53,20 +53,6 @@ async function page(first = state({ height: 1, wallets: WALLETS })) {
     };
 }
 
-test("an attacker who has won leaves when the audience has read it", async () => {
-    const stage = await page();
-    stage.apply({ type: "attack", attack: attack("publishing") });
-    stage.apply({ type: "attack", attack: attack("done", { verdict: { double_spent: true } }) });
-    assert.match(stage.said(), /^Bob's payment is gone/);
-    assert.equal(stage.shown().attacker?.isOpen, true);
-    stage.pass(30_000);
-    assert.equal(stage.shown().attacker, null);
-    assert.equal(stage.shown().tints.size, 0);
-    stage.apply({ type: "speed", speed: 0 });
-    stage.pass(100_000);
-    assert.equal(stage.said(), "4 nodes, one history. The miners are paused.");
-});
-
 test("an attacker who pays stays cut off", async () => {
     const stage = await page();
     const prepares = (more) => stage.apply({ type: "attack", attack: attack("preparing", more) });
