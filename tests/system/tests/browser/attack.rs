@@ -1,6 +1,7 @@
 //! What the page shows of an attack. `network/attack.rs` checks what the attack does to the nodes.
 
 use serde_json::{Value, json};
+use tally_system::sight::{SIZES, everything_is_in_sight};
 
 use super::room::RoomPage;
 
@@ -149,4 +150,192 @@ fn verdict_is_right(room: &RoomPage, attack: &Value) {
     });
     room.sees("the discarded blocks are stale", || hers.len() > 50 || room.browser.count("#tree .block.stale") >= 1);
     room.sees("the page agrees with the nodes", || room.picture_is_right());
+}
+
+#[test]
+fn a_terminals_attack_offers_no_button() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]);
+    let says = |words: &str| room.browser.texts("#sentence").concat().ends_with(words);
+
+    let mut waiting = story("mining", 2, 2, 1);
+    waiting["waits_for_enter"] = json!("shipped");
+    // No process belongs to this record, so the room soon drops it unless it comes again.
+    room.sees("what it waits for", || {
+        write(&room, &waiting);
+        says("The attack waits for Enter in the terminal.")
+    });
+
+    assert_eq!(room.browser.count("#go:not([hidden])"), 0);
+    room.browser.no_complaints();
+}
+
+#[test]
+fn the_last_screen_shows_the_chains_numbers() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "2k", "--spacing", "1"]);
+    win_from_the_stage(&room);
+
+    let hers = blocks_of_alice(&room);
+    let fork = number(&hers[0]["height"]) - 1;
+    let dropped = dropped_blocks(&room, fork);
+
+    assert_eq!(room.browser.texts("#double-spend .t-plain .height"), [format!("#{fork}")]);
+    let upper = check_lane(&room, "public", &dropped);
+    let lower = check_lane(&room, "secret", &hers);
+    assert!(lower > upper, "the longer branch is drawn longer");
+    assert_eq!(room.browser.count("[data-lane='secret'] .fold"), 1);
+    check_coins(&room, &dropped[0]["tx"][1], &hers[0]["tx"][1]);
+    check_words(&room, &dropped, &hers);
+
+    let screen = || room.browser.texts("#sentence, #ending-summary, .ended #double-spend, #ending:not([hidden])");
+    let before = screen();
+    room.mine(0);
+    room.mine(0);
+    let height = rpc(&room, "getblockcount", vec![]);
+    room.sees("the page knows the new blocks", || room.browser.eval("Number(document.body.dataset.height)") == height);
+    assert_eq!(screen(), before, "it stands still");
+
+    let controls = "[...document.querySelectorAll('main :is(button, a, select, input)')]\
+        .filter((one) => one.checkVisibility()).map((one) => one.textContent)";
+    assert_eq!(room.browser.eval(controls), json!(["Try it with 30 %", "Back to the network"]));
+    assert_eq!(room.browser.eval("document.activeElement.id"), "ending");
+    everything_is_in_sight(&room.browser, &SIZES, "the last screen");
+
+    room.click("#leave-ending");
+    room.sees("the network", || room.browser.count("#ending[hidden]") == 1);
+    assert_eq!(room.browser.eval("document.activeElement.id"), "watch-attack");
+    room.browser.no_complaints();
+}
+
+/// Steps through an attack with 75 %. Only Alice's miner works, and the test mines Bob's two confirmations.
+fn win_from_the_stage(room: &RoomPage) {
+    room.browser.eval("document.getElementById('attack-share').value = '75'");
+    room.click("#watch-attack");
+    room.offers("Alice pays Bob");
+    room.leave_mining_to_the_attacker();
+    room.click("#go");
+
+    room.sees("a branch too long for any screen", || {
+        let length =
+            room.browser.eval("parseInt(document.querySelector('[data-lane=secret] .length')?.textContent ?? 0)");
+        number(&length) >= 12
+    });
+    room.confirm_twice();
+
+    for button in ["Bob hands over the goods", "Alice shows her history", "Ask the nodes"] {
+        room.offers(button);
+        room.click("#go");
+    }
+    room.sees("the last screen", || room.browser.count("body:not([data-scene]) #ending:not([hidden])") == 1);
+}
+
+fn rpc(room: &RoomPage, method: &str, parameters: Vec<Value>) -> Value {
+    room.net.client(0).call(method, parameters).expect("it answers")
+}
+
+fn number(value: &Value) -> u64 {
+    value.as_u64().expect("a number")
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().expect("a list")
+}
+
+/// The blocks from `tip` down to the last one that `belongs` to the branch, the lowest first.
+fn branch(room: &RoomPage, tip: &Value, belongs: impl Fn(&Value) -> bool) -> Vec<Value> {
+    let read = |hash: &Value| rpc(room, "getblock", vec![hash.clone(), json!(2)]);
+
+    let mut blocks = Vec::new();
+    let mut block = read(tip);
+    while number(&block["height"]) > 0 && belongs(&block) {
+        let parent = read(&block["previousblockhash"]);
+        blocks.insert(0, block);
+        block = parent;
+    }
+    blocks
+}
+
+/// Nobody else has mined since the attack, so her blocks are the end of the chain.
+fn blocks_of_alice(room: &RoomPage) -> Vec<Value> {
+    let alice = addresses(room, "alice");
+    branch(room, &json!(room.tip(0)), |block| alice.contains(&block["tx"][0]["vout"][0]["address"]))
+}
+
+fn dropped_blocks(room: &RoomPage, fork: u64) -> Vec<Value> {
+    let tips = rpc(room, "getchaintips", vec![]);
+    let stale = list(&tips).iter().filter(|tip| tip["status"] == "valid-fork");
+    let tip = stale.max_by_key(|tip| number(&tip["height"])).expect("a dropped branch");
+
+    assert_eq!(number(&tip["height"]) - number(&tip["branchlen"]), fork);
+    branch(room, &tip["hash"], |block| number(&block["height"]) > fork)
+}
+
+fn addresses(room: &RoomPage, person: &str) -> Vec<Value> {
+    let entries = room.net.wallet(person, &["addresses", "--change"]);
+    list(&entries).iter().map(|entry| entry["address"].clone()).collect()
+}
+
+/// The outputs of a transaction that pay this person, in notches.
+fn paid_to(room: &RoomPage, person: &str, transaction: &Value) -> Vec<u64> {
+    let own = addresses(room, person);
+    let outputs = list(&transaction["vout"]).iter().filter(|output| own.contains(&output["address"]));
+    outputs.map(|output| number(&output["value"])).collect()
+}
+
+fn output_sum(transaction: &Value) -> u64 {
+    list(&transaction["vout"]).iter().map(|output| number(&output["value"])).sum()
+}
+
+/// An amount in TALLY, rounded to hundredths because the page leaves out fees.
+fn in_tally(notches: u64) -> String {
+    ((notches as f64 / 1e6).round() / 100.0).to_string()
+}
+
+/// Each block is drawn with its height, or counted in a fold at its place. Returns the number of drawn cells.
+fn check_lane(room: &RoomPage, lane: &str, blocks: &[Value]) -> usize {
+    let texts = |selector: &str| room.browser.texts(&format!("[data-lane='{lane}'] {selector}"));
+    assert_eq!(texts(".length"), [format!("{} blocks", blocks.len())]);
+
+    let cells = texts(":is(.height, .fold)");
+    let mut index = 0;
+    for cell in &cells {
+        if let Some(count) = cell.strip_suffix(" more") {
+            index += count.parse::<usize>().expect("a number");
+        } else {
+            assert_eq!(*cell, format!("#{}", blocks[index]["height"]), "{cells:?}");
+            index += 1;
+        }
+    }
+
+    assert_eq!(index, blocks.len(), "{cells:?}");
+    cells.len()
+}
+
+fn check_coins(room: &RoomPage, payment: &Value, conflict: &Value) {
+    let check = |state: &str, values: Vec<u64>| {
+        let mut shown = room.browser.texts(&format!("#double-spend .coin.{state}"));
+        // The marks of her rewards have no value.
+        shown.retain(|text| !text.is_empty());
+        assert_eq!(shown, values.into_iter().map(in_tally).collect::<Vec<_>>(), "{state}");
+    };
+
+    check("spent", vec![output_sum(payment)]);
+    check("lost", [paid_to(room, "bob", payment), paid_to(room, "alice", payment)].concat());
+    check("unspent", paid_to(room, "alice", conflict));
+}
+
+/// The summary and the bill.
+fn check_words(room: &RoomPage, dropped: &[Value], hers: &[Value]) {
+    let texts = |selector: &str| room.browser.texts(selector);
+    let summary =
+        format!("Alice's {} secret blocks have replaced the {} that confirmed it.", hers.len(), dropped.len());
+    assert_eq!(texts("#ending-summary"), [summary]);
+
+    let price = in_tally(paid_to(room, "bob", &dropped[0]["tx"][1])[0]);
+    let rewards = in_tally(dropped.iter().map(|block| output_sum(&block["tx"][0])).sum());
+    assert_eq!(texts("#bill .net"), [format!("+{price}"), format!("−{price}"), format!("−{rewards}")]);
+    assert_eq!(texts("#bill .reason")[2], format!("lost {} block rewards", dropped.len()));
+
+    let stakes = format!("Alice had 3 times the hardware of all others, and risked {} block rewards.", hers.len());
+    assert_eq!(texts("#bill .remarks"), [stakes]);
+    assert_eq!(texts("#bill .advice"), ["Against a majority, no number of confirmations is safe."]);
 }
