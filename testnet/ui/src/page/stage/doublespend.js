@@ -148,10 +148,10 @@ export class DoubleSpend {
         if (!before) return [];
         if (this.isWide) return this.cell(before, STEP - 8, y + 24 * Math.sign(y));
 
-        const { from } = this.layout;
+        const left = this.layout.from + STEP * (indent - 1);
         const middle = y + ROW * Math.sign(y);
-        const link = svg("path", { class: "link", d: `M${from - STEP} ${middle}H${from + STEP * indent}` });
-        return [link, ...this.cell(before, from - STEP, middle)];
+        const link = svg("path", { class: "link", d: `M${left} ${middle}h${STEP}` });
+        return [link, ...this.cell(before, left, middle)];
     }
 
     /**
