@@ -38,7 +38,7 @@ export class Moments {
         this.paid = null;
         /** An attack that is over, and has no last screen. @type {{ ends: number, attack: any } | null} */
         this.attack = null;
-        /** The record of the attack whose last screen is shown. Time does not end it. @type {Record<string, any> | null} */
+        /** The attack whose last screen is shown. Time does not end it. @type {Record<string, any> | null} */
         this.ending = null;
         /** When that attack ended, in the network's time. */
         this.endedAt = 0;
