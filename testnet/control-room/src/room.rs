@@ -59,6 +59,7 @@ impl ControlRoom {
 
         let dir = layout.clone();
         let hub = Hub::new(setup(layout, settings, &state, links)?, move |node| Auth::CookieFile(dir.cookie(node)));
+        hub.set_layout(layout);
         let class = class.map(|plan| Class::open(plan, net, &hub, &state.nodes)).transpose()?;
         let controls = Arc::new(Controls {
             net: Arc::clone(net),

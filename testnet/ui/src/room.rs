@@ -345,7 +345,7 @@ impl Room {
         if !self.tree.insert(block, seen_ms, self.rested_by(seen_ms)) {
             return;
         }
-        // Pages know a miner by its node. An attacker's coinbase does not name that, but the attack's record does.
+        // If an attacker's coinbase names nobody, the attack's record does.
         let private = self.private.remove(&block.hash).or_else(|| self.withheld.remove(&block.hash));
         if let Some(miner) = private.and_then(|private| private.miner) {
             self.tree.attribute(&block.hash, &miner);

@@ -56,7 +56,6 @@ impl Person {
 
 impl Money {
     pub fn new(hub: Arc<Hub>, layout: Layout, wallet_program: Program, params: Params) -> Money {
-        hub.set_layout(&layout);
         Money { hub, layout, wallet_program, params, clients: BTreeMap::new() }
     }
 

@@ -123,9 +123,9 @@ impl Tree {
         true
     }
 
-    /// Names the node that has mined a block, whatever its coinbase says. Returns whether this was news.
+    /// Names the miner of a block whose coinbase names nobody. Returns whether this was news.
     pub(super) fn attribute(&mut self, hash: &BlockHash, miner: &str) -> bool {
-        let block = self.blocks.get_mut(hash).filter(|block| block.view.miner.as_deref() != Some(miner));
+        let block = self.blocks.get_mut(hash).filter(|block| block.view.miner.is_none());
         block.map(|block| block.view.miner = Some(miner.to_owned())).is_some()
     }
 

@@ -23,7 +23,7 @@ fn links_lead_from_an_address_to_a_block() {
         (room.browser.count(&transaction) > 0).then_some(())
     });
     room.click(&transaction);
-    room.sees("the payment's page", || room.browser.texts("h1") == ["alice pays 12.5 TALLY"]);
+    room.sees("the payment's page", || room.browser.texts("h1") == ["alice pays bob 12.5 TALLY"]);
     assert_eq!(
         room.browser.texts("main .warn"),
         ["Unconfirmed: this transaction is in the mempool, but not in a block yet."]
@@ -54,7 +54,7 @@ fn links_lead_from_an_address_to_a_block() {
     assert_eq!(room.browser.count(&listed), 1, "the block lists the payment");
     assert_eq!(room.browser.count(".payments a"), 1, "and draws it");
     room.click(&listed);
-    room.sees("and back", || room.browser.texts("h1") == ["alice pays 12.5 TALLY"]);
+    room.sees("and back", || room.browser.texts("h1") == ["alice pays bob 12.5 TALLY"]);
     room.browser.no_complaints();
 }
 
