@@ -366,7 +366,13 @@ impl AttackState {
 
     /// Whether the attacker gives up.
     pub fn attacker_is_too_far_behind(&self) -> bool {
-        self.honest_blocks >= self.attacker_blocks.saturating_add(self.terms.give_up_at)
+        self.blocks_behind() >= self.terms.give_up_at
+    }
+
+    /// Behind the longest honest branch. In a partition that may not be the merchant's.
+    fn blocks_behind(&self) -> u32 {
+        let longest = self.chains.best_honest_height.get().saturating_sub(self.fork_height.unwrap_or_default().get());
+        longest.max(self.honest_blocks).saturating_sub(self.attacker_blocks)
     }
 
     /// Whether one branch has won after the attacker has published hers. A miner that cannot be paused may find a
@@ -443,7 +449,7 @@ impl AttackState {
             "asked": asked,
             "replaced": verdict.reorg_depth,
             "own": self.attacker_blocks,
-            "behind": self.honest_blocks.saturating_sub(self.attacker_blocks),
+            "behind": self.blocks_behind(),
             "confirmations": self.chains.confirmations,
         });
         let story = match (verdict.double_spent, gave_up) {

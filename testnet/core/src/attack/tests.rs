@@ -118,6 +118,13 @@ fn she_gives_up_far_behind() {
 }
 
 #[test]
+fn she_gives_up_behind_any_honest_node() {
+    let mut partition = chains(2, 3);
+    partition.add_honest_tip(Height::new(16), work(16));
+    assert_eq!(step(&mut paid(Phase::Done), partition), Step::Judge);
+}
+
+#[test]
 fn late_blocks_may_beat_a_published_chain() {
     let mut attack = paid(Phase::Done);
     assert_eq!(step(&mut attack, chains(2, 3)), Step::Publish);

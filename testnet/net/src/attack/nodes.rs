@@ -44,6 +44,10 @@ impl NamedNode {
         Ok(Tip { height: info.blocks, hash: info.bestblockhash, work: info.chainwork })
     }
 
+    pub(super) fn is_paused(&self) -> Result<bool, Error> {
+        Ok(self.ask(Client::mining_info)?.miner.is_none_or(|miner| miner.limit == Some(0.0)))
+    }
+
     /// The block of its chain at a height; `None` above the tip.
     pub(super) fn block_at(&self, height: Height) -> Result<Option<BlockHash>, Error> {
         match self.client.block_hash(height) {
@@ -137,10 +141,16 @@ impl Honest {
         Ok(sum)
     }
 
+    /// From here on, a node that hangs soon counts as down. Only the merchant's node keeps its long time limit.
+    pub(super) fn shorten_time_limits(&mut self) {
+        for (node, _) in &mut self.nodes[1..] {
+            node.client.limit_calls(Duration::from_secs(5));
+        }
+    }
+
     /// Whether no node that answers lets its miner work.
     pub(super) fn are_paused(&self) -> Result<bool, Error> {
-        let infos = self.ask_all(|node| node.ask(Client::mining_info))?;
-        Ok(infos.into_iter().filter_map(|info| info.miner).all(|miner| miner.limit == Some(0.0)))
+        Ok(!self.ask_all(NamedNode::is_paused)?.contains(&false))
     }
 
     pub(super) fn tips(&self) -> Result<Vec<Tip>, Error> {

@@ -315,11 +315,8 @@ impl Supervisor {
     }
 
     fn start_again(&mut self, index: usize, now: Instant) -> Option<Notice> {
-        let mut speed = self.speed;
-        if self.should_pause {
-            speed = 0.0;
-            self.nodes[index].miner = PausableMiner::unknown();
-        }
+        let speed = if self.should_pause { 0.0 } else { self.speed };
+        self.nodes[index].miner.note_restart(self.should_pause);
 
         let node = &self.nodes[index];
         if let Some(pid) = processes::process_of(&self.layout, &node.plan.name) {

@@ -24,7 +24,7 @@ enum MinerState {
     Paused(Option<Limits>),
     /// It works again, as the plan demanded at that moment.
     Resumed { planned: f64 },
-    /// A request has failed, or the node has started during a pause.
+    /// A request has failed, or the node has restarted since a pause began.
     Unknown,
 }
 
@@ -36,9 +36,11 @@ struct Limits {
 }
 
 impl PausableMiner {
-    /// The miner of a node that starts during a pause.
-    pub(super) fn unknown() -> PausableMiner {
-        PausableMiner { state: MinerState::Unknown, request: None }
+    /// Call this when the node starts again. A pause may begin or end before it answers.
+    pub(super) fn note_restart(&mut self, should_pause: bool) {
+        if should_pause || self.state != MinerState::Working || self.request.is_some() {
+            *self = PausableMiner { state: MinerState::Unknown, request: None };
+        }
     }
 
     pub(super) fn is_paused(&self) -> bool {

@@ -1,4 +1,4 @@
-//! What the page shows of an attack. `network/attack.rs` checks what the attack does to the nodes.
+//! What the page shows of an attack. `network/attack/` checks what the attack does to the nodes.
 
 use serde_json::{Value, json};
 use tally_system::sight::{SIZES, everything_is_in_sight};

@@ -114,7 +114,7 @@ impl<'a, 'r> Race<'a, 'r> {
         let settings = Settings::of_existing(layout)?;
         let params = rules::load(layout)?;
         let processes = State::of_running(layout)?;
-        let honest = Honest::find(layout, &processes)?;
+        let mut honest = Honest::find(layout, &processes)?;
 
         // The nodes report their limits at the present pace.
         pause::wait_for_end_of_earlier_pause(context)?;
@@ -127,6 +127,7 @@ impl<'a, 'r> Race<'a, 'r> {
         let attacker_rate = honest_rate * terms.share / (1.0 - terms.share);
 
         wait_for_agreement(&honest, context)?;
+        honest.shorten_time_limits();
 
         let mut report = |said: Said| {
             context.screen.tell(&said.to_string())?;

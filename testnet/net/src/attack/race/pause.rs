@@ -36,8 +36,12 @@ impl Race<'_, '_> {
         let lock = FileLock::acquire(|| open_lock_file(&path), SUPERVISOR_LIMIT);
         self.pause_lock = Some(lock.map_err(|error| Error::other(format!("cannot lock {}: {error}", path.display())))?);
 
-        self.are_miners_paused = wait_for_supervisor(self.context, || self.honest.are_paused())?;
+        // She follows the merchant's miner. If she waited for a node that hangs, she would mine alone.
+        self.are_miners_paused = wait_for_supervisor(self.context, || self.honest.merchants().is_paused())?;
         self.update_attackers_miner()?;
+        if self.are_miners_paused {
+            wait_for_supervisor(self.context, || self.honest.are_paused())?;
+        }
 
         // The control room pauses the phones of a class.
         self.state_mut().is_paused = true;
@@ -50,10 +54,10 @@ impl Race<'_, '_> {
             return Ok(());
         }
 
-        // Limits that were 0 before the pause stay so. Then only the supervisor can say that it has ended.
+        // A limit that was 0 before the pause stays so. Then only the supervisor can say that it has ended.
         self.pause_lock = None;
         let layout = self.context.layout;
-        wait_for_supervisor(self.context, || Ok(!self.honest.are_paused()? || has_pause_ended(layout)?))?;
+        wait_for_supervisor(self.context, || Ok(!self.honest.merchants().is_paused()? || has_pause_ended(layout)?))?;
 
         self.are_miners_paused = false;
         self.update_attackers_miner()?;

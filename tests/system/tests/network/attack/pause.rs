@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tally_net::files::Layout;
 use tally_net::network::{Settings, State};
@@ -86,7 +87,7 @@ impl SlowNet {
     }
 
     fn wait_for_limits(&self, expected: &[f64]) {
-        until("the miners work again", || (limits(&self.net.layout) == expected).then_some(()));
+        until("the miners have these limits", || (limits(&self.net.layout) == expected).then_some(()));
     }
 
     /// A ban keeps her blocks from the only honest node, which finds a block after she has compared the branches.
@@ -214,6 +215,29 @@ fn controls_take_effect_after_an_interrupted_pause() {
     let screen = lesson.last_screen();
     assert_says(&screen, &["Bob keeps the payment, which has 1 confirmation. error: interrupted"]);
     slow.wait_for_limits(&[1.0, 0.25]);
+}
+
+#[test]
+fn a_hanging_node_does_not_stop_the_pause() {
+    let slow = SlowNet::up(&["--nodes", "2", "--no-web"]);
+    let mut lesson = slow.start_race("");
+    slow.wait_for_limits(&[0.5, 0.5]);
+
+    let pid = slow.net.report["nodes"][1]["pid"].as_i64().and_then(|pid| Pid::from_raw(pid.try_into().ok()?));
+    let send = |signal| kill_process(pid.expect("it runs"), signal).expect("sent");
+    send(Signal::STOP);
+    slow.node_mines(0, 1);
+
+    let both = [slow.net.client(0), attackers_node(&slow.net.layout)];
+    until("both sides pause", || both.iter().all(|node| limit(node) == 0.0).then_some(()));
+
+    send(Signal::CONT);
+    slow.wait_for_limits(&[0.0, 0.0]);
+    lesson.answer("Bob ships");
+    slow.wait_for_limits(&[0.5, 0.5]);
+
+    lesson.signal(End::Ask);
+    lesson.last_screen();
 }
 
 #[test]
