@@ -62,6 +62,12 @@ fn views_name_the_owners_of_change_and_rewards() {
     let coinbase = &user.json("show 1")["transactions"][0]["txid"];
     assert_eq!(rewards.map(|entry| &entry["txid"]).collect::<Vec<_>>(), [coinbase]);
     user.sees("wallet -w carol history", &["(reward)"]);
+
+    let list = user.directory.join("testnet-data/carol.wallet.addresses");
+    assert!(list.exists());
+    std::fs::write(user.directory.join("secret"), "correct horse battery staple").unwrap();
+    user.sees("wallet -w carol passphrase --new-passphrase-file secret", &[]);
+    assert!(!list.exists(), "a passphrase hides the addresses");
 }
 
 fn spend_a_day(user: &User) {

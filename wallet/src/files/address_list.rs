@@ -1,6 +1,7 @@
 //! Writes the [list of addresses](tally_process::testnet::address_list) of a person of the local testnet.
 
 use std::path::Path;
+use std::{fs, io};
 
 use tally_process::files::beside;
 use tally_process::testnet::address_list::{self, ENDING, HEADING, MAX_LOCKS};
@@ -28,4 +29,10 @@ pub(crate) fn update(wallet: &Path, mut addresses: Addresses, rows: Rows) -> Res
 
     check_place(&file, "the list of this wallet's addresses", |file| skip_mark(file, HEADING.as_bytes()))?;
     write_quickly(&file, &[address_list::to_text(&locks.collect::<Vec<_>>()).as_bytes()])
+}
+
+/// Removes the list, but no other file of that name.
+pub(crate) fn remove(wallet: &Path) -> io::Result<()> {
+    let file = beside(wallet, ENDING);
+    if address_list::read(&file).is_some() { fs::remove_file(file) } else { Ok(()) }
 }

@@ -184,8 +184,12 @@ impl Wallet {
         let received = self.received_in(&old.transaction);
         let conflict = Conflict { loser: &old.transaction, winner, was_confirmed: false };
         let outcome = conflict.outcome_for_payer(|lock| !self.addresses.contains(lock));
+
+        // A payment without change takes its higher fee from the amount.
+        let spends = |coin| winner.inputs.iter().any(|input| input.outpoint == coin);
+        let has_all_coins = old.transaction.inputs.iter().all(|input| spends(input.outpoint));
         let pays_only_us = winner.outputs.iter().all(|output| self.addresses.contains(&output.lock));
-        if outcome == Outcome::Replaced || pays_only_us || self.received_in(winner) >= received {
+        if outcome == Outcome::Replaced || (has_all_coins && pays_only_us) || self.received_in(winner) >= received {
             return;
         }
 

@@ -15,6 +15,7 @@ use tally_process::tally::{examples_in, typed};
 use zeroize::Zeroizing;
 
 use super::{Printed, addresses};
+use crate::files::address_list;
 use crate::files::wallet_file::{FileError, KdfParams, Mark, Protection, WalletFile};
 use crate::keys::words::{earlier_extensions, without_margins};
 use crate::keys::{Account, AccountKey, Addresses, Backup, CoinType, KeySource, KeysError, Words};
@@ -371,6 +372,12 @@ pub(super) fn change_passphrase(context: &Context, options: &PassphraseArgs) -> 
         },
     };
     wallet.file.protect(protection)?;
+    if !options.remove
+        && let Err(error) = address_list::remove(&wallet.file.path)
+    {
+        context.notices.warning(format_args!("cannot remove the unencrypted list of this wallet's addresses: {error}"));
+    }
+
     let file = wallet.file.path.display();
     let text = match options.remove {
         true => format!("{file} is no longer encrypted: anybody who can read it can take the money."),
