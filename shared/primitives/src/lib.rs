@@ -65,11 +65,11 @@
 //! | [`filter_commitment`] | what a coinbase says about the filters below it |
 //! | [`address`] | bech32m addresses |
 //! | [`names`] | names that somebody has given to addresses |
-//! | [`owners`] | who pays whom, as far as the owners of the locks are known |
 //! | [`deployment`] | changes of the rules, and how a network decides about them |
 //! | [`params`] | networks and network files |
 //! | [`twins`] | networks that are taken for each other |
 //! | [`flow`] | what a picture of a transaction says: which output is change, which coins are drawn |
+//! | [`owners`] | who pays whom, as far as the owners of the locks are known |
 //! | [`conflict`] | whether a transaction was replaced, cancelled or double-spent |
 
 #![warn(missing_docs)]
