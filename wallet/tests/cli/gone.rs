@@ -1,6 +1,8 @@
 //! Payments that disappeared after they were reported: the owner is told once, and the history keeps them.
 
 use serde_json::{Value, json};
+use tally_primitives::encode::decode_hex;
+use tally_primitives::transaction::MAX_ENCODED_SIZE;
 
 use super::run::{Home, Outcome, two_wallets};
 
@@ -223,6 +225,19 @@ fn a_recipient_sees_an_unconfirmed_payment_lost() {
     assert_eq!(history.stderr, "", "once is enough");
     assert_eq!(history.json().as_array().unwrap().len(), 1);
     assert_eq!(entry(&home, "bob", &bumped)["ended"], json!({"reason": "lost", "net": 6 * TALLY}));
+}
+
+#[test]
+fn a_replacement_that_keeps_back_a_coin_is_a_loss() {
+    let (home, node, alice, bob) = two_wallets("kept back");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    let small = node.pay(&alice, TALLY, Some(41), false).to_string();
+    let smaller = run(&home, "alice", &["send", &bob, "max", "--coins", &small, "--fee-rate", "50", "--dry-run"]);
+    let everything = txid(&run(&home, "alice", &["send", &bob, "max", "--yes"]));
+    let promised = run(&home, "bob", &["balance"]).json()["pending"].clone();
+
+    node.offer(&decode_hex(smaller.json()["hex"].as_str().unwrap(), MAX_ENCODED_SIZE).unwrap());
+    assert_eq!(entry(&home, "bob", &everything)["ended"], json!({"reason": "lost", "net": promised}));
 }
 
 #[test]
