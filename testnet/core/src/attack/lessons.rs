@@ -12,6 +12,9 @@ const ACCEPTED_RISK: f64 = 0.001;
 /// A result with a lower probability is called lucky or unlucky.
 const UNLIKELY: f64 = 0.2;
 
+/// A measured share that is this close to the planned one counts as the same.
+const SHARE_TOLERANCE: f64 = 0.03;
+
 /// How many confirmations protect Bob against this share of the hash rate. He cannot know the attacker's plans, so he
 /// assumes that she has mined one block in advance, and never gives up.
 pub(super) fn advice(share: f64) -> Said {
@@ -43,6 +46,12 @@ pub(super) fn luck(success: f64, has_won: bool) -> Option<Said> {
     };
     let key = if has_won { "story.lucky" } else { "story.unlucky" };
     Some(Said::new(key, json!({ "often": often })))
+}
+
+/// Says so if the attacker did not have the share that the stated probability assumes.
+pub(super) fn other_share(planned: f64, measured: f64) -> Option<Said> {
+    let values = json!({ "measured": whole((100.0 * measured).round()), "planned": percent(planned) });
+    ((measured - planned).abs() > SHARE_TOLERANCE).then(|| Said::new("story.other-share", values))
 }
 
 /// Rounds to a whole number with at most two significant digits.

@@ -66,6 +66,8 @@ pub struct AttackState {
     pub story: Vec<Said>,
     /// That such an attack succeeds.
     pub probability_by_theory: f64,
+    /// The attacker's share of the hashes that real nodes have computed during the race.
+    pub measured_share: Option<f64>,
     pub verdict: Option<Verdict>,
     /// What the nodes knew at the last look.
     #[serde(skip)]
@@ -150,7 +152,7 @@ pub struct Verdict {
     pub probability_by_theory: f64,
     /// What each side gained or lost. The record of an older version has none.
     pub bill: Option<Bill>,
-    /// How rare this result is, if it was unlikely.
+    /// How rare this result is, if it was unlikely; or that the attacker did not have the planned share.
     #[serde(rename = "luck_said")]
     pub luck: Option<Said>,
     /// How many confirmations the merchant should wait for against such an attacker.
@@ -429,8 +431,12 @@ impl AttackState {
         let finish = self.finish();
         let bill =
             if replaced.is_some() { Bill::of_success(&finish, params) } else { Bill::of_failure(&finish, params) };
+
         // The theory knows no miner who beats her while she publishes.
         let is_in_theory = replaced.is_some() || gave_up;
+        let luck = lessons::luck(self.probability_by_theory, replaced.is_some()).filter(|_| is_in_theory);
+        let other_share = self.measured_share.and_then(|measured| lessons::other_share(self.terms.share, measured));
+
         let verdict = Verdict {
             double_spent: replaced.is_some(),
             confirmations_seen: self.confirmations_seen,
@@ -440,7 +446,7 @@ impl AttackState {
             seconds,
             probability_by_theory: self.probability_by_theory,
             bill: Some(bill),
-            luck: lessons::luck(self.probability_by_theory, replaced.is_some()).filter(|_| is_in_theory),
+            luck: other_share.or(luck),
             advice: Some(lessons::advice(self.terms.share)),
         };
         self.verdict = Some(verdict.clone());

@@ -6,7 +6,7 @@ use tally_primitives::units::{Amount, Height};
 
 use super::bill::Bill;
 use super::formula::{probability, terms};
-use super::lessons::{advice, luck};
+use super::lessons::{advice, luck, other_share};
 use super::{AttackState, Chains, Coins, Phase, PrivateBlock, Step, Terms};
 
 const FORK: u32 = 10;
@@ -93,6 +93,12 @@ fn bob_learns_how_long_to_wait() {
     assert_eq!(advice(0.499).to_string(), "So close to one half, even 100000 confirmations are not safe.");
     assert_eq!(advice(0.5).to_string(), "Against one half, no number of confirmations is safe.");
     assert_eq!(advice(0.51).to_string(), "Against a majority, no number of confirmations is safe.");
+}
+
+#[test]
+fn a_share_close_to_the_plan_is_not_mentioned() {
+    assert_eq!(other_share(0.6, 0.59), None);
+    assert!(other_share(0.9, 0.657).unwrap().to_string().starts_with("Alice computed 66 % of all hashes, not 90 %."));
 }
 
 #[test]

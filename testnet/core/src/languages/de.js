@@ -1096,6 +1096,7 @@ export const de = {
     "story.payment-stays": "Bob behält die Zahlung. Sie hat {n|1 Bestätigung|# Bestätigungen}.",
     "story.payment-gone": "Bobs Zahlung ist weg: Alice hatte ihre Blöcke schon veröffentlicht.",
     "story.payment-unknown": "Bobs Knoten kann nicht sagen, was aus der Zahlung wurde.",
+    "story.other-share": "Alice hat {measured} % aller Hashes berechnet, nicht {planned} %. Ist der Computer überlastet?",
     "story.lucky": "Alice hatte Glück: Das passiert {often}.",
     "story.unlucky": "Alice hatte Pech: Das passiert {often}.",
     "story.once-in": "einmal in {n} Angriffen",

@@ -1096,6 +1096,7 @@ export const en = {
     "story.payment-stays": "Bob keeps the payment, which has {n|1 confirmation|# confirmations}.",
     "story.payment-gone": "Bob's payment is gone: Alice had already published her blocks.",
     "story.payment-unknown": "Bob's node cannot say what became of the payment.",
+    "story.other-share": "Alice computed {measured} % of all hashes, not {planned} %. The computer may be too busy.",
     "story.lucky": "Alice was lucky: this happens {often}.",
     "story.unlucky": "Alice was unlucky: this happens {often}.",
     "story.once-in": "once in {n} attacks",

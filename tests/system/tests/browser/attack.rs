@@ -336,6 +336,8 @@ fn check_words(room: &RoomPage, dropped: &[Value], hers: &[Value]) {
     assert_eq!(texts("#bill .reason")[2], format!("lost {} block rewards", dropped.len()));
 
     let stakes = format!("Alice had 3 times the hardware of all others, and risked {} block rewards.", hers.len());
-    assert_eq!(texts("#bill .remarks"), [stakes]);
+    // On a busy computer, her measured share follows.
+    let remarks = &texts("#bill .remarks")[0];
+    assert!(remarks.starts_with(&stakes), "{remarks}");
     assert_eq!(texts("#bill .advice"), ["Against a majority, no number of confirmations is safe."]);
 }

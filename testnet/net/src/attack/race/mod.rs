@@ -4,6 +4,7 @@
 //! The theory needs a sharp start and a sharp end. So all miners pause while the attacker pays, and again while she
 //! publishes or gives up: see `pause.rs`.
 
+mod hashes;
 mod pause;
 
 use std::cmp::Reverse;
@@ -33,6 +34,7 @@ use crate::files::{Error, Layout, PEOPLE};
 use crate::network::{Programs, Settings, State, Wallet, rules};
 use crate::terminal::Interrupts;
 use crate::testnet::progress::Wait;
+use hashes::HashCounts;
 
 /// A node's miner includes a new transaction within half a second, also while it is paused.
 const TEMPLATE_DELAY: Duration = Duration::from_millis(600);
@@ -90,6 +92,7 @@ pub(super) struct Race<'a, 'r> {
     /// The hash rates at full pace, in H/s.
     honest_rate: f64,
     attacker_rate: f64,
+    hashes_at_start: Option<HashCounts>,
     is_racing: bool,
     /// Whether the honest miners have followed the pause. The attacker's miner works exactly when they do.
     are_miners_paused: bool,
@@ -157,6 +160,7 @@ impl<'a, 'r> Race<'a, 'r> {
             attacker,
             honest_rate,
             attacker_rate,
+            hashes_at_start: None,
             is_racing: false,
             are_miners_paused: false,
             honest_tip: None,
@@ -254,6 +258,7 @@ impl<'a, 'r> Race<'a, 'r> {
         self.state_mut().start_at(fork.height, fork.hash);
         self.state_mut().paid(&payments.to_merchant.transaction, &payments.to_attacker.transaction);
 
+        self.hashes_at_start = HashCounts::read(&self.attacker.node, &self.honest);
         self.is_racing = true;
         self.show()?;
 
@@ -338,6 +343,8 @@ impl<'a, 'r> Race<'a, 'r> {
         let seconds = self.paid_at.elapsed().as_secs_f64();
         self.is_racing = false;
         self.update_attackers_miner()?;
+        self.state_mut().measured_share = self.measure_share();
+
         self.wait_for_last_blocks()?;
         self.poll_tips()?;
 
@@ -443,6 +450,11 @@ impl Race<'_, '_> {
             chains.add_honest_tip(tip.height, tip.work);
         }
         Ok(tip)
+    }
+
+    fn measure_share(&self) -> Option<f64> {
+        let hashes = HashCounts::read(&self.attacker.node, &self.honest)?;
+        hashes.attackers_share_since(self.hashes_at_start.as_ref()?, self.honest_rate + self.attacker_rate)
     }
 
     fn sync_merchants_wallet(&self) -> Result<(), Error> {

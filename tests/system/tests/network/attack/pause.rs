@@ -185,6 +185,41 @@ fn a_loss_has_the_figures_of_both_nodes() {
 }
 
 #[test]
+fn a_slow_miner_is_not_called_unlucky() {
+    let slow = SlowNet::up(&["--nodes", "1", "--no-web"]);
+    let hashes = |node: &Client| node.mining_info().expect("an answer").miner.expect("a miner").hashes;
+    let mut lesson = Lesson::start(slow.dir.path(), "--dir . --share 90% --confirmations 1 --give-up 5");
+    lesson.sees("Enter: Alice pays");
+
+    let honest = slow.net.client(0);
+    let before = hashes(&honest);
+    lesson.answer("Alice pays");
+    lesson.sees("sees 0 of 1");
+    slow.node_mines(0, 1);
+    lesson.answer("Bob ships");
+    lesson.sees("so he ships");
+
+    // She computes about half of the hashes, as on a computer that is too busy for more.
+    let attacker = attackers_node(&slow.net.layout);
+    until("she mines again", || (limit(&attacker) > 0.0).then_some(()));
+    let limit_both = |rate| [&honest, &attacker].map(|node| node.set_mining_limit(Some(rate)).expect("limited"));
+    limit_both(1_000.0);
+    until("there is enough to measure", || (hashes(&honest) > before + 1_000).then_some(()));
+    limit_both(0.0);
+
+    slow.node_mines(0, 6);
+    lesson.sees("Enter: end");
+    let percent = 100.0 * hashes(&attacker) as f64 / (hashes(&attacker) + hashes(&honest) - before) as f64;
+    lesson.answer("end");
+
+    let screen = lesson.last_screen();
+    assert!(!screen.contains("unlucky"), "{screen}");
+    let told = &record(&slow.net.layout)["verdict"]["luck_said"]["values"]["measured"];
+    assert!((told.as_f64().expect("a number") - percent).abs() < 1.0, "{told} is not {percent}");
+    assert_says(&screen, &[format!("Alice computed {told} % of all hashes, not 90 %.")]);
+}
+
+#[test]
 fn a_killed_attack_leaves_the_speeds_unchanged() {
     let slow = SlowNet::up(&["--nodes", "2", "--no-web"]);
     // Without a control room, this is the way to change a speed.
