@@ -21,15 +21,19 @@ impl HashCounts {
         Some(HashCounts { attacker: count(attacker)?, honest })
     }
 
-    /// `None` after a short race, or if a restart has lowered a count. `planned_rate` is that of both sides, in H/s.
-    pub(super) fn attackers_share_since(&self, start: &HashCounts, planned_rate: f64) -> Option<f64> {
+    /// `None` after a short race, or if a restart has lowered a count. The honest side's hashes give the length of the
+    /// race without its pauses. `honest_rate` is in H/s.
+    pub(super) fn attackers_share_since(&self, start: &HashCounts, honest_rate: f64) -> Option<f64> {
         let hers = self.attacker.checked_sub(start.attacker)? as f64;
 
-        let mut all = hers;
+        let mut theirs = 0.0;
         for (end, start) in self.honest.iter().zip(&start.honest) {
-            all += end.checked_sub(*start)? as f64;
+            theirs += end.checked_sub(*start)? as f64;
         }
 
-        (all >= MIN_HASHES.max(MIN_SECONDS * planned_rate)).then(|| hers / all)
+        (theirs >= MIN_HASHES.max(MIN_SECONDS * honest_rate)).then(|| hers / (hers + theirs))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -454,7 +454,7 @@ impl Race<'_, '_> {
 
     fn measure_share(&self) -> Option<f64> {
         let hashes = HashCounts::read(&self.attacker.node, &self.honest)?;
-        hashes.attackers_share_since(self.hashes_at_start.as_ref()?, self.honest_rate + self.attacker_rate)
+        hashes.attackers_share_since(self.hashes_at_start.as_ref()?, self.honest_rate)
     }
 
     fn sync_merchants_wallet(&self) -> Result<(), Error> {
