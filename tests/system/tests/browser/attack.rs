@@ -336,8 +336,12 @@ fn check_words(room: &RoomPage, dropped: &[Value], hers: &[Value]) {
     assert_eq!(texts("#bill .reason")[2], format!("lost {} block rewards", dropped.len()));
 
     let stakes = format!("Alice had 3 times the hardware of all others, and risked {} block rewards.", hers.len());
-    // On a busy computer, her measured share follows.
-    let remarks = &texts("#bill .remarks")[0];
-    assert!(remarks.starts_with(&stakes), "{remarks}");
+    let remarks = match written(room)["verdict"]["luck_said"]["values"]["measured"].as_u64() {
+        Some(share) => {
+            format!("{stakes} Alice computed {share} % of all hashes, not 75 %. The computer may be too busy.")
+        }
+        None => stakes,
+    };
+    assert_eq!(texts("#bill .remarks"), [remarks]);
     assert_eq!(texts("#bill .advice"), ["Against a majority, no number of confirmations is safe."]);
 }
