@@ -69,7 +69,7 @@
 //! | [`params`] | networks and network files |
 //! | [`twins`] | networks that are taken for each other |
 //! | [`flow`] | what a picture of a transaction says: which output is change, which coins are drawn |
-//! | [`owners`] | who pays whom, as far as the owners of the locks are known |
+//! | [`owners`] | the names of payers and recipients, where they are known |
 //! | [`conflict`] | whether a transaction was replaced, cancelled or double-spent |
 
 #![warn(missing_docs)]
