@@ -76,7 +76,7 @@ impl Mempool {
         // One that waits for its parents says nothing about fees, nor does one that comes while the node is syncing.
         let is_telling = !chain.is_syncing() && self.pool.parents_of(&entry.transaction).is_empty();
         entry.followed = is_telling.then(|| chain.tip().height);
-        self.admit(entry, replaces, now)
+        self.admit(Admission { entry, replaces }, &arrival)
     }
 
     /// Accepts a transaction that was here before a restart, with its old time and height. Its fee rate is not checked
@@ -92,11 +92,12 @@ impl Mempool {
         }
         let arrival = Arrival::returned(chain, now);
         let arrival = Arrival { time: kept.time.min(arrival.time), followed: kept.followed, ..arrival };
-        let Admission { entry, replaces } = self.examine(kept.transaction, chain, &arrival)?;
-        self.admit(entry, replaces, now)
+        self.admit(self.examine(kept.transaction, chain, &arrival)?, &arrival)
     }
 
-    fn admit(&mut self, entry: Entry, replaces: BTreeSet<u64>, now: Timestamp) -> Result<Accepted, MempoolError> {
+    fn admit(&mut self, admission: Admission, arrival: &Arrival) -> Result<Accepted, MempoolError> {
+        let Admission { entry, replaces } = admission;
+        let now = arrival.now;
         let (txid, wtxid, fee, size) = (entry.txid, entry.wtxid, entry.fee, entry.size);
         let (transaction, rate, followed) = (entry.transaction.clone(), entry.rate(), entry.followed);
         let replaced = if replaces.is_empty() { Vec::new() } else { self.pool.remove_all(replaces) };
@@ -107,6 +108,10 @@ impl Mempool {
             self.restore(replaced.into_iter().chain(evicted).filter(|entry| entry.txid != txid));
             self.removed.insert(wtxid, transaction);
             return Err(MempoolError::Full { min_fee_rate: self.min_fee_rate(now) });
+        }
+
+        if arrival.origin != Origin::Returned {
+            self.note_arrival(&txid, &replaced);
         }
         self.note_displaced(&replaced);
         self.note_displaced(&evicted);
@@ -150,14 +155,21 @@ impl Mempool {
             if let Some(conflict) = trial.pool.txids(rivals).into_iter().find(|txid| listed.contains(txid)) {
                 return Err(MempoolError::ConflictInList { conflict });
             }
-            let admission = trial.examine(Arc::clone(transaction), chain, &Arrival::new(chain, now))?;
+            let arrival = Arrival::new(chain, now);
+            let admission = trial.examine(Arc::clone(transaction), chain, &arrival)?;
             let accepted = trial.result_of(&admission);
             if counts(&accepted) {
-                listed.insert(trial.admit(admission.entry, admission.replaces, now)?.txid);
+                listed.insert(trial.admit(admission, &arrival)?.txid);
             }
             Ok(accepted)
         };
         transactions.iter().map(check).collect()
+    }
+
+    pub(super) fn note_arrival(&mut self, txid: &Txid, replaced: &[Entry]) {
+        if let Some(entry) = self.pool.get(txid) {
+            self.inflow.add(entry, replaced);
+        }
     }
 
     /// These were replaced or evicted. Other miners may still have them in their blocks.

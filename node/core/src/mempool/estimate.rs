@@ -1,4 +1,5 @@
-//! Fee estimation: which fee rate was enough lately to be confirmed within a number of blocks?
+//! The record of past blocks: which fee rate was enough lately to be confirmed within a number of blocks? The
+//! [forecast](super::forecast) needs it after a start. The record cannot tell whether a lower rate would have been enough.
 //!
 //! Fee rates are sorted into buckets, each a fifth higher than the one below. For every bucket the record says how many
 //! transactions were confirmed within 1, 2, … blocks. Old blocks count less and less. The estimate is the lowest rate

@@ -37,8 +37,10 @@ impl Mempool {
         let changes = chain.changes_since(&self.tip);
         self.tip = chain.tip().hash;
         let is_reorg = !changes.disconnected.is_empty();
+        let best_height = chain.index().get(chain.index().best_header()).height;
         let (mut removed, mut confirmed) = (Vec::new(), BTreeSet::new());
         for position in &changes.connected {
+            self.inflow.note_block(position.height < best_height && !chain.has_given_up());
             if self.pool.is_empty() && !is_reorg {
                 // This saves time in the initial sync: no transaction waits, so the block need not be read.
                 self.estimator.block(position.height, []);

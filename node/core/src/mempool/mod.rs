@@ -13,12 +13,14 @@
 //!
 //! Transactions that spend each other's outputs form a *cluster*. Each cluster is kept in the order in which a miner
 //! earns most, split into *chunks* that are best mined together. The best chunks are mined first, and the worst are
-//! evicted first. [`queue`] cuts that order into the next blocks.
+//! evicted first. [`queue`] cuts that order into the next blocks, and [`forecast`] advises a fee rate.
 
 pub mod accept;
 pub(crate) mod cluster;
 pub mod estimate;
 mod follow;
+pub mod forecast;
+mod inflow;
 pub mod package;
 pub mod pool;
 pub mod queue;
@@ -35,6 +37,7 @@ use tally_rpc::events::RemovalReason;
 
 use crate::chain::TipChange;
 use crate::mempool::estimate::{Estimator, SavedEstimates};
+use crate::mempool::inflow::Inflow;
 use crate::mempool::pool::Pool;
 use crate::mempool::replace::RemovedTransactions;
 
@@ -80,6 +83,7 @@ pub struct Mempool {
     pool: Pool,
     floor: FeeFloor,
     estimator: Estimator,
+    inflow: Inflow,
     removed: RemovedTransactions,
     /// The chain's tip for which everything here is valid.
     tip: BlockHash,
@@ -101,6 +105,7 @@ impl Mempool {
             pool: Pool::default(),
             floor: FeeFloor::default(),
             estimator: Estimator::default(),
+            inflow: Inflow::new(),
             removed: RemovedTransactions::default(),
             tip,
             block_cap: None,
@@ -131,7 +136,8 @@ impl Mempool {
         self.pool.is_empty() && !self.floor_moves()
     }
 
-    /// The lowest fee rate with which transactions were confirmed in time; `None` if there are too few to tell.
+    /// The lowest fee rate with which transactions were confirmed in time; `None` if there are too few to tell. A
+    /// wallet should pay [`Mempool::advised_rate`] instead.
     pub fn estimate(&self, blocks: u32) -> Option<FeeRate> {
         self.estimator.estimate(blocks).map(|rate| rate.max(self.policy.min_fee_rate))
     }

@@ -68,6 +68,10 @@ impl Mempool {
 
         match self.add_child(package, fee, &mut displaced, chain, now) {
             Ok(child) => {
+                // The list has what the parent has replaced, then what the child has, and then the evicted.
+                let (by_parent, rest) = displaced.split_at(parent.replaced.len());
+                self.note_arrival(&parent.txid, by_parent);
+                self.note_arrival(&child.txid, &rest[..child.replaced.len()]);
                 self.note_displaced(&displaced);
                 Ok(AcceptedPackage { parent, child })
             }

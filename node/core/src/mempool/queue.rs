@@ -25,9 +25,6 @@ const NEARLY_FULL_PERCENT: usize = 80;
 /// An emptier one ends after this many, so that a mempool of large transactions is not searched for each block.
 const MAX_LEFT_OUT: usize = 100;
 
-/// By how much the advised fee rate is above the median, in notches per 1,000 bytes.
-const ABOVE_MEDIAN: u64 = 100;
-
 /// A block of the queue. It has at least one transaction.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -124,18 +121,5 @@ impl Mempool {
             }
         }
         block
-    }
-
-    /// The fee rate to offer for a confirmation within this many blocks; `None` if nothing suggests one.
-    ///
-    /// [`Mempool::estimate`] knows only past blocks, so it is too low when a rush begins. While the next block is full,
-    /// the advice is therefore above that block's median rate. At the same rate, earlier transactions would go first.
-    pub fn advised_rate(&self, blocks: u32) -> Option<FeeRate> {
-        let is_full = self.bytes() > self.block_room();
-        let next_block = if is_full { self.queue().next() } else { None };
-        let median = next_block.map(|block| block.median_rate().to_notches_per_kilobyte());
-        let above_median = median.map(|rate| FeeRate::from_notches_per_kilobyte(rate.saturating_add(ABOVE_MEDIAN)));
-
-        self.estimate(blocks).max(above_median)
     }
 }

@@ -1,6 +1,7 @@
 //! Scenarios, tables and properties of the mempool and of block templates.
 
 mod conflicts;
+mod forecast;
 mod limits;
 mod packages;
 mod properties;

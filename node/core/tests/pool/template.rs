@@ -8,7 +8,7 @@ use tally_node_core::mempool::queue::QueuedBlock;
 use tally_node_core::mining::TemplateCache;
 use tally_node_core::testing::{allocations, lock_of, mine_template, now, outputs_of, pay_on, rich_key, split};
 use tally_primitives::block::MAX_BLOCK_SIZE;
-use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
+use tally_primitives::units::{Amount, Height, Timestamp};
 
 use super::Bench;
 
@@ -200,17 +200,4 @@ fn a_large_payment_waits_until_it_pays_most() {
     let queue: Vec<Vec<u64>> = bench.pool.queue().map(fees_of).collect();
     assert_eq!(queue, [vec![9_000, 1_200, 1_100], vec![40_000], vec![2_000, 1_000]]);
     assert_eq!(bench.template().fees(), Amount::from_notches(9_000 + 1_200 + 1_100));
-}
-
-#[test]
-fn a_full_next_block_raises_the_advised_rate() {
-    let mut bench = bench();
-    let size = send_payments(&mut bench, &[1_000, 5_000, 2_000, 4_000, 3_000]);
-    assert_eq!(bench.pool.advised_rate(6), None, "everything fits into the next block");
-
-    bench.pool.set_block_cap(Some(3 * size));
-
-    let median = FeeRate::of(Amount::from_notches(4_000), size).to_notches_per_kilobyte();
-    assert_eq!(bench.pool.advised_rate(6), Some(FeeRate::from_notches_per_kilobyte(median + 100)));
-    assert_eq!(bench.pool.estimate(6), None, "no block has confirmed anything yet");
 }

@@ -29,8 +29,8 @@ pub fn wait_until_loaded(node: &TestNode) {
     wait_for("the mempool is loaded", || node.client.mempool_info().unwrap().loaded.then_some(()));
 }
 
-/// A node whose fee estimator has seen a few payments confirmed in the next block.
-fn experienced(place: &Place) -> (TestNode, Value) {
+/// A node whose fee estimator has seen a few payments confirmed in the next block, at 22.7 notches a byte.
+fn experienced(place: &Place) -> TestNode {
     let node = place.start("node", &[]);
     wait_until_loaded(&node);
     node.generate(1);
@@ -38,9 +38,15 @@ fn experienced(place: &Place) -> (TestNode, Value) {
         send(&node, &payment(coin, 5_000));
         node.generate(1);
     }
-    let estimate = node.call("estimatesmartfee", &[json!(2)]);
-    assert!(estimate["feerate"].as_u64().is_some_and(|rate| rate > 10_000), "{estimate}");
-    (node, estimate)
+    assert_eq!(estimate(&node), 1_000, "blocks have room");
+    node
+}
+
+/// The lower end of the bucket that has those payments.
+const RECORDED_RATE: u64 = 22_161;
+
+fn estimate(node: &TestNode) -> Value {
+    node.call("estimatesmartfee", &[json!(2)])["feerate"].take()
 }
 
 fn flip_a_bit(path: &Path) {
@@ -53,7 +59,7 @@ fn flip_a_bit(path: &Path) {
 #[test]
 fn a_restart_keeps_the_mempool_and_the_estimates() {
     let place = Place::new(&params());
-    let (node, estimate) = experienced(&place);
+    let node = experienced(&place);
     let parent = payment(10, 1_000);
     let child = pay_on(&params(), &outputs_of(&parent)[0], 3_000);
     let sent: BTreeSet<Txid> = [&parent, &child, &payment(11, 2_000)].map(|payment| send(&node, payment)).into();
@@ -66,7 +72,7 @@ fn a_restart_keeps_the_mempool_and_the_estimates() {
     assert_eq!(waiting(&node), sent);
     let again = node.call("getmempoolentry", &[json!(child.txid())]);
     assert_eq!((&again["time"], &again["depends"]), (&time, &json!([parent.txid()])), "it is as old as it was");
-    assert_eq!(node.call("estimatesmartfee", &[json!(2)]), estimate);
+    assert_eq!(estimate(&node), RECORDED_RATE);
     // They are mined together, as without a restart.
     let cluster = node.call("getmempoolcluster", &[json!(child.txid())]);
     assert_eq!(
@@ -75,6 +81,7 @@ fn a_restart_keeps_the_mempool_and_the_estimates() {
     );
     node.generate(1);
     assert!(waiting(&node).is_empty());
+    assert_eq!(estimate(&node), 1_000, "the record answers only until the first block");
     assert_eq!(node.stop(), Some(0));
     let node = place.start("node", &[]);
     wait_until_loaded(&node);
@@ -84,7 +91,7 @@ fn a_restart_keeps_the_mempool_and_the_estimates() {
 #[test]
 fn damaged_files_are_reported_and_ignored() {
     let place = Place::new(&params());
-    let (node, _) = experienced(&place);
+    let node = experienced(&place);
     send(&node, &payment(10, 1_000));
     let directory = node.data_dir.clone();
     assert_eq!(node.stop(), Some(0));
@@ -107,7 +114,7 @@ fn damaged_files_are_reported_and_ignored() {
 #[test]
 fn a_killed_node_has_what_was_saved_last() {
     let place = Place::new(&params());
-    let (node, estimate) = experienced(&place);
+    let node = experienced(&place);
     let saved = send(&node, &payment(10, 1_000));
     let confirmed = payment(11, 9_000);
     let path = node.data_dir.join("mempool.dat");
@@ -119,7 +126,7 @@ fn a_killed_node_has_what_was_saved_last() {
     let node = place.start("node", &[]);
     wait_until_loaded(&node);
     assert_eq!(waiting(&node), BTreeSet::from([saved]));
-    assert_eq!(node.call("estimatesmartfee", &[json!(2)]), estimate);
+    assert_eq!(estimate(&node), RECORDED_RATE);
 
     // Transactions confirmed in the meantime do not return.
     send(&node, &confirmed);

@@ -1,0 +1,165 @@
+//! The fee rate that confirms a transaction within a number of blocks.
+//!
+//! Miners first take everything that pays more: what waits in the mempool (the *queue*), and what arrives in the
+//! meantime (the *inflow*). The forecast expects the inflow of the last few blocks to go on. It advises the lowest rate
+//! at which both together leave room in time.
+//!
+//! Just after a start the node has seen no inflow, and may lack the queue. Only then does the
+//! [record of past blocks](super::estimate) decide.
+
+use std::cmp::Reverse;
+
+use tally_primitives::units::FeeRate;
+
+use crate::mempool::Mempool;
+use crate::mempool::estimate::MAX_TARGET_BLOCKS;
+use crate::mempool::inflow::Arrived;
+
+/// The size of a payment with one input, one recipient and change.
+pub const USUAL_SIZE: usize = 260;
+
+/// No transaction fits into this many bytes, and a full block leaves about as many unused.
+const UNUSED_BYTES: usize = 127;
+
+/// The advice is this far above the rate to beat, in notches per 1,000 bytes. At the same rate, earlier transactions
+/// would go first.
+const STEP: u64 = 100;
+
+/// The inflow varies, so the forecast expects more than the average.
+const EXPECTED_INFLOW_PERCENT: u64 = 125;
+
+/// The inflow is averaged over at least this many blocks, so that a single burst is not taken for a trend. After a
+/// start, it is unknown until this many blocks have come, or enough transactions to fill them.
+const MIN_OBSERVED_BLOCKS: u64 = 3;
+
+/// The fee rates for one target.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Forecast {
+    blocks: u32,
+    /// The bytes of transactions in a block.
+    room: usize,
+    waiting_bytes: usize,
+    /// The highest rate first. Each level includes those before it.
+    levels: Vec<Level>,
+    /// The time in which the inflow has arrived. The current interval counts as half over.
+    observed_half_blocks: u64,
+    /// The advice if blocks have room.
+    floor: Option<FeeRate>,
+    minimum: FeeRate,
+}
+
+/// The bytes that compete at a fee rate.
+#[derive(Debug, Clone, Copy)]
+struct Level {
+    rate: FeeRate,
+    queued: u64,
+    arrived: u64,
+}
+
+impl Forecast {
+    /// The fee rate to offer for `size` bytes that must be in one block. `None` if blocks have room, and the node has
+    /// seen too few confirmations to say that its minimum is enough.
+    pub fn rate_for(&self, size: usize) -> Option<FeeRate> {
+        if self.waiting_bytes.saturating_add(size) <= self.room {
+            return self.floor;
+        }
+
+        // Room and inflow both grow linearly with time, so the first block or the last one is the cheapest.
+        let to_beat = self.rate_to_beat(1, size).min(self.rate_to_beat(self.blocks, size));
+
+        let above = to_beat.map(|rate| rate.to_notches_per_kilobyte().saturating_add(STEP));
+        above.map(|rate| FeeRate::from_notches_per_kilobyte(rate).max(self.minimum)).max(self.floor)
+    }
+
+    /// The highest rate whose transactions leave no room for `size` bytes in the block with this number, from 1.
+    fn rate_to_beat(&self, block: u32, size: usize) -> Option<FeeRate> {
+        let earlier_blocks = u64::from(block - 1);
+        let room_before = earlier_blocks * (self.room - UNUSED_BYTES) as u64;
+        // The best transaction always gets in, however large.
+        let room_beside = self.room.saturating_sub(size).max(UNUSED_BYTES) as u64;
+
+        let leaves_room = |level: &Level| {
+            let ahead = level.queued + self.expected_inflow(level, 2 * earlier_blocks + 1);
+            // Gaps in several blocks do not add up. A large transaction must fit beside the inflow of one block, which
+            // is often a payment below the average.
+            let has_gap = block == 1 || self.expected_inflow(level, 2) <= room_beside + USUAL_SIZE as u64;
+            ahead <= room_before + room_beside && has_gap
+        };
+        self.levels.get(self.levels.partition_point(leaves_room)).map(|level| level.rate)
+    }
+
+    fn expected_inflow(&self, level: &Level, half_blocks: u64) -> u64 {
+        (level.arrived * half_blocks * EXPECTED_INFLOW_PERCENT).div_ceil(100 * self.observed_half_blocks)
+    }
+}
+
+impl Mempool {
+    /// [`Forecast::rate_for`] a payment of the usual size.
+    pub fn advised_rate(&self, blocks: u32) -> Option<FeeRate> {
+        self.forecast(blocks).rate_for(USUAL_SIZE)
+    }
+
+    /// The fee rates for a confirmation within this many blocks. A longer target never costs more.
+    pub fn forecast(&self, target: u32) -> Forecast {
+        let target = target.clamp(1, MAX_TARGET_BLOCKS);
+        let room = self.block_room().max(USUAL_SIZE);
+
+        let intervals = self.busy_intervals(room);
+        let observed_half_blocks = (2 * intervals.len() as u64).saturating_sub(1).max(2 * MIN_OBSERVED_BLOCKS);
+
+        // Without the inflow, later blocks would look emptier than they will be.
+        let arrived: u64 = intervals.iter().flatten().map(|level| level.arrived).sum();
+        let blocks_known = u64::from(self.inflow.blocks_seen()).max(arrived / room as u64);
+        let blocks = if blocks_known < MIN_OBSERVED_BLOCKS { 1 } else { target };
+
+        let mut levels = self.queued_levels(room, blocks);
+        levels.extend(intervals.into_iter().flatten());
+        levels.sort_by_key(|level| Reverse(level.rate));
+        for index in 1..levels.len() {
+            levels[index].queued += levels[index - 1].queued;
+            levels[index].arrived += levels[index - 1].arrived;
+        }
+
+        let minimum = self.policy.min_fee_rate;
+        let floor = match self.inflow.blocks_seen() {
+            0 => self.recorded_rate(target),
+            _ => self.estimate(MAX_TARGET_BLOCKS).and(Some(minimum)),
+        };
+        Forecast { blocks, room, waiting_bytes: self.bytes(), levels, observed_half_blocks, floor, minimum }
+    }
+
+    /// The best chunks, until they overfill this many blocks. A chunk that is larger than a block takes only one.
+    fn queued_levels(&self, room: usize, blocks: u32) -> Vec<Level> {
+        let mut levels = Vec::new();
+        let mut bytes = 0;
+
+        for chunk in &self.chunks {
+            let queued = u64::from(chunk.size).min(room as u64);
+            levels.push(Level { rate: chunk.rate(), queued, arrived: 0 });
+
+            bytes += queued;
+            if bytes > u64::from(blocks) * room as u64 {
+                break;
+            }
+        }
+        levels
+    }
+
+    /// The inflow since it first filled half a block: the quiet blocks before a rush say nothing about it. One sender's
+    /// large transaction is not a trend either, so it counts as at most a quarter of a block.
+    fn busy_intervals(&self, room: usize) -> Vec<Vec<Level>> {
+        let level = |it: Arrived| Level { rate: it.rate, queued: 0, arrived: it.size.min(room / 4) as u64 };
+        let mut intervals: Vec<Vec<Level>> = self.inflow.intervals().map(|all| all.map(level).collect()).collect();
+
+        let is_busy = |levels: &Vec<Level>| 2 * levels.iter().map(|level| level.arrived).sum::<u64>() >= room as u64;
+        let first_busy = intervals.iter().position(is_busy).unwrap_or(0);
+        intervals.split_off(first_busy)
+    }
+
+    /// The record's lowest rate for this target or a shorter one, or else that for the nearest longer one.
+    fn recorded_rate(&self, target: u32) -> Option<FeeRate> {
+        let in_time = (1..=target).filter_map(|blocks| self.estimate(blocks)).min();
+        in_time.or_else(|| (target..=MAX_TARGET_BLOCKS).find_map(|blocks| self.estimate(blocks)))
+    }
+}

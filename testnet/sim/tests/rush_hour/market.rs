@@ -1,0 +1,164 @@
+//! A real chain, mempool and template with small blocks, and people who pay.
+
+use std::cmp::Reverse;
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use tally_node_core::mempool::{Mempool, RelayPolicy};
+use tally_node_core::mining::BlockTemplate;
+use tally_node_core::testing::{self, TestChain, allocations, lock_of, mine_template, now, outputs_of, rich_key};
+use tally_primitives::block::Block;
+use tally_primitives::flow::CROWD_MEMO;
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::random::Random;
+use tally_primitives::transaction::{OutPoint, Output, Transaction};
+use tally_primitives::units::{Amount, FeeRate, Height};
+use tally_testnet_core::crowd::{self, Crowd, CrowdCoin};
+
+pub const MINIMUM: FeeRate = FeeRate::from_notches_per_byte(1);
+
+/// The wallet's default: a confirmation within this many blocks.
+pub const DEFAULT_TARGET: u32 = 6;
+
+/// One input, one recipient and change.
+pub const USUAL_SIZE: usize = 260;
+
+const QUIET_BLOCKS: u32 = 6;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Demand {
+    Crowd,
+    /// The crowd, and in every tenth block six payments at 1,000 notches a byte.
+    RichSender,
+    /// Up to four payments for each block, and in every tenth block ten at 100 notches a byte.
+    Bursts,
+}
+
+pub struct Market {
+    pub chain: TestChain,
+    pub mempool: Mempool,
+    pub crowd: Crowd,
+    pub random: Random,
+    /// Confirmed, and not spent in the mempool.
+    crowd_coins: Vec<CrowdCoin>,
+    /// The same, of everybody else.
+    coins: VecDeque<(OutPoint, Output)>,
+}
+
+impl Market {
+    /// A market after some quiet blocks, with up to two payments each.
+    pub fn new(seed: u64) -> Market {
+        let chain = TestChain::new();
+        let params = chain.chain.params().clone();
+        let mempool = Mempool::new(RelayPolicy::default(), chain.chain.tip().hash);
+        let crowd = Crowd::new(seed, params.genesis_hash(), Height::new(1 + QUIET_BLOCKS));
+
+        let coins = allocations(&params);
+        let budget = Output { value: Amount::from_tally(crowd::BUDGET_TALLY).unwrap(), lock: crowd.lock() };
+        let funding = testing::spend(&params, &rich_key(), &coins[..1], vec![budget]);
+        let split = crowd.split(CrowdCoin { outpoint: funding.outpoint(0), value: budget.value });
+        let for_others = testing::split(&params, &coins[1], 200, 100_000);
+
+        let random = Random::new(!seed);
+        let mut market = Market { chain, mempool, crowd, random, crowd_coins: Vec::new(), coins: VecDeque::new() };
+        market.send_all([funding, split, for_others]);
+        market.mine();
+        market.mempool.set_block_cap(Some(crowd::BLOCK_CAP as usize));
+
+        for _ in 0..QUIET_BLOCKS {
+            for _ in 0..market.random.between(0, 2) {
+                market.pay(MINIMUM);
+            }
+            market.mine();
+        }
+        market
+    }
+
+    pub fn send_all(&mut self, transactions: impl IntoIterator<Item = Transaction>) {
+        for transaction in transactions {
+            self.mempool.accept(Arc::new(transaction), &self.chain.chain, now()).unwrap();
+        }
+    }
+
+    pub fn pay(&mut self, rate: FeeRate) -> Txid {
+        let payment = self.payment(rate);
+        let txid = payment.txid();
+        self.send_all([payment]);
+        txid
+    }
+
+    fn payment(&mut self, rate: FeeRate) -> Transaction {
+        let coin = self.coins.pop_front().unwrap();
+        let price = Output { value: Amount::from_notches(1_000), lock: LockHash::ZERO };
+        let value = coin.1.value.checked_sub(price.value).unwrap().checked_sub(rate.fee_for(USUAL_SIZE)).unwrap();
+        let change = Output { value, lock: lock_of(&rich_key()) };
+
+        let payment = testing::spend(self.chain.chain.params(), &rich_key(), &[coin], vec![price, change]);
+        assert_eq!(payment.encoded_size(), USUAL_SIZE);
+        payment
+    }
+
+    pub fn crowd_waiting(&self) -> usize {
+        self.mempool.entries().filter(|entry| entry.transaction.memo == CROWD_MEMO).count()
+    }
+
+    /// The payments that come before the next block, in a random order. They are not sent yet.
+    pub fn arrivals(&mut self, demand: Demand) -> Vec<Transaction> {
+        let height = self.chain.chain.tip().height;
+        let rates = match (demand, (height.get() - QUIET_BLOCKS - 1) % 10) {
+            (Demand::RichSender, 5) => vec![1_000; 6],
+            (Demand::Bursts, 0) => vec![100; 10],
+            (Demand::Bursts, _) => (0..self.random.between(0, 4)).map(|_| self.random.between(2, 50)).collect(),
+            _ => Vec::new(),
+        };
+
+        let mut payments = match demand {
+            Demand::Bursts => Vec::new(),
+            _ => self.crowd.pay(height, self.crowd_coins.clone(), self.crowd_waiting()),
+        };
+        for rate in rates {
+            let payment = self.payment(FeeRate::from_notches_per_byte(rate));
+            payments.insert(self.random.index(payments.len() + 1), payment);
+        }
+        payments
+    }
+
+    pub fn mine(&mut self) -> Block {
+        let template = BlockTemplate::build(&self.chain.chain, &self.mempool, now());
+        let block = mine_template(&template, LockHash::ZERO, b"");
+        self.chain.offer(&block).unwrap();
+        self.mempool.follow(&self.chain.chain, now()).unwrap();
+
+        let crowds_lock = self.crowd.lock();
+        let others_lock = lock_of(&rich_key());
+        for (outpoint, output) in block.transactions.iter().flat_map(outputs_of) {
+            if output.lock == crowds_lock {
+                self.crowd_coins.push(CrowdCoin { outpoint, value: output.value });
+            } else if output.lock == others_lock {
+                self.coins.push_back((outpoint, output));
+            }
+        }
+        self.crowd_coins.retain(|coin| self.mempool.spender(&coin.outpoint).is_none());
+        self.crowd_coins.retain(|coin| self.chain.coin(&coin.outpoint).is_some());
+        block
+    }
+
+    pub fn advised_rate(&self, target: u32, size: usize) -> FeeRate {
+        self.mempool.forecast(target).rate_for(size).unwrap_or(MINIMUM)
+    }
+
+    /// The lowest rate with which `size` bytes would get into a block that is mined at once, in the place of `own`.
+    pub fn needed_rate(&self, size: usize, own: Option<Txid>) -> FeeRate {
+        let mut others = Vec::from_iter(self.mempool.entries().filter(|entry| Some(entry.txid) != own));
+        others.sort_by_key(|entry| Reverse(entry.rate()));
+
+        let mut bytes = size;
+        for entry in others {
+            bytes += entry.size;
+            if bytes > crowd::BLOCK_CAP as usize {
+                return FeeRate::from_notches_per_kilobyte(entry.rate().to_notches_per_kilobyte() + 1);
+            }
+        }
+        MINIMUM
+    }
+}
