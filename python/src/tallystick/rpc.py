@@ -403,12 +403,20 @@ class SavedMempool(TypedDict):
     filename: str
 
 
+class SizeStep(TypedDict):
+    """The fee rate for transactions of more than `above` bytes."""
+
+    above: int
+    feerate: int
+
+
 class FeeEstimate(TypedDict):
     """The answer to `estimatesmartfee`. Without a fee rate, `errors` says why."""
 
     feerate: NotRequired[int]
     errors: NotRequired[list[str]]
     blocks: int
+    larger: NotRequired[list[SizeStep]]
 
 
 class NetworkInfo(TypedDict):

@@ -26,6 +26,7 @@
 //! | [`rules`] | which rules a transaction or a block obeys, and why it is refused |
 //! | [`chain`] | results about blocks and the coin set |
 //! | [`mempool`] | results about waiting transactions |
+//! | [`outbid`] | why a transaction is not in the next block |
 //! | [`mining`] | results about mining, and the block template |
 //! | [`stratum`] | results about the Stratum server |
 //! | [`network`] | results about peers |
@@ -52,6 +53,7 @@ pub mod methods;
 pub mod mining;
 pub mod network;
 pub mod node_file;
+pub mod outbid;
 pub mod rights;
 pub mod rules;
 pub mod stratum;

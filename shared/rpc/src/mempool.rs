@@ -67,6 +67,18 @@ pub struct MempoolEntry {
     pub bip125_replaceable: bool,
 }
 
+impl MempoolEntry {
+    /// Its own fee rate.
+    pub fn rate(&self) -> FeeRate {
+        FeeRate::of(self.fees.base, usize::try_from(self.vsize).unwrap_or(usize::MAX))
+    }
+
+    /// The fee rate by which miners rank it: that of its chunk.
+    pub fn chunk_rate(&self) -> FeeRate {
+        FeeRate::of(self.fees.chunk, usize::try_from(self.chunksize).unwrap_or(usize::MAX))
+    }
+}
+
 /// Fees of a mempool entry, in notches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EntryFees {
@@ -196,7 +208,7 @@ pub enum RawMempool {
 /// `estimatesmartfee`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FeeEstimate {
-    /// Notches per 1,000 bytes; absent if the node has not seen enough payments.
+    /// Notches per 1,000 bytes; absent if blocks have room and the node has not seen enough payments.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub feerate: Option<FeeRate>,
     /// Why there is no fee rate.
@@ -204,4 +216,41 @@ pub struct FeeEstimate {
     pub errors: Vec<String>,
     /// The number of blocks within which a payment should confirm.
     pub blocks: u32,
+}
+
+/// The whole answer of `estimatesmartfee`. A large transaction may need a higher rate, since it needs a larger gap in a
+/// block.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FeeForecast {
+    /// For a payment with one input and two outputs.
+    #[serde(flatten)]
+    pub usual: FeeEstimate,
+    /// The sizes at which the rate rises, the smallest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub larger: Vec<SizeStep>,
+}
+
+/// A step of a [`FeeForecast`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SizeStep {
+    /// The rate is for more bytes than this. The ancestors that a transaction pays for count too.
+    pub above: u64,
+    /// Notches per 1,000 bytes.
+    pub feerate: FeeRate,
+}
+
+impl FeeForecast {
+    /// A forecast with these fields.
+    pub fn new(usual: FeeEstimate, larger: Vec<SizeStep>) -> FeeForecast {
+        FeeForecast { usual, larger }
+    }
+}
+
+impl SizeStep {
+    /// A step with these fields.
+    pub fn new(above: u64, feerate: FeeRate) -> SizeStep {
+        SizeStep { above, feerate }
+    }
 }

@@ -152,7 +152,7 @@ methods! {
         Operator "verifychain" [optional("checklevel"), optional("nblocks")] "Checks the last `nblocks` blocks of the store again (default 6; 0 means all), at a level from 0 to 4."
     }
     Mempool {
-        Read "estimatesmartfee" [required("conf_target"), optional("estimate_mode")] "The fee rate with which a transaction should confirm within `conf_target` blocks. While the next block is full, it is above that block's median rate."
+        Read "estimatesmartfee" [required("conf_target"), optional("estimate_mode")] "The fee rate with which a transaction should confirm within `conf_target` blocks. `larger` has the rates for larger transactions, if they need more."
         Read "getmempoolcluster" [required("txid")] "The transactions of its cluster (those connected to it as parents or children), in the order of mining."
         Read "getmempoolentry" [required("txid")] "One unconfirmed transaction: fees, size, ancestors and descendants."
         Read "getmempoolinfo" [] "Size of the mempool, its limit and its minimum fee rate."

@@ -5,6 +5,7 @@ mod address;
 pub(crate) mod chain;
 mod check;
 pub(crate) mod fate;
+pub(crate) mod fees;
 pub(crate) mod mining;
 pub(crate) mod network;
 mod package;
@@ -47,11 +48,11 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "verifychain" => chain::verifychain(c, a).await,
         "gettxout" => chain::gettxout(c, a).await,
         "gettxoutsetinfo" => chain::gettxoutsetinfo(c).await,
-        "estimatesmartfee" => transactions::estimatesmartfee(c, a).await,
+        "estimatesmartfee" => fees::estimatesmartfee(c, a).await,
         "getmempoolcluster" => transactions::getmempoolcluster(c, a).await,
         "getmempoolentry" => transactions::getmempoolentry(c, a).await,
         "getmempoolinfo" => transactions::getmempoolinfo(c).await,
-        "getmempoolqueue" => transactions::getmempoolqueue(c).await,
+        "getmempoolqueue" => fees::getmempoolqueue(c).await,
         "getrawmempool" => return transactions::getrawmempool(c, a).await.map(Answer::Mempool),
         "savemempool" => transactions::savemempool(c).await,
         "testmempoolaccept" => transactions::testmempoolaccept(c, a).await,

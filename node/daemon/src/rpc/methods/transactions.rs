@@ -20,8 +20,7 @@ use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{MISC_ERROR, RpcError, VERIFY_ERROR};
 use tally_rpc::jsonrpc;
 use tally_rpc::mempool::{
-    EntryFees, FeeEstimate, MempoolChunk, MempoolCluster, MempoolEntry, MempoolInfo, MempoolQueue, QueuedBlock,
-    QueuedTransaction, RawMempool, SavedMempool,
+    EntryFees, MempoolChunk, MempoolCluster, MempoolEntry, MempoolInfo, RawMempool, SavedMempool,
 };
 use tally_rpc::rules::Refusal;
 use tally_rpc::transaction::{
@@ -178,16 +177,10 @@ pub(super) fn decode_transaction(text: &str) -> Result<Transaction> {
     encode::decode_hex(text, MAX_BLOCK_SIZE).map_err(|error| undecodable("the transaction", error))
 }
 
-const MAX_CONFIRMATION_TARGET: u32 = 1008;
-
 const MAX_LISTED: usize = 25;
 
 /// Number of entries that `getrawmempool` describes in one turn of the node's thread, which takes about 1 ms.
 const DESCRIBED_AT_A_TIME: usize = 500;
-
-/// `getmempoolqueue` ends after this many blocks, or when they have this many bytes.
-const MAX_QUEUED_BLOCKS: usize = 16;
-const MAX_QUEUED_BYTES: usize = 4 * MAX_BLOCK_SIZE;
 
 /// Default maximum fee rate in notches per 1,000 bytes, which protects against typing mistakes.
 const DEFAULT_MAX_FEE_RATE: u64 = 10_000_000;
@@ -213,21 +206,6 @@ pub(super) async fn getmempoolinfo(context: &Context) -> Result<Value> {
         }
     });
     json_of(&info.await?)
-}
-
-pub(super) async fn getmempoolqueue(context: &Context) -> Result<Value> {
-    let queue = context.node.call(|core, _| {
-        let mempool = core.node.mempool();
-        let count = (MAX_QUEUED_BYTES / mempool.block_room()).min(MAX_QUEUED_BLOCKS);
-
-        let blocks = mempool.queue().take(count).map(|block| {
-            let transactions =
-                block.transactions.iter().map(|queued| QueuedTransaction::new(queued.entry.txid, queued.rate));
-            QueuedBlock::new(transactions.collect(), block.bytes as u64)
-        });
-        MempoolQueue::new(mempool.len() as u64, mempool.block_cap().map(|cap| cap as u64), blocks.collect())
-    });
-    json_of(&queue.await?)
 }
 
 pub(super) async fn getrawmempool(context: &Context, arguments: &Arguments) -> Result<RawMempool> {
@@ -272,7 +250,7 @@ fn not_waiting(txid: &Txid) -> RpcError {
     RpcError::not_found(format!("{txid} is not in the mempool"))
 }
 
-fn describe(mempool: &Mempool, entry: &Entry) -> Option<MempoolEntry> {
+pub(super) fn describe(mempool: &Mempool, entry: &Entry) -> Option<MempoolEntry> {
     let Relatives { parents, children, ancestors, descendants, chunk } = mempool.relatives(&entry.txid)?;
     Some(MempoolEntry {
         vsize: entry.size as u64,
@@ -318,25 +296,6 @@ pub(super) async fn getmempoolcluster(context: &Context, arguments: &Arguments) 
 pub(super) async fn savemempool(context: &Context) -> Result<Value> {
     let path = context.keeper.save().await.map_err(|error| RpcError::new(MISC_ERROR, error.to_string()))?;
     json_of(&SavedMempool { filename: path.display().to_string() })
-}
-
-pub(super) async fn estimatesmartfee(context: &Context, arguments: &Arguments) -> Result<Value> {
-    let blocks: u32 = arguments.required("conf_target")?;
-    if blocks == 0 || blocks > MAX_CONFIRMATION_TARGET {
-        let message = format!("conf_target must be from 1 to {MAX_CONFIRMATION_TARGET}, not {blocks}");
-        return Err(RpcError::invalid_parameter(message));
-    }
-    let estimate = context.node.call(move |core, now| {
-        let mempool = core.node.mempool();
-        // A full mempool refuses lower rates, even if they were enough before.
-        mempool.advised_rate(blocks).map(|rate| rate.max(mempool.min_fee_rate(now)))
-    });
-    let feerate = estimate.await?;
-    let errors = match feerate {
-        Some(_) => Vec::new(),
-        None => vec!["not enough transactions for an estimate".to_owned()],
-    };
-    json_of(&FeeEstimate { feerate, errors, blocks })
 }
 
 /// The maximum fee rate; `None` if it is set to 0, which means no limit.

@@ -1,4 +1,4 @@
-//! `/mempool`: the unconfirmed transactions, by fee rate.
+//! `/mempool`: the unconfirmed transactions, in the order of the node's queue.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -20,7 +20,7 @@ use crate::web::parts::{self, MAX_TILES, Page, Piece, Pieces, Result, drawing, s
 /// The lowest fee rates of the histogram's bars, in notches per byte.
 const BARS: [u64; 13] = [0, 1, 2, 3, 5, 10, 20, 30, 50, 100, 200, 500, 1000];
 
-/// Number of transactions in the list. Those with the highest fee rates are shown.
+/// Number of transactions in the list. They are the first of the queue.
 const LISTED: usize = 50;
 
 #[derive(Serialize)]
@@ -36,7 +36,7 @@ pub(super) struct MempoolPage {
     block_room: usize,
     /// Highest fee rates first.
     histogram: Vec<Bar>,
-    /// Highest fee rates first.
+    /// In the order of the queue.
     top: Vec<Row>,
     #[serde(skip)]
     pieces: Pieces,
@@ -60,10 +60,21 @@ struct Row {
     size: usize,
     fee: Amount,
     rate: FeeRate,
+    #[serde(flatten)]
+    rank: Rank,
     time: u32,
     /// `alice → bob`, if one of them has a name.
     #[serde(skip_serializing_if = "Option::is_none")]
     parties: Option<String>,
+}
+
+/// A transaction's place in the queue.
+#[derive(Clone, Copy, Serialize)]
+struct Rank {
+    /// The rate that miners count, with the relatives that are mined together with it.
+    chunk_rate: FeeRate,
+    /// 1 is the next block.
+    queued_block: usize,
 }
 
 pub(super) async fn read(app: &App) -> Result<MempoolPage> {
@@ -74,25 +85,28 @@ pub(super) async fn read(app: &App) -> Result<MempoolPage> {
 
 impl MempoolPage {
     fn of(picture: &Picture, owners: &Owners) -> Self {
-        let mut order: Vec<&Entry> = picture.waiting.iter().collect();
-        order.sort_unstable_by_key(|entry| (std::cmp::Reverse(entry.rate()), entry.txid));
-        let row = |entry: &&Entry| Row {
+        let order = &picture.waiting;
+        let ranked = || order.iter().zip(&picture.ranks);
+
+        let row = |(entry, rank): (&Entry, &Rank)| Row {
             txid: entry.txid,
             size: entry.size,
             fee: entry.fee,
             rate: entry.rate(),
+            rank: *rank,
             time: entry.time.as_seconds(),
             parties: owners.describe(&entry.transaction),
         };
-        let piece = |entry: &&Entry| Piece {
+        let piece = |(entry, rank): (&Entry, &Rank)| Piece {
             txid: entry.txid,
             size: entry.size,
-            rate: Some(entry.rate()),
+            rate: Some(rank.chunk_rate),
             paid: owners.paid(&entry.transaction),
         };
+
         let rest = order.iter().skip(MAX_TILES).map(|entry| entry.size).sum();
         Self {
-            pieces: Pieces { first: order.iter().take(MAX_TILES).map(piece).collect(), rest },
+            pieces: Pieces { first: ranked().take(MAX_TILES).map(piece).collect(), rest },
             tip: picture.tip,
             height: picture.height,
             transactions: order.len(),
@@ -101,13 +115,13 @@ impl MempoolPage {
             memory: picture.memory,
             min_fee_rate: picture.min_fee_rate,
             block_room: picture.block_room,
-            top: order.iter().take(LISTED).map(row).collect(),
-            histogram: histogram(&picture.waiting),
+            top: ranked().take(LISTED).map(row).collect(),
+            histogram: histogram(order, &picture.ranks),
         }
     }
 }
 
-fn histogram(waiting: &[Entry]) -> Vec<Bar> {
+fn histogram(waiting: &[Entry], ranks: &[Rank]) -> Vec<Bar> {
     let mut bars: Vec<Bar> = BARS
         .iter()
         .enumerate()
@@ -117,8 +131,8 @@ fn histogram(waiting: &[Entry]) -> Vec<Bar> {
             ..Bar::default()
         })
         .collect();
-    for entry in waiting {
-        let above = bars.partition_point(|bar| bar.from <= entry.rate());
+    for (entry, rank) in waiting.iter().zip(ranks) {
+        let above = bars.partition_point(|bar| bar.from <= rank.chunk_rate);
         if let Some(bar) = above.checked_sub(1).and_then(|index| bars.get_mut(index)) {
             bar.transactions += 1;
             bar.bytes += entry.size;
@@ -156,7 +170,7 @@ impl Page for MempoolPage {
             }
             h2 { "By fee rate" }
             (self.bars())
-            h2 { "Highest fee rates" }
+            h2 { "The queue" }
             (self.list())
         }
     }
@@ -184,17 +198,21 @@ impl MempoolPage {
                     }
                 }
             }
-            p.faint { "Miners take the highest fee rates first. “Blocks to here” is the number of full blocks that this bar and all bars above it fill. This node puts " (parts::grouped(self.block_room as u64)) " bytes of transactions into a block." }
+            p.faint { "Miners take the highest fee rates first, and count a parent together with a child that pays for it. “Blocks to here” is the number of full blocks that this bar and all bars above it fill. This node puts " (parts::grouped(self.block_room as u64)) " bytes of transactions into a block." }
         }
     }
 
     fn list(&self) -> Markup {
-        let headings = html! { th { "Transaction" } th.number { "Notch/byte" } th.number { "Fee (notches)" } th.number { "Bytes" } th { "Received" } };
+        let headings = html! { th { "Block" } th { "Transaction" } th.number { "Notch/byte" } th.number { "Fee (notches)" } th.number { "Bytes" } th { "Received" } };
         let rows = html! {
             @for row in &self.top {
                 tr {
+                    td { @match row.rank.queued_block { 1 => "next", number => { "in " (number) } } }
                     td { (parts::transaction(&row.txid, None)) @if let Some(parties) = &row.parties { " " span.faint { (parties) } } }
-                    td.number { (parts::rate(row.rate)) }
+                    td.number {
+                        @if row.rate != row.rank.chunk_rate { span.faint { "(alone " (parts::rate(row.rate)) ") " } }
+                        (parts::rate(row.rank.chunk_rate))
+                    }
                     td.number { (parts::grouped(row.fee.to_notches())) }
                     td.number { (parts::grouped(row.size as u64)) }
                     (parts::time_cell(row.time))
@@ -221,8 +239,10 @@ fn label(bar: &Bar) -> String {
 pub(super) struct Picture {
     pub(super) tip: BlockHash,
     pub(super) height: Height,
-    /// All transactions, not sorted.
+    /// All transactions, in the order of the queue.
     pub(super) waiting: Vec<Entry>,
+    /// One for each of them.
+    ranks: Vec<Rank>,
     pub(super) memory: usize,
     pub(super) min_fee_rate: FeeRate,
     block_room: usize,
@@ -271,10 +291,21 @@ impl Picture {
 fn take(core: &Core, now: Timestamp, stamp: WorkStamp) -> Picture {
     let began = Instant::now();
     let (chain, mempool) = (core.node.chain(), core.node.mempool());
+
+    let mut waiting = Vec::with_capacity(mempool.len());
+    let mut ranks = Vec::with_capacity(mempool.len());
+    for (queued_block, block) in (1..).zip(mempool.queue()) {
+        for queued in block.transactions {
+            waiting.push(queued.entry.clone());
+            ranks.push(Rank { chunk_rate: queued.rate, queued_block });
+        }
+    }
+
     Picture {
         tip: chain.tip().hash,
         height: chain.tip().height,
-        waiting: mempool.entries().cloned().collect(),
+        waiting,
+        ranks,
         memory: mempool.memory_usage(),
         min_fee_rate: mempool.min_fee_rate(now),
         block_room: mempool.block_room(),

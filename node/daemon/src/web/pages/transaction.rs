@@ -10,12 +10,13 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
+use tally_rpc::outbid::Outbid;
 
 use super::story::Story;
 use super::witness::{Facts, WitnessReport};
 use super::{App, Asked, bytes};
 use crate::machine::task::blocking;
-use crate::rpc::methods::fate;
+use crate::rpc::methods::{fate, fees};
 use crate::store::records::fee;
 use crate::web::parts::{self, Failure, Memo, Page, Paging, Result};
 
@@ -46,6 +47,9 @@ pub(super) struct TransactionPage {
     headline: String,
     lost_to: Option<RivalRow>,
     won_against: Option<RivalRow>,
+    /// Why it is not in the next block.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outbid: Option<Outbid>,
     /// The coins and the bytes.
     #[serde(skip)]
     pictures: Markup,
@@ -85,9 +89,15 @@ pub(super) async fn read(app: &App, txid: &str, asked: &Asked) -> Result<Transac
     let owners = app.owners().await?;
     fate.learn_change(&owners);
 
+    let outbid = match fate.place {
+        Status::Waiting { .. } => context.node.call(move |core, _| fees::outbid(core.node.mempool(), txid)).await?,
+        _ => None,
+    };
+
     // Checking signatures takes time, so it is done on another thread.
     let params = context.params.clone();
-    Ok(blocking(move || judge(&Story { fate: &fate, followed, owners: &owners, params: &params }, paging)).await?)
+    let page = blocking(move || judge(&Story { fate: &fate, followed, owners: &owners, params: &params }, paging));
+    Ok(TransactionPage { outbid, ..page.await? })
 }
 
 fn judge(story: &Story<'_>, paging: Paging) -> TransactionPage {
@@ -144,6 +154,7 @@ fn judge(story: &Story<'_>, paging: Paging) -> TransactionPage {
         headline: story.fate.headline_with(story.owners),
         lost_to: story.fate.lost_to.as_ref().map(RivalRow::of),
         won_against: story.fate.won_against.as_ref().map(RivalRow::of),
+        outbid: None,
         pictures: html! { (story.markup()) (bytes::markup(transaction, paging.skipped())) },
     }
 }
@@ -161,6 +172,7 @@ impl Page for TransactionPage {
         html! {
             @if let Some(winner) = &self.lost_to { (winner.markup(Outcome::about_loser)) }
             (self.standing())
+            @if let Some(outbid) = &self.outbid { p { (outbid) " " a href="/mempool" { "See the queue" } "." } }
             @if let Some(loser) = &self.won_against { (loser.markup(Outcome::about_winner)) }
             (self.pictures)
             h2 { "Details" }

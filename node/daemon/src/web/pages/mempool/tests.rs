@@ -5,7 +5,7 @@ use tally_primitives::hash::{Txid, Wtxid};
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height, Timestamp};
 
-use super::{Entry, histogram};
+use super::{Entry, Rank, histogram};
 
 fn waiting(fee: u64, size: usize) -> Entry {
     let transaction = Arc::new(Transaction::coinbase(Height::GENESIS, b"", Vec::new()));
@@ -20,7 +20,8 @@ proptest! {
     #[test]
     fn all_that_waits_is_in_its_bar(entries in prop::collection::vec((0u64..1_000_000, 1usize..5000), 0..50)) {
         let all: Vec<_> = entries.iter().map(|(fee, size)| waiting(*fee, *size)).collect();
-        let bars = histogram(&all);
+        let ranks: Vec<_> = all.iter().map(|entry| Rank { chunk_rate: entry.rate(), queued_block: 1 }).collect();
+        let bars = histogram(&all, &ranks);
         for bar in &bars {
             let own = all.iter().filter(|entry| entry.rate() >= bar.from && bar.to.is_none_or(|to| entry.rate() < to));
             prop_assert_eq!(own.count(), bar.transactions);
