@@ -18,13 +18,15 @@ fn why_would_i_pay_a_fee() {
     let bump = format!("wallet --wallet alice bump {id}");
     assert!(waiting.text().contains(&format!("To pay more: `tally {bump}`")), "{}", waiting.text());
 
+    user.sees(&format!("show tx {id}"), &["Waiting: 30 payments pay more than its 1 notch/byte."]);
+
     let marked = format!("◆ {id}  alice → bob 1");
     user.sees("show mempool", &["31 payments wait.", "next block  ■■■■■■■■■ ", "4th         ■■■◆ ", &marked]);
 
     user.sees("testnet mine --blocks 10", &["mined 10 blocks"]);
     user.sees("show mempool", &[&marked]);
 
-    user.sees(&format!("{bump} --yes"), &["estimate for 6 blocks"]);
+    user.sees(&format!("{bump} --yes"), &["estimate for the next block"]);
     user.sees("testnet mine", &[]);
     waiting.ends(0, &["Confirmed in block 23"]);
 

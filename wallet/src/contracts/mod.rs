@@ -24,8 +24,9 @@ use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, CoinStatus, Snapshot, spends, spends_any};
 use crate::orders::{Answer, Attempt, Fate};
 use crate::payments::partial::PartialInput;
-use crate::payments::plan::{self, DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount, size_without_inputs};
-use crate::payments::{OnlineWallet, Result, SyncOptions, Wallet, WalletError};
+use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount, size_without_inputs};
+use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, Pricing};
+use crate::payments::{OnlineWallet, Result, SyncOptions, Wallet};
 use crate::policies::{KeyNames, NamedPolicy, UnixTime, blocks_until, describe, is_long, largest_input};
 
 pub use taking::{Deadline, Rival, Stake, Taking};
@@ -76,7 +77,7 @@ impl OnlineWallet {
             view.spent_by.push((self.nodes.raw_transaction(&entry.txid)?, entry.confirmations));
         }
         if !view.unspent.is_empty() {
-            view.market = self.market(None)?;
+            view.market = self.market()?;
         }
         Ok(view)
     }
@@ -144,14 +145,18 @@ impl OnlineWallet {
     pub fn fund(&mut self, snapshot: &Snapshot, to: LockHash, amount: Amount) -> Result<Transaction> {
         let mut coins = self.wallet.spendable(snapshot);
         coins.sort_by_key(|coin| (coin.height.is_some(), coin.value, coin.outpoint));
+
+        let mut pricing = Pricing::ask(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut self.nodes)?;
+        pricing.exclude_strangers(&self.wallet, snapshot);
+
         let request = Request {
             recipients: vec![Recipient { to, amount: SendAmount::Exactly(amount) }],
             change_to: self.wallet.change_lock()?,
             must_spend: coins.pop().into_iter().collect(),
-            ..Request::all_to(to, self.market(None)?, FeeLimit::UpTo(DEFAULT_MAX_FEE))
+            ..Request::all_to(to, pricing.usual().rate, FeeLimit::UpTo(DEFAULT_MAX_FEE))
         };
-        let planned = plan::plan(&request, &coins).map_err(WalletError::from);
-        let payment = planned.map_err(|error| error.with_frozen(self.wallet.withheld(snapshot).frozen))?;
+        let planned = pricing.plan(&mut self.nodes, &request, &coins);
+        let payment = planned.map_err(|error| error.with_frozen(self.wallet.withheld(snapshot).frozen))?.payment;
         Ok(payment.sign(&self.wallet.account, &self.wallet.params.genesis_hash())?)
     }
 
@@ -199,7 +204,7 @@ impl OnlineWallet {
 
     /// Warns if taking `amount` out of a contract costs more than half of it.
     pub fn small_amount(&mut self, amount: Amount, policy: &SpendingPolicy) -> Result<Option<String>> {
-        let cost = self.market(None)?.fee_for(size_without_inputs(1, 0) + largest_input(policy));
+        let cost = self.market()?.fee_for(size_without_inputs(1, 0) + largest_input(policy));
         let network = &self.wallet.params.name;
         Ok((cost.to_notches() > amount.to_notches() / 2).then(|| {
             format!("{amount} TALLY of {network} are hardly worth it: the fee for taking them is {cost} TALLY now")

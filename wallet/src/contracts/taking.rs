@@ -17,9 +17,9 @@ use super::ContractView;
 use crate::events::FileEvent;
 use crate::files::state_file::{ContractState, StateFile};
 use crate::ledger::spends;
-use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice};
 use crate::payments::partial::{PartialInput, PartialTransaction};
 use crate::payments::plan::{ABSURD_RATE, PaymentError, ToBeat};
+use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, NEXT_BLOCK, Pricing};
 use crate::payments::{OnlineWallet, Result};
 use crate::sources::known;
 
@@ -111,8 +111,9 @@ impl OnlineWallet {
         };
         // The size does not depend on the fee: all signatures have the same size.
         let size = self.sweep(taking, to, Amount::ZERO)?.encoded_size();
-        let market = self.market(taking.deadline)?;
-        let stake = Stake { value: taking.value(), size, market, deadline: taking.deadline };
+        let unconfirmed = taking.coins.iter().filter(|coin| coin.height.is_none());
+        let stake = self.stake(taking, size, unconfirmed.map(|coin| coin.outpoint.txid).collect())?;
+
         let fee = match taking.rival {
             None => stake.first_fee().max(last.map_or(Amount::ZERO, |(paid, _)| paid)),
             Some(Rival::Own(rival, _)) => {
@@ -153,10 +154,19 @@ impl OnlineWallet {
         Ok(partial.finalise(Some(taking.tip.next()), None)?)
     }
 
-    /// The fee rate that blocks are expected to ask for in the time that is left.
-    pub fn market(&mut self, deadline: Option<Deadline>) -> Result<FeeRate> {
-        let blocks = deadline.map_or(DEFAULT_BLOCKS, |deadline| deadline.left.clamp(1, DEFAULT_BLOCKS));
-        Ok(fees::choose(FeeChoice::WithinBlocks(blocks), &mut self.nodes)?.rate)
+    /// The fee rate that blocks are expected to ask of a usual payment.
+    pub fn market(&mut self) -> Result<FeeRate> {
+        Ok(Pricing::ask(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut self.nodes)?.usual().rate)
+    }
+
+    /// Prices `size` bytes that spend outputs of `parents`. With a deadline, however distant, they aim at the next
+    /// block: the owner may not look again.
+    fn stake(&mut self, taking: &Taking, size: usize, parents: Vec<Txid>) -> Result<Stake> {
+        let blocks = if taking.deadline.is_some() { NEXT_BLOCK } else { DEFAULT_BLOCKS };
+        let mut pricing = Pricing::ask(FeeChoice::WithinBlocks(blocks), &mut self.nodes)?;
+        let fee = pricing.price(&mut self.nodes, size, parents)?.fee_for(size);
+
+        Ok(Stake { value: taking.value(), size, market: FeeRate::of(fee, size), deadline: taking.deadline })
     }
 
     /// `None` if the transaction is not in the mempool.
@@ -167,8 +177,7 @@ impl OnlineWallet {
     /// The minimum fee for a transaction of `size` bytes that replaces `rival`.
     pub fn least_fee(&mut self, rival: &MempoolEntry, size: usize) -> Result<Amount> {
         let incremental = self.nodes.ask(|node| node.mempool_info())?.incrementalrelayfee;
-        let rate = FeeRate::of(rival.fees.base, usize::try_from(rival.vsize).unwrap_or(usize::MAX));
-        Ok(ToBeat { fees: rival.fees.descendant, rate, incremental }.least_fee(size))
+        Ok(ToBeat { fees: rival.fees.descendant, rate: rival.rate(), incremental }.least_fee(size))
     }
 }
 
@@ -191,7 +200,7 @@ pub struct Stake {
     pub value: Amount,
     /// The encoded size of everything that the fee is for.
     pub size: usize,
-    /// The fee rate that blocks are expected to ask for.
+    /// The fee rate that blocks are expected to ask for, with what unconfirmed ancestors lack.
     pub market: FeeRate,
     /// `None` for a refund, whose coins nobody else can take.
     pub deadline: Option<Deadline>,
@@ -280,17 +289,19 @@ impl OnlineWallet {
                 (entry.height, Amount::ZERO, rate.fee_for(size))
             }
         };
+
         let parents_size = usize::try_from(entry.vsize).unwrap_or(usize::MAX);
-        let (value, market) = (taking.value(), self.market(Some(deadline))?);
-        let stake = |size| Stake { value, size, market, deadline: Some(deadline) };
         let parents_fee = entry.fees.base;
         let paid = parents_fee.checked_add(childs_fee).unwrap_or(parents_fee);
         let blocks = tip.get().saturating_sub(since.get());
+
         // Do not add a child if the parent alone pays enough: the child needs a fee too.
-        if child.is_none() && stake(parents_size).next_fee(paid, blocks, Amount::ZERO) <= paid {
+        let alone = self.stake(&taking, parents_size, entry.depends.clone())?;
+        if child.is_none() && alone.next_fee(paid, blocks, Amount::ZERO) <= paid {
             return Ok(None);
         }
-        let together = stake(parents_size.saturating_add(size));
+
+        let together = self.stake(&taking, parents_size.saturating_add(size), entry.depends)?;
         let wanted = together.next_fee(paid, blocks, parents_fee.checked_add(least).unwrap_or(least));
         let fee = wanted.checked_sub(parents_fee).unwrap_or_default().min(together.most());
         if wanted <= paid || fee < least {

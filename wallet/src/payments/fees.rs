@@ -1,87 +1,16 @@
-//! Which fee rate to pay: the owner's, or a node's estimate. And what it takes to replace an unconfirmed payment, or to speed it up.
-
-use core::fmt;
+//! What it takes to replace an unconfirmed payment, or to speed it up. And fee rates as people write them.
 
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate};
 
 use super::plan::{PaymentError, ToBeat};
+use super::pricing::Pricing;
 use super::{OnlineWallet, Result, Wallet};
 use crate::ledger::{OwnedCoin, Snapshot, saturating_sum, spends, sum};
 use crate::orders::{Fate, Order, OrderError};
 use crate::sources::light::LightError;
 use crate::sources::{Nodes, NodesError, Parents, Relatives, known};
-
-/// The default number of blocks within which a payment should be confirmed.
-pub const DEFAULT_BLOCKS: u32 = 6;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FeeChoice {
-    Rate(FeeRate),
-    /// The node's estimate for a confirmation within this many blocks.
-    WithinBlocks(u32),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ChosenRate {
-    pub rate: FeeRate,
-    pub source: RateSource,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RateSource {
-    Given,
-    Estimate { blocks: u32 },
-    Peers,
-    Minimum,
-    Replacement,
-    Raised,
-}
-
-impl fmt::Display for RateSource {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            RateSource::Given => f.write_str("as asked"),
-            RateSource::Estimate { blocks } => write!(f, "estimate for {blocks} blocks"),
-            RateSource::Peers => {
-                f.write_str("the peers' minimum; light mode has no estimate, so use --fee-rate if blocks are full")
-            }
-            RateSource::Replacement => f.write_str("the minimum for a replacement"),
-            RateSource::Raised => f.write_str("a step above what it pays now"),
-            RateSource::Minimum => f.write_str("the node's minimum; it has no estimate yet"),
-        }
-    }
-}
-
-impl ChosenRate {
-    /// Raises an estimate to at least one `step` above the rate that an unconfirmed payment has `paid`: miners would hardly notice less. A rate that
-    /// the owner named stays.
-    pub fn above(self, paid: FeeRate, step: FeeRate) -> ChosenRate {
-        let least = paid.to_notches_per_kilobyte().saturating_add(step.to_notches_per_kilobyte());
-        let least = FeeRate::from_notches_per_kilobyte(least);
-        match self.source == RateSource::Given || self.rate >= least {
-            true => self,
-            false => ChosenRate { rate: least, source: RateSource::Raised },
-        }
-    }
-}
-
-/// Chooses the fee rate. An estimate is never below the minimum of the node's mempool.
-pub fn choose(choice: FeeChoice, nodes: &mut Nodes) -> Result<ChosenRate, NodesError> {
-    let blocks = match choice {
-        FeeChoice::Rate(rate) => return Ok(ChosenRate { rate, source: RateSource::Given }),
-        FeeChoice::WithinBlocks(blocks) => blocks,
-    };
-    if let Some(client) = nodes.light_client() {
-        return Ok(ChosenRate { rate: client.min_fee_rate(), source: RateSource::Peers });
-    }
-    let minimum = nodes.ask(|node| node.mempool_info())?.mempoolminfee;
-    Ok(match nodes.ask(|node| node.estimate_fee(blocks))?.feerate {
-        Some(rate) => ChosenRate { rate: rate.max(minimum), source: RateSource::Estimate { blocks } },
-        None => ChosenRate { rate: minimum, source: RateSource::Minimum },
-    })
-}
 
 /// The usual extra rate of a replacement, which peers do not announce.
 const USUAL_INCREMENT: FeeRate = FeeRate::from_notches_per_byte(1);
@@ -92,6 +21,11 @@ pub fn for_replacement(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
         Some(_) => Ok(USUAL_INCREMENT),
         None => Ok(nodes.ask(|node| node.mempool_info())?.incrementalrelayfee),
     }
+}
+
+/// The lowest rate that miners would notice as a raise.
+pub fn step_above(paid: FeeRate, step: FeeRate) -> FeeRate {
+    FeeRate::from_notches_per_kilobyte(paid.to_notches_per_kilobyte().saturating_add(step.to_notches_per_kilobyte()))
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -215,14 +149,22 @@ impl WaitingPayment {
         ToBeat { fees, rate: FeeRate::of(own_fee, self.transaction.encoded_size()), incremental }
     }
 
-    /// The payment with all its unconfirmed ancestors. If the node lacks it, the wallet must be able to send it in a
-    /// package with its child.
-    pub fn with_parents(&self, online: &mut OnlineWallet, snapshot: &Snapshot) -> Result<Parents> {
+    /// Prepares `pricing` for a child of the payment, and returns the rate by which miners rank the payment. If the node
+    /// lacks it, the wallet must be able to send it in a package with its child.
+    pub fn prepare_child(
+        &self,
+        pricing: &mut Pricing,
+        online: &mut OnlineWallet,
+        snapshot: &Snapshot,
+    ) -> Result<FeeRate> {
         let OnlineWallet { wallet, nodes } = online;
         let txid = self.txid;
         let Some(order) = wallet.book.order_with(&txid).filter(|_| !wallet.view.has(&txid)) else {
             let relatives = self.relatives.ok_or(WaitingError::Unknown { txid })?;
-            return Ok(relatives.above.ok_or(WaitingError::UnknownFee { txid })?);
+            if nodes.light_client().is_some() {
+                pricing.assume(txid, relatives.above.ok_or(WaitingError::UnknownFee { txid })?, Vec::new());
+            }
+            return Ok(pricing.chunk_rate(nodes, txid)?.ok_or(WaitingError::Unknown { txid })?);
         };
 
         if let Some(command) = order.contract() {
@@ -235,7 +177,10 @@ impl WaitingPayment {
         }
 
         let fee = self.own_coins(snapshot).map_or(attempt.fee, |coins| self.fee(&coins));
-        Ok(Parents { size: self.transaction.encoded_size(), fee })
+        let size = self.transaction.encoded_size();
+        let parents = self.transaction.inputs.iter().map(|input| input.outpoint.txid).collect();
+        pricing.assume(txid, Parents { size, fee }, parents);
+        Ok(FeeRate::of(fee, size))
     }
 
     /// The most valuable output that the wallet can spend.

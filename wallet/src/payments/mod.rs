@@ -12,6 +12,7 @@ mod notes;
 mod outbox;
 pub mod partial;
 mod policies;
+pub mod pricing;
 mod receipts;
 mod rewards;
 mod substitutes;

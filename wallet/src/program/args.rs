@@ -16,8 +16,9 @@ use super::commands::{
     transaction,
 };
 use crate::ledger::GAP_LIMIT;
-use crate::payments::fees::{DEFAULT_BLOCKS, FeeChoice, parse_rate};
+use crate::payments::fees::parse_rate;
 use crate::payments::plan::{FeeLimit, SendAmount};
+use crate::payments::pricing::FeeChoice;
 
 /// The wallet of Tallystick
 #[derive(Debug, Parser)]
@@ -206,7 +207,7 @@ pub struct FeeOptions {
     /// Fee rate in notches per byte [default: by --confirm-within]
     #[arg(long, value_name = "NOTCH_PER_BYTE", value_parser = parse_rate, conflicts_with = "confirm_within")]
     pub fee_rate: Option<FeeRate>,
-    /// Use the node's estimate for a confirmation within N blocks [default: 6]
+    /// Use the node's estimate for a confirmation within N blocks [default: 6; for bump, speed-up and cancel 1]
     #[arg(long, value_name = "BLOCKS", value_parser = clap::value_parser!(u32).range(1..=1008))]
     pub confirm_within: Option<u32>,
     /// Maximum fee, whatever the rate and the amount [default: 0.1, at most 1,000 notches per byte, and no more than is sent]
@@ -215,10 +216,10 @@ pub struct FeeOptions {
 }
 
 impl FeeOptions {
-    pub fn choice(&self) -> FeeChoice {
+    pub fn choice(&self, default_blocks: u32) -> FeeChoice {
         match self.fee_rate {
             Some(rate) => FeeChoice::Rate(rate),
-            None => FeeChoice::WithinBlocks(self.confirm_within.unwrap_or(DEFAULT_BLOCKS)),
+            None => FeeChoice::WithinBlocks(self.confirm_within.unwrap_or(default_blocks)),
         }
     }
 

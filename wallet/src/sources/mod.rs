@@ -274,7 +274,7 @@ pub fn known<T>(answer: Result<T, NodesError>) -> Result<Option<T>, NodesError> 
     }
 }
 
-fn unless_refused<T>(answer: Result<T>) -> Result<Option<T>> {
+pub fn unless_refused<T>(answer: Result<T>) -> Result<Option<T>> {
     match answer {
         Err(NodesError::Refused { .. }) => Ok(None),
         answer => answer.map(Some),

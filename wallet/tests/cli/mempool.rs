@@ -18,6 +18,7 @@ impl Ledger {
         let (ancestors, descendants) = (self.ancestors(*txid), self.descendants(*txid));
         let size = |family: &BTreeSet<Txid>| family.iter().map(|txid| self.mempool[txid].encoded_size() as u64).sum();
         let fee = |family: &BTreeSet<Txid>| Amount::checked_sum(family.iter().map(|txid| self.fee(*txid))).unwrap();
+        let parents = transaction.inputs.iter().map(|input| input.outpoint.txid);
         let own = self.fee(*txid);
         Ok(json!(MempoolEntry {
             vsize: transaction.encoded_size() as u64,
@@ -36,7 +37,7 @@ impl Ledger {
                 descendant: fee(&descendants),
                 chunk: fee(&ancestors),
             },
-            depends: Vec::new(),
+            depends: parents.filter(|parent| self.mempool.contains_key(parent)).collect(),
             spentby: Vec::new(),
             bip125_replaceable: true,
         }))

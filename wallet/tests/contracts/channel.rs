@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 use tally_wallet::files::replace::FileLock;
 
+use super::crowd::Crowd;
 use super::support::{Network, Person, TALLY};
 
 pub struct Channel {
@@ -230,18 +231,20 @@ fn a_closing_with_low_fee_is_sped_up() {
     let slow = || channel.receiver.json(&["channel", "status", "earn"])["slow"].clone();
     assert_eq!(slow(), Value::Null);
     // Fees have risen since.
-    for _ in 0..5 {
-        channel.payer.json(&["send", &channel.payer.address(), "1", "--fee-rate", "50", "--yes"]);
-        channel.network.mine(1);
-    }
+    channel.network.mine(4);
+    let crowd = Crowd::new(&channel.network, &channel.payer);
+    crowd.pay(30, 50);
     // Fewer blocks are left than it seems.
     assert_eq!(slow()["fee_rate"], 1000);
-    let closing = channel.receiver.text(&["channel", "close", "earn"]);
+    assert_eq!(channel.receiver.json(&["channel", "close", "earn"])["slow"], Value::Null, "it has added a child");
+
+    crowd.pay(30, 80);
+    let closing = channel.receiver.text(&["channel", "status", "earn"]);
     let (_, command) = closing.split_once("  wallet --wallet ").expect(&closing);
     let words: Vec<&str> = command.lines().next().unwrap().split(' ').collect();
     assert_eq!(words[0], channel.receiver.file.to_str().unwrap());
     channel.receiver.json(&[&words[1..], &["--yes"]].concat());
-    assert_eq!(slow(), Value::Null, "both together pay enough");
+    assert_eq!(slow(), Value::Null, "all together pay enough");
     channel.network.mine(1);
     assert_eq!(channel.receiver.json(&["channel", "status", "earn"])["state"], "closed");
 }
@@ -317,8 +320,10 @@ fn only_the_channels_own_coin_ends_it() {
     channel.network.mine(1);
     assert_eq!(channel.receiver.json(&["channel", "status", "earn"])["state"], "open");
     assert_eq!(channel.receiver.json(&["channel", "close", "earn"])["state"], "closing");
+
+    // The time is over, so a child lifts both to the highest rate. The payer has paid for the 422 bytes of the parent at 1.
     channel.network.mine(1);
-    assert_eq!(channel.receiver.confirmed(), TALLY);
+    assert_eq!(channel.receiver.confirmed(), TALLY - (1_000 * (422 + 220) - 422));
 }
 
 #[test]

@@ -3,7 +3,9 @@
 mod alone;
 mod bumped;
 mod channel;
+mod crowd;
 mod deadlines;
+mod fees;
 mod moved;
 mod partial;
 mod session;

@@ -5,6 +5,7 @@ use std::fs;
 use serde_json::Value;
 
 use super::channel::Channel;
+use super::crowd::Crowd;
 use super::partial::{family, held};
 use super::support::{Network, TALLY, until};
 use super::swap::{Swap, assert_nearly};
@@ -141,10 +142,8 @@ fn an_old_state_file_costs_no_silent_loss() {
 fn a_payment_follows_rising_fees() {
     let channel = Channel::open();
     channel.pay("1");
-    for _ in 0..5 {
-        channel.payer.json(&["send", &channel.payer.address(), "1", "--fee-rate", "50", "--yes"]);
-        channel.network.mine(1);
-    }
+    channel.network.mine(4);
+    Crowd::new(&channel.network, &channel.payer).pay(30, 50);
     let late = channel.payer.text(&["channel", "pay", "pay", "1"]);
     // The old payment pays too little by now.
     assert_eq!(channel.receiver.json(&["channel", "status", "earn"])["slow"]["fee_rate"], 1000);
@@ -152,6 +151,7 @@ fn a_payment_follows_rising_fees() {
     channel.receiver.json(&["channel", "receive", "earn", &late]);
     let closing = channel.receiver.json(&["channel", "close", "earn"]);
     assert_eq!((&closing["paid"], &closing["slow"]), (&(2 * TALLY).into(), &Value::Null));
+    assert_eq!(channel.network.client.mempool_ids().unwrap().len(), 30 + 1, "it needs no child");
 }
 
 #[test]

@@ -1,18 +1,4 @@
-use tally_primitives::units::FeeRate;
-
-use super::{ChosenRate, RateSource, parse_rate};
-
-#[test]
-fn estimates_rise_above_what_is_paid() {
-    let rate = FeeRate::from_notches_per_byte;
-    let above = |chosen, source| ChosenRate { rate: rate(chosen), source }.above(rate(3), rate(1));
-    let estimate = RateSource::Estimate { blocks: 6 };
-    for low in [1, 3] {
-        assert_eq!(above(low, estimate), ChosenRate { rate: rate(4), source: RateSource::Raised });
-    }
-    assert_eq!(above(9, estimate), ChosenRate { rate: rate(9), source: estimate });
-    assert_eq!(above(1, RateSource::Given), ChosenRate { rate: rate(1), source: RateSource::Given });
-}
+use super::parse_rate;
 
 #[test]
 fn rates_are_read_exactly() {

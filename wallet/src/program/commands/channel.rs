@@ -177,7 +177,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
         payout: payout.lock,
         capacity: options.amount,
         refund_height,
-        rate: online.market(None)?,
+        rate: online.market()?,
     };
     context.notices.say(format_args!(
         "Lock {} TALLY for payments to {payout}.\nThe rest comes back when the receiver closes the channel. From block {refund_height} you can take \
@@ -327,7 +327,7 @@ fn new_payment(
     online: &mut OnlineWallet,
     sum: Amount,
 ) -> Result<PartialTransaction, ContractError> {
-    let today = online.market(None).map_or(state.rate(), |today| today.min(ABSURD_RATE));
+    let today = online.market().map_or(state.rate(), |today| today.min(ABSURD_RATE));
     let payment = state.channel.payment(sum, today).or_else(|_| state.channel.payment(sum, state.channel.terms.rate));
     payment.map_err(|error| match error {
         ContractError::Exhausted { left } => {
@@ -527,7 +527,7 @@ impl ShownChannel {
         if let Some(Slow { fee_rate, wanted, remedy }) = &self.slow {
             let what = match remedy {
                 Some(remedy) => format!("Speed it up:\n  {remedy}"),
-                None => "Close early: `wallet channel close` then shows how to speed it up.".to_owned(),
+                None => "Close early: `wallet channel close` then adds the missing fee.".to_owned(),
             };
             lines.push(format!("The last transaction pays {fee_rate}, but blocks ask for {wanted} now. {what}"));
         }

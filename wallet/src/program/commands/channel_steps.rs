@@ -7,7 +7,7 @@ use std::time::Duration;
 use tally_primitives::hash::Txid;
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{OutPoint, Transaction};
-use tally_primitives::units::{Amount, FeeRate, Height};
+use tally_primitives::units::{Amount, Height};
 use tally_process::shell;
 use tally_rpc::error::VERIFY_ERROR;
 use tally_rpc::mempool::MempoolEntry;
@@ -138,15 +138,16 @@ impl<'a> Channel<'a> {
     /// Compares the fee rate of the last transaction with what blocks ask for. This is only a warning, so an error is ignored.
     pub fn slow(&mut self, last: Option<Txid>) -> Result<Option<Slow>> {
         let online = self.wallet.online()?;
-        let Ok(wanted) = online.market(None) else {
+        let Ok(wanted) = online.market() else {
             return Ok(None);
         };
-        let together =
-            |entry: MempoolEntry| FeeRate::of(entry.fees.chunk, usize::try_from(entry.chunksize).unwrap_or(usize::MAX));
         let waiting = last.and_then(|last| online.nodes.ask(|node| node.mempool_entry(&last)).ok());
-        let fee_rate = waiting.map_or(self.file.state.rate(), together);
+        let fee_rate = waiting.as_ref().map_or(self.file.state.rate(), MempoolEntry::chunk_rate);
+
+        // Only the receiver can spend an unconfirmed output of it. If a child has done so, the next one spends from that.
+        let child = waiting.and_then(|entry| entry.spentby.first().copied());
         let command = command_for(&online.wallet.file.path);
-        let remedy = last.map(|last| format!("{command} speed-up {last}"));
+        let remedy = child.or(last).map(|txid| format!("{command} speed-up {txid}"));
         Ok((fee_rate < wanted).then_some(Slow { fee_rate, wanted, remedy }))
     }
 
@@ -323,10 +324,14 @@ impl Channel<'_> {
             self.file.state.last = Some(payment.finalise(None, None)?);
             online.save_if_possible(&self.file);
         }
-        let Some(last) = &self.file.state.last else { return Err(ContractError::NothingPaid.into()) };
-        let txid = last.txid();
-        match online.nodes.submit(last) {
-            Ok(_) => self.shown("closing", view.tip, Some(txid)),
+        let Some(last) = self.file.state.last.clone() else { return Err(ContractError::NothingPaid.into()) };
+
+        match online.nodes.submit(&last) {
+            // The payer has signed its fee long ago.
+            Ok(()) => {
+                self.add_child(&last, view.tip)?;
+                self.shown("closing", view.tip, Some(last.txid()))
+            }
             // Nodes keep what they have, so that must be confirmed in time.
             Err(_) if over.is_some() => {
                 self.speed_up(view)?;
@@ -345,15 +350,24 @@ impl Channel<'_> {
 
     /// The last transaction is unconfirmed, and its fee may be too low by now.
     pub fn speed_up(&mut self, view: &ContractView) -> Result<()> {
-        let (online, terms) = (self.wallet.online()?, &self.file.state.channel.terms);
-        let Some((last, _)) = self.file.state.end(view) else { return Ok(()) };
-        let left = blocks_until(terms.refund_height, view.tip);
+        match self.file.state.end(view) {
+            Some((last, _)) => self.add_child(last, view.tip),
+            None => Ok(()),
+        }
+    }
+
+    /// Pays for the last transaction with a child, unless it pays enough.
+    fn add_child(&mut self, last: &Transaction, tip: Height) -> Result<()> {
+        let online = self.wallet.online()?;
+        let terms = &self.file.state.channel.terms;
+        let left = blocks_until(terms.refund_height, tip);
         let deadline = Deadline { left, window: closing_blocks(online) };
+
         let notices = &self.context.notices;
-        match online.speed_up_parent(last, terms.payout, (deadline, view.tip)) {
+        match online.speed_up_parent(last, terms.payout, (deadline, tip)) {
             Ok(None) => {}
             Ok(Some(child)) => notices.note(format_args!(
-                "the last transaction is still unconfirmed: {} spends its output, and pays a fee for both",
+                "the last transaction pays too little to confirm soon: {} spends its output, and pays a fee for both",
                 child.txid()
             )),
             Err(error) => {

@@ -16,8 +16,9 @@ use super::policy::{ListedPolicy, holdings};
 use super::sweep::{Batch, SweepError, sign_what_fits};
 use super::{Printed, look};
 use crate::ledger::{Balance, ChangeSet, CoinStatus, GAP_LIMIT, Label, OwnedCoin, Snapshot, confirmations, sum};
-use crate::payments::plan::{self, FeeLimit, Payment, Request, Signer, key_input};
-use crate::payments::{OnlineWallet, Wallet, WalletError, fees};
+use crate::payments::plan::{self, FeeLimit, Request, Signer, key_input};
+use crate::payments::pricing::{DEFAULT_BLOCKS, PricedPayment, Pricing};
+use crate::payments::{OnlineWallet, Wallet, WalletError};
 use crate::program::args::{Paying, pasted};
 use crate::program::formats::{render, text_or};
 use crate::program::ids::{TypedCoin, resolve_coins};
@@ -233,29 +234,32 @@ const WAIT: &str = "A transaction that spends several of the merged coins may ha
 fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
     let mut online = context.online()?;
     let (lock, snapshot) = online.lock_and_sync(context.sync_options_for_paying(options.consent))?;
-    let rate = fees::choose(options.fee.choice(), &mut online.nodes)?;
-    let least = rate.rate.fee_for(key_input()).checked_mul(LEAST_WORTH);
+    let mut pricing = Pricing::ask(options.fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
+    let rate = pricing.usual().rate;
+
+    let least = rate.fee_for(key_input()).checked_mul(LEAST_WORTH);
     let mut coins = online.wallet.spendable(&snapshot);
     // Only confirmed coins: nodes limit chains of unconfirmed transactions.
     coins.retain(|coin| coin.height.is_some() && least.is_some_and(|least| coin.value >= least));
     coins.sort_by_key(|coin| Reverse(coin.value));
     let to = online.wallet.change_lock()?;
-    let request = Request::all_to(to, rate.rate, FeeLimit::NONE);
+    let request = Request::all_to(to, rate, FeeLimit::NONE);
 
-    let mut planned: Vec<(&dyn Signer, Payment)> = Vec::new();
+    let mut planned: Vec<(&dyn Signer, PricedPayment)> = Vec::new();
     // Merging a single coin would only cost a fee.
     for batch in coins.chunks(plan::most_inputs(key_input())).filter(|batch| batch.len() > 1) {
-        planned.push((&online.wallet.account, plan::plan(&request, batch)?));
+        planned.push((&online.wallet.account, pricing.plan(&mut online.nodes, &request, batch)?));
     }
     if planned.is_empty() {
         return Err(SweepError::NothingToMerge.into());
     }
 
-    let there = sum(planned.iter().flat_map(|(_, payment)| &payment.spent));
+    let there = sum(planned.iter().flat_map(|(_, priced)| &priced.payment.spent));
+    let prices = planned.iter().map(|(_, priced)| priced.price).collect();
     let mut reasons = Vec::new();
     let payments = sign_what_fits(context, &online.wallet, planned, &mut reasons)?;
     let (limit, wording) = (options.fee.limit(), ("Merge", "Merge them?"));
-    let batch = Batch { payments, there, reasons, policies: Vec::new(), rate, limit, wording };
+    let batch = Batch { payments, there, reasons, policies: Vec::new(), prices, limit, wording };
     // Nodes also limit the size of unconfirmed transactions that depend on each other, to little more than that of a single one.
     let advice = (batch.payments.len() > 1 && !options.consent.dry_run).then_some(WAIT);
     batch.carry_out(context, (&mut online, &lock, &snapshot), options.consent, advice)

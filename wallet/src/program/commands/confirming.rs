@@ -15,7 +15,7 @@ use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
 use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
 use crate::payments::{OnlineWallet, SyncOptions, Wallet, WalletError};
-use crate::program::outbid::{FeeAdvice, Outbid};
+use crate::program::outbid::{FeeAdvice, find_outbid};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
 use crate::program::{Code, Context, ProgramError};
 use crate::sources::Scope;
@@ -111,7 +111,7 @@ fn follow(
         if let Progress::Unconfirmed(txid) = progress {
             match online.nodes.light_client().and_then(|client| client.height()) {
                 Some(tip) => advice.check_without_mempool(txid, tip),
-                None => advice.check(txid, || online.nodes.ask(|node| Outbid::find(node, txid)).ok()?),
+                None => advice.check(txid, || online.nodes.ask(|node| find_outbid(node, txid)).ok()?),
             }
         }
         Ok(progress)

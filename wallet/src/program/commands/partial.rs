@@ -28,10 +28,10 @@ use crate::keys::Keychain;
 use crate::keys::words::without_margins;
 use crate::ledger::{OwnedCoin, Snapshot};
 use crate::orders::{Answer, CoinChoice, Command, Signed};
-use crate::payments::fees::{self, DEFAULT_BLOCKS, FeeChoice, parse_rate};
-use crate::payments::fees::{WaitingError, list};
+use crate::payments::fees::{WaitingError, list, parse_rate};
 use crate::payments::partial::{PartialError, PartialRequest, PartialTransaction, View, Viewer, create};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
+use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing};
 use crate::payments::{Funds, OnlineWallet, SyncOptions, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::policies::{Condition, KeyNames, PolicyUseError, largest_input};
@@ -289,7 +289,7 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
         context.notices.warning(warning);
     }
 
-    let (Funds { height, coins, withheld }, change_policy) = match &options.from {
+    let (Funds { height, mut coins, withheld }, change_policy) = match &options.from {
         Some(name) => {
             let known = wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() })?;
             let policy = known.policy.clone();
@@ -304,19 +304,31 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
             (Funds { height: snapshot.height, coins, withheld }, wallet.account.policy(change)?)
         }
     };
+
+    let choice = options.fee_rate.map_or(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), FeeChoice::Rate);
+    let mut pricing = Pricing::ask(choice, &mut nodes)?;
+    let mut request = Request {
+        recipients: vec![Recipient { to: to.lock, amount: options.amount }],
+        memo: options.memo.clone().unwrap_or_default().into_bytes(),
+        input_size: largest_input(&change_policy),
+        ..Request::all_to(
+            change_policy.hash(),
+            pricing.usual().rate,
+            FeeLimit::UpTo(options.max_fee.unwrap_or(DEFAULT_MAX_FEE)),
+        )
+    };
+    // This finds only the price. `create` knows the ways of spending, and so the exact size and the right error.
+    let unlimited = Request { limit: FeeLimit::NONE, ..request.clone() };
+    if let Ok(PricedPayment { payment, price }) = pricing.plan(&mut nodes, &unlimited, &coins) {
+        request = Request { rate: price.rate, parents: price.paid, ..request };
+        coins.retain(|coin| coin.height.is_some() || payment.spent.contains(coin));
+    }
+
     let with_policy = |coin: OwnedCoin| {
         let policy = if options.from.is_some() { change_policy.clone() } else { wallet.account.policy(coin.path)? };
         Ok((coin, policy))
     };
     let coins: Vec<_> = coins.into_iter().map(with_policy).collect::<Result<_, WalletError>>()?;
-    let choice = options.fee_rate.map_or(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), FeeChoice::Rate);
-    let rate = fees::choose(choice, &mut nodes)?.rate;
-    let request = Request {
-        recipients: vec![Recipient { to: to.lock, amount: options.amount }],
-        memo: options.memo.clone().unwrap_or_default().into_bytes(),
-        input_size: largest_input(&change_policy),
-        ..Request::all_to(change_policy.hash(), rate, FeeLimit::UpTo(options.max_fee.unwrap_or(DEFAULT_MAX_FEE)))
-    };
     let (genesis, way, height) = (wallet.params.genesis_hash(), options.way, height.next());
     let partial = create(&PartialRequest { request, genesis, way, height }, &coins);
     let partial = partial.map_err(|error| WalletError::from(error).with_frozen(withheld.frozen))?;

@@ -8,16 +8,16 @@ use tally_primitives::encode;
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
 use tally_primitives::names::Names;
-use tally_primitives::units::Amount;
+use tally_primitives::units::{Amount, FeeRate};
 use tally_process::tally::typed;
 
 use super::{Printed, Reported, sent_in};
 use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, Label, OwnedCoin, Record, Snapshot, saturating_sum};
 use crate::orders::{CoinChoice, Command, OrderError, OrderId, Receipt, Signed, Status};
-use crate::payments::fees::ChosenRate;
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
+use crate::payments::pricing::Price;
 use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::program::args::Consent;
@@ -256,7 +256,7 @@ pub(super) fn agree(notices: &Notices, summary: &mut String, question: &str, con
 }
 
 /// The coins that a payment will spend and make, between empty lines.
-pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Names), rate: &ChosenRate) -> Vec<String> {
+pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Names), price: &Price) -> Vec<String> {
     let input = |coin: &OwnedCoin| Row {
         state: Some(if coin.height.is_some() { CoinState::Unspent } else { CoinState::Waiting }),
         is_reward: coin.coinbase,
@@ -275,8 +275,8 @@ pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Nam
         if payment.spent.len() == 1 { ": a coin of yours, spent whole" } else { ": coins of yours, spent whole" },
         if payment.change.is_some() { ": the new coins" } else { ", and no change" },
     ];
-    let how = format!("{} bytes at {}: {}", payment.size, payment.rate(), rate.source);
-    let fee = Some((payment.fee, vec!["fee: the rest, for the miner".to_owned(), how]));
+    let fee =
+        Some((payment.fee, [vec!["fee: the rest, for the miner".to_owned()], fee_parts(payment, price)].concat()));
     let flow = Flow { inputs: payment.spent.iter().map(input).collect(), outputs, remarks, fee };
     let mut lines = [vec![String::new()], flow.lines(), vec![String::new()]].concat();
     if payment.fee.to_notches() > payment.amount().to_notches() / 10 {
@@ -285,9 +285,20 @@ pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Nam
     lines
 }
 
-pub(super) fn fee_line(payment: &Payment, rate: &ChosenRate) -> String {
-    let (fee, size) = (payment.fee, payment.size);
-    format!("Fee     {fee:>17} TALLY  ({size} bytes at {}: {})", payment.rate(), rate.source)
+pub(super) fn fee_line(payment: &Payment, price: &Price) -> String {
+    format!("Fee     {:>17} TALLY  ({})", payment.fee, fee_parts(payment, price).join(", "))
+}
+
+/// What the fee pays for: the transaction's own bytes, and perhaps its parents.
+fn fee_parts(payment: &Payment, price: &Price) -> Vec<String> {
+    let for_parents = price.fee_for_parents();
+    let rate = FeeRate::of(payment.fee.checked_sub(for_parents).unwrap_or_default(), payment.size);
+
+    let mut parts = vec![format!("{} bytes at {rate}: {}", payment.size, price.source)];
+    if for_parents > Amount::ZERO {
+        parts.push(format!("and {for_parents} to lift unconfirmed parents to that rate"));
+    }
+    parts
 }
 
 /// A payment that was sent, or would be.

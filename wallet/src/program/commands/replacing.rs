@@ -10,7 +10,6 @@ use clap::Args;
 use serde::Serialize;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::units::FeeRate;
 
 use super::Printed;
 use super::paying::{Draft, Sent, Session, describe, fee_line};
@@ -18,12 +17,14 @@ use crate::files::replace::FileLock;
 use crate::keys::Keychain;
 use crate::ledger::{OwnedCoin, Snapshot, spends};
 use crate::orders::{Answer, Attempt, Command, Event, OrderError, OrderId, Status, Terms};
-use crate::payments::fees::{self, ChosenRate, RateSource, WaitingError, WaitingPayment};
-use crate::payments::plan::{self, Payment, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
+use crate::payments::fees::{self, WaitingError, WaitingPayment};
+use crate::payments::plan::{FeeLimit, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
+use crate::payments::pricing::{NEXT_BLOCK, Price, PricedPayment, Pricing, RateSource, parents_of};
 use crate::payments::selection::SelectionError;
 use crate::payments::{OnlineWallet, OrderHandling, SpendableCoins, SyncOptions, Wallet, WalletError};
 use crate::program::args::{FeeOptions, Paying, pasted};
 use crate::program::ids::TypedTxid;
+use crate::program::outbid::warn_if_held_back;
 use crate::program::{Context, Result, prompt};
 use crate::sources::{Parents, Scope};
 
@@ -55,7 +56,7 @@ struct Replacing<'a> {
     /// More coins that the new payment may spend.
     spendable: SpendableCoins,
     to_beat: ToBeat,
-    rate: ChosenRate,
+    pricing: Pricing,
     options: &'a ChangeWaiting,
 }
 
@@ -67,27 +68,45 @@ impl<'a> Replacing<'a> {
         let (spent, spendable) = find_coins(online, snapshot, &waiting, order)?;
         let incremental = fees::for_replacement(&mut online.nodes)?;
         let to_beat = waiting.to_beat(&spent, incremental);
-        let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?;
-        // Nodes demand less if the new payment is larger than the old one, but then it would hardly be faster.
-        let rate = rate.above(to_beat.rate, incremental);
-        Ok(Replacing { session, waiting, order, spent, spendable, to_beat, rate, options })
+        let pricing = Pricing::ask(options.paying.fee.choice(NEXT_BLOCK), &mut online.nodes)?;
+        Ok(Replacing { session, waiting, order, spent, spendable, to_beat, pricing, options })
     }
 
     fn fee(&self) -> &FeeOptions {
         &self.options.paying.fee
     }
 
-    /// Plans the new payment. A fee rate that the owner named is kept or refused. An estimate is raised as far as nodes
-    /// demand.
-    fn plan(&self, request: &Request, coins: &[OwnedCoin]) -> Result<(Payment, ChosenRate), WalletError> {
-        let (payment, least) = plan_replacement(request, coins, &self.to_beat)?;
-        if least == request.rate {
-            return Ok((payment, self.rate));
+    /// Plans the new payment. It pays the higher of two fees: what a replacement needs, and what miners ask.
+    fn plan(&mut self, request: &Request, coins: &[OwnedCoin]) -> Result<PricedPayment, WalletError> {
+        let PricedPayment { payment, price: least } = self.plan_least(request, coins)?;
+
+        let nodes = &mut self.session.online.nodes;
+        let market = self.pricing.price(nodes, payment.size, parents_of(&payment.spent))?;
+        if payment.fee < market.fee_for(payment.size) {
+            return self.pricing.plan(nodes, request, coins);
+        }
+
+        request.limit.check(payment.fee, payment.size, payment.amount(), market.paid)?;
+        Ok(PricedPayment { payment, price: Price { unpaid: market.unpaid, ..least } })
+    }
+
+    /// The replacement without regard to its ancestors. A fee rate that the owner named is kept or refused. An estimate
+    /// is raised as far as nodes demand.
+    fn plan_least(&self, request: &Request, coins: &[OwnedCoin]) -> Result<PricedPayment, WalletError> {
+        // Nodes demand less if the new payment is larger than the old one, but then it would hardly be faster.
+        let mut pricing = self.pricing.clone();
+        pricing.raise_to(fees::step_above(self.to_beat.rate, self.to_beat.incremental));
+        let price = pricing.usual();
+
+        let request = Request { rate: price.rate, limit: FeeLimit::NONE, ..request.clone() };
+        let (payment, least) = plan_replacement(&request, coins, &self.to_beat)?;
+        if least == price.rate {
+            return Ok(PricedPayment { payment, price });
         }
         if self.fee().fee_rate.is_some() {
-            return Err(WaitingError::TooLow { wanted: request.rate, least }.into());
+            return Err(WaitingError::TooLow { wanted: price.rate, least }.into());
         }
-        Ok((payment, ChosenRate { rate: least, source: RateSource::Replacement }))
+        Ok(PricedPayment { payment, price: Price { rate: least, source: RateSource::Replacement, ..price } })
     }
 
     fn attempt(&self) -> Option<&Attempt> {
@@ -145,11 +164,12 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
     let mut old = Replacing::new(session, &options.change, txid)?;
     refuse_if_paid_otherwise(&old.session.online.wallet, &txid)?;
+
     let change = change_of(&mut old.session.online.wallet, &old.waiting, &old.spendable)?;
     let pays_itself = pays_itself(&mut old.session.online.wallet, &old.waiting, &old.spendable)?;
     let request = Request {
         recipients: recipients_of(&old.waiting, change),
-        rate: old.rate.rate,
+        rate: old.pricing.usual().rate,
         memo: old.waiting.transaction.memo.clone(),
         change_to: change.unwrap_or(old.spendable.change_to),
         limit: old.fee().limit(),
@@ -158,23 +178,29 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
         parents: Parents::default(),
     };
     let max_to = old.attempt().and_then(|attempt| attempt.max_to);
-    let no_coins: &[OwnedCoin] = &[];
-    let at_their_cost = || old.plan(&from_payment_of(&request, max_to), no_coins);
-    let with_others = || old.plan(&request, &old.spendable.coins);
+
+    let others = std::mem::take(&mut old.spendable.coins);
+    let at_their_cost = from_payment_of(&request, max_to);
     let planned = match options.from_payment {
         // Another coin would only make the transaction larger and more expensive.
-        _ if pays_itself => if_short(if_short(old.plan(&request, no_coins), at_their_cost), with_others),
-        true if change.is_none() => at_their_cost(),
-        true => if_short(with_others(), at_their_cost),
-        false => with_others(),
+        _ if pays_itself => {
+            let without_others = if_short(old.plan(&request, &[]), || old.plan(&at_their_cost, &[]));
+            if_short(without_others, || old.plan(&request, &others))
+        }
+        true if change.is_none() => old.plan(&at_their_cost, &[]),
+        true => if_short(old.plan(&request, &others), || old.plan(&at_their_cost, &[])),
+        false => old.plan(&request, &others),
     };
     let is_shortened = options.from_payment || pays_itself;
-    let (mut payment, rate) =
-        planned.map_err(|error| explain(error.with_frozen(old.spendable.withheld.frozen), is_shortened))?;
+    let priced = planned.map_err(|error| explain(error.with_frozen(old.spendable.withheld.frozen), is_shortened))?;
+    warn_if_held_back(context, &mut old.session.online.nodes, &priced);
+    let PricedPayment { mut payment, price } = priced;
+
     let addresses: Vec<Address> =
         request.recipients.iter().map(|recipient| old.session.online.wallet.address_to(recipient.to)).collect();
     let mut summary = vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now", old.to_beat.rate)];
-    summary.extend(describe(&payment, (&addresses, &context.readable_names()), &rate));
+    summary.extend(describe(&payment, (&addresses, &context.readable_names()), &price));
+
     payment.max_to = payment.max_to.or(max_to);
     let is_cancellation = old.attempt().is_some_and(|attempt| attempt.is_cancellation);
     let command = if is_cancellation { Command::Cancel(old.order) } else { Command::Bump(old.order) };
@@ -341,28 +367,31 @@ fn stop_sending(
     Ok(Printed::new(context, &Lost { lost: txid, dropped, status }, text))
 }
 
-fn replace(old: Replacing<'_>) -> Result<Printed> {
-    let plan = |must_spend: Vec<OwnedCoin>| {
-        let input_size = old.spendable.input_size;
-        let all = Request::all_to(old.spendable.change_to, old.rate.rate, old.fee().limit());
-        old.plan(&Request { must_spend, input_size, ..all }, &[])
-    };
+fn replace(mut old: Replacing<'_>) -> Result<Printed> {
     // All coins of the payment. One of them would be enough to make this payment impossible, but not an earlier one
     // that it has replaced: `wallet bump` may have added the very coin.
-    let planned = match plan(old.spent.clone()) {
+    let mut request = Request {
+        must_spend: old.spent.clone(),
+        input_size: old.spendable.input_size,
+        ..Request::all_to(old.spendable.change_to, old.pricing.usual().rate, old.fee().limit())
+    };
+    let planned = match old.plan(&request, &[]) {
         // They cannot pay the fee: another coin helps.
         Err(WalletError::Payment(PaymentError::Selection(_))) => {
-            let largest = old.spendable.coins.iter().max_by_key(|coin| coin.value);
-            plan(old.spent.iter().chain(largest).cloned().collect())
+            request.must_spend.extend(old.spendable.coins.iter().max_by_key(|coin| coin.value).cloned());
+            old.plan(&request, &[])
         }
         planned => planned,
     };
-    let (payment, rate) = planned.map_err(|error| error.with_frozen(old.spendable.withheld.frozen))?;
+    let priced = planned.map_err(|error| error.with_frozen(old.spendable.withheld.frozen))?;
+    warn_if_held_back(old.session.context, &mut old.session.online.nodes, &priced);
+    let PricedPayment { payment, price } = priced;
+
     let back = if old.spendable.keeps_change() { "back to the policy" } else { "to this wallet" };
     let summary = [
         format!("Cancel  {}", old.waiting.txid),
         format!("by paying {} TALLY of it {back}", payment.amount()),
-        fee_line(&payment, &rate),
+        fee_line(&payment, &price),
     ];
     let draft = Draft::new(Command::Cancel(old.order), payment, summary.join("\n"), "Cancel the payment?");
     old.sign_and_send(draft)
@@ -376,33 +405,38 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     let waiting = WaitingPayment::find(txid, online)?;
     refuse_if_paid_otherwise(&online.wallet, &txid)?;
     let output = waiting.best_output(&online.wallet, snapshot)?;
-    let parents = waiting.with_parents(online, snapshot)?;
-    let paid = FeeRate::of(parents.fee, parents.size);
-    // The same step as for a replacement.
-    let step = fees::for_replacement(&mut online.nodes)?;
-    let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?.above(paid, step);
-    if paid >= rate.rate {
-        return Err(WaitingError::FastEnough { txid: waiting.txid, rate: paid, wanted: rate.rate }.into());
+
+    // Here a rate that the owner names is that of child and ancestors together.
+    let mut pricing = match options.paying.fee.fee_rate {
+        Some(rate) => Pricing::flat(rate, RateSource::Given),
+        None => Pricing::ask(options.paying.fee.choice(NEXT_BLOCK), &mut online.nodes)?,
+    };
+    let paid = waiting.prepare_child(&mut pricing, online, snapshot)?;
+    pricing.raise_to(fees::step_above(paid, fees::for_replacement(&mut online.nodes)?));
+    let wanted = pricing.usual().rate;
+    if paid >= wanted {
+        return Err(WaitingError::FastEnough { txid, rate: paid, wanted }.into());
     }
+
     let to = online.wallet.lock_back(snapshot, std::slice::from_ref(&output))?;
-    let plan = |must_spend| {
-        let request = Request { must_spend, parents, ..Request::all_to(to, rate.rate, options.paying.fee.limit()) };
-        plan::plan(&request, &[])
-    };
+    let mut request = Request { must_spend: vec![output], ..Request::all_to(to, wanted, options.paying.fee.limit()) };
     // If the payment brought too little to pay for both, another coin helps.
-    let planned = match plan(vec![output.clone()]) {
-        Err(error @ PaymentError::Selection(_)) => {
-            let largest = others(&online.wallet, snapshot, &waiting).into_iter().max_by_key(|coin| coin.value);
-            largest.map_or(Err(error), |largest| plan(vec![output, largest]))
-        }
-        planned => planned,
-    };
+    let planned = if_short(pricing.plan(&mut online.nodes, &request, &[]), || {
+        request.must_spend.extend(others(&online.wallet, snapshot, &waiting).into_iter().max_by_key(|coin| coin.value));
+        pricing.plan(&mut online.nodes, &request, &[])
+    });
     let frozen = online.wallet.withheld(snapshot).frozen;
-    let payment = planned.map_err(|error| WalletError::from(error).with_frozen(frozen))?;
+    let PricedPayment { payment, price } = planned.map_err(|error| error.with_frozen(frozen))?;
+
     let mut summary = vec![
         format!("Speed up {}", waiting.txid),
-        format!("from {paid}, with its unconfirmed ancestors, to {}: {}", rate.rate, rate.source),
-        format!("Fee     {:>17} TALLY  (for {} bytes more)", payment.fee, payment.size),
+        format!("from {paid}, with its unconfirmed ancestors, to {}: {}", price.rate, price.source),
+        format!(
+            "Fee     {:>17} TALLY  (for {} bytes more, and {} for the parents)",
+            payment.fee,
+            payment.size,
+            price.fee_for_parents()
+        ),
         format!("Back    {:>17} TALLY", payment.amount()),
     ];
     if let Some(order) = online.wallet.book.order_with(&txid).filter(|_| !online.wallet.view.has(&txid)) {

@@ -25,10 +25,9 @@ use crate::files::wallet_file::Closed;
 use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError, Words};
 use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
 use crate::orders::FINAL_DEPTH;
-use crate::payments::fees::{self, ChosenRate};
 use crate::payments::partial::PartialError;
-use crate::payments::plan::{FeeLimit, OtherKeys, Payment, PaymentError, Request, Signer, key_input};
-use crate::payments::selection::SelectionError;
+use crate::payments::plan::{FeeLimit, OtherKeys, Payment, Request, Signer, key_input};
+use crate::payments::pricing::{DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
 use crate::payments::{
     OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, Wallet, WalletError, change_policy,
 };
@@ -91,10 +90,13 @@ pub(super) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     let Source { piles, there, mut reasons, holdings, lock: _other } =
         Source::open(context, options, &mut online.wallet, &mut online.nodes)?;
     let (lock, snapshot) = online.lock_and_sync(context.sync_options_for_paying(options.paying.consent))?;
-    let rate = fees::choose(options.paying.fee.choice(), &mut online.nodes)?;
+    let mut pricing = Pricing::ask(options.paying.fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
     // Not a change address, whose coins count before they are confirmed: somebody else may know the other keys, and spend the coins first.
     let to = online.wallet.own_lock()?;
-    let payments = sign_what_fits(context, &online.wallet, plan(&rate, to, &piles)?, &mut reasons)?;
+    let planned = plan(&mut pricing, &mut online.nodes, to, &piles)?;
+    let prices = planned.iter().map(|(_, priced)| priced.price).collect();
+
+    let payments = sign_what_fits(context, &online.wallet, planned, &mut reasons)?;
     let remaining = |holding: Holding| holding.without(payments.iter().map(|(payment, _)| payment));
     let policies: Vec<Holding> = holdings.into_iter().filter_map(remaining).collect();
     if payments.is_empty() {
@@ -102,31 +104,33 @@ pub(super) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
         return Err(SweepError::Nothing { there, reasons }.into());
     }
     let (limit, wording) = (options.paying.fee.limit(), ("Take", "Take it?"));
-    let batch = Batch { payments, there, reasons, policies, rate, limit, wording };
+    let batch = Batch { payments, there, reasons, policies, prices, limit, wording };
     batch.carry_out(context, (&mut online, &lock, &snapshot), options.paying.consent, None)
 }
 
 /// As many payments as necessary, each with its signer: a transaction has room for some hundred coins, all of one kind. Coins that are not worth
 /// their fee stay. [`Batch::carry_out`] compares the total of the fees with the owner's limit.
 fn plan<'a>(
-    rate: &ChosenRate,
+    pricing: &mut Pricing,
+    nodes: &mut Nodes,
     to: LockHash,
     piles: &'a [Pile],
-) -> Result<Vec<(&'a dyn Signer, Payment)>, PaymentError> {
-    let mut payments: Vec<(&'a dyn Signer, Payment)> = Vec::new();
+) -> Result<Vec<(&'a dyn Signer, PricedPayment)>, WalletError> {
+    let mut payments: Vec<(&'a dyn Signer, PricedPayment)> = Vec::new();
     for pile in piles {
-        let request = Request { input_size: pile.input_size, ..Request::all_to(to, rate.rate, FeeLimit::NONE) };
+        let request =
+            Request { input_size: pile.input_size, ..Request::all_to(to, pricing.usual().rate, FeeLimit::NONE) };
         let mut coins = pile.coins.clone();
         coins.sort_by_key(|coin| core::cmp::Reverse(coin.value));
         for batch in coins.chunks(crate::payments::plan::most_inputs(pile.input_size)) {
-            match crate::payments::plan::plan(&request, batch) {
-                Err(PaymentError::Selection(SelectionError::NotEnough { .. })) => break,
+            match pricing.plan(nodes, &request, batch) {
+                Err(error) if error.lacks_funds() => break,
                 payment => payments.push((&*pile.signer, payment?)),
             }
         }
     }
     // A fee above the amount needs the owner's permission. If there are other payments, small coins are not worth that question.
-    let is_worth_it = |(_, payment): &(_, Payment)| payment.fee <= payment.amount();
+    let is_worth_it = |(_, priced): &(_, PricedPayment)| priced.payment.fee <= priced.payment.amount();
     if payments.iter().any(is_worth_it) {
         payments.retain(is_worth_it);
     }
@@ -140,12 +144,12 @@ const MAX_STORED_BYTES: usize = 10_000_000;
 pub(super) fn sign_what_fits(
     context: &Context,
     wallet: &Wallet,
-    planned: Vec<(&dyn Signer, Payment)>,
+    planned: Vec<(&dyn Signer, PricedPayment)>,
     reasons: &mut Vec<String>,
 ) -> Result<Vec<(Payment, Transaction)>> {
     let mut bytes: usize = wallet.book.graph().0.values().map(|stored| stored.transaction.encoded_size()).sum();
-    let fitting = planned.iter().take_while(|(_, payment)| {
-        bytes += payment.size;
+    let fitting = planned.iter().take_while(|(_, priced)| {
+        bytes += priced.payment.size;
         bytes <= MAX_STORED_BYTES
     });
     let count = fitting.count().max(1);
@@ -156,7 +160,7 @@ pub(super) fn sign_what_fits(
     let genesis = wallet.params.genesis_hash();
     let mut progress = Progress::start(&context.notices);
     let mut payments = Vec::new();
-    for (signer, payment) in planned.into_iter().take(count) {
+    for (signer, PricedPayment { payment, .. }) in planned.into_iter().take(count) {
         show_progress(&mut progress, "signing", payments.len() + 1, count);
         let transaction = payment.sign(signer, &genesis)?;
         payments.push((payment, transaction));
@@ -474,7 +478,8 @@ pub struct Batch {
     pub there: Amount,
     pub reasons: Vec<String>,
     pub policies: Vec<Holding>,
-    pub rate: ChosenRate,
+    /// In the order of the payments.
+    pub prices: Vec<Price>,
     /// The owner's limit, for all of them together.
     pub limit: FeeLimit,
     /// The verb of the summary, and the question.
@@ -557,7 +562,7 @@ impl Batch {
 
     fn summary(&self, amount: Amount, fee: Amount, left: Amount) -> String {
         let mut lines = vec![format!("{:<7} {amount:>17} TALLY", self.wording.0)];
-        lines.extend(self.payments.iter().map(|(payment, _)| fee_line(payment, &self.rate)));
+        lines.extend(self.payments.iter().zip(&self.prices).map(|((payment, _), price)| fee_line(payment, price)));
         if self.payments.len() > 1 {
             lines.push(format!("Fees    {fee:>17} TALLY  (total of {} transactions)", self.payments.len()));
         }

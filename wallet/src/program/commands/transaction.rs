@@ -12,6 +12,7 @@ use tally_primitives::owners::Owners;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::fate::Rival;
+use tally_rpc::outbid::Outbid;
 use tally_rpc::transaction::{InputInfo, LostTransaction, OutputInfo, TransactionInfo};
 
 use super::{Printed, look};
@@ -24,6 +25,7 @@ use crate::policies::UnixTime;
 use crate::program::args::pasted;
 use crate::program::flow::{Flow, Row, counted};
 use crate::program::ids::TypedTxid;
+use crate::program::outbid::{find_outbid, how_to_pay_more};
 use crate::program::{Context, Result};
 use crate::sources::{Nodes, NodesError, Scope, describe};
 
@@ -56,6 +58,9 @@ struct ShownTransaction {
     replaced_by: Option<Txid>,
     #[serde(skip_serializing_if = "Option::is_none")]
     outcome: Option<Outcome>,
+    /// Why it is not in the next block.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outbid: Option<Outbid>,
     #[serde(skip)]
     is_coinbase: bool,
     /// `None` while it is unconfirmed.
@@ -150,6 +155,7 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         lost,
         replaced_by: winner.as_ref().map(|winner| winner.txid).or(replaced_by),
         outcome: winner.map(|winner| winner.outcome),
+        outbid: if place.is_none() { nodes.ask(|node| find_outbid(node, txid)).unwrap_or_default() } else { None },
         is_coinbase: matches!(info.vin[..], [InputInfo::Coinbase { .. }]),
         height,
         time: place.map(|place| Dates::ask(&mut nodes, &wallet.params).of(height, UnixTime(place.time))),
@@ -160,7 +166,7 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         inputs,
         outputs,
     };
-    Ok(Printed::new(context, &shown, shown.text()))
+    Ok(Printed::new(context, &shown, shown.text(&context.command())))
 }
 
 /// What the history says about a transaction whose block the node has deleted.
@@ -281,8 +287,12 @@ impl Memo {
 }
 
 impl ShownTransaction {
-    fn text(&self) -> String {
+    fn text(&self, wallet_command: &str) -> String {
         let mut lines = vec![self.headline(), self.standing()];
+        if let Some(outbid) = self.outbid {
+            lines.push(outbid.to_string());
+            lines.extend(self.remedy().map(|verb| how_to_pay_more(&format!("{wallet_command} {verb}"), self.txid, "")));
+        }
         lines.extend(self.label.iter().map(|label| format!("Label: {label}")));
         lines.extend(self.status.map(|status| format!("Its order: {status}")));
         match (&self.memo.text, self.memo.hex.as_str()) {
@@ -294,6 +304,14 @@ impl ShownTransaction {
         lines.extend(self.flow().lines());
         lines.push(format!("\nTransaction {}", self.txid));
         lines.join("\n")
+    }
+
+    /// The command with which this wallet can pay more.
+    fn remedy(&self) -> Option<&'static str> {
+        if self.is_paid_by_us() {
+            return Some("bump");
+        }
+        self.outputs.iter().any(|output| output.ours).then_some("speed-up")
     }
 
     fn is_paid_by_us(&self) -> bool {

@@ -17,14 +17,20 @@ use super::source::Source;
 use super::{Result, ShowError, Shown, short, way};
 use crate::ledger::{readable, saturating_sum};
 use crate::program::flow::{Flow, Row, counted};
+use crate::program::outbid::find_outbid;
 
 pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
     let mut fate = source.node.transaction_fate(txid, None)?;
     fate.learn_change(&source.owners);
     let picture = Picture { fate: &fate, owners: &source.owners };
     let headline = fate.headline_with(&source.owners);
+    let outbid = match fate.place {
+        Status::Waiting { .. } => find_outbid(&source.node, *txid).unwrap_or_default(),
+        _ => None,
+    };
 
     let mut lines = vec![headline.clone(), standing(source, fate.place)];
+    lines.extend(outbid.map(|outbid| outbid.to_string()));
     lines.extend(fate.lost_to.as_ref().map(|winner| sentence(winner, Outcome::about_loser)));
     lines.extend(fate.won_against.as_ref().map(|loser| sentence(loser, Outcome::about_winner)));
     let memo = readable(&fate.transaction.memo).filter(|memo| !memo.is_empty() && !fate.transaction.is_coinbase());
@@ -43,6 +49,9 @@ pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
     json["headline"] = json!(headline);
     json["fee"] = json!(picture.fee());
     json["way"] = json!(hops);
+    if let Some(outbid) = outbid {
+        json["outbid"] = json!(outbid);
+    }
     Ok(Shown { lines, json })
 }
 

@@ -11,7 +11,7 @@ use tally_rpc::fate::Found;
 use super::source::Source;
 use super::{Result, ShowError, Shown, search, transaction};
 use crate::program::Notices;
-use crate::program::outbid::{FeeAdvice, Outbid};
+use crate::program::outbid::{FeeAdvice, find_outbid};
 use crate::program::wait::{self, Progress, WaitArgs};
 
 /// How long a node may take for an answer if another one can be asked instead.
@@ -33,7 +33,7 @@ pub fn wait_for(mut source: Source, what: Option<&str>, args: WaitArgs) -> Resul
         match fate {
             Ok(fate) => wait::follow(&source.node, &fate).inspect(|progress| {
                 if let Progress::Unconfirmed(txid) = *progress {
-                    advice.check(txid, || Outbid::find(&source.node, txid).ok()?);
+                    advice.check(txid, || find_outbid(&source.node, txid).ok()?);
                 }
             }),
             Err(ClientError::Rpc(error)) if error.code == INVALID_ADDRESS_OR_KEY => Ok(Progress::Unconfirmed(txid)),

@@ -13,12 +13,13 @@ use super::Instruction;
 use super::order::UnpaidOrder;
 use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
 use crate::orders::{Agreement, CoinChoice, OrderId, OrderRef};
-use crate::payments::fees::{self, ChosenRate};
-use crate::payments::plan::{self, Payment, Request};
+use crate::payments::plan::{Payment, Request};
+use crate::payments::pricing::{DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
 use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
 use crate::program::Result;
 use crate::program::args::FeeOptions;
 use crate::program::commands::paying::{Draft, Session, describe};
+use crate::program::outbid::warn_if_held_back;
 use crate::program::recipients::Payee;
 use crate::sources::Parents;
 
@@ -31,7 +32,7 @@ pub(super) fn select_coins(
     order: UnpaidOrder,
     fee: &FeeOptions,
 ) -> Result<Draft> {
-    let Session { context, online, snapshot, .. } = session;
+    let Session { context, online, snapshot, consent, .. } = session;
     let Instruction { mut request, payees, from, coins: named_coins } = instruction;
 
     let earlier = order.earlier().map(|id| online.wallet.book.order(id)).transpose()?;
@@ -40,7 +41,11 @@ pub(super) fn select_coins(
     let kept = earlier.filter(|_| order.coin_choice() == CoinChoice::AsBefore);
     let agreement = kept.and_then(|order| online.wallet.book.agreement(order));
 
-    let rate = fees::choose(fee.choice(), &mut online.nodes)?;
+    let mut pricing = Pricing::ask(fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
+    if consent.yes {
+        pricing.exclude_strangers(&online.wallet, snapshot);
+    }
+
     // If others must sign too, a retried order gets a draft, like its replacement would.
     let mut spendable = match &from {
         Some(name) => online.wallet.spendable_under(&mut online.nodes, name, &replaced)?,
@@ -50,7 +55,7 @@ pub(super) fn select_coins(
     let earlier_change = replaced.last().and_then(|last| change_of_draft(&online.wallet, last));
     let target = Request {
         recipients: request.terms.recipients.clone(),
-        rate: rate.rate,
+        rate: pricing.usual().rate,
         memo: request.options.memo.clone().into_bytes(),
         change_to: earlier_change.unwrap_or(spendable.change_to),
         limit: fee.limit(),
@@ -61,16 +66,20 @@ pub(super) fn select_coins(
         input_size: spendable.input_size,
         parents: Parents::default(),
     };
-    let payment = match agreement.as_ref().zip(reference) {
-        Some((agreement, order)) => plan_within(online, snapshot, order, agreement, target, &spendable.coins)?,
-        None => plan_conflicting(online, snapshot, order.earlier(), target, &spendable.coins)
+    let mut planner = Planner { online, snapshot, pricing };
+    let priced = match agreement.as_ref().zip(reference) {
+        Some((agreement, order)) => planner.plan_within(order, agreement, target, &spendable.coins)?,
+        None => planner
+            .plan_conflicting(order.earlier(), target, &spendable.coins)
             .map_err(|error| error.with_frozen(spendable.withheld.frozen))?,
     };
+    warn_if_held_back(context, &mut online.nodes, &priced);
+    let PricedPayment { payment, price } = priced;
 
     let why_unspent = if agreement.is_some() { "not part of this order" } else { "coins worth less than their fee" };
     let left = payment.max_to.filter(|_| named_coins.is_empty()).map(|_| left_by(&payment, &spendable, why_unspent));
     let names = context.readable_names();
-    let mut summary = summary(&names, &payment, &payees, &rate, &spendable);
+    let mut summary = summary(&names, &payment, &payees, &price, &spendable);
     summary.extend(left.iter().flatten().map(|(left, reason)| format!("{left} TALLY stay in the wallet: {reason}.")));
     match replaced.last() {
         Some(txid) => summary.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
@@ -111,62 +120,70 @@ fn take_named(
     Ok(coins)
 }
 
-/// Plans an attempt that spends the agreed coins, as far as the wallet still has them.
-fn plan_within(
-    online: &mut OnlineWallet,
-    snapshot: &Snapshot,
-    order: OrderRef,
-    agreement: &Agreement,
-    mut request: Request,
-    coins: &[OwnedCoin],
-) -> Result<Payment, WalletError> {
-    let refusal = |problem| WalletError::BeyondAgreement { order, problem };
-    if agreement.is_lost() {
-        return Err(refusal("an earlier version of the wallet has not kept them"));
-    }
-
-    request.must_spend = coins.iter().filter(|coin| agreement.includes(&coin.outpoint)).cloned().collect();
-    let outpoints: Vec<OutPoint> = request.must_spend.iter().map(|coin| coin.outpoint).collect();
-    if outpoints.len() < agreement.min_coins() {
-        return Err(refusal("one that it needs is spent, frozen or missing"));
-    }
-    if !agreement.allows(&outpoints, sum(&request.must_spend)) {
-        return Err(refusal("a larger coin has replaced one of them"));
-    }
-
-    let planned = plan_conflicting(online, snapshot, Some(order.id()), request, &[]);
-    planned.map_err(|error| if error.lacks_funds() { refusal("they are not enough now") } else { error })
+struct Planner<'a> {
+    online: &'a mut OnlineWallet,
+    snapshot: &'a Snapshot,
+    pricing: Pricing,
 }
 
-/// If the usual choice of coins does not conflict with the earlier order, some coins are prescribed.
-fn plan_conflicting(
-    online: &mut OnlineWallet,
-    snapshot: &Snapshot,
-    earlier: Option<OrderId>,
-    mut request: Request,
-    coins: &[OwnedCoin],
-) -> Result<Payment, WalletError> {
-    let usual = plan::plan(&request, coins)?;
-    let Some(earlier) = earlier else { return Ok(usual) };
+impl Planner<'_> {
+    /// Plans an attempt that spends the agreed coins, as far as the wallet still has them.
+    fn plan_within(
+        &mut self,
+        order: OrderRef,
+        agreement: &Agreement,
+        mut request: Request,
+        coins: &[OwnedCoin],
+    ) -> Result<PricedPayment, WalletError> {
+        let refusal = |problem| WalletError::BeyondAgreement { order, problem };
+        if agreement.is_lost() {
+            return Err(refusal("an earlier version of the wallet has not kept them"));
+        }
 
-    let exclude = |wallet: &Wallet, coins: &[OwnedCoin]| -> Result<Vec<OutPoint>, WalletError> {
-        let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
-        wallet
-            .review()
-            .coins_that_exclude(wallet.book.order(earlier)?, &coins)
-            .map_err(|error| wallet.with_reference(error))
-    };
-    if exclude(&online.wallet, &usual.spent).is_ok() {
-        return Ok(usual);
+        request.must_spend = coins.iter().filter(|coin| agreement.includes(&coin.outpoint)).cloned().collect();
+        let outpoints: Vec<OutPoint> = request.must_spend.iter().map(|coin| coin.outpoint).collect();
+        if outpoints.len() < agreement.min_coins() {
+            return Err(refusal("one that it needs is spent, frozen or missing"));
+        }
+        if !agreement.allows(&outpoints, sum(&request.must_spend)) {
+            return Err(refusal("a larger coin has replaced one of them"));
+        }
+
+        let planned = self.plan_conflicting(Some(order.id()), request, &[]);
+        planned.map_err(|error| if error.lacks_funds() { refusal("they are not enough now") } else { error })
     }
 
-    let all = [&request.must_spend, coins].concat();
-    online.wallet.learn_ancestors(&mut online.nodes, snapshot, &all)?;
-    let needed = exclude(&online.wallet, &all)?;
+    /// If the usual choice of coins does not conflict with the earlier order, some coins are prescribed.
+    fn plan_conflicting(
+        &mut self,
+        earlier: Option<OrderId>,
+        mut request: Request,
+        coins: &[OwnedCoin],
+    ) -> Result<PricedPayment, WalletError> {
+        let Planner { online, snapshot, pricing } = self;
+        let usual = pricing.plan(&mut online.nodes, &request, coins)?;
+        let Some(earlier) = earlier else { return Ok(usual) };
 
-    let (needed, others): (Vec<_>, Vec<_>) = coins.iter().cloned().partition(|coin| needed.contains(&coin.outpoint));
-    request.must_spend.extend(needed);
-    Ok(plan::plan(&request, &others)?)
+        let exclude = |wallet: &Wallet, coins: &[OwnedCoin]| -> Result<Vec<OutPoint>, WalletError> {
+            let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
+            wallet
+                .review()
+                .coins_that_exclude(wallet.book.order(earlier)?, &coins)
+                .map_err(|error| wallet.with_reference(error))
+        };
+        if exclude(&online.wallet, &usual.payment.spent).is_ok() {
+            return Ok(usual);
+        }
+
+        let all = [&request.must_spend, coins].concat();
+        online.wallet.learn_ancestors(&mut online.nodes, snapshot, &all)?;
+        let needed = exclude(&online.wallet, &all)?;
+
+        let (needed, others): (Vec<_>, Vec<_>) =
+            coins.iter().cloned().partition(|coin| needed.contains(&coin.outpoint));
+        request.must_spend.extend(needed);
+        pricing.plan(&mut online.nodes, &request, &others)
+    }
 }
 
 /// The change address of an unsigned attempt. With it, the command prints the same transaction again.
@@ -180,7 +197,7 @@ fn summary(
     names: &Names,
     payment: &Payment,
     payees: &[Payee],
-    rate: &ChosenRate,
+    price: &Price,
     spendable: &SpendableCoins,
 ) -> Vec<String> {
     let amount = payment.amount().short();
@@ -192,7 +209,7 @@ fn summary(
     lines.extend(spendable.title.iter().map(|title| format!("From {title}")));
 
     let addresses: Vec<Address> = payees.iter().map(|payee| payee.address.clone()).collect();
-    lines.extend(describe(payment, (&addresses, names), rate));
+    lines.extend(describe(payment, (&addresses, names), price));
     lines.push(format!("You pay {} TALLY in all.", saturating_sum([payment.amount(), payment.fee])));
 
     lines.extend(payees.iter().filter_map(Payee::overridden_amount).map(|warning| format!("Warning: {warning}.")));

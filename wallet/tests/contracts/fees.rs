@@ -1,0 +1,236 @@
+//! Fees while blocks are full. Each test compares what the wallet pays and says with the node's queue and its blocks.
+
+use serde_json::{Value, json};
+use tally_primitives::hash::Txid;
+use tally_primitives::units::Amount;
+
+use super::channel::Channel;
+use super::crowd::Crowd;
+use super::support::{Network, Person};
+use super::swap::Swap;
+
+/// The estimate against a queue at 40 notches a byte, per 1,000 bytes.
+const ESTIMATE: u64 = 40_100;
+
+/// What a payment of 260 bytes at 1 notch a byte lacks for that.
+const LACK: u64 = 10_426 - 260;
+
+/// Alice has one coin, and 40 payments wait at 40 notches a byte.
+struct Rush {
+    network: Network,
+    alice: Person,
+    bob: Person,
+}
+
+impl Rush {
+    fn begin() -> Rush {
+        Rush::after(|_, _| {})
+    }
+
+    fn after(prepare: impl FnOnce(&Rush, &Crowd<'_>)) -> Rush {
+        let network = Network::start("fees");
+        let [alice, bob] = ["alice", "bob"].map(|name| network.wallet(name));
+        network.fund(&alice);
+
+        let rush = Rush { network, alice, bob };
+        let crowd = Crowd::new(&rush.network, &rush.alice);
+        prepare(&rush, &crowd);
+        crowd.pay(40, 40);
+        rush
+    }
+
+    /// Alice pays Bob.
+    fn send(&self, amount: &str, options: &[&str]) -> String {
+        pay(&self.alice, &[&["send", &self.bob.address(), amount], options].concat())
+    }
+
+    fn send_at(&self, rate: &str) -> String {
+        self.send("1", &["--fee-rate", rate])
+    }
+
+    fn fee(&self, txid: &str) -> u64 {
+        self.network.client.mempool_entry(&txid.parse().unwrap()).unwrap().fees.base.to_notches()
+    }
+}
+
+fn pay(person: &Person, arguments: &[&str]) -> String {
+    person.json(&[arguments, &["--yes"]].concat())["txid"].as_str().unwrap().to_owned()
+}
+
+/// Miners count exactly this rate, apart from rounding, and the next block confirms the transaction.
+#[track_caller]
+fn assert_confirms_at(network: &Network, txid: &str, rate: u64) {
+    let txid: Txid = txid.parse().unwrap();
+    let counted = network.client.mempool_entry(&txid).unwrap().chunk_rate().to_notches_per_kilobyte();
+    assert!(counted.abs_diff(rate) < 10, "miners count {counted}, not {rate}");
+
+    network.mine(1);
+    assert!(network.client.transaction(&txid).unwrap().place.is_some(), "the next block has left it out");
+}
+
+#[test]
+fn send_pays_for_cheap_parents_and_shows_it() {
+    let rush = Rush::begin();
+    for rate in ["100", "1", "1", "1"] {
+        rush.send_at(rate);
+    }
+
+    let send = ["send", &rush.bob.address(), "2", "--dry-run"];
+    let picture = rush.alice.text(&send);
+    assert!(picture.contains("260 bytes at 40.100 notch/byte"), "{picture}");
+    assert!(picture.contains(&format!("and {} to lift", Amount::from_notches(3 * LACK))), "{picture}");
+
+    let fee = 10_426 + 3 * LACK;
+    let refusal = rush.alice.error(1, &[&send[..], &["--max-fee", "20000notch"]].concat());
+    assert!(refusal.contains(&format!("the fee would be {}", Amount::from_notches(fee))), "{refusal}");
+
+    let child = rush.send("2", &[]);
+    assert_eq!(rush.fee(&child), fee);
+    assert_eq!(rush.fee(&rush.send("3", &[])), 10_426, "its ancestors confirm alone");
+    assert_confirms_at(&rush.network, &child, ESTIMATE);
+}
+
+#[test]
+fn every_remedy_reaches_the_next_block() {
+    let rush = Rush::begin();
+
+    for remedy in ["bump", "speed-up", "cancel"] {
+        rush.send_at("1");
+        let stuck = rush.send("10", &["--fee-rate", "20"]);
+
+        assert_confirms_at(&rush.network, &pay(&rush.alice, &[remedy, &stuck]), ESTIMATE);
+    }
+}
+
+#[test]
+fn a_typed_rate_stays_and_gets_a_warning() {
+    let rush = Rush::begin();
+    rush.send_at("1");
+
+    let sent = rush.alice.run(&["send", &rush.bob.address(), "1", "--fee-rate", "45", "--yes"]);
+    let txid = sent.stdout.split_whitespace().last().unwrap();
+    assert_eq!(rush.fee(txid), 45 * 260);
+    assert!(sent.stderr.contains("with them it pays 23 notch/byte, and the next block takes 40"), "{sent:?}");
+
+    let bumped = rush.alice.run(&["bump", txid, "--fee-rate", "99", "--yes"]);
+    assert!(!bumped.stderr.contains("back"), "{bumped:?}");
+    assert_confirms_at(&rush.network, bumped.stdout.split_whitespace().last().unwrap(), 50_000);
+}
+
+#[test]
+fn a_rich_parent_does_not_help_a_speed_up() {
+    let rush = Rush::begin();
+    rush.send_at("100");
+    let slow = rush.send_at("1");
+
+    pay(&rush.alice, &["speed-up", &slow, "--fee-rate", "45"]);
+    assert_confirms_at(&rush.network, &slow, 45_000);
+}
+
+#[test]
+fn a_shared_parent_counts_once() {
+    let rush = Rush::begin();
+    let parent = rush.send_at("1");
+    let change = rush.alice.json(&["transaction", &parent])["outputs"][1]["address"].take();
+    pay(&rush.alice, &["send", change.as_str().unwrap(), "20", "--fee-rate", "1"]);
+
+    let from_both = rush.send("40", &[]);
+    assert_eq!(rush.alice.json(&["transaction", &from_both])["inputs"].as_array().unwrap().len(), 2);
+    assert_confirms_at(&rush.network, &from_both, ESTIMATE);
+}
+
+#[test]
+fn selection_avoids_coins_with_cheap_parents() {
+    let rush = Rush::after(|rush, _| rush.network.fund(&rush.alice));
+    rush.send_at("1");
+    rush.send_at("50");
+
+    // The amount seeds the choice between equally good coins.
+    let address = rush.bob.address();
+    for amount in 1..=8 {
+        assert_eq!(rush.alice.json(&["send", &address, &amount.to_string(), "--dry-run"])["fee"], 10_426);
+    }
+}
+
+#[test]
+fn a_large_payment_outbids_enough_to_fit() {
+    let rush = Rush::after(|_, crowd| crowd.pay(6, 70));
+    let address = rush.bob.address();
+    assert_eq!(rush.alice.json(&["send", &address, "1", "--confirm-within", "1", "--dry-run"])["fee"], 10_426);
+
+    let large = [vec!["send", "--confirm-within", "1"], [address.as_str(), "0.1"].repeat(30)].concat();
+    assert_confirms_at(&rush.network, &pay(&rush.alice, &large), 70_100);
+}
+
+#[test]
+fn yes_pays_for_no_strangers_transaction() {
+    // A reorg returns Alice's payment to the mempool, after Bob has spent from it.
+    let rush = Rush::after(|Rush { network, alice, bob }, _| {
+        pay(alice, &["send", &bob.address(), "10", "--fee-rate", "1"]);
+        network.mine(1);
+        pay(bob, &["send", &alice.address(), "1", "--fee-rate", "1"]);
+        network
+            .client
+            .call::<Value>("invalidateblock", vec![json!(network.client.best_block_hash().unwrap())])
+            .unwrap();
+    });
+
+    let address = rush.alice.address();
+    assert_eq!(rush.bob.json(&["send", &address, "2", "--dry-run"])["fee"], 10_426 + 2 * LACK);
+
+    let sent = rush.bob.run(&["send", &address, "2", "--yes"]);
+    let txid = sent.stdout.split_whitespace().last().unwrap();
+    assert_eq!(rush.fee(txid), 10_426 + LACK);
+    assert!(sent.stderr.contains("it pays 27 notch/byte") && sent.stderr.contains("no stranger's"), "{sent:?}");
+    assert_confirms_at(&rush.network, &pay(&rush.bob, &["bump", txid]), ESTIMATE);
+}
+
+#[test]
+fn payer_and_recipient_get_advice_that_works() {
+    let rush = Rush::begin();
+
+    for person in [&rush.alice, &rush.bob] {
+        let ahead = rush.network.client.mempool_ids().unwrap().len();
+        let shown = person.text(&["transaction", &rush.send_at("1")]);
+        assert!(shown.contains(&format!("Waiting: {ahead} payments pay more than its 1 notch/byte.")), "{shown}");
+
+        let advice = Vec::from_iter(shown.split('`').nth(1).unwrap().split(' '));
+        let remedy = pay(person, &advice[advice.len() - 2..]);
+        assert!(!person.text(&["transaction", &remedy]).contains("Waiting"));
+        assert_confirms_at(&rush.network, &remedy, ESTIMATE);
+    }
+}
+
+#[test]
+fn a_channel_opens_behind_a_cheap_parent() {
+    let rush = Rush::begin();
+    let parent = rush.send_at("1");
+
+    rush.alice.text(&["channel", "open", "pay", &rush.bob.key(), &rush.bob.address(), "10", "--lock", "30", "--yes"]);
+    assert_confirms_at(&rush.network, &parent, ESTIMATE);
+}
+
+/// Twelve payments are too few to raise the estimate for six blocks.
+#[test]
+fn the_first_close_reaches_the_next_block() {
+    let channel = Channel::open();
+    channel.pay("3");
+    Crowd::new(&channel.network, &channel.payer).pay(12, 40);
+
+    let closing = channel.receiver.json(&["channel", "close", "earn"]);
+    assert_eq!(channel.receiver.json(&["channel", "close", "earn"]), closing);
+    assert_confirms_at(&channel.network, closing["txid"].as_str().unwrap(), ESTIMATE);
+}
+
+#[test]
+fn a_claim_reaches_the_next_block() {
+    let swap = Swap::agree();
+    swap.alice_next();
+    swap.first.mine(1);
+    swap.bob_next();
+    swap.second.mine(1);
+    Crowd::new(&swap.second, &swap.bob[1]).pay(12, 40);
+
+    let claim = swap.alice[0].json(&["swap", "next", &swap.state(0), "--yes"]);
+    assert_confirms_at(&swap.second, claim["txid"].as_str().unwrap(), ESTIMATE);
+}
