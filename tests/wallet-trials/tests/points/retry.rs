@@ -179,3 +179,25 @@ fn a_name_works_like_its_address() {
     assert!(world.run(alice, &["partial", "create", &link, "1"]).notices[0].contains("asks for 0.125 TALLY"));
     assert_got(world, &[1]);
 }
+
+#[test]
+fn a_payers_double_spend_is_no_substitute() {
+    let (mut world, alice) = one_coin();
+    let bob = world.bob();
+    let address = world.address(bob);
+    let rival = world.ok(alice, &["send", &shop(0), "10", "--dry-run"])["hex"].clone();
+    pay(&mut world, alice, &["send", &address, "10"]);
+    world.mine(1);
+    pay(&mut world, bob, &["send", &shop(0), "3"]);
+    world.reorganise(1, |world| mine_only(world, rival));
+
+    let said = world.run(bob, &["orders"]);
+    assert!(said.notices[0].contains("3.00000000 TALLY have not arrived"), "{said:?}");
+    assert!(said.notices[0].contains("To pay, run"), "{said:?}");
+    assert!(said.result.unwrap()[0]["pays_otherwise"].is_null());
+
+    world.fund(bob, 1);
+    world.mine(100);
+    pay(&mut world, bob, &["retry", "1"]);
+    assert_got(world, &[13]);
+}

@@ -303,14 +303,26 @@ impl<'a> Review<'a> {
             && order.payments().filter_map(|attempt| self.book.graph.get(&attempt.txid)).any(is_as_good)
     }
 
-    /// A transaction that has taken the order's coins, and pays only a part of it.
+    /// A transaction of the wallet that has taken the order's coins, and pays only a part of it.
     pub fn partial_payment(&self, order: &Order) -> Option<Txid> {
         if self.paying_attempt(order).is_some() {
             return None;
         }
         let pays = |rival: &Transaction| rival.outputs.iter().any(|output| order.terms.pays(&output.lock));
-        let mut rivals = order.payments().flat_map(|attempt| self.rivals(attempt.txid));
-        rivals.find(|txid| self.book.graph.get(txid).is_some_and(pays) && !self.is_other_payment(order, txid))
+        let rivals = order.payments().flat_map(|attempt| self.rivals(attempt.txid));
+        let mut own = rivals.filter(|txid| self.is_own_rival(order, txid));
+        own.find(|txid| self.book.graph.get(txid).is_some_and(pays) && !self.is_other_payment(order, txid))
+    }
+
+    /// Whether a rival spends a coin of the wallet or of its policies. The rival of an ancestor may be the double spend
+    /// of somebody who has paid the wallet.
+    fn is_own_rival(&self, order: &Order, rival: &Txid) -> bool {
+        let graph = &self.book.graph;
+        let spent: BTreeSet<OutPoint> = graph.inputs(rival).collect();
+
+        order.attempts.iter().flat_map(|attempt| graph.inputs(&attempt.txid)).any(|coin| spent.contains(&coin))
+            || self.book.order_with(rival).is_some()
+            || self.view.own_payments.iter().any(|payment| payment.txid == *rival)
     }
 
     /// The attempt that the node has, unless that is an earlier version of the order which pays less.

@@ -70,11 +70,16 @@ impl Universe {
     /// A transaction that pays a recipient far less than any order.
     pub fn make_tip(&mut self, coin: Id, to: u8) -> Id {
         let id = self.make("tip", &[coin], None, Signer::Other, true);
+        self.add_tip(id, to);
+        id
+    }
+
+    /// Call this before anything spends from the transaction, because its txid changes.
+    pub fn add_tip(&mut self, id: Id, to: u8) {
         let tip = &mut self.all[id];
         tip.transaction.outputs.resize(2, Output { value: Amount::from_notches(1), lock: lock_of(to) });
         tip.txid = tip.transaction.txid();
         self.by_txid.insert(tip.txid, id);
-        id
     }
 
     pub fn coin(&self, id: Id) -> OutPoint {

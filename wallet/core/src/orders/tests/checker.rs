@@ -2,7 +2,7 @@
 //! final may vanish. In each state:
 //!
 //! - no order is paid twice;
-//! - every status is true;
+//! - every status is true, and no payer's transaction counts as the owner's;
 //! - the wallet does not send a cancelled order;
 //! - a helpful network and an owner who follows the advice finish every order.
 //!

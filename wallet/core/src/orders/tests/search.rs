@@ -104,7 +104,10 @@ impl Search {
         );
         let mut signed = last.clone();
         for name in ["income", "income-bumped", "taken-back"].into_iter().filter(|_| self.world.has_income) {
-            signed.insert(self.universe.make(name, &[payer], None, Signer::Payer, name != "taken-back"));
+            let id = self.universe.make(name, &[payer], None, Signer::Payer, name != "taken-back");
+            // The payer is also the first recipient, and gets the change.
+            self.universe.add_tip(id, self.world.bills[0].1);
+            signed.insert(id);
         }
         let (book, bills) = (self.number(Book::default()), vec![Bill::Open; self.world.bills.len()]);
         State { book, network: Network::all_final(&last), signed, bills }
@@ -276,7 +279,10 @@ impl Search {
             Promise::PaysOnce => bills.iter().all(|(_, payee)| {
                 universe.count(&state.network.chain, *payee) <= bills.iter().filter(|bill| bill.1 == *payee).count()
             }),
-            Promise::TellsTheTruth => bills.iter().all(|(_, payee)| self.tells_the_truth(state, wallet, *payee)),
+            Promise::TellsTheTruth => {
+                bills.iter().all(|(_, payee)| self.tells_the_truth(state, wallet, *payee))
+                    && self.names_only_own_substitutes(wallet)
+            }
             Promise::SendsOnlyWanted => wallet.planned.difference(&state.network.pool).all(|id| {
                 let is_wanted = |order: &Order| !order.is_cancelled && order.attempt(&universe.all[*id].txid).is_some();
                 universe.all[*id].payee.is_none()
@@ -285,6 +291,12 @@ impl Search {
             }),
             Promise::ComesToAnEnd => self.ends(wallet.book.clone(), wallet.planned.clone(), ROUNDS),
         }
+    }
+
+    fn names_only_own_substitutes(&self, wallet: &Wallet) -> bool {
+        let review = wallet.book.review(&wallet.view);
+        let mut substitutes = wallet.book.orders.iter().filter_map(|order| review.substitute(order));
+        substitutes.all(|txid| self.universe.all[self.universe.by_txid[&txid]].signer != Signer::Payer)
     }
 
     /// Payments to one recipient look alike, so this compares counts. "Failed" and "cancelled" must hold in every future chain.
