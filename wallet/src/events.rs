@@ -171,6 +171,11 @@ pub enum SourceEvent {
         tip: Height,
         highest: Height,
     },
+    /// The node has other blocks than the wallet has seen, and fewer.
+    OtherBranch {
+        tip: Height,
+        highest: Height,
+    },
     /// The node began with a snapshot, and lacks the transactions up to this block.
     HistoryMissing {
         until: Height,

@@ -3,6 +3,7 @@
 
 pub mod addresses;
 mod ancestors;
+mod branch;
 pub mod dates;
 mod excerpt;
 pub mod fees;
@@ -27,6 +28,7 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 
+use self::branch::SeenBranch;
 use self::fees::WaitingError;
 use self::partial::PartialError;
 use self::plan::PaymentError;
@@ -76,6 +78,9 @@ pub struct Wallet {
     waiting: BTreeSet<KeyPath>,
     /// The maximum of the cache, the wallet file and all syncs of this process.
     highest_tip: Height,
+    seen_branch: SeenBranch,
+    /// Set while the node's tip is below the highest one.
+    shorter_chain: Option<BlindSpot>,
     /// `None` until a node without the whole history answers.
     suffers_from_gap: Option<bool>,
     /// The tip at which the wallet last looked for the change of payment channels.
@@ -111,6 +116,8 @@ impl Wallet {
             view: View::default(),
             blind_spots: Vec::new(),
             highest_tip: Height::GENESIS,
+            seen_branch: SeenBranch::default(),
+            shorter_chain: None,
             earlier_doubts: Vec::new(),
             rests_at: None,
             suffers_from_gap: None,

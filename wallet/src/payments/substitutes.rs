@@ -30,10 +30,7 @@ impl Wallet {
     }
 
     pub(super) fn blind_spots_of(&self, nodes: &mut Nodes, snapshot: &Snapshot) -> Vec<BlindSpot> {
-        let mut spots = Vec::new();
-        if snapshot.height < self.highest_tip {
-            spots.push(BlindSpot::Behind { tip: snapshot.height, highest: self.highest_tip });
-        }
+        let mut spots = Vec::from_iter(self.shorter_chain.clone());
         if nodes.light_client().is_some() && !self.file.state().policies.is_empty() {
             spots.push(BlindSpot::Policies);
         }

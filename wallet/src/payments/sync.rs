@@ -111,12 +111,10 @@ impl Wallet {
             self.cache.learn(*txid, &stored.transaction);
         }
 
-        let was_behind = self.blind_spots.iter().any(is_far_behind);
+        let was_reported = self.blind_spots.iter().any(|spot| event_if_far_below(spot).is_some());
         let mut snapshot = self.scan(self.file.state().rows, nodes, scope, options.excerpt_for)?;
-        let tip = snapshot.height;
-        let highest = self.highest_tip;
-        if is_far_behind(&BlindSpot::Behind { tip, highest }) && !was_behind {
-            self.events.emit(SourceEvent::Behind { tip, highest });
+        if !was_reported && let Some(event) = self.shorter_chain.as_ref().and_then(event_if_far_below) {
+            self.events.emit(event);
         }
 
         if scope != Scope::Addresses {
@@ -178,11 +176,29 @@ impl Wallet {
         let path = Some(self.file.path.as_path());
         let mut snapshot = match excerpt {
             Some(snapshot) => snapshot,
-            None => scan_chain(&mut self.addresses, &mut self.ledger, rows, scope, nodes, path)?,
+            None => {
+                self.seen_branch.remember(&self.ledger);
+                scan_chain(&mut self.addresses, &mut self.ledger, rows, scope, nodes, path)?
+            }
         };
+
         self.highest_tip = self.highest_tip.max(snapshot.height);
-        snapshot.is_behind = self.is_hidden_by_gap(&snapshot, last_seen) || snapshot.height < self.highest_tip;
+        self.shorter_chain = self.compare_with_highest_tip(nodes, &snapshot)?;
+        snapshot.is_behind =
+            self.is_hidden_by_gap(&snapshot, last_seen) || matches!(self.shorter_chain, Some(BlindSpot::Behind { .. }));
         Ok(snapshot)
+    }
+
+    fn compare_with_highest_tip(&self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<Option<BlindSpot>> {
+        let tip = snapshot.height;
+        let highest = self.highest_tip;
+        if tip >= highest {
+            return Ok(None);
+        }
+
+        // An excerpt lacks transactions on every branch.
+        let is_other = self.ledger_excerpt.is_none() && self.seen_branch.differs_from(&self.ledger, snapshot, nodes)?;
+        Ok(Some(if is_other { BlindSpot::OtherBranch { tip, highest } } else { BlindSpot::Behind { tip, highest } }))
     }
 
     /// Reports once that the node began with a snapshot. Returns whether it may lack transactions that the wallet
@@ -206,10 +222,10 @@ impl Wallet {
 
     /// An unwritten cache only costs time. Findings of a node that is behind or lacks history are not kept: another
     /// node knows more. Neither are findings whose news the wallet's file lacks: only the old cache lets the next sync
-    /// notice that a payment has left the chain.
+    /// notice that a payment has left the chain. And only the old cache shows that a shorter chain is another branch.
     fn save_cache(&mut self, snapshot: &Snapshot) {
         let is_partial = snapshot.gap_until.is_some() || self.ledger_excerpt.is_some();
-        if snapshot.is_behind || is_partial || self.file.has_unwritten_news() {
+        if snapshot.is_behind || self.shorter_chain.is_some() || is_partial || self.file.has_unwritten_news() {
             return;
         }
 
@@ -364,6 +380,13 @@ impl Wallet {
     }
 }
 
-fn is_far_behind(spot: &BlindSpot) -> bool {
-    matches!(spot, BlindSpot::Behind { tip, highest } if *highest > tip.saturating_add(USUAL_LAG))
+fn event_if_far_below(spot: &BlindSpot) -> Option<SourceEvent> {
+    let is_far = |tip: Height, highest| tip.saturating_add(USUAL_LAG) < highest;
+    match *spot {
+        BlindSpot::Behind { tip, highest } if is_far(tip, highest) => Some(SourceEvent::Behind { tip, highest }),
+        BlindSpot::OtherBranch { tip, highest } if is_far(tip, highest) => {
+            Some(SourceEvent::OtherBranch { tip, highest })
+        }
+        _ => None,
+    }
 }

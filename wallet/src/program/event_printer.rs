@@ -234,6 +234,10 @@ fn source_text(event: SourceEvent) -> String {
             let behind = BlindSpot::Behind { tip, highest };
             format!("{behind}. Until the node has caught up, transactions and coins are missing here")
         }
+        SourceEvent::OtherBranch { tip, highest } => {
+            let branch = BlindSpot::OtherBranch { tip, highest };
+            format!("{branch}. The wallet shows the transactions and coins of the node's branch")
+        }
         SourceEvent::HistoryMissing { until } => format!(
             "the node began with a snapshot, so the history up to block {until} is missing here, and a restored wallet \
              may not find all its coins"

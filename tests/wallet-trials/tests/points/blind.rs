@@ -8,7 +8,7 @@ use tally_trials::world::{Light, WalletId, World};
 
 use crate::orders::{assert_got, hex_of, mine_only, one_coin, shop};
 use crate::retry::refusal;
-use crate::support::{TALLY, pay, world};
+use crate::support::{TALLY, entry, pay, world};
 
 /// The node has refused order 1.
 fn paused() -> (World, WalletId) {
@@ -34,6 +34,41 @@ fn the_highest_tip_outlives_the_cache() {
         pay(world, alice, &["cancel", &bumped]);
     });
     assert_got(world, &[1, 0]);
+}
+
+#[test]
+fn a_shorter_branch_shows_what_is_lost() {
+    // The branch ends at the payment's height, or below it at a tip that the wallet has seen.
+    for knows_hash in [false, true] {
+        let (mut world, alice, _, bob) = world();
+        let address = world.address(alice);
+        refusal(&mut world, alice, &["send", &shop(0), "1", "--fee-rate", "0"]);
+        let fork = world.node.height();
+        if knows_hash {
+            world.mine(1);
+            // A new cache is written at any tip.
+            fs::remove_file(world.path("alice.cache")).unwrap();
+            world.ok(alice, &["balance"]);
+        }
+        let lost = pay(&mut world, bob, &["send", &address, "9"]);
+        world.mine(6);
+        world.ok(alice, &["balance"]);
+
+        world.fall_behind(world.node.height() - fork, |world| {
+            world.mine_to(1, &shop(9));
+            let told = world.run(alice, &["balance"]).notices.join("\n");
+            assert!(told.contains(&format!("{lost} of 9.00000000 TALLY is lost")), "{told}");
+            assert_eq!(entry(world, alice, &lost)["ended"]["reason"], "lost");
+
+            let said = refusal(world, alice, &["retry", "1"]);
+            assert!(said.contains("because the node is on another branch"), "{said}");
+            assert!(!said.contains("caught up") && !said.contains("is lost"), "{said}");
+        });
+
+        assert_eq!(entry(&mut world, alice, &lost)["confirmations"], 6);
+        pay(&mut world, alice, &["retry", "1"]);
+        assert_got(world, &[1]);
+    }
 }
 
 #[test]

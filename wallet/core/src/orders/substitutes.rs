@@ -22,6 +22,8 @@ pub enum BlindSpot {
     Pruned(OwnPayment),
     /// Light mode cannot see payments from policies.
     Policies,
+    /// The node has other blocks than the wallet has seen, and fewer. The longer branch may still win.
+    OtherBranch { tip: Height, highest: Height },
 }
 
 impl fmt::Display for BlindSpot {
@@ -30,6 +32,10 @@ impl fmt::Display for BlindSpot {
             BlindSpot::Behind { tip, highest } => {
                 write!(f, "the node's chain ends at block {tip}, but this wallet has seen block {highest}")
             }
+            BlindSpot::OtherBranch { tip, highest } => write!(
+                f,
+                "the node is on another branch that ends at block {tip}, and this wallet has seen block {highest}"
+            ),
             BlindSpot::Snapshot(height) => {
                 write!(f, "the node began with a snapshot, and lacks the history up to block {height}")
             }
@@ -53,7 +59,7 @@ impl Review<'_> {
     /// The first blind spot that may hide a substitute. None matters unless the order needs another attempt.
     pub fn blind_spot<'s>(&self, order: &Order, spots: &'s [BlindSpot]) -> Option<&'s BlindSpot> {
         let matters = |spot: &&BlindSpot| match spot {
-            BlindSpot::Behind { .. } | BlindSpot::Policies => true,
+            BlindSpot::Behind { .. } | BlindSpot::OtherBranch { .. } | BlindSpot::Policies => true,
             BlindSpot::Snapshot(height) => *height > Height::GENESIS && !order.began_after(Some(*height)),
             BlindSpot::Pruned(payment) => self.may_substitute(order, payment),
         };
