@@ -172,6 +172,15 @@ fn alice_stands_in_only_if_nothing_is_named() {
     without_alice("new --no-passphrase", 0, "needs --network local");
     without_alice("send bob 1", 2, "`tally wallet -w alice send bob 1`");
 
+    for (line, code, part) in [
+        ("wallet -w carl send bob 1 --yes", 1, "there is no wallet file carl"),
+        ("wallet -w .tallystick/wallet send bob 1 --yes", 2, "but this wallet is not"),
+        ("wallet -w bob retry 1 alice --yes", 2, "'alice'"),
+    ] {
+        let text = shell.check(line, code, part);
+        assert!(!text.contains("-w alice"), "{line}: {text}");
+    }
+
     fs::write(folder.join("wallet"), "damaged").expect("written");
     without_alice("xpub", 1, ".tallystick/wallet");
     fs::remove_dir_all(&folder).expect("removed");

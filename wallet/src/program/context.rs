@@ -333,14 +333,22 @@ impl Context {
     pub fn address_named(&self, name: &Name) -> Result<Address, ProgramError> {
         match self.names_and_people()?.addresses_of(name)[..] {
             [address] => Ok(address.clone()),
-            [] => name.to_string().parse().map_err(|error: AddressError| ProgramError::UnknownName {
-                problem: format!("{}; no address has this name either", self.with_own_prefix(error.into())),
-                name: name.clone(),
-                testnet: self.testnet(),
-            }),
+            [] => name.to_string().parse().map_err(|error| self.explain_unknown_name(name, error)),
             [one, other, ..] => {
                 Err(ProgramError::Name { problem: format!("{name} is the name of both {one} and {other}") })
             }
+        }
+    }
+
+    fn explain_unknown_name(&self, name: &Name, error: AddressError) -> ProgramError {
+        match Closed::read(&self.wallet) {
+            // A mistyped wallet has no names at all.
+            Err(missing @ FileError::Missing { .. }) if self.name.is_some() => missing.into(),
+            _ => ProgramError::UnknownName {
+                problem: format!("{}; no address has this name either", self.with_own_prefix(error.into())),
+                name: name.clone(),
+                testnet: self.testnet(),
+            },
         }
     }
 

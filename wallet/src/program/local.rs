@@ -123,10 +123,9 @@ pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
         ProgramError::Wallet(WalletError::File(FileError::Missing { path })) => for_missing_wallet(path),
         ProgramError::Wallet(WalletError::Policy(PolicyUseError::Unknown { .. })) => for_payer(words),
         ProgramError::UnknownName { name, testnet: Some(testnet), .. } => Some(for_new_person(testnet, name)),
-        ProgramError::UnknownName { name, testnet: None, .. } => for_payer(words).or_else(|| {
-            testnet::find(None).ok()?.address_of(&name.to_string())?;
-            Some(format!("{name} is in the local testnet, but this wallet is not: `{}`", as_person(STAND_IN, words)))
-        }),
+        ProgramError::UnknownName { name, testnet: None, .. } => {
+            for_payer(words).or_else(|| for_outside_wallet(name, words))
+        }
         ProgramError::Wallet(WalletError::Nodes(NodesError::Unreachable { testnet: Some(dir), .. })) => {
             Some(match LocalTestnet::at(dir).filter(LocalTestnet::is_running) {
                 Some(running) => format!("`testnet status{}` shows which nodes are down", dir_option(&running)),
@@ -189,8 +188,7 @@ pub fn name_as_option(error: clap::Error, words: &[OsString]) -> Result<Vec<OsSt
     let Some((mut rest, wallet)) = found else { return Err(error) };
 
     // A wallet from the environment is only a default.
-    let is_option = |word: &OsString| ["-w", "--wallet"].iter().any(|start| word.to_string_lossy().starts_with(*start));
-    match wallet.filter(|_| rest.iter().skip(1).any(is_option)) {
+    match wallet.filter(|_| names_a_wallet(&rest)) {
         Some(wallet) if wallet == Path::new(&name) => {}
         Some(wallet) => {
             let problem = format!("'{name}' and --wallet {} are two wallets: name only one", shell::word(wallet));
@@ -199,6 +197,11 @@ pub fn name_as_option(error: clap::Error, words: &[OsString]) -> Result<Vec<OsSt
         None => rest.insert(1, format!("--wallet={name}").into()),
     }
     Ok(rest)
+}
+
+fn names_a_wallet(words: &[OsString]) -> bool {
+    let is_option = |word: &OsString| ["-w", "--wallet"].iter().any(|start| word.to_string_lossy().starts_with(*start));
+    words.iter().skip(1).any(is_option)
 }
 
 /// Whether a name alone may choose the wallet. A command that pays or changes something needs `--wallet`.
@@ -216,7 +219,7 @@ fn unexpected_word(error: &clap::Error) -> Option<String> {
 
 /// The hint for `wallet address alice`.
 pub fn usage_hint(error: &clap::Error, words: &[OsString]) -> Option<String> {
-    let word = unexpected_word(error)?;
+    let word = unexpected_word(error).filter(|_| !names_a_wallet(words))?;
     testnet::wallet_of(&word)?;
 
     let mut words = words.to_vec();
@@ -230,6 +233,18 @@ fn for_payer(words: &[OsString]) -> Option<String> {
     let person = take_option(&mut words, "--from")?;
     testnet::wallet_of(&person)?;
     Some(format!("--from names a policy, and -w a person's wallet: `{}`", as_person(&person, &words)))
+}
+
+/// The hint for a wallet of another network that pays a person. It never replaces a wallet that the owner has chosen.
+fn for_outside_wallet(recipient: &Name, words: &[OsString]) -> Option<String> {
+    let testnet = testnet::find(None).ok()?;
+    testnet.address_of(&recipient.to_string())?;
+
+    let advice = match arguments::try_parse::<Arguments>(words.to_vec()).ok()?.global.wallet {
+        Some(_) => format!("choose one of {} with -w NAME", testnet.list_people()),
+        None => format!("`{}`", as_person(STAND_IN, words)),
+    };
+    Some(format!("{recipient} is in the local testnet, but this wallet is not: {advice}"))
 }
 
 fn for_missing_wallet(path: &Path) -> Option<String> {
