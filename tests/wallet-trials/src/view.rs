@@ -64,7 +64,7 @@ pub fn notches(value: &Value) -> u64 {
     value.as_u64().unwrap_or_default()
 }
 
-pub(crate) fn outpoint(coin: &Value) -> OutPoint {
+pub fn outpoint(coin: &Value) -> OutPoint {
     let index = u32::try_from(notches(&coin["index"])).expect("an index");
     OutPoint { txid: serde_json::from_value(coin["txid"].clone()).expect("an id"), index }
 }

@@ -153,6 +153,9 @@ impl Wallet {
     /// Adds the order's reference to an error that needs a decision about that order.
     pub fn with_reference(&self, error: OrderError) -> WalletError {
         match error {
+            OrderError::MayConfirm { order, .. } if self.book.order(order).is_ok_and(Order::is_cancelled) => {
+                WalletError::StillCancelling { source: error, order }
+            }
             OrderError::Ambiguous { order, .. }
             | OrderError::MaybePaid { order, .. }
             | OrderError::MayConfirm { order, .. }
@@ -255,6 +258,9 @@ pub enum WalletError {
     /// See [`Wallet::with_reference`].
     #[error("{source}")]
     Undecided { source: OrderError, order: OrderRef },
+    /// A cancelled payment may still confirm, and the new transaction does not conflict with it.
+    #[error("order {order} is being cancelled, but {source}")]
+    StillCancelling { source: OrderError, order: OrderId },
     #[error("this wallet has no order {order}: that order belongs to another wallet, network, or copy of this file")]
     ForeignOrder { order: OrderRef },
     #[error(
@@ -265,8 +271,9 @@ pub enum WalletError {
     #[error("order {} may spend only the coins that you agreed to, and {problem}: nothing was sent", order.id())]
     BeyondAgreement { order: OrderRef, problem: &'static str },
     /// The answer about an attempt is missing. The wallet sends it again, which it does not do for other transactions.
+    /// A cancellation has no next command, because `retry` refuses its order.
     #[error("{source}")]
-    Unanswered { source: Box<NodesError>, next_command: String },
+    Unanswered { source: Box<NodesError>, next_command: Option<String> },
     #[error(transparent)]
     Keys(#[from] KeysError),
     #[error(transparent)]
@@ -290,7 +297,10 @@ pub enum WalletError {
 impl WalletError {
     pub fn unanswered(order: &Order, source: NodesError) -> WalletError {
         let next_command = order.contract().map_or_else(|| format!("retry {}", order.reference()), str::to_owned);
-        WalletError::Unanswered { source: Box::new(source), next_command }
+        WalletError::Unanswered {
+            source: Box::new(source),
+            next_command: (!order.is_cancelled()).then_some(next_command),
+        }
     }
 
     /// Why no coins could be selected, if that is the failure.

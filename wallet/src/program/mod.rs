@@ -38,7 +38,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
-use clap::{Arg, Args};
+use clap::{Arg, Args, CommandFactory};
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::encode::DecodeError;
 use tally_primitives::names::Name;
@@ -131,7 +131,7 @@ fn with_typed_options(command: &str, words: &[OsString]) -> String {
 }
 
 fn fail(error: &ProgramError, command: &str, words: &[OsString]) -> ExitCode {
-    let hint = error.hint().map(|hint| for_wallet(&hint, command));
+    let hint = error.hint_for_line(words).map(|hint| for_wallet(&hint, command));
     let hints =
         Vec::from_iter(local::other_testnets(error, words).into_iter().chain(local::hint(error, words).or(hint)));
     lines::failure(&error.to_string(), Some(hints.join("\n  ")).filter(|hint| !hint.is_empty()).as_deref());
@@ -142,6 +142,26 @@ fn fail(error: &ProgramError, command: &str, words: &[OsString]) -> ExitCode {
 fn for_wallet(hint: &str, command: &str) -> String {
     let named = format!("`{command} ");
     hint.replace("`wallet ", &named).replace(&format!("{named}restore"), "`wallet restore")
+}
+
+/// Whether the typed command takes every option that a hint names outside of its own complete commands.
+fn takes_options_of(hint: &str, words: &[OsString]) -> bool {
+    let mut command = &Arguments::command();
+    let Ok(matches) = arguments::matches(command, words) else { return true };
+
+    let mut options: Vec<&Arg> = command.get_arguments().collect();
+    let mut matches = &matches;
+    while let Some((name, inner)) = matches.subcommand()
+        && let Some(subcommand) = command.find_subcommand(name)
+    {
+        options.extend(subcommand.get_arguments());
+        command = subcommand;
+        matches = inner;
+    }
+
+    let prose = hint.split('`').step_by(2).flat_map(|text| text.split([' ', ',', ';', '.']));
+    let mut named = prose.filter_map(|word| word.strip_prefix("--"));
+    named.all(|name| options.iter().any(|option| option.get_long() == Some(name)))
 }
 
 fn code_after_printing(written: io::Result<()>, printed: &Printed) -> ExitCode {
@@ -309,6 +329,30 @@ impl ProgramError {
         self.order_hint().or_else(|| self.general_hint().map(str::to_owned))
     }
 
+    /// The hint for this command line. Many commands share an error, but not the option that avoids it.
+    fn hint_for_line(&self, words: &[OsString]) -> Option<String> {
+        let hint = self.hint()?;
+        if takes_options_of(&hint, words) { Some(hint) } else { self.hint_without_options() }
+    }
+
+    fn hint_without_options(&self) -> Option<String> {
+        let ProgramError::Wallet(error) = self else { return None };
+        Some(match error {
+            WalletError::Order(OrderError::PaidOtherwise { txid }) => {
+                format!("`wallet transaction {txid}` shows who gets how much; pay the rest with a new order")
+            }
+            WalletError::Order(_) | WalletError::StillCancelling { .. } => {
+                "`wallet orders` lists the orders".to_owned()
+            }
+            WalletError::Payment(
+                PaymentError::FeeAboveLimit { .. }
+                | PaymentError::AbsurdRate { .. }
+                | PaymentError::FeeAboveAmount { .. },
+            ) => "try again when fees are lower".to_owned(),
+            _ => return None,
+        })
+    }
+
     fn order_hint(&self) -> Option<String> {
         Some(match self {
             ProgramError::Wallet(error) => return order_hint_for(error),
@@ -442,6 +486,10 @@ fn order_hint_for(error: &WalletError) -> Option<String> {
             "run `wallet retry {order}` after more blocks. If you accept that both may confirm, end the order with \
              `wallet abandon {order}`, and pay with a new one"
         ),
+        WalletError::StillCancelling { order, .. } => format!(
+            "pay with the coin that its cancellation returns, or wait until `wallet orders` no longer lists order \
+             {order} as cancelling. If you accept that both may confirm, add --again"
+        ),
         WalletError::CannotTell { order, .. } => format!(
             "ask a node that has all blocks; if you are sure that it is unpaid, run `wallet retry {order} --anyway`"
         ),
@@ -449,7 +497,10 @@ fn order_hint_for(error: &WalletError) -> Option<String> {
             "if its coin is frozen or comes from another stuck order, fix that first. To pay with other coins, end \
              the order with `wallet abandon {order}`, and make a new one"
         ),
-        WalletError::Unanswered { next_command, .. } => format!(
+        WalletError::Unanswered { next_command: None, .. } => {
+            "`wallet balance` sends the cancellation again, and `wallet orders` shows its status".to_owned()
+        }
+        WalletError::Unanswered { next_command: Some(next_command), .. } => format!(
             "do not pay again: `wallet {next_command}` finishes this payment. `wallet orders` shows it, and \
              `wallet cancel TXID` takes it back"
         ),
@@ -481,9 +532,9 @@ fn for_order(error: &OrderError) -> String {
         OrderError::Ended { .. } => {
             "`wallet history` shows what was paid; if the recipient has got nothing, use another --purpose"
         }
-        OrderError::PaidOtherwise { .. } => {
-            "`wallet transaction TXID` shows who gets how much; pay the rest with another --purpose, or with --again"
-        }
+        OrderError::PaidOtherwise { txid } => &format!(
+            "`wallet transaction {txid}` shows who gets how much; pay the rest with another --purpose, or with --again"
+        ),
         OrderError::Taken { .. } => "choose another --fee-rate, so that the two transactions differ",
     };
     hint.to_owned()

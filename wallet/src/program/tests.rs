@@ -1,10 +1,12 @@
 use rustix::process::{Resource, getrlimit};
+use tally_primitives::hash::Txid;
 use tally_primitives::units::Amount;
 use tally_process::system::forbid_core_dumps;
 
 use super::ProgramError;
 use super::{for_wallet, with_typed_options};
 use crate::files::wallet_file::FileError;
+use crate::orders::OrderError;
 use crate::payments::WalletError;
 use crate::payments::plan::PaymentError;
 use crate::payments::selection::SelectionError;
@@ -49,4 +51,23 @@ fn missing_funds_hint_at_frozen_coins() {
     let error = WalletError::from(PaymentError::from(error));
     let hint = |error: WalletError| ProgramError::from(error).hint().unwrap();
     assert!(hint(error.with_frozen(Amount::ONE_TALLY)).contains("wallet coins unfreeze"));
+}
+
+#[test]
+fn hints_name_only_options_of_their_command() {
+    let hint = |error: &ProgramError, line: &str| {
+        let words: Vec<_> = line.split(' ').map(Into::into).collect();
+        error.hint_for_line(&words).unwrap()
+    };
+
+    let paid = OrderError::PaidOtherwise { txid: Txid::ZERO }.into();
+    assert!(hint(&paid, "wallet send bob 1").ends_with("--purpose, or with --again"));
+    assert!(hint(&paid, "wallet retry 1").ends_with("with a new order"));
+
+    let expensive = PaymentError::FeeAboveLimit { fee: Amount::ONE_TALLY, limit: Amount::ZERO }.into();
+    assert!(hint(&expensive, "wallet coins merge").contains("--max-fee"));
+    assert_eq!(hint(&expensive, "wallet swap next state"), "try again when fees are lower");
+
+    let missing = FileError::Missing { path: "w".into() }.into();
+    assert!(hint(&missing, "wallet swap next state").contains("--wallet FILE"));
 }

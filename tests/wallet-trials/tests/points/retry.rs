@@ -3,6 +3,7 @@
 use std::fs;
 
 use serde_json::json;
+use tally_trials::view::outpoint;
 use tally_trials::world::{Light, WalletId, World};
 
 use crate::orders::{CUT, assert_got, hex_of, mine_only, one_coin, shop, status};
@@ -200,4 +201,24 @@ fn a_payers_double_spend_is_no_substitute() {
     world.mine(100);
     pay(&mut world, bob, &["retry", "1"]);
     assert_got(world, &[13]);
+}
+
+#[test]
+fn no_hint_retries_a_cancelled_order() {
+    let (mut world, alice, ..) = world();
+    let coins = world.ok(alice, &["coins"]);
+    let [wrong, right] = [0, 1].map(|index| outpoint(&coins[index]).to_string());
+    let first = pay(&mut world, alice, &["send", &shop(0), "1", "--coins", &wrong]);
+
+    world.fault = CUT;
+    let told = world.run(alice, &["cancel", &first, "--yes"]).notices.join("\n");
+    assert!(told.contains("hint: `wallet balance`") && !told.contains("retry"), "{told}");
+    world.ok(alice, &["balance"]);
+    world.mine(6);
+
+    let send = ["send", &shop(0), "1", "--coins", &right, "--again"];
+    let said = refusal(&mut world, alice, &send[..5]);
+    assert!(said.contains("add --again") && !said.contains("retry"), "{said}");
+    pay(&mut world, alice, &send);
+    assert_got(world, &[1]);
 }
