@@ -59,13 +59,21 @@ impl PassphraseSource {
     }
 
     pub fn existing(&self, wallet: &Path) -> Result<Passphrase, ProgramError> {
+        self.read_or_ask(wallet, "give --passphrase-file FILE, or set TALLY_PASSPHRASE")
+    }
+
+    /// The same for the wallet that `sweep` empties, which has an option of its own.
+    pub fn of_swept(&self, wallet: &Path) -> Result<Passphrase, ProgramError> {
+        self.read_or_ask(wallet, "give --from-passphrase-file FILE")
+    }
+
+    fn read_or_ask(&self, wallet: &Path, instead: &'static str) -> Result<Passphrase, ProgramError> {
         if let Some(passphrase) = self.without_asking()? {
             return Ok(passphrase);
         }
         if let Some(typed) = self.typed.borrow().get(wallet) {
             return Ok(Passphrase::new(typed.clone()));
         }
-        let instead = "give --passphrase-file FILE, or set TALLY_PASSPHRASE";
         let typed = ask_secret(&format!("Passphrase of {}: ", wallet.display()), instead)?;
         self.typed.borrow_mut().insert(wallet.to_owned(), typed.clone());
         Ok(Passphrase::new(typed))

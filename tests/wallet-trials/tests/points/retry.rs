@@ -222,3 +222,15 @@ fn no_hint_retries_a_cancelled_order() {
     pay(&mut world, alice, &send);
     assert_got(world, &[1]);
 }
+
+#[test]
+fn a_sweep_advises_for_the_swept_wallet() {
+    let (mut world, alice) = one_coin();
+    let rival = world.ok(alice, &["send", &shop(1), "1", "--dry-run"])["hex"].clone();
+    pay(&mut world, alice, &["send", &shop(0), "1"]);
+    mine_only(&mut world, rival);
+
+    let swept = world.path("alice");
+    let said = world.run(world.bob(), &["sweep", "--from-wallet", &swept, "--yes"]);
+    assert!(said.notices[0].contains(&format!("`wallet --wallet {swept} retry 1-")), "{said:?}");
+}

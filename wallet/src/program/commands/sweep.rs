@@ -234,10 +234,10 @@ fn from_wallet(context: &Context, path: &Path, options: &Sweep, wallet: &Wallet,
     let closed = Closed::read(path)?;
     network::check_mark(closed.mark(), &wallet.params)?;
     let passphrase = match closed.is_encrypted() {
-        true => Some(PassphraseSource::new(options.from_passphrase_file.clone(), &context.notices).existing(path)?),
+        true => Some(PassphraseSource::new(options.from_passphrase_file.clone(), &context.notices).of_swept(path)?),
         false => None,
     };
-    let events = print_events(&context.notices, "wallet");
+    let events = print_events(&context.notices, &command_for(path));
     let mut other = Wallet::new(closed.open(passphrase.as_ref())?, wallet.params.clone(), events)?;
     check_other(&other.account, wallet)?;
 
