@@ -183,6 +183,22 @@ impl WalletFile {
         Ok(file)
     }
 
+    /// Opens the file a second time, for another thread. That needs no passphrase.
+    pub fn reopen(&self) -> Result<WalletFile, FileError> {
+        let (keys, state) = Envelope::read(&self.path)?.open(&self.path, self.key.as_ref())?;
+        Ok(WalletFile {
+            path: self.path.clone(),
+            mark: self.mark.clone(),
+            key: self.key.clone(),
+            keys,
+            state: self.entered(state),
+            network: self.network,
+            unwritten: ChangeSet::default(),
+            held: Weak::new(),
+            on_disk: None,
+        })
+    }
+
     pub fn state(&self) -> &State {
         &self.state
     }
@@ -652,6 +668,7 @@ impl<const N: usize> Hex<N> {
 }
 
 /// The key of an open file. It is kept because a key derivation for every change would take too long.
+#[derive(Clone)]
 pub(super) struct FileKey {
     cost: KdfParams,
     salt: Hex<SALT_SIZE>,

@@ -33,7 +33,7 @@ mod table;
 pub mod wait;
 
 use std::ffi::OsString;
-use std::io::{self, Write};
+use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -103,9 +103,10 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     match commands::run_in(&context, arguments.command) {
         Ok(mut printed) => {
             let command = with_typed_options(&advised, &words);
-            let written = writeln!(io::stdout().lock(), "{}", printed.for_stdout(&command));
+            let written = commands::write_result(&mut io::stdout().lock(), &printed.for_stdout(&command));
             // A caller that has died does not learn the exit code either.
-            if !written.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::BrokenPipe) {
+            let is_unread = written.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::BrokenPipe);
+            if !is_unread || printed.has_early_report {
                 printed.note_printed();
             }
             let code = code_after_printing(written, &printed);

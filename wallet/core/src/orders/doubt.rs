@@ -18,6 +18,9 @@ pub struct Doubt {
     /// Whether the `send` without a result had `--again`. Then that command repeats the order too.
     #[serde(skip_serializing_if = "Not::not")]
     is_again: bool,
+    /// Whether the command had printed the txid, and was interrupted while it waited for a confirmation.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(super) is_wait_interrupted: bool,
 }
 
 impl Doubt {
@@ -40,6 +43,7 @@ impl Doubt {
     pub(super) fn await_result(&mut self, intent: Intent) {
         self.begin();
         self.is_again |= intent == Intent::Again;
+        self.is_wait_interrupted = false;
     }
 
     pub(super) fn end(&mut self) {
@@ -78,6 +82,12 @@ impl Review<'_> {
         self.book.attempts().filter(|attempt| !self.view.hidden.contains(&attempt.txid)).filter_map(change).collect()
     }
 
+    /// Whether a successful `bump` or `speed-up` counts as the order's [result](super::Event::ResultPrinted). It does
+    /// not if the `send` has printed nothing: a script may still repeat that command.
+    pub fn higher_fee_ends_doubt(&self, order: &Order) -> bool {
+        order.doubt.is_wait_interrupted && !order.is_cancelled && !self.status(order).is_setback()
+    }
+
     /// The waiting orders that are blocked once a node has this transaction.
     pub fn dropped_by(&self, txid: Txid) -> Vec<&Order> {
         let view = self.view_with(txid);
@@ -99,6 +109,14 @@ impl Book {
         let open = self.orders.iter().filter(|order| order.doubt.exists).map(Order::id);
         let finished = self.receipts.iter().filter(|receipt| receipt.doubt.exists).filter_map(|receipt| receipt.order);
         open.chain(finished).collect()
+    }
+
+    /// A command has printed the order's txid, and was interrupted while it waited. The order stays in doubt, but
+    /// [a higher fee can end that](Review::higher_fee_ends_doubt). The caller stores the book.
+    pub fn note_interrupted_wait(&mut self, id: OrderId) {
+        if let Ok(order) = self.order_mut(id) {
+            order.doubt.is_wait_interrupted = order.doubt.exists;
+        }
     }
 
     /// The doubt is stored first: the owner may act on the news even if the program crashes right after printing it.

@@ -47,6 +47,7 @@ pub enum Event {
         unsent: Vec<Txid>,
     },
     /// `send` or `retry` has printed this order as its result.
+    /// See also [`Review::higher_fee_ends_doubt`](super::Review::higher_fee_ends_doubt).
     ResultPrinted(OrderId),
     /// The owner cancels an order without a transaction, because it has no coins to pay back.
     Cancel(OrderId),

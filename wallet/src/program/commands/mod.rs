@@ -24,6 +24,7 @@ pub mod partial;
 mod paying;
 pub mod policy;
 pub mod replacing;
+mod reporting;
 pub mod send;
 pub mod swap;
 pub mod sweep;
@@ -51,6 +52,7 @@ use crate::payments::{OnlineWallet, Wallet};
 use crate::sources::Scope;
 use partial::PartialCommand;
 
+pub(super) use reporting::write_result;
 pub use sweep::SweepError;
 
 /// For [`Printed::done`].
@@ -73,9 +75,11 @@ pub struct Printed {
     /// Why the result is not certain. The program ends with its exit code.
     pub doubt: Option<ProgramError>,
     reported: Option<Box<Reported>>,
+    /// Whether the caller has got the payment before the wait. Then it need not read the result.
+    pub(super) has_early_report: bool,
 }
 
-/// The order that a `send` or `retry` prints.
+/// The order whose doubt ends once the result is printed.
 #[derive(Debug)]
 struct Reported {
     wallet: Wallet,
@@ -95,7 +99,16 @@ impl Printed {
     }
 
     fn plain(text: String) -> Printed {
-        Printed { text, is_data: true, terminal_text: None, unconfirmed: None, done: None, doubt: None, reported: None }
+        Printed {
+            text,
+            is_data: true,
+            terminal_text: None,
+            unconfirmed: None,
+            done: None,
+            doubt: None,
+            reported: None,
+            has_early_report: false,
+        }
     }
 
     fn on_terminal(self, text: String) -> Printed {

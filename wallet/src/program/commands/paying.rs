@@ -14,7 +14,7 @@ use tally_process::tally::typed;
 use super::{Printed, Reported, sent_in};
 use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, Label, OwnedCoin, Record, Snapshot, saturating_sum};
-use crate::orders::{CoinChoice, Command, OrderError, OrderId, Receipt, Signed, Status};
+use crate::orders::{CoinChoice, Command, Order, OrderError, OrderId, Receipt, Signed, Status};
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
@@ -377,12 +377,25 @@ impl Sent {
 
     /// The result of a `send` or `retry`. Unless it leaves a doubt, the next equal `send` is a new payment.
     pub fn report(self, session: Session<'_>) -> Printed {
+        let order = self.order;
+        let unconfirmed = (self.status == Some(Status::Pending)).then_some(self.txid);
+        Printed { unconfirmed, ..self.print_and_end_doubt(session, order) }
+    }
+
+    /// The result of a command that has replaced the transaction `old`, or has sped it up.
+    pub fn report_change_of(self, old: Txid, session: Session<'_>) -> Printed {
+        let wallet = &session.online.wallet;
+        let ends_doubt = |order: &&Order| self.signed && wallet.review().higher_fee_ends_doubt(order);
+        let order = wallet.book.order_with(&old).filter(ends_doubt).map(Order::id);
+        self.print_and_end_doubt(session, order)
+    }
+
+    fn print_and_end_doubt(self, session: Session<'_>, order: Option<OrderId>) -> Printed {
         let Session { context, online, lock, consent, .. } = session;
-        let order = self.order.filter(|_| self.doubt.is_none() && !consent.dry_run);
+        let order = order.filter(|_| self.doubt.is_none() && !consent.dry_run);
         let notices = context.notices.clone();
         let reported = order.map(|order| Box::new(Reported { wallet: online.wallet, lock, order, notices }));
-        let unconfirmed = (self.status == Some(Status::Pending)).then_some(self.txid);
-        Printed { reported, unconfirmed, ..self.print(context) }
+        Printed { reported, ..self.print(context) }
     }
 
     pub fn is_draft(&self) -> bool {

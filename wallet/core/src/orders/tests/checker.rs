@@ -90,9 +90,9 @@ fn each_rule_is_necessary() {
 
 #[test]
 fn every_owner_gets_what_they_mean() {
-    use Owner::{Button, Person, PersonWithCopy, Script, ScriptWithAgain, ScriptWithMemos, Shop, Trader};
+    use Owner::{Button, Impatient, Person, PersonWithCopy, Script, ScriptWithAgain, ScriptWithMemos, Shop, Trader};
 
-    for owner in [Person, Script, ScriptWithMemos, ScriptWithAgain, Shop, Button, PersonWithCopy, Trader] {
+    for owner in [Person, Script, ScriptWithMemos, ScriptWithAgain, Impatient, Shop, Button, PersonWithCopy, Trader] {
         // A second payment of one of two bills is the third transaction.
         let budget = if is_large() {
             4
@@ -126,9 +126,13 @@ fn each_rule_about_the_owner_is_necessary() {
         (Rule::LookForSubstitutes, Owner::PersonWithCopy),
         (Rule::AbandonStopsSending, Owner::PersonWithCopy),
         (Rule::ContractDecides, Owner::Trader),
+        (Rule::BumpEndsInterruptedWait, Owner::Impatient),
+        (Rule::BumpEndsNoOtherDoubt, Owner::Script),
     ];
     for (rule, owner) in experiments {
-        match owner::Search::explore(owner, 2, Some(rule)) {
+        // The payment and its bump come before the second payment.
+        let budget = if rule == Rule::BumpEndsNoOtherDoubt { 3 } else { 2 };
+        match owner::Search::explore(owner, budget, Some(rule)) {
             Ok(states) => panic!("without {rule:?}, all {states} states are right"),
             Err(steps) => println!("without {rule:?}:\n{steps}\n"),
         }

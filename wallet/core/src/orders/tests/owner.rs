@@ -29,6 +29,8 @@ pub enum Owner {
     ScriptWithMemos,
     /// The same, with `--again` for the second payment.
     ScriptWithAgain,
+    /// Like a script, but may interrupt the wait for the first payment. After bumping it, they do not doubt it.
+    Impatient,
     /// Uses purposes, and repeats its `send` at any time.
     Shop,
     /// Each click is a new payment.
@@ -54,6 +56,8 @@ pub enum Rule {
     LookForSubstitutes,
     AbandonStopsSending,
     ContractDecides,
+    BumpEndsInterruptedWait,
+    BumpEndsNoOtherDoubt,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -61,6 +65,8 @@ enum Bill {
     Due,
     /// Its `send` has ended without a result.
     Unanswered,
+    /// Its `send` has printed the txid, and was interrupted while it waited.
+    Interrupted,
     /// A command has reported a setback, or has crashed just before it could.
     Doubted,
     Reported,
@@ -323,7 +329,8 @@ impl Search {
             Step::Report(receipt) => receipt.order,
         };
         if let Some(other) = taken.map(|order| before.orders[&order]).filter(|other| *other != bill) {
-            let looks_alike = self.owner == Owner::Script || self.owner == Owner::ScriptWithAgain && bill == 0;
+            let looks_alike = matches!(self.owner, Owner::Script | Owner::Impatient)
+                || self.owner == Owner::ScriptWithAgain && bill == 0;
             if !looks_alike || before.bills[other] == Bill::Reported {
                 process.state.broken = Some("a new payment is taken for a repetition");
                 self.may_end(&process, "pays nothing");
@@ -400,14 +407,46 @@ impl Search {
                 }
 
                 self.store(&mut process);
-                if answer == Answer::Accepted && !is_bump {
-                    self.print_result(process, order);
+                match answer {
+                    Answer::Accepted if is_bump => self.print_bump(process, order),
+                    Answer::Accepted => self.print_result(process, order),
+                    _ => {}
                 }
             }
         }
     }
 
+    fn print_bump(&mut self, mut process: Process, order: OrderId) {
+        let bill = &mut process.state.bills[process.state.orders[&order]];
+        if *bill == Bill::Interrupted {
+            *bill = Bill::Reported;
+        }
+
+        let ends_doubt = process.book.review(&process.view).higher_fee_ends_doubt(process.book.order(order).unwrap());
+        if ends_doubt && !self.is_off(Rule::BumpEndsInterruptedWait) || self.is_off(Rule::BumpEndsNoOtherDoubt) {
+            process.handle(Event::ResultPrinted(order));
+        }
+        process.name.push_str(" prints its result, and");
+        self.store(&mut process);
+    }
+
+    fn interrupt_wait(&mut self, mut process: Process, order: OrderId) {
+        let bill = &mut process.state.bills[process.state.orders[&order]];
+        if *bill != Bill::Reported {
+            *bill = Bill::Interrupted;
+        }
+
+        process.name.push_str(" is interrupted in its wait, and");
+        process.state.advice.insert(order);
+        process.book.note_interrupted_wait(order);
+        self.store(&mut process);
+    }
+
     fn print_result(&mut self, mut process: Process, order: OrderId) {
+        if self.owner == Owner::Impatient && process.state.orders[&order] == 0 {
+            self.interrupt_wait(process.clone(), order);
+        }
+
         let bill = &mut process.state.bills[process.state.orders[&order]];
         if *bill != Bill::Abandoned {
             *bill = Bill::Reported;

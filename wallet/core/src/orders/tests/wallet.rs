@@ -219,6 +219,7 @@ impl Books {
                 key.extend([
                     order.id.0,
                     doubt(order.doubt),
+                    order.doubt.is_wait_interrupted.into(),
                     order.is_distinct.into(),
                     order.other_payments.len() as u64,
                 ]);
