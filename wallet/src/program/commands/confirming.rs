@@ -1,6 +1,5 @@
 //! `send --wait` and `retry --wait`: follows the order without the wallet's lock, so that other commands can pay, bump and cancel.
 
-use std::io::{self, Write};
 use std::process;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
@@ -10,6 +9,7 @@ use tally_primitives::hash::Txid;
 use tally_process::{lines, signals, wrap};
 
 use super::paying::{Sent, Session};
+use super::reporting::EarlyReport;
 use super::{Printed, Reported, sent_in, to_json};
 use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
@@ -46,11 +46,12 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
     let mut report = json!(sent);
 
     let waiter = Waiter::mark(&context.wallet, order);
+    let early = Arc::new(EarlyReport::new(&online.wallet.file, order));
     drop(lock);
-    let waiter = report_interruption(context, order, &report, waiter);
+    let waiter = report_interruption(context, order, &report, waiter, Arc::clone(&early));
     if !context.json {
         // Printing the result reports a closed output.
-        let _ = writeln!(io::stdout(), "{}", wrap::for_stdout(&sent.text(context)));
+        early.print(&wrap::for_stdout(&sent.text(context)));
     }
 
     // Nothing can change a settled order, and its receipt may be in the archive.
@@ -71,7 +72,9 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
     };
     let reported = has_result.then(|| lock_again(context, online.wallet, order)).flatten();
     drop(waiter.lock().map(|mut waiter| waiter.take()));
-    let printed = Printed { done: sent_in([sent.txid]), reported, ..Printed::new(context, &report, text) };
+    let has_early_report = early.is_printed();
+    let printed =
+        Printed { done: sent_in([sent.txid]), reported, has_early_report, ..Printed::new(context, &report, text) };
     printed.but(result.err().map(failure))
 }
 
@@ -124,6 +127,7 @@ fn report_interruption(
     order: OrderRef,
     report: &Value,
     waiter: Option<Waiter>,
+    early: Arc<EarlyReport>,
 ) -> Arc<Mutex<Option<Waiter>>> {
     let json = context.json.then(|| to_json(report));
     let message = ProgramError::Wait { order, source: WaitError::Interrupted }.to_string();
@@ -132,10 +136,13 @@ fn report_interruption(
 
     let shared = Arc::clone(&waiter);
     let caught = signals::on_stop(move || {
-        drop(shared.lock().map(|mut waiter| waiter.take()));
+        // The guard keeps the wait from printing a second result.
+        let mut waiter = shared.lock();
+        drop(waiter.as_mut().map(|waiter| waiter.take()));
         if let Some(json) = &json {
-            let _ = writeln!(io::stdout(), "{json}");
+            early.print(json);
         }
+        early.store_interruption();
         lines::failure(&message, Some(&hint));
         process::exit(Code::NotConfirmed as i32);
     });

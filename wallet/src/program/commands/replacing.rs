@@ -116,7 +116,7 @@ impl<'a> Replacing<'a> {
     fn sign_and_send(mut self, draft: Draft) -> Result<Printed> {
         let SpendableCoins { signer, missing, .. } = self.spendable;
         let draft = Draft { signer, missing, replaces: Some(self.waiting.txid), ..draft };
-        Ok(self.session.sign_and_send(draft)?.print(self.session.context))
+        Ok(self.session.sign_and_send(draft)?.report_change_of(self.waiting.txid, self.session))
     }
 }
 
@@ -444,5 +444,5 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     }
     let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
     let draft = Draft::new(command, payment, summary.join("\n"), "Send it?");
-    Ok(session.sign_and_send(draft)?.print(context))
+    Ok(session.sign_and_send(draft)?.report_change_of(txid, session))
 }
