@@ -5,8 +5,10 @@ use std::io::{BufRead, BufReader};
 use std::process::Child;
 use std::time::{Duration, Instant};
 
+use rustix::process::{Pid, Signal, kill_process};
 use tally_wallet::files::replace::FileLock;
 
+use super::node::MockNode;
 use super::run::{Home, two_wallets};
 
 const TALLY: u64 = 100_000_000;
@@ -71,4 +73,44 @@ fn a_draft_is_printed_but_not_awaited() {
     let outcome = home.run(&send[..6]);
     assert!(outcome.code == 1 && outcome.stdout.contains("-----BEGIN"), "{outcome:?}");
     assert!(outcome.stderr.contains("`wallet --wallet watcher retry 1-"), "{outcome:?}");
+}
+
+/// Runs the waiting command's `send` again, and returns what Bob has afterwards.
+fn send_again(home: &Home, node: &MockNode, bob: &str) -> u64 {
+    node.mine();
+    home.run(&["-w", "alice", "send", bob, "1", "--yes", "--json"]).json();
+    node.mine();
+    home.run(&["-w", "bob", "balance", "--json"]).json()["confirmed"].as_u64().unwrap()
+}
+
+#[test]
+fn a_higher_fee_ends_an_interrupted_waits_doubt() {
+    for (signal, command, consent, payments) in [
+        (Signal::TERM, "bump", "--yes", 2),
+        (Signal::TERM, "speed-up", "--yes", 2),
+        (Signal::TERM, "bump", "--dry-run", 1),
+        (Signal::KILL, "bump", "--yes", 1),
+    ] {
+        let (home, node, alice, bob) = two_wallets("interrupted");
+        node.pay(&alice, 10 * TALLY, Some(40), false);
+        let mut wait = start_wait(&home, &bob, "600");
+        kill_process(Pid::from_child(&wait), signal).unwrap();
+        wait.wait().unwrap();
+
+        let txid = node.ledger().mempool.keys().next().unwrap().to_string();
+        home.run(&["-w", "alice", command, &txid, consent, "--fee-rate", "50", "--json"]).json();
+        assert_eq!(send_again(&home, &node, &bob), payments * TALLY, "{signal:?}, {command} {consent}");
+    }
+}
+
+#[test]
+fn a_reader_may_leave_after_the_txid() {
+    let (home, node, alice, bob) = two_wallets("head");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    let mut wait = start_wait(&home, &bob, "600");
+    drop(wait.stdout.take());
+
+    node.mine();
+    assert!(wait.wait().unwrap().success());
+    assert_eq!(send_again(&home, &node, &bob), 2 * TALLY);
 }
