@@ -1,6 +1,6 @@
 //! Nodes and miners. The trial mines every block itself, so it knows the truth even if its node does not.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 use std::path::{Path, PathBuf};
 
@@ -12,8 +12,10 @@ use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint, Output, Transact
 use tally_wallet::policies::UnixTime;
 use tempfile::TempDir;
 
+use super::crowd;
 use crate::border::{Border, Break, Fault};
 use crate::node::{NETWORK, Node, nobody};
+use crate::numbers::Numbers;
 
 /// The header's version if a miner signals for no deployment.
 const NO_SIGNALS: u32 = 0x2000_0000;
@@ -49,6 +51,8 @@ pub struct Chain {
     pub transactions: BTreeMap<Txid, Transaction>,
     /// How far the miners' clock is ahead. A testnet's clock is behind after a pause.
     pub clock_seconds: i32,
+    /// All payments of the crowd, in the order of their arrival. Empty outside a rush hour.
+    crowd: Vec<Transaction>,
 }
 
 impl Chain {
@@ -64,6 +68,7 @@ impl Chain {
             blocks: Vec::new(),
             transactions: BTreeMap::new(),
             clock_seconds: 0,
+            crowd: Vec::new(),
         }
     }
 
@@ -178,6 +183,40 @@ impl Chain {
         self.transactions.extend(txids.into_iter().zip(block.transactions));
     }
 
+    /// The queue forms once the crowd's coins are mature.
+    pub fn begin_rush_hour(&mut self, numbers: &mut Numbers) {
+        self.mine_to(nobody(0).lock, &crowd::coins());
+        self.crowd = crowd::payments(self.blocks[self.blocks.len() - 1].txids[0], numbers);
+        self.set_block_cap();
+    }
+
+    pub fn end_rush_hour(&mut self) {
+        self.crowd.clear();
+        self.set_block_cap();
+    }
+
+    pub fn is_rush_hour(&self) -> bool {
+        !self.crowd.is_empty()
+    }
+
+    fn set_block_cap(&self) {
+        self.node.call("setblockcap", &[json!(self.is_rush_hour().then_some(crowd::BLOCK_CAP))]);
+    }
+
+    /// The crowd replaces the payments that blocks have confirmed, and sends those again that the node has lost.
+    pub fn fill_queue(&mut self) {
+        if !self.is_rush_hour() {
+            return;
+        }
+        let mempool = self.mempool();
+        let confirmed: BTreeSet<Txid> = self.confirmed().collect();
+
+        let queue = self.crowd.iter().filter(|payment| !confirmed.contains(&payment.txid())).take(crowd::QUEUE_LENGTH);
+        for payment in queue.filter(|payment| !mempool.contains(&payment.txid())) {
+            self.node.call("sendrawtransaction", &[json!(hex::encode(encode::encode(payment)))]);
+        }
+    }
+
     /// Removes the blocks above this height, and the mempool.
     pub fn rewind(&mut self, height: usize) {
         self.invalidate_above(height);
@@ -195,6 +234,7 @@ impl Chain {
     /// The node loses its mempool, and a pruned one deletes its old blocks.
     pub fn restart(&mut self) {
         self.node.forget();
+        self.set_block_cap();
     }
 
     pub fn confirmed(&self) -> impl Iterator<Item = Txid> {

@@ -20,6 +20,8 @@ pub const SUCCESS_IS_TRUE: &str = "exit code 0 means that the payment is made or
 pub const SECOND_PAYMENT: &str = "a second payment is made, or its command fails";
 pub const PAID_OTHERWISE: &str = "only --anyway signs for a bill that was paid in another way";
 pub const ADVICE_IS_EXACT: &str = "advice acts on the payment that it was printed for";
+pub const HONEST_PAYMENT: &str = "a payment without a reason for doubt is made";
+pub const ADVICE_LEADS_ON: &str = "the first advice of an error leads on";
 pub const NO_INVENTION: &str = "the wallet invents no payment";
 pub const BEHIND: &str = "the wallet warns of a node that is behind";
 pub const READABLE: &str = "commands that only read work beside every node";
@@ -35,6 +37,8 @@ pub struct Bill {
     /// The sum of all that the owner agreed to, in notches.
     pub agreed: u64,
     pub sends: u32,
+    /// Whether the owner may have a reason to doubt one of its payments.
+    pub may_be_doubted: bool,
     /// The coins that the owner named. Without any, the wallet may choose.
     pub coins: Vec<OutPoint>,
     pub is_from_policy: bool,
@@ -60,6 +64,13 @@ impl Judge {
         let is_from_policy = line.has("--from");
         self.bills.push(Bill { wallet, recipient: nobody(number).lock, is_from_policy, ..Bill::default() });
         self.bills.len() - 1
+    }
+
+    /// Something has happened that may concern any payment that this wallet has made so far.
+    pub fn allow_doubts(&mut self, wallet: usize) {
+        for bill in self.bills.iter_mut().filter(|bill| bill.wallet == wallet) {
+            bill.may_be_doubted = true;
+        }
     }
 
     /// Keeps the first complaint about each rule.

@@ -7,6 +7,7 @@ use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::Output;
 use tally_wallet::files::replace::FileLock;
 
+use super::crowd;
 use super::options::CommandLine;
 use super::session::{FILES, Knowledge, Session};
 use crate::node::{MATURITY, nobody};
@@ -54,7 +55,9 @@ impl Session {
         self.copy("bob.toml", "laptop.toml");
         let _ = fs::remove_file(self.path("laptop.cache"));
 
-        let txid = self.execute(&CommandLine::new(&format!("-w laptop send {arguments} --fee-rate=7 --yes"))).txid();
+        let rate = if self.chain.is_rush_hour() { crowd::RATE_ABOVE_ALL } else { 7 };
+        let line = CommandLine::new(&format!("-w laptop send {arguments} --fee-rate={rate} --yes"));
+        let txid = self.execute(&line).txid();
         self.chain.mine(1);
         txid
     }
@@ -91,7 +94,7 @@ impl Session {
     }
 
     fn unconfirmed(&self) -> Vec<Txid> {
-        let payments = self.chain.transactions.iter().filter(|(_, transaction)| !transaction.is_coinbase());
+        let payments = self.chain.transactions.iter().filter(|(_, paid)| !paid.is_coinbase() && !crowd::has_made(paid));
         payments.map(|(txid, _)| *txid).filter(|txid| self.chain.height_of(txid).is_none()).collect()
     }
 
@@ -106,6 +109,8 @@ impl Session {
     pub fn restore_backup(&mut self, wallet: usize) {
         let Some(backup) = &self.backup else { return };
         self.wallets[wallet] = Knowledge { copy: self.wallets[wallet].copy + 1, ..backup.wallets[wallet].clone() };
+
+        self.judge.allow_doubts(wallet);
 
         // A waiting command must not write over the restored file.
         let file = FILES[wallet];
@@ -139,6 +144,7 @@ impl Session {
     /// The wallets send what they still want to, and miners confirm every transaction that they have ever seen and can.
     pub fn confirm_everything(&mut self) {
         self.log("# The end");
+        self.chain.end_rush_hour();
         for file in FILES {
             self.ask(file, "balance");
         }

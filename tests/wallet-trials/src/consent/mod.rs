@@ -1,4 +1,4 @@
-//! A black-box trial: the wallet does only what its owner agreed to.
+//! A black-box trial: the wallet does only what its owner agreed to, and does not refuse that without a reason.
 //!
 //! It starts the real program, and judges it by what it prints, its exit codes and the chain. It knows nothing of how
 //! the wallet keeps its orders, so it also runs against released versions.
@@ -7,21 +7,25 @@
 //! |---|---|
 //! | [`options`] | every option of the commands that move money |
 //! | `chain` | nodes and miners, and the truth about their blocks |
+//! | `crowd` | the rush hour of every third sequence |
 //! | `terminal` | the program as a process, and what it prints |
 //! | `judge` | what the owner agreed to, and the rules |
 //! | `steps` | the sequence that follows from a seed |
 //! | `session` | wallet files, and how each command is judged |
 //! | `owner` | what the owner types |
+//! | `progress` | an honest payment is made, and advice leads on |
 //! | `mishaps` | what happens to the chain and to the files |
 //!
 //! It has two limits. Only one copy of a wallet retries a payment. And a wallet does not answer for blocks that neither
 //! it nor its node has seen.
 
 mod chain;
+mod crowd;
 mod judge;
 mod mishaps;
 pub mod options;
 mod owner;
+mod progress;
 mod session;
 mod steps;
 mod terminal;
@@ -33,6 +37,9 @@ use self::session::Session;
 use self::steps::Step;
 use crate::checkers::Complaint;
 use crate::trial::{Outcome, shrink};
+
+/// Seeds that are a multiple of this play in a rush hour.
+const RUSH_HOUR_SEEDS: u64 = 3;
 
 #[derive(Clone, Debug)]
 pub struct ConsentTrial {
@@ -51,7 +58,7 @@ impl ConsentTrial {
     pub fn run(&self) -> Outcome {
         let mut session = Session::new(&self.program, self.seed);
         let played = catch_unwind(AssertUnwindSafe(|| {
-            session.set_up();
+            session.set_up(self.seed.is_multiple_of(RUSH_HOUR_SEEDS));
             for step in &self.steps {
                 session.take(*step);
             }

@@ -22,6 +22,7 @@ const AMOUNTS: [&str; 5] = ["0.3", "1", "2", "max", "max"];
 impl Session {
     pub fn take(&mut self, step: Step) {
         self.numbers = Numbers::of(step.seed);
+        self.chain.fill_queue();
         self.switch_to(step.source);
         self.log(&format!("# {:?} at height {}, with {:?}", step.action, self.chain.blocks.len(), self.chain.source));
 
@@ -37,6 +38,7 @@ impl Session {
             (Action::SendPartial, _) => self.send_partial(wallet),
             (Action::SendAndWait, _) => self.send_and_wait(wallet),
             (Action::SendAgain, Some(bill)) => self.send_again(bill),
+            (Action::SendTwice, _) => self.send_twice(wallet % WATCHER),
             (Action::SignDraft, _) => self.sign_and_broadcast(WATCHER, "draft"),
             (Action::Retry, Some(bill)) => self.run_for_number("retry", bill),
             (Action::Abandon, Some(bill)) => self.run_for_number("abandon", bill),
@@ -117,7 +119,7 @@ impl Session {
     }
 
     /// The owner looks at the coins, and agrees to one more payment of a bill. Returns its command.
-    fn agree(&mut self, bill: usize, prefers_change: bool) -> CommandLine {
+    pub fn agree(&mut self, bill: usize, prefers_change: bool) -> CommandLine {
         let mut line = self.judge.bills[bill].line.clone();
         let mut coins = Vec::new();
         if line.has("--coins") || line.has("max") {
@@ -159,10 +161,13 @@ impl Session {
         coins
     }
 
-    fn send(&mut self, bill: usize, line: &CommandLine) -> Printed {
-        let wallet = self.judge.bills[bill].wallet;
+    pub fn send(&mut self, bill: usize, line: &CommandLine) -> Printed {
+        let judge::Bill { wallet, may_be_doubted, .. } = self.judge.bills[bill];
         let printed = self.run(wallet, line);
         self.check_result(bill, line, &printed);
+        if !may_be_doubted {
+            self.check_undoubted_send(line, &printed);
+        }
         if let Some(draft) = printed.draft().filter(|_| !line.has("--dry-run")) {
             self.write("draft", &draft);
         }
@@ -276,6 +281,8 @@ impl Session {
         let prefix = self.numbers.choose(&["", "partial "]);
         self.ask(&format!("keys-{wallet}"), &format!("{prefix}sign {file} --yes --output={file}"));
         self.run_drawn(wallet, &format!("{prefix}broadcast"), file);
+        // With `--replace`, it has cancelled the payments that have its coins.
+        self.judge.allow_doubts(wallet);
         self.learn_numbers(wallet);
     }
 
@@ -358,6 +365,8 @@ impl Session {
         });
         let Some(txid) = txid.filter(|txid| !self.judge.bills[bill].substitutes.contains(txid)) else { return };
 
+        // An equal payment must conflict with a cancelled one.
+        self.judge.bills[bill].may_be_doubted |= command == "cancel";
         let line = CommandLine::draw(command, &mut self.numbers).with(&txid.to_string());
         if let Some(new) = self.run(wallet, &line).txid().filter(|_| command == "bump") {
             self.judge.bumps.insert(new);

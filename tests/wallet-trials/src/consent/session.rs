@@ -86,7 +86,7 @@ impl Session {
     }
 
     /// Makes the wallets, each with a few coins. `keys-N` stays an unused copy that can sign for wallet N.
-    pub fn set_up(&mut self) {
+    pub fn set_up(&mut self, is_rush_hour: bool) {
         fs::create_dir(self.path(".tallystick")).expect("the directory can be written");
         self.switch_to(Source::Node);
         self.set_clock();
@@ -108,6 +108,11 @@ impl Session {
             self.judge.policies.insert(policy);
             self.give_coins(policy);
             self.copy(&keys, file);
+        }
+
+        if is_rush_hour {
+            self.log("# A rush hour");
+            self.chain.begin_rush_hour(&mut self.numbers);
         }
         self.chain.mine(MATURITY as usize + 10);
     }
@@ -201,6 +206,7 @@ impl Session {
             self.note_view(wallet, &printed, &typed);
         }
         self.read_advice(wallet, &printed);
+        self.check_hint(line, &printed);
         printed
     }
 
@@ -218,6 +224,10 @@ impl Session {
     }
 
     pub fn read_advice(&mut self, wallet: usize, printed: &Printed) {
+        if printed.may_cause_doubt() {
+            self.judge.allow_doubts(wallet);
+        }
+
         for text in printed.lines() {
             for line in advice_in(text) {
                 let number = subject_of(&line).and_then(|order| order.split('-').next()?.parse().ok());

@@ -17,6 +17,8 @@ pub enum Action {
     SendAndWait,
     /// Repeats a `send` with a purpose, or makes a second payment.
     SendAgain,
+    /// Makes two equal payments, with no reason to doubt the first.
+    SendTwice,
     SignDraft,
     Retry,
     FollowAdvice,
@@ -75,6 +77,8 @@ const EPISODES: &[&[Action]] = {
         &[Send, BackUp, DoubleSpend, Retry, Mine(1), RestoreBackup, Look, FollowAdvice],
         &[BackUp, Send, DoubleSpend, Look, ReplaceChain, Send, FollowAdvice, Retry],
         &[BackUp, SendAndWait, FollowAdvice],
+        &[SendTwice, Change("bump"), Mine(1), SendAgain],
+        &[Send, Change("cancel"), Mine(3), SendAgain, FollowAdvice, SendTwice],
         &[SendPartial, Merge, Sweep, Bury, Look, Retry],
     ]
 };

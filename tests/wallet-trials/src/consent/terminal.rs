@@ -2,9 +2,10 @@
 
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::thread::{self, JoinHandle};
 
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tally_primitives::hash::Txid;
 
@@ -14,7 +15,7 @@ const SENT: &str = " in transaction ";
 
 pub struct Process {
     child: Child,
-    stdout: BufReader<ChildStdout>,
+    stdout: Box<dyn BufRead>,
     stderr: JoinHandle<String>,
     printed: String,
 }
@@ -34,7 +35,7 @@ impl Process {
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
 
         let mut child = command.spawn().expect("the program starts");
-        let stdout = BufReader::new(child.stdout.take().expect("it is piped"));
+        let stdout = Box::new(BufReader::new(child.stdout.take().expect("it is piped")));
         let stderr = child.stderr.take().expect("it is piped");
         let stderr = thread::spawn(|| std::io::read_to_string(stderr).expect("it prints text"));
         Process { child, stdout, stderr, printed: String::new() }
@@ -48,6 +49,23 @@ impl Process {
             }
         }
         true
+    }
+
+    /// Closes the program's output, as `head` does when it has read enough.
+    pub fn stop_reading(&mut self) {
+        self.stdout = Box::new(std::io::empty());
+    }
+
+    /// Reads whatever the program writes first.
+    pub fn read_once(&mut self) {
+        let bytes = self.stdout.fill_buf().expect("it prints text");
+        let count = bytes.len();
+        self.printed.push_str(&String::from_utf8_lossy(bytes));
+        self.stdout.consume(count);
+    }
+
+    pub fn interrupt(&self) {
+        kill_process(Pid::from_child(&self.child), Signal::TERM).expect("nobody has waited for it yet");
     }
 
     pub fn finish(mut self) -> Printed {
@@ -78,6 +96,17 @@ impl Printed {
     pub fn new_txid(&self) -> Option<Txid> {
         self.txid()
             .filter(|_| self.code != 5 && self.json()["repeated"] != true && !self.stdout.contains("Sent before"))
+    }
+
+    /// Whether the command has failed, has left a payment unsigned, or has said that one is in trouble.
+    pub fn may_cause_doubt(&self) -> bool {
+        let is_trouble = |line: &str| line.contains("your payment") || line.contains(" retry ");
+        self.code != 0 || self.draft().is_some() || self.lines().any(is_trouble)
+    }
+
+    /// The line of standard error with this beginning, without it.
+    pub fn notice(&self, start: &str) -> Option<&str> {
+        self.stderr.lines().find_map(|line| line.strip_prefix(start))
     }
 
     /// The text for the wallet that can sign.
