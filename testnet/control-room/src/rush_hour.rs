@@ -62,6 +62,8 @@ struct State {
 struct ActiveCrowd {
     crowd: Crowd,
     address: Address,
+    /// The blocks that were mined until `miner` could pay the crowd.
+    reward_blocks: u32,
 }
 
 /// A node that answers.
@@ -108,9 +110,8 @@ impl RushHour {
         let nodes = Some(self.answering_nodes()).filter(|nodes| !nodes.is_empty());
         let nodes = nodes.unwrap_or_else(|| self.running_nodes());
         let first = nodes.first().ok_or_else(|| Error::bad("no node answers"))?;
-        let params = rules::load(&self.net.layout)?;
-        let mut active = new_crowd(first, &params)?;
-        let funding = self.fund(&active, first, &params)?;
+        let mut active = self.gather(first)?;
+        let funding = self.confirm_coins(&active, first)?;
 
         let follower = Arc::clone(self);
         threads::spawn("crowd", move || follower.follow()).map_err(Error::system("start a thread"))?;
@@ -147,19 +148,49 @@ impl RushHour {
 
     fn answer(&self, active: &ActiveCrowd, funding: Option<Txid>) -> Answer {
         let last_height = active.crowd.last_height();
-        Answer::Crowd { block_cap: BLOCK_CAP, last_height, funding, obstacles: self.net.obstacles() }
+        let reward_blocks = funding.map(|_| active.reward_blocks);
+        Answer::Crowd { block_cap: BLOCK_CAP, last_height, funding, reward_blocks, obstacles: self.net.obstacles() }
     }
 
-    /// `miner` pays the crowd, the crowd splits that into its coins, and a block confirms both. Returns the payment.
-    fn fund(&self, active: &ActiveCrowd, node: &Node, params: &Params) -> Result<Txid, Error> {
-        let paid = self.net.pay(MINER, &active.address.to_string(), &BUDGET_TALLY.to_string(), Some(&node.name));
-        if paid.as_ref().is_err_and(|error| error.exit_code() == NOT_ENOUGH) {
-            let values = json!({ "amount": BUDGET_TALLY, "blocks": params.coinbase_maturity + 1 });
-            let refusal = Refusal::new("refusal.crowd-money", values).with_hint("hint.mine-rewards");
-            return Err(refusal.with_code(NOT_ENOUGH).into());
-        }
-        paid?;
+    /// Makes a crowd, which `miner` pays. If that wallet has too little, the node mines until a reward is mature.
+    fn gather(&self, node: &Node) -> Result<ActiveCrowd, Error> {
+        let params = rules::load(&self.net.layout)?;
+        let tip = node.client.block_count().map_err(|error| Error::node(&node.name, error))?;
 
+        // The first reward of a young chain matures sooner than a new one. But somebody may have spent all rewards.
+        let for_new_reward = params.coinbase_maturity.saturating_add(1);
+        let for_first_reward = for_new_reward.saturating_sub(tip.get());
+        let mut mined = 0;
+
+        for blocks in [for_first_reward, for_new_reward] {
+            self.mine(node, blocks)?;
+            mined += blocks;
+
+            let active = new_crowd(node, &params)?;
+            match self.net.pay(MINER, &active.address.to_string(), &BUDGET_TALLY.to_string(), Some(&node.name)) {
+                Ok(_) => return Ok(ActiveCrowd { reward_blocks: mined, ..active }),
+                Err(error) if error.exit_code() == NOT_ENOUGH => {}
+                Err(error) => return Err(error),
+            }
+        }
+
+        let refusal = Refusal::new("refusal.crowd-money", json!({ "amount": BUDGET_TALLY }));
+        Err(refusal.with_hint("hint.pay-miner").with_code(NOT_ENOUGH).into())
+    }
+
+    /// Asks again if the node returns with only a part of the blocks.
+    fn mine(&self, node: &Node, mut missing: u32) -> Result<(), Error> {
+        while missing > 0
+            && let Answer::Mined { hash, blocks, .. } = self.net.generate(&node.name, missing)?
+        {
+            self.hub.with(|room, _| room.ordered(hash, blocks));
+            missing -= blocks;
+        }
+        Ok(())
+    }
+
+    /// The crowd splits the payment of `miner` into its coins, and a block confirms both. Returns that payment.
+    fn confirm_coins(&self, active: &ActiveCrowd, node: &Node) -> Result<Txid, Error> {
         let failed = |error| Error::node(&node.name, error);
         let coins = || node.client.address_utxos(std::slice::from_ref(&active.address)).map_err(failed);
         let budget = coins()?.utxos.first().map(crowd_coin);
@@ -174,9 +205,7 @@ impl RushHour {
         self.send(&[active.crowd.split(budget)], node).map_err(failed)?;
 
         for _ in 0..MAX_FUNDING_BLOCKS {
-            if let Answer::Mined { hash, blocks, .. } = self.net.generate(&node.name, 1)? {
-                self.hub.with(|room, _| room.ordered(hash, blocks));
-            }
+            self.mine(node, 1)?;
             if coins()?.utxos.iter().all(|coin| coin.height.is_some() && coin.spent_by.is_none()) {
                 return Ok(budget.outpoint.txid);
             }
@@ -308,7 +337,7 @@ fn new_crowd(node: &Node, params: &Params) -> Result<ActiveCrowd, Error> {
     // The next block confirms the crowd's coins.
     let crowd = Crowd::new(seed, params.genesis_hash(), tip.next());
     let address = Address::new(params.address_prefix.clone(), crowd.lock());
-    Ok(ActiveCrowd { crowd, address })
+    Ok(ActiveCrowd { crowd, address, reward_blocks: 0 })
 }
 
 /// A node that runs an older program refuses the cap, and builds large blocks.

@@ -34,6 +34,9 @@ pub enum Answer {
         last_height: Height,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         funding: Option<Txid>,
+        /// The blocks that were mined before `funding`, so that a reward was mature.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        reward_blocks: Option<u32>,
         #[serde(flatten)]
         obstacles: Obstacles,
     },

@@ -8,9 +8,7 @@ use crate::user::User;
 fn why_would_i_pay_a_fee() {
     let user = User::new();
     user.start_testnet();
-    user.start("testnet crowd").ends(3, &["no mature reward", "`tally testnet mine --blocks 11`"]);
-    user.sees("testnet mine --blocks 11", &[]);
-    user.sees("testnet crowd", &["only 2500 bytes", "block 212", "`tally testnet crowd off`", "20 TALLY"]);
+    user.sees("testnet crowd", &["only 2500 bytes", "block 212", "`tally testnet crowd off`", "20 TALLY", "11 blocks"]);
 
     let waiting = user.start("wallet send bob 1 --fee-rate 1 --yes --wait");
     let waiting = waiting.shows("Waiting: 30 payments pay more than its 1 notch/byte.").shows("To pay more");

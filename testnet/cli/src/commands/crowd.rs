@@ -10,6 +10,7 @@ use tally_room::access;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::crowd::BUDGET_TALLY;
+use tally_testnet_core::words::counted;
 
 use super::CommonArgs;
 
@@ -21,10 +22,11 @@ Examples:
   testnet crowd off                end it sooner
 
 A crowd makes real payments at 2 to 100 notches a byte, a few more than the blocks hold. For its coins, the wallet \
-of the miners pays it 20 TALLY, and a node mines one block. Miners put only 2,500 bytes of payments into a block; the \
-consensus rules stay as they are. A wallet in light mode has no fee estimate, so give it `--fee-rate 100`.
+of the miners pays it 20 TALLY, and a node mines one block, or more until a reward is mature. Miners put only 2,500 \
+bytes of payments into a block; the consensus rules stay as they are. A wallet in light mode has no fee estimate, so \
+give it `--fee-rate 100`.
 
-Exit codes: 3 the wallet of the miners has no mature reward.")]
+Exit codes: 3 the wallet of the miners has too little.")]
 pub struct CrowdArgs {
     /// Whether to begin or to end it
     #[arg(value_name = "STATE", default_value = "on")]
@@ -49,7 +51,7 @@ pub fn run(args: &CrowdArgs) -> Result<(), Error> {
     let answer = access::ask(&layout, &action)?;
 
     print_done(args.common.json, &action.reply(&answer), || {
-        let Answer::Crowd { block_cap, last_height, funding, obstacles } = &answer else {
+        let Answer::Crowd { block_cap, last_height, funding, reward_blocks, obstacles } = &answer else {
             return action.said(&answer).to_string();
         };
         if obstacles.nobody_mines {
@@ -64,6 +66,12 @@ pub fn run(args: &CrowdArgs) -> Result<(), Error> {
             let txid = ShortId::TYPED.of(txid);
             lines.push(format!(
                 "Its coins are {BUDGET_TALLY} TALLY from the wallet of the miners, in transaction {txid}."
+            ));
+        }
+        if let Some(blocks @ 1..) = *reward_blocks {
+            lines.push(format!(
+                "That wallet needed a mature reward, so a node mined {} first.",
+                counted(blocks, "block")
             ));
         }
         lines.push("`tally show mempool` shows who waits.".to_owned());

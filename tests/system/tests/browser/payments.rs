@@ -51,7 +51,6 @@ fn a_refused_payment_tells_why() {
 #[test]
 fn a_rush_hour_shows_who_waits() {
     let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--made-for", "1k"]);
-    room.net.control(&["mine", "--blocks", "11"]);
     room.click("#do-crowd");
     room.sees("the crowd's payments", || room.browser.count(".queue .tile") == 30);
     assert_eq!(room.browser.count("#do-crowd[aria-pressed=true]"), 1);
