@@ -147,7 +147,15 @@ impl<'a> Wallet<'a> {
 
     /// Pays, also if an equal payment is in doubt: each click is a payment of its own.
     pub fn send(&self, to: &str, amount: &str) -> Result<Payment, Error> {
+        self.send_at_rate(to, amount, None)
+    }
+
+    pub(crate) fn send_at_rate(&self, to: &str, amount: &str, fee_rate: Option<&str>) -> Result<Payment, Error> {
+        // One word, so that the wallet cannot take the rate for another option.
+        let fee_rate = fee_rate.map(|rate| format!("--fee-rate={rate}"));
+
         let mut arguments = vec!["send", "--new-order", "--yes", "--json"];
+        arguments.extend(fee_rate.as_deref());
         arguments.extend(self.is_large().then_some("--few-coins"));
         arguments.extend(["--", to, amount]);
         self.ask(&arguments)

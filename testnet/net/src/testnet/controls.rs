@@ -34,6 +34,16 @@ const KILL_LIMIT: Duration = Duration::from_secs(10);
 
 const LOOK: Duration = Duration::from_millis(20);
 
+/// The choices of [`Testnet::pay_with`].
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct PayOptions<'a> {
+    /// The node that gets the transaction first. By default the payer's own.
+    pub node: Option<&'a str>,
+    /// In notches a byte, such as `2.5`. By default the wallet chooses it.
+    pub fee_rate: Option<&'a str>,
+}
+
 impl Testnet {
     /// Mines blocks until there are enough or [`MANY_BLOCKS_LIMIT`] is over. Before each block the nodes' date moves on
     /// by the spacing: blocks that come faster than the rules expect would raise the difficulty.
@@ -88,16 +98,20 @@ impl Testnet {
     }
 
     pub fn pay(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Answer, Error> {
-        let sent = self.send(from, to, amount, node)?;
+        self.pay_with(from, to, amount, PayOptions { node, fee_rate: None })
+    }
+
+    pub fn pay_with(&self, from: &str, to: &str, amount: &str, options: PayOptions<'_>) -> Result<Answer, Error> {
+        let sent = self.send(from, to, amount, options)?;
         Ok(Answer::Paid(Payment { obstacles: self.obstacles(), ..sent }))
     }
 
-    pub(super) fn send(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Payment, Error> {
+    pub(super) fn send(&self, from: &str, to: &str, amount: &str, options: PayOptions<'_>) -> Result<Payment, Error> {
         let people = people::all(&self.layout, &self.settings)?;
         let no_such_wallet = |name: &str| no_such_wallet(name, &people);
         let payer = people.iter().position(|person| person.name == from).ok_or_else(|| no_such_wallet(from))?;
         let nodes = self.supervisor().state().nodes;
-        let first = match node {
+        let first = match options.node {
             Some(name) => {
                 // Fails if this node is down: the wallet would silently take another one.
                 let (index, state) = self.node(name)?;
@@ -112,7 +126,7 @@ impl Testnet {
         }
         let address = receiver.map_or_else(|| to.to_owned(), |person| person.address.to_string());
         let wallet = Wallet::of(&self.programs.wallet, &self.layout, from).by_way_of(&nodes, first);
-        wallet.send(&address, amount)
+        wallet.send_at_rate(&address, amount, options.fee_rate)
     }
 
     /// A person's wallet, which asks the first node that answers.

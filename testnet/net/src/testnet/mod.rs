@@ -34,7 +34,7 @@ use crate::terminal::Interrupts;
 use progress::{LastAnswers, STALL_LIMIT, Starting, Wait, describe_sync};
 
 pub use claim::Claim;
-pub use controls::MINE_LIMIT;
+pub use controls::{MINE_LIMIT, PayOptions};
 pub use launch::Options;
 pub use run_loop::Monitor;
 pub use steps::{Participant, SentPayment};

@@ -12,7 +12,7 @@ use tally_rpc::error::INVALID_ADDRESS_OR_KEY;
 use tally_rpc::transaction::TransactionInfo;
 use tally_testnet_core::topology::{self, Link, node_name};
 
-use super::controls::no_such_wallet;
+use super::controls::{PayOptions, no_such_wallet};
 use super::{Options, Testnet};
 use crate::files::{Error, TemporaryDir};
 use crate::network::{MAX_NODES, Person, Programs, Wallet, people};
@@ -136,7 +136,9 @@ pub struct Participant<'a> {
 impl<'a> Participant<'a> {
     /// Pays a person or an address.
     pub fn pay(&self, to: &str, amount: Amount) -> Result<SentPayment<'a>, Error> {
-        let sent = self.net.send(&self.name, to, &amount.to_string(), Some(&node_name(self.home)))?;
+        let home = node_name(self.home);
+        let options = PayOptions { node: Some(&home), fee_rate: None };
+        let sent = self.net.send(&self.name, to, &amount.to_string(), options)?;
         let txid = sent.txid.parse().map_err(Error::system("read the txid of the payment"))?;
         let payment = SentPayment { txid, net: self.net, home: self.home };
 
