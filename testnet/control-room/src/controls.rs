@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tally_net::attack::Pace;
 use tally_net::files::Error;
 use tally_net::nodes::{delay, raw_block};
-use tally_net::testnet::Testnet;
+use tally_net::testnet::{PayOptions, Testnet};
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
 use tally_primitives::filter_commitment::FilterCommitment;
@@ -27,6 +27,7 @@ use tally_testnet_core::controls::{Action, read_amount};
 use tally_testnet_core::refusal::Refusal;
 
 use crate::attack::{AttackProcess, attack_runs, is_running};
+use crate::bump::Bumper;
 use crate::class::Class;
 use crate::hub::Hub;
 use crate::rush_hour::RushHour;
@@ -36,6 +37,7 @@ pub struct Controls {
     pub hub: Arc<Hub>,
     pub class: Option<Class>,
     pub attack: AttackProcess,
+    pub bumper: Bumper,
     pub rush_hour: Arc<RushHour>,
     pub miner_speed: Mutex<MinerSpeed>,
 }
@@ -76,7 +78,11 @@ impl Controls {
     fn dispatch(&self, action: &Action) -> Result<Answer, Error> {
         match action {
             Action::Mine { node, blocks } => self.mine(node, blocks.unwrap_or(1)),
-            Action::Pay { from, to, amount, node } => self.pay(from, to, amount, node.as_deref()),
+            Action::Pay { from, to, amount, node } => self.pay(from, to, amount, node.as_deref(), None),
+            Action::PayAtRate { from, to, amount, node, fee_rate } => {
+                self.pay(from, to, amount, node.as_deref(), Some(fee_rate))
+            }
+            Action::Bump { from, txid } => self.bumper.bump(&self.net, from, txid),
             Action::Limit { node, rate } => self.limit(node, *rate),
             Action::Cut { a, b } => Ok(self.net.set_cut(&[self.net.link(a, b)?], true)),
             Action::Slow { a, b, seconds } => self.net.slow(self.net.link(a, b)?, delay(*seconds)?),
@@ -89,13 +95,7 @@ impl Controls {
             Action::Restart { node } => self.net.restart(node),
             Action::Upgrade { node } => self.net.upgrade(node),
             Action::MineWrong { node } => self.mine_wrong(node),
-            Action::Attack { share, confirmations, steps } => {
-                // An attack is a race against the other miners.
-                if lock(&self.miner_speed).pace.speed <= 0.0 {
-                    self.set_speed(1.0)?;
-                }
-                self.attack.start(&self.net.programs, &self.net.layout, *share, *confirmations, *steps)
-            }
+            Action::Attack { share, confirmations, steps } => self.start_attack(*share, *confirmations, *steps),
             Action::GoOn {} => self.go_on(),
             Action::StopAttack {} => self.stop_attack(),
             Action::Speed { factor } => {
@@ -135,6 +135,14 @@ impl Controls {
                 check_payment(&self.hub.clients(), &changed.map_err(Error::bad)?)
             }
         }
+    }
+
+    fn start_attack(&self, share: f64, confirmations: u32, steps: bool) -> Result<Answer, Error> {
+        // An attack is a race against the other miners.
+        if lock(&self.miner_speed).pace.speed <= 0.0 {
+            self.set_speed(1.0)?;
+        }
+        self.attack.start(&self.net.programs, &self.net.layout, share, confirmations, steps)
     }
 
     fn stop_attack(&self) -> Result<Answer, Error> {
@@ -328,8 +336,19 @@ impl Controls {
         }
     }
 
-    fn pay(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Answer, Error> {
-        let answer = self.net.pay(from, to, amount, node)?;
+    fn pay(
+        &self,
+        from: &str,
+        to: &str,
+        amount: &str,
+        node: Option<&str>,
+        fee_rate: Option<&str>,
+    ) -> Result<Answer, Error> {
+        let mut options = PayOptions::default();
+        options.node = node;
+        options.fee_rate = fee_rate;
+
+        let answer = self.net.pay_with(from, to, amount, options).map_err(reword_fee_hint)?;
         if let Answer::Paid(payment) = &answer
             && let Ok(txid) = payment.txid.parse::<Txid>()
         {
@@ -357,6 +376,17 @@ impl Controls {
             Err(Error::Refused { message, .. }) => Ok(Answer::NotSigned { refused: message }),
             Err(error) => Err(error),
         }
+    }
+}
+
+/// The wallet's hint for a very high fee names an option that only the wallet has.
+fn reword_fee_hint(error: Error) -> Error {
+    match error {
+        Error::Refused { message, hint: Some(hint), code } if hint.contains("--max-fee") => {
+            let hint = "choose a lower fee rate, or pay with `wallet send`, which has --max-fee";
+            Error::Refused { message, hint: Some(hint.to_owned()), code }
+        }
+        error => error,
     }
 }
 

@@ -83,7 +83,8 @@ fn describe_payment(payment: &PaymentView) -> String {
     let from = payment.from.as_deref().unwrap_or("somebody");
     let to = payment.to.as_deref().unwrap_or("somebody");
     let more = if payment.more > 0 { format!(" and {} more,", payment.more) } else { String::new() };
-    format!("{txid}  {from} → {to}{more} {}", amount.short())
+    let version = if payment.original.is_some() { ", the same payment with another fee" } else { "" };
+    format!("{txid}  {from} → {to}{more} {}{version}", amount.short())
 }
 
 #[cfg(test)]

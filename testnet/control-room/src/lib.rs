@@ -17,6 +17,7 @@
 //! | [`money`] | feeds it with the people's coins |
 //! | [`attack`] | the attack that the room starts, and what an attack reports |
 //! | [`rush_hour`] | small blocks, and a crowd that keeps paying |
+//! | [`bump`] | raises the fee of a waiting payment |
 //! | [`class`] | the phones of a class: all that the control room knows of the course |
 //! | [`controls`] | carries out each control |
 //! | [`scene`] | undoes what a scene of the page has changed |
@@ -29,6 +30,7 @@
 
 pub mod access;
 mod attack;
+mod bump;
 mod class;
 mod controls;
 mod explorers;

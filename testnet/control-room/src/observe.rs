@@ -1,7 +1,7 @@
 //! Feeds the room. A thread for each node listens to the node's events, and asks by RPC for what they leave out. When
 //! the node ends, the thread waits until the supervisor has started it again.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::{Arc, Mutex};
@@ -14,8 +14,9 @@ use tally_net::network::Addresses;
 use tally_net::nodes::client_with;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::miner_name::MinerName;
+use tally_primitives::owners::Owners;
 use tally_primitives::sync::lock;
-use tally_primitives::transaction::MAX_ENCODED_SIZE;
+use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint};
 use tally_primitives::units::Height;
 use tally_primitives::{encode, printable};
 use tally_rpc::auth;
@@ -26,7 +27,7 @@ use tally_rpc::mempool::MempoolEntry;
 use tally_rpc::network::{Arrival, PeerInfo};
 use tally_rpc::transaction::{InputInfo, TransactionInfo};
 use tally_stage::model::PulseKind;
-use tally_stage::room::{Ask, Decoded, Described, Report, Sender};
+use tally_stage::room::{Ask, Decoded, Described, Report, Room, Sender};
 use tungstenite::client::IntoClientRequest;
 use tungstenite::{Message, WebSocket};
 
@@ -49,6 +50,9 @@ const BRANCHES_EVERY: Duration = Duration::from_secs(5);
 /// How often it is asked who sent it new blocks and transactions, and for how many of the latest.
 const SENDERS_EVERY: Duration = Duration::from_millis(40);
 const SENDERS_AT_ONCE: usize = 64;
+
+/// Between two payments that are read before the room hears of them, so that a flood does not hold up the events.
+const READ_AHEAD_PAUSE: Duration = Duration::from_millis(50);
 
 /// Before the next attempt to connect.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -144,6 +148,7 @@ struct Session<'a> {
     /// Whether its mempool changed since it was asked last.
     has_traffic: bool,
     lost: bool,
+    last_read_ahead: Instant,
     /// New blocks and transactions whose senders the node must still be asked for.
     untraced: VecDeque<(PulseKind, String)>,
     traced: Instant,
@@ -166,6 +171,7 @@ impl<'a> Session<'a> {
             ask_soon: false,
             has_traffic: false,
             lost: true,
+            last_read_ahead: now,
             untraced: VecDeque::new(),
             traced: now,
         })
@@ -211,7 +217,15 @@ impl<'a> Session<'a> {
             self.untraced.pop_front();
         }
 
-        let ask = self.observer.hub.with(|room, now_ms| room.hear(self.observer.index, &event, now_ms));
+        let details = self.read_ahead(&event)?;
+        let ask = self.observer.hub.with(|room, now_ms| {
+            let ask = room.hear(self.observer.index, &event, now_ms);
+            if let Some(details) = &details {
+                details.show(room);
+            }
+            ask
+        });
+
         match ask {
             Some(Ask::Block(hash, height)) if self.wants(&hash, height) => self.describe(hash)?,
             Some(Ask::State) => self.ask_soon = true,
@@ -275,20 +289,33 @@ impl<'a> Session<'a> {
         let Some(txid) = self.observer.hub.with(|room, now_ms| room.payment_to_name(node, now_ms)) else {
             return Ok(());
         };
-        match self.client.call::<TransactionInfo>("getrawtransaction", vec![json!(txid), json!(2)]) {
-            Ok(info) => {
-                let payment = decoded(&info);
-                let owners = self.observer.hub.read_owners();
-                self.observer.hub.with(|room, _| {
-                    room.learn_owners(&payment, &owners);
-                    room.decoded(&payment);
-                });
-                Ok(())
-            }
+        if let Some(payment) = self.read_payment(&txid)? {
+            self.observer.hub.with(|room, _| payment.show(room));
+        }
+        Ok(())
+    }
+
+    fn read_payment(&self, txid: &Txid) -> Result<Option<PaymentDetails>, Over> {
+        match self.client.call("getrawtransaction", vec![json!(txid), json!(2)]) {
+            Ok(info) => Ok(Some(PaymentDetails { info, owners: self.observer.hub.read_owners() })),
             // The payment left the mempool in the meantime.
-            Err(ClientError::Rpc(_)) => Ok(()),
+            Err(ClientError::Rpc(_)) => Ok(None),
             Err(_) => Err(Over),
         }
+    }
+
+    /// The room must get a replacement together with its details, or the page would show a second payment at first.
+    /// No event says in time that a transaction is one, so this reads each new payment of a rush hour.
+    fn read_ahead(&mut self, event: &Event) -> Result<Option<PaymentDetails>, Over> {
+        let Event::TransactionAccepted { txid, .. } = event else { return Ok(None) };
+        let is_due = self.last_read_ahead.elapsed() >= READ_AHEAD_PAUSE;
+        if !is_due || !self.observer.hub.with(|room, _| room.is_new_in_rush_hour(txid)) {
+            return Ok(None);
+        }
+
+        let details = self.read_payment(txid);
+        self.last_read_ahead = Instant::now();
+        details
     }
 
     fn ask(&self) -> Result<(), Over> {
@@ -457,6 +484,21 @@ fn user_password(auth: &Auth) -> Result<String, Over> {
     }
 }
 
+/// A transaction with the coins that it spends, and the owners of addresses at that time.
+struct PaymentDetails {
+    info: TransactionInfo,
+    owners: Owners,
+}
+
+impl PaymentDetails {
+    fn show(&self, room: &mut Room) {
+        let payment = decoded(&self.info);
+        room.learn_owners(&payment, &self.owners);
+        room.decoded(&payment);
+        room.link_versions(&payment, spent_coins(&self.info));
+    }
+}
+
 fn decoded(info: &TransactionInfo) -> Decoded {
     let spends = info.vin.iter().filter_map(|input| match input {
         InputInfo::Spend(spend) => spend.prevout.as_ref().map(|coin| coin.address.clone()),
@@ -464,6 +506,14 @@ fn decoded(info: &TransactionInfo) -> Decoded {
     });
     let pays = info.vout.iter().map(|output| (output.address.clone(), output.value));
     Decoded { txid: info.txid, spends: spends.collect(), pays: pays.collect() }
+}
+
+fn spent_coins(info: &TransactionInfo) -> BTreeSet<OutPoint> {
+    let coins = info.vin.iter().filter_map(|input| match input {
+        InputInfo::Spend(spend) => Some(OutPoint { txid: spend.txid, index: spend.vout }),
+        InputInfo::Coinbase { .. } => None,
+    });
+    coins.collect()
 }
 
 /// Opens a WebSocket and subscribes to everything.

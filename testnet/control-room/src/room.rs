@@ -19,6 +19,7 @@ use tally_web::site::SiteUrl;
 
 use crate::access::{self, ControlFile};
 use crate::attack::AttackProcess;
+use crate::bump::Bumper;
 use crate::class::{Class, ClassPlan};
 use crate::controls::Controls;
 use crate::hub::Hub;
@@ -66,6 +67,7 @@ impl ControlRoom {
             hub: Arc::clone(&hub),
             class,
             attack: AttackProcess::default(),
+            bumper: Bumper::default(),
             rush_hour: RushHour::new(net, &hub),
             miner_speed: Mutex::default(),
         });

@@ -24,7 +24,7 @@ use tally_primitives::units::Height;
 use tally_process::threads;
 use tally_rpc::address::AddressUtxo;
 use tally_rpc::client::{Client, ClientError};
-use tally_stage::model::CrowdView;
+use tally_stage::model::{CrowdView, FeeChoices};
 use tally_stage::room::{Parties, Room};
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::crowd::{BLOCK_CAP, BUDGET_TALLY, Crowd, CrowdCoin};
@@ -306,8 +306,7 @@ impl RushHour {
     fn show(&self, state: &State) {
         let Some(active) = &state.active else { return self.hub.with(|room, _| room.set_crowd(None)) };
 
-        if let Some(queue) = self.answering_nodes().iter().find_map(|node| node.client.mempool_queue().ok()) {
-            let view = CrowdView { last_height: active.crowd.last_height(), queue };
+        if let Some(view) = self.answering_nodes().iter().find_map(|node| read_view(&active.crowd, node).ok()) {
             self.hub.with(|room, _| room.set_crowd(Some(view)));
         }
     }
@@ -338,6 +337,16 @@ fn new_crowd(node: &Node, params: &Params) -> Result<ActiveCrowd, Error> {
     let crowd = Crowd::new(seed, params.genesis_hash(), tip.next());
     let address = Address::new(params.address_prefix.clone(), crowd.lock());
     Ok(ActiveCrowd { crowd, address, reward_blocks: 0 })
+}
+
+fn read_view(crowd: &Crowd, node: &Node) -> Result<CrowdView, ClientError> {
+    let queue = node.client.mempool_queue()?;
+
+    let minimum = node.client.mempool_info()?.mempoolminfee;
+    let within = |blocks| node.client.estimate_fee(blocks).map(|found| found.feerate.unwrap_or(minimum).max(minimum));
+    let fee_rates = FeeChoices { next_block: within(1)?, six_blocks: within(6)?, minimum };
+
+    Ok(CrowdView { last_height: crowd.last_height(), queue, fee_rates })
 }
 
 /// A node that runs an older program refuses the cap, and builds large blocks.

@@ -18,7 +18,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tally_primitives::hash::BlockHash;
+use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::human::ShortId;
 use tally_primitives::units::Amount;
 
@@ -49,6 +49,18 @@ pub enum Action<Who = String> {
         #[serde(skip_serializing_if = "Option::is_none")]
         node: Option<Who>,
     },
+    /// The same as [`Action::Pay`], whose fields are fixed: users of the simulator construct it.
+    PayAtRate {
+        from: Who,
+        to: Who,
+        amount: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        node: Option<Who>,
+        /// In notches a byte.
+        fee_rate: String,
+    },
+    /// Has the payer's wallet replace an unconfirmed transaction by one with a higher fee (RBF).
+    Bump { from: Who, txid: Txid },
     /// Sets the hash rate of a node's miner.
     Limit {
         node: Who,
@@ -201,15 +213,18 @@ impl Action {
 
     /// What was done. The network's `answer` makes it more exact.
     pub fn said(&self, answer: &Answer) -> Said {
+        let is_in_doubt = matches!(answer, Answer::Paid(payment) if payment.may_be_sent());
+
         let (key, values) = match self {
             Action::Mine { node, .. } => ("done.mine", json!({ "node": node, "blocks": mined(answer) })),
             Action::MineWrong { node } => ("done.mine-wrong", json!({ "node": node, "blocks": mined(answer) })),
-            Action::Pay { .. } if matches!(answer, Answer::Paid(payment) if payment.may_be_sent()) => {
+            Action::Pay { .. } | Action::PayAtRate { .. } | Action::Bump { .. } if is_in_doubt => {
                 ("done.unknown", Value::Null)
             }
-            Action::Pay { from, to, amount, .. } => {
+            Action::Pay { from, to, amount, .. } | Action::PayAtRate { from, to, amount, .. } => {
                 ("done.pay", json!({ "from": from, "to": ShortId::ADDRESS.of(to.trim()), "amount": in_tally(amount) }))
             }
+            Action::Bump { from, .. } => ("done.bump", json!({ "from": from })),
             Action::Limit { node, rate } if *rate > 0.0 => {
                 ("done.limit", json!({ "node": node, "rate": figure(*rate) }))
             }

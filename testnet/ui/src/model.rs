@@ -11,7 +11,7 @@ use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::merkle::MerkleProof;
 use tally_primitives::pow::Work;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::RemovalReason;
 use tally_rpc::mempool::MempoolQueue;
@@ -121,6 +121,17 @@ pub struct CrowdView {
     pub last_height: Height,
     /// The mempool of the first node that answers.
     pub queue: MempoolQueue,
+    /// From the same node.
+    #[serde(default)]
+    pub fee_rates: FeeChoices,
+}
+
+/// The fee rates that Pay offers, in notches per 1,000 bytes: two estimates of a node, and the least that it accepts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FeeChoices {
+    pub next_block: FeeRate,
+    pub six_blocks: FeeRate,
+    pub minimum: FeeRate,
 }
 
 /// A class whose phones take part.
@@ -266,6 +277,16 @@ pub struct PaymentView {
     pub amount: Option<Amount>,
     /// Why a node removed it from its mempool, unless a block contains it.
     pub gone: Option<RemovalReason>,
+    /// The first version of this payment, if this one only has another fee (RBF). At most one version can confirm.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub original: Option<Txid>,
+}
+
+impl PaymentView {
+    /// The id that all versions of this payment share.
+    pub fn first_txid(&self) -> Txid {
+        self.original.unwrap_or(self.txid)
+    }
 }
 
 /// The time between blocks.

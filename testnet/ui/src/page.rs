@@ -54,6 +54,8 @@ const SCRIPTS: &[(&str, &str)] = &files![
 
     // Blocks, the queue of a rush hour, and a block's content; the buttons.
     "stage/chain.js" "stage/queue.js" "stage/opened.js" "stage/bar.js"
+    // The choice of a fee, and "Pay more".
+    "stage/fees.js"
     // Nodes: where they are, hundreds of them, a chosen one, cutting links.
     "stage/network.js" "stage/places.js" "stage/dots.js" "stage/chosen.js" "stage/knife.js"
     // What moves between nodes, and when it arrives; people in the network, and their money.

@@ -172,6 +172,9 @@ Exit codes: 3 not enough funds, 4 refused by the node, 5 no node reachable.")]
         /// Receiver: the owner of a wallet, or an address
         #[arg(long, value_name = "NAME|ADDRESS", default_value = "bob", value_parser = parse_person)]
         to: String,
+        /// Fee rate in notches per byte [default: the node's estimate]
+        #[arg(long, value_name = "NOTCH_PER_BYTE")]
+        fee_rate: Option<String>,
         #[command(flatten)]
         common: CommonArgs,
     },
@@ -341,7 +344,12 @@ pub fn run(args: Args) -> Result<(), Error> {
         Command::Rpc(args) => return rpc::run(&args),
         Command::Crowd(args) => return crowd::run(&args),
         Command::Mine(args) => return control::mine(&args),
-        Command::Pay { amount, from, to, common } => (Action::Pay { from, to, amount, node: None }, common),
+        Command::Pay { amount, from, to, fee_rate: Some(fee_rate), common } => {
+            (Action::PayAtRate { from, to, amount, node: None, fee_rate }, common)
+        }
+        Command::Pay { amount, from, to, fee_rate: None, common } => {
+            (Action::Pay { from, to, amount, node: None }, common)
+        }
         Command::Limit { node, rate, common } => (Action::Limit { node, rate: rate as f64 }, common),
         Command::Speed { factor, common } => (Action::Speed { factor }, common),
         Command::Cut { a, b, common } => (Action::Cut { a, b }, common),

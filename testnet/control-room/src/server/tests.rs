@@ -29,6 +29,7 @@ use tungstenite::client::IntoClientRequest;
 use super::{CONNECTIONS, Server, embedded, frame, router_assets, scripts};
 use crate::access::{ControlFile, same_token};
 use crate::attack::AttackProcess;
+use crate::bump::Bumper;
 use crate::controls::Controls;
 use crate::hub::Hub;
 use crate::rush_hour::RushHour;
@@ -135,6 +136,7 @@ fn fixture_at(script: &str, is_closed: bool, public: Option<&str>) -> Fixture {
         hub,
         class: None,
         attack: AttackProcess::default(),
+        bumper: Bumper::default(),
         miner_speed: Mutex::default(),
     });
     let address = "127.0.0.1:0".parse().expect("an address");

@@ -11,6 +11,7 @@ import { Controls } from "./details/controls.js";
 import { Desk } from "./course/lecture/desk.js";
 import { DoubleSpend } from "./stage/doublespend.js";
 import { Ending } from "./stage/ending.js";
+import { FeeChoice } from "./stage/fees.js";
 import { Foot } from "./course/scenes/foot.js";
 import { Hashing } from "./course/demos/hashing.js";
 import { drawHead, drawNews } from "./details/head.js";
@@ -169,7 +170,8 @@ export class Page {
             : (_, index) => (index === null ? this.opened.close() : this.opened.open("node", index));
         this.chain = new Chain(room, (hash) => this.opened.open("block", hash));
         this.doubleSpend = new DoubleSpend();
-        this.story = new Story(room, (txid) => this.opened.open("payment", txid));
+        this.story = new Story(room, this.controls, (txid) => this.opened.open("payment", txid));
+        this.feeChoice = new FeeChoice(room);
         this.question = new Question(room, source);
         this.card = new Card(room, this.question, this.controls.can, () => this.pulses.moving.length === 0);
         this.bar = new Bar(room, this.controls, this.card);
@@ -196,7 +198,7 @@ export class Page {
             if (hash) this.payments.deselect();
             this.choose(hash);
         });
-        this.payments = new Payments(room, (txid) => {
+        this.payments = new Payments(room, this.controls, (txid) => {
             if (txid && this.tree.selected) this.tree.select(this.tree.selected);
             this.choose(txid);
         });
@@ -400,6 +402,7 @@ export class Page {
         if (is("shape", "blocks", "attack", "payments", "wallets")) this.doubleSpend.draw(this.shown);
         if (is("payments", "blocks", "wallets", "nodes", "attack", "crowd")) this.story.draw(this.shown);
         if (is("links", "speed", "condition", "crowd", "class")) this.bar.draw();
+        if (is("crowd")) this.feeChoice.draw();
         this.opened.draw();
     }
 
@@ -423,7 +426,7 @@ export class Page {
             setText(byId("agreement"), branchesInWords(room, this.sorted));
         }
         if (is("links")) this.controls.links.update();
-        if (is("payments", "blocks")) this.payments.draw(this.shown);
+        if (is("payments", "blocks", "crowd")) this.payments.draw(this.shown);
         if (is("shares")) this.shares.draw();
         if (is("intervals")) this.intervals.draw();
         if (is("attack")) this.race.draw();

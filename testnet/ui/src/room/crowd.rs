@@ -32,6 +32,12 @@ impl Room {
         self.crowd.payments.clear();
     }
 
+    /// Whether a rush hour is on, and this is a person's payment that is not listed yet.
+    pub fn is_new_in_rush_hour(&self, txid: &Txid) -> bool {
+        let is_listed = self.payments.list.iter().any(|payment| payment.txid == *txid);
+        self.crowd.view.is_some() && !self.is_crowd_payment(txid) && !is_listed
+    }
+
     pub fn is_crowd_payment(&self, txid: &Txid) -> bool {
         self.crowd.payments.contains(txid)
     }

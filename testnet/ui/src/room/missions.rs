@@ -571,7 +571,8 @@ fn bob_loses(facts: &Facts, memory: &Memory) -> Outcome {
         // The nodes take a payment back whose block was dropped, unless its coin was spent elsewhere. After another
         // block they have had the time for that.
         let is_over = memory.lost.get(&payment.txid).is_some_and(|height| facts.room.tree.height() > *height);
-        is_bobs && is_over && payment.nodes.is_empty()
+        let mut versions = facts.payments().filter(|other| other.first_txid() == payment.first_txid());
+        is_bobs && is_over && versions.all(|version| version.nodes.is_empty() && version.height.is_none())
     });
     result(is_attacked || lost, json!({}))
 }

@@ -6,7 +6,7 @@ use tally_primitives::address::Address;
 use tally_primitives::flow;
 use tally_primitives::hash::Txid;
 use tally_primitives::owners;
-use tally_primitives::transaction::Output;
+use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::events::RemovalReason;
 
@@ -33,6 +33,14 @@ pub(super) struct Payments {
     kept: VecDeque<Txid>,
     /// Those that nodes accepted since the room was opened, without payments of chance.
     wanted: BTreeSet<Txid>,
+    contents: BTreeMap<Txid, Content>,
+}
+
+/// What a listed transaction spends and pays.
+#[derive(Clone, Debug)]
+struct Content {
+    coins: BTreeSet<OutPoint>,
+    decoded: Decoded,
 }
 
 impl Payments {
@@ -47,6 +55,7 @@ impl Payments {
             {
                 self.asked.remove(&oldest.txid);
                 self.wanted.remove(&oldest.txid);
+                self.contents.remove(&oldest.txid);
             }
             self.list.push_back(PaymentView { txid, fee, size, seen_ms, ..PaymentView::default() });
         }
@@ -199,6 +208,28 @@ impl Room {
         self.payments.name(&payment.txid, &parties);
     }
 
+    /// Finds the other versions of a payment that spends these coins. They share a coin with it, pay the same amounts
+    /// to the same receivers, and have another fee. So a cancellation or a double spend is not a version.
+    pub fn link_versions(&mut self, payment: &Decoded, coins: BTreeSet<OutPoint>) {
+        let Some(fee) = self.payments.find(&payment.txid).map(|view| view.fee) else { return };
+        let Payments { list, contents, changed, .. } = &mut self.payments;
+
+        let paid = self.owners.without_change(payment);
+        let is_alike =
+            |other: &Content| !other.coins.is_disjoint(&coins) && self.owners.without_change(&other.decoded) == paid;
+        let mut versions = list.iter_mut().filter(|view| {
+            view.txid == payment.txid || (view.fee != fee && contents.get(&view.txid).is_some_and(is_alike))
+        });
+
+        let original = versions.next().map(|first| first.first_txid());
+        for version in versions {
+            version.original = original;
+            changed.insert(version.txid);
+        }
+
+        contents.insert(payment.txid, Content { coins, decoded: payment.clone() });
+    }
+
     /// Call this when a control paid: it knows the payer and the receiver.
     pub fn paid(&mut self, txid: Txid, parties: Parties) {
         self.payments.name(&txid, &parties);
@@ -304,10 +335,20 @@ impl Owners {
         payment.spends.iter().all(|address| self.owners.get(address) == Some(payer)).then_some(payer)
     }
 
+    /// The outputs that do not return to the payer, sorted.
+    fn without_change(&self, payment: &Decoded) -> Vec<(Address, Amount)> {
+        let mut paid = payment.pays.clone();
+        if let Some(payer) = self.payer_of(payment) {
+            paid.retain(|(address, _)| self.owners.get(address) != Some(payer));
+        }
+
+        paid.sort();
+        paid
+    }
+
     fn paid_by(&self, payment: &Decoded, payer: &String) -> Parties {
         let from = Some(payer.clone());
-        let mut paid = payment.pays.clone();
-        paid.retain(|(address, _)| self.owners.get(address) != Some(payer));
+        let mut paid = self.without_change(payment);
 
         if paid.is_empty() {
             let outputs: Vec<Output> =

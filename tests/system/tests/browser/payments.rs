@@ -1,6 +1,7 @@
 //! Payments on the page.
 
 use serde_json::{Value, json};
+use tally_rpc::mempool::MempoolEntry;
 use tally_system::network::until;
 
 use super::room::RoomPage;
@@ -63,6 +64,7 @@ fn a_rush_hour_shows_who_waits() {
     room.net.wallet("alice", &["bump", sent["txid"].as_str().expect("an id"), "--yes"]);
     room.sees("Alice is in the next block", || payers() == json!(["Alice", "", "", ""]));
     assert_eq!(room.browser.count(".queue .mark"), 1);
+    room.sees("one line for both versions", || room.browser.count(".transfer.lost") == 0);
 
     room.show("details");
     room.sees("the crowd's funding and Alice's two versions", || room.browser.count("#payments li") == 3);
@@ -70,4 +72,59 @@ fn a_rush_hour_shows_who_waits() {
     room.net.control(&["crowd", "off"]);
     room.sees("no queue", || room.browser.count(".queue[hidden]") == 1);
     room.browser.no_complaints();
+}
+
+#[test]
+fn a_payer_chooses_a_fee_and_raises_it() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0", "--made-for", "1k"]);
+    room.click("#do-pay");
+    assert_eq!(room.browser.count("#pay-fee-label[hidden]"), 1);
+    room.click("#do-crowd");
+    room.answered("#network-answer");
+
+    let estimate = |blocks| room.net.client(0).estimate_fee(blocks).expect("it answers").feerate;
+    let offered = "[...document.querySelectorAll('#pay-fee option')].map((it) => Math.round(1000 * it.value))";
+    room.sees("the node's rates", || room.browser.eval(offered) == json!([estimate(1), estimate(6), 1_000]));
+
+    room.click("#pay-fee [data-fee=minimum]");
+    room.click("#pay button");
+    room.sees("it waits", || room.browser.count(".transfer .pay-more:enabled") == 1);
+    room.sees("the button", || room.browser.eval("document.querySelector('.pay-more').checkVisibility()") == true);
+    let cheap = shown_payment(&room);
+    assert_eq!(cheap.fees.base.to_notches(), cheap.vsize);
+
+    room.browser.eval("[1, 2].map(() => document.querySelector('.transfer .pay-more').click())");
+    room.answered(".transfer .answer");
+    room.sees("another rate", || room.browser.texts(".transfer .fee-rate")[0] != "1 notch/byte");
+    room.sees("one line, for the next block", || {
+        room.browser.texts(".transfer:not(.in) .note") == ["waits for a block"]
+    });
+    assert!(shown_payment(&room).fees.base > cheap.fees.base);
+
+    room.mine(0);
+    room.sees("the block", || room.browser.texts(".transfer .note")[0] == "in block 13, 1 confirmation");
+    assert_eq!(room.browser.count(".transfer.lost, .transfer .pay-more:not([hidden])"), 0);
+    room.show("details");
+    room.sees("the crowd's funding and two versions", || room.browser.count("#payments li") == 3);
+
+    room.net.control(&["pay", "1", "--fee-rate", "1"]);
+    room.sees("the button in the details", || room.browser.count("#payments .pay-more:not([hidden])") == 1);
+    room.browser.no_complaints();
+
+    room.browser.eval("[localStorage, sessionStorage].map((it) => it.clear())");
+    room.show("");
+    room.reload();
+    room.sees("a viewer's page", || room.browser.count(".watching .transfer.waits") == 1);
+    assert_eq!(room.browser.count(".pay-more:not([hidden]), #pay-fee:enabled"), 0);
+}
+
+/// The node's entry for the newest payment on the stage. The page must show its fee rate, to one decimal.
+fn shown_payment(room: &RoomPage) -> MempoolEntry {
+    let txid = room.browser.eval("document.querySelector('.transfer').dataset.payment");
+    let entry: MempoolEntry = room.net.client(0).call("getmempoolentry", vec![txid]).expect("it waits");
+
+    let tenths = (20 * entry.fees.base.to_notches() / entry.vsize).div_ceil(2);
+    let shown = "Math.round(10 * parseFloat(document.querySelector('.transfer .fee-rate').textContent))";
+    assert_eq!(room.browser.eval(shown), tenths);
+    entry
 }

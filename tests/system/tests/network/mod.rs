@@ -10,6 +10,7 @@ mod crash;
 mod engines;
 mod errors;
 mod events;
+mod fees;
 mod lifecycle;
 mod light;
 mod miners;

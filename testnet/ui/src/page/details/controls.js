@@ -8,7 +8,9 @@ import { asSentence, figure, language, refusal, say, told } from "../common/word
 /** Real networks lack these controls. */
 const SIMULATED = ["share", "selfish", "stop_selfish", "eclipse", "end_eclipse"];
 /** Simulated networks lack these. */
-const REAL = ["crowd"];
+const REAL = ["crowd", "pay_at_rate", "bump"];
+/** A wallet carries these out. */
+const PAYING = ["pay", "pay_at_rate", "bump"];
 /**
  * A wallet says in English why it does not pay. Its exit code says enough in other languages. @type {Record<number,
  * import("../common/words.js").Key>}
@@ -49,6 +51,7 @@ export class Controls {
                 to: to.trim(),
                 amount: data.get("amount").trim().replace(POINT, "."),
                 ...(node ? { node } : {}),
+                ...(data.has("fee_rate") ? { action: "pay_at_rate", fee_rate: data.get("fee_rate") } : {}),
             };
         });
         this.form("partition", () => ({ side: this.links.side() }));
@@ -80,19 +83,21 @@ export class Controls {
         // A payment without an answer is no failure: the wallet sends it again by itself.
         const isUnknown = result.ok && result.answer === "unknown";
         if (isUnknown) reply(answer, say("done.unknown"), "");
-        else if (action === "pay" && language !== "en" && !result.error_said && result.code in UNPAID)
+        else if (PAYING.includes(action) && language !== "en" && !result.error_said && result.code in UNPAID)
             reply(answer, say(UNPAID[result.code]), "bad");
         else reply(answer, result.ok ? done(result) : refusal(result), result.ok ? "good" : "bad");
         return result.ok;
     }
 
+    /** The form sends the control of its name, unless `body` returns another `action`. */
     form(name, body) {
         const form = /** @type {HTMLFormElement} */ (byId(name));
         form.addEventListener("submit", (event) => {
             event.preventDefault();
             const answer = byId(`${name}-answer`);
             try {
-                this.send(name, body(new FormData(form)), answer, form.querySelector("button"));
+                const { action = name, ...fields } = body(new FormData(form));
+                this.send(action, fields, answer, form.querySelector("button"));
             } catch (error) {
                 reply(answer, error.message, "bad");
             }

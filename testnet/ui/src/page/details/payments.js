@@ -2,13 +2,15 @@
 
 import { byId, html, keepRows, seconds, setAttribute, setText, short } from "../common/dom.js";
 import { LIST } from "./links.js";
+import { PayMore } from "../stage/fees.js";
 import { titleWithAmount, whereIs } from "../state/money.js";
 import { wayInWords } from "./tree.js";
 import { fixed, say } from "../common/words.js";
 
 export class Payments {
-    constructor(room, onSelect) {
+    constructor(room, controls, onSelect) {
         this.room = room;
+        this.controls = controls;
         this.onSelect = onSelect;
         this.list = byId("payments");
         this.steps = byId("way");
@@ -36,13 +38,14 @@ export class Payments {
             const button = html("button", { type: "button", "aria-pressed": "false" }, who, name, dots, where, fee);
             button.addEventListener("click", () => this.select(payment.txid));
             const root = html("li", { "data-txid": payment.txid }, button);
-            row = { root, who, dots, where, fee, button };
+            row = { root, who, dots, where, fee, button, payMore: new PayMore(this.controls, root) };
             this.rows.set(payment.txid, row);
             this.list.prepend(root);
         }
         const running = this.room.tellers.length;
         const has = new Set(payment.nodes);
         const { state, height, text } = whereIs(payment, this.room, picture);
+        row.payMore.draw(payment, state);
         const confirmed = state === "in";
         this.dots(row.dots, has, confirmed);
         setAttribute(row.root, "data-height", confirmed ? height : null);

@@ -1,7 +1,7 @@
 // Shows what the user has clicked: what the hash of a block is made of, where a payment is, or how a node does.
 
 import { byId, html, rate, setAttribute, setText, zerosMarked } from "../common/dom.js";
-import { minerName, person, titleWithAmount, whereIs } from "../state/money.js";
+import { currentVersion, minerName, person, titleWithAmount, whereIs } from "../state/money.js";
 import { readHeader } from "../common/rawblock.js";
 import { figure, say } from "../common/words.js";
 
@@ -66,7 +66,7 @@ export class Opened {
         if (!found) return this.close();
         const { name, rows, link } = {
             block: () => this.block(found),
-            payment: () => this.payment(found),
+            payment: () => this.payment(currentVersion(found, this.room)),
             node: () => this.node(found),
         }[kind]();
         setText(byId("opened-title"), name);

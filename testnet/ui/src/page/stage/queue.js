@@ -4,7 +4,7 @@
 
 import { keepRows, setAttribute, setText, svg } from "../common/dom.js";
 import { initial } from "../common/face.js";
-import { person, titleWithAmount, whereIs } from "../state/money.js";
+import { firstTxid, person, titleWithAmount, whereIs } from "../state/money.js";
 import { drawnPayments, nextBlocks } from "../state/rush.js";
 import { figure, say } from "../common/words.js";
 
@@ -75,12 +75,12 @@ export class Queue {
         this.moveCoins(marked);
     }
 
-    /** A replacement has another id but the same title, so its coin moves from the old place to the new one. */
+    /** A replacement keeps the coin of its payment, which moves from the old place to the new one. */
     moveCoins(marked) {
         const keys = new Set();
         for (const { payment, column, index } of marked) {
             const title = titleWithAmount(payment);
-            const key = keys.has(title) ? payment.txid : title;
+            const key = `${firstTxid(payment)} ${title}`;
             keys.add(key);
 
             if (!this.coins.has(key)) {

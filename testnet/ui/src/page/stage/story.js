@@ -2,8 +2,10 @@
 
 import { pileInLine } from "./coins.js";
 import { arrange, byId, html, keepRows, setAttribute, setText, svg } from "../common/dom.js";
-import { NOTCHES, amount, person, title, whereIs } from "../state/money.js";
+import { NOTCHES, amount, firstTxid, person, title, whereIs } from "../state/money.js";
 import { figureOf } from "./people.js";
+import { PayMore } from "./fees.js";
+import { rateInWords } from "../state/rush.js";
 import { say } from "../common/words.js";
 
 /** There is space for this many people. */
@@ -12,10 +14,12 @@ const PEOPLE = 4;
 export class Story {
     /**
      * @param {import("../state/state.js").Room} room
+     * @param {import("../details/controls.js").Controls} controls
      * @param {(txid: string) => void} choose
      */
-    constructor(room, choose) {
+    constructor(room, controls, choose) {
         this.room = room;
+        this.controls = controls;
         this.choose = choose;
         this.people = byId("people");
         this.transfers = byId("transfers");
@@ -81,36 +85,42 @@ export class Story {
 
     drawPayments(picture) {
         const { payments: latest } = picture;
-        keepRows(this.lines, (txid) => latest.some((payment) => payment.txid === txid));
+        keepRows(this.lines, (txid) => latest.some((payment) => firstTxid(payment) === txid));
         for (const payment of latest) {
-            let line = this.lines.get(payment.txid);
-            if (!line) {
-                const [head, sum, where] = [
-                    html("b", {}),
-                    html("b", { class: "much" }),
-                    html("span", { class: "note" }),
-                ];
-                const button = html(
-                    "button",
-                    { type: "button" },
-                    html("span", { class: "who" }, head, " ", sum),
-                    where,
-                );
-                button.addEventListener("click", () => this.choose(payment.txid));
-                line = { root: html("li", { "data-payment": payment.txid }, button), head, sum, where };
-                this.lines.set(payment.txid, line);
-            }
+            const line = this.lineOf(payment);
             const place = whereIs(payment, this.room, picture);
             setText(line.head, title(payment));
             setText(line.sum, payment.amount === null || payment.amount === undefined ? "" : amount(payment.amount));
             setText(line.where, place.text);
             setAttribute(line.root, "class", `transfer t-${place.tone} ${place.state}`);
             setAttribute(line.root, "data-state", place.state);
+            setAttribute(line.root, "data-payment", payment.txid);
+
+            setText(line.rate, this.room.crowd ? rateInWords((1000 * payment.fee) / payment.size) : "");
+            line.payMore.draw(payment, place.state);
         }
         arrange(
             this.transfers,
-            latest.map((payment) => this.lines.get(payment.txid).root),
+            latest.map((payment) => this.lineOf(payment).root),
         );
+    }
+
+    /** All versions of a payment have one line. @param {import("../state/money.js").Version} payment */
+    lineOf(payment) {
+        const key = firstTxid(payment);
+        if (this.lines.has(key)) return this.lines.get(key);
+
+        const head = html("b", {});
+        const sum = html("b", { class: "much" });
+        const rate = html("span", { class: "fee-rate" });
+        const where = html("span", { class: "note" });
+        const who = html("span", { class: "who" }, head, " ", sum);
+        const button = html("button", { type: "button" }, who, " ", rate, where);
+        const root = html("li", {}, button);
+        button.addEventListener("click", () => this.choose(root.dataset.payment));
+
+        this.lines.set(key, { root, head, sum, rate, where, payMore: new PayMore(this.controls, root) });
+        return this.lines.get(key);
     }
 }
 

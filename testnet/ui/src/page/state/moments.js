@@ -2,7 +2,7 @@
 // over. Each is an event with an end, in the state. The audience's time counts, because people read as slowly as always
 // when the network runs fast; it stands still while the miners do.
 
-import { whereIs } from "./money.js";
+import { currentVersion, whereIs } from "./money.js";
 
 const READ_MS = 12_000;
 /** Nobody could read about a shorter fork. Most of them are only a block that has not reached all nodes yet. */
@@ -137,7 +137,7 @@ export class Moments {
             };
         } else if (this.fork && open.length === 1) {
             const gone = this.fork.payments.filter(
-                (payment) => !payment.blocks.some((hash) => open[0].blocks.has(hash)),
+                (payment) => !currentVersion(payment, room).blocks.some((hash) => open[0].blocks.has(hash)),
             );
             if (this.fork.parted || this.isFork) {
                 const own = [...this.fork.places].filter(

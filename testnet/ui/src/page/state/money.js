@@ -34,6 +34,30 @@ export function title({ from, to, more }) {
 /** "Alice → Bob 2.50", if the amount is known. */
 export const titleWithAmount = (payment) => `${title(payment)} ${payment.amount ? amount(payment.amount) : ""}`;
 
+/**
+ * A transaction as a version of a payment. A higher fee makes a new version, and at most one can confirm.
+ * @typedef {{ txid: string, original?: string } & Record<string, any>} Version
+ */
+
+/** The id that all versions of a payment share. @param {Version} payment */
+export const firstTxid = ({ txid, original }) => original ?? txid;
+
+/**
+ * The version that stands for a payment: the one in the best chain, or else the newest.
+ * @param {Version} payment
+ * @param {import("./state.js").Room} room
+ * @returns {Version}
+ */
+export function currentVersion(payment, room) {
+    const versions = [...room.payments.values()].filter((other) => firstTxid(other) === firstTxid(payment));
+    return versions.find(({ height }) => typeof height === "number") ?? versions.at(-1) ?? payment;
+}
+
+/** Each payment once, in the order of the first versions. @param {import("./state.js").Room} room */
+export const currentPayments = (room) => [
+    ...new Set([...room.payments.values()].map((payment) => currentVersion(payment, room))),
+];
+
 /** The names of the colours, for texts. */
 export const COLOUR = {
     a: say("colour.a"),
@@ -111,6 +135,9 @@ function underWay(payment, room, dropped, isComing) {
         return { state: dropped === undefined ? "waits" : "back", text: text + known, tone: "gold", height: null };
     }
     const lost = (text) => /** @type {Place} */ ({ state: "lost", text, tone: "lost", height: dropped ?? null });
+    const current = currentVersion(payment, room);
+    if (current.txid !== payment.txid)
+        return lost(current.fee > payment.fee ? say("payment.replaced") : say("payment.not-needed"));
     if (payment.gone === "replaced") return lost(say("payment.replaced"));
     // A payment whose block was dropped waits again, unless its coin was spent in the meantime. That is what an
     // attacker does.

@@ -1,6 +1,8 @@
 // The queue of a rush hour: which payment waits for which block. The crowd's payments are only in the queue. Those of
 // people are also in `room.payments`, and that is how the page tells them apart.
 
+import { figure, say } from "../common/words.js";
+
 /**
  * A payment in the queue. Fee rates are in notches per 1,000 bytes.
  * @typedef {{ txid: string, feerate: number }} Queued
@@ -53,3 +55,6 @@ export function paymentsAhead({ crowd }, txid) {
     const index = blocks.flatMap((block) => block.transactions).findIndex((payment) => payment.txid === txid);
     return index >= (blocks[0]?.transactions.length ?? 0) ? index : 0;
 }
+
+/** "34.5 notch/byte". @param {number} rate In notches per 1,000 bytes. */
+export const rateInWords = (rate) => say("pay.rate", { rate: figure(rate / 1000) });

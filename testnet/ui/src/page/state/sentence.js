@@ -2,7 +2,7 @@
 // about the most important thing.
 
 import { refusalsOf } from "./histories.js";
-import { nodesInWords, person, whereIs } from "./money.js";
+import { currentPayments, nodesInWords, person, whereIs } from "./money.js";
 import { paymentsAhead } from "./rush.js";
 import { whyRefused } from "../common/refusals.js";
 import { parts, say } from "../common/words.js";
@@ -148,7 +148,7 @@ function missing(room) {
 
 /** Tells about our latest payment while it waits, and for some time after its block. */
 function underWay(room, picture) {
-    const payment = [...room.payments.values()].filter((one) => room.isOurs(one)).at(-1);
+    const payment = currentPayments(room).findLast((one) => room.isOurs(one));
     if (!payment) return null;
     const place = whereIs(payment, room, picture);
     const [from, to] = [person(payment.from), person(payment.to, say("payment.address"))];

@@ -3,6 +3,7 @@
 
 import { attackerOf } from "../stage/attacker.js";
 import { lanesOf } from "./lanes.js";
+import { currentPayments } from "./money.js";
 import { sentence } from "./sentence.js";
 
 /** There is space for this many payments. */
@@ -27,7 +28,7 @@ const PAYMENTS = 2;
  */
 export function show(room) {
     const { picture, moments } = room;
-    const told = [...room.payments.values()].filter((payment) => !room.isScene || room.isOurs(payment));
+    const told = currentPayments(room).filter((payment) => !room.isScene || room.isOurs(payment));
     const attack = room.attack && room.attack.phase !== "done" ? room.attack : moments.ending;
     return {
         ...picture,

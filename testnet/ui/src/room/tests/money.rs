@@ -2,6 +2,7 @@
 
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
+use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::events::RemovalReason;
 use tally_testnet_core::coins::{Coin, Maturity};
@@ -288,4 +289,24 @@ fn a_payment_may_come_after_its_block() {
     room.block(&late, START_MS + 7);
     room.drain(START_MS + 8);
     assert_eq!(height(&room, 21), Some(Some(Height::new(2))));
+}
+
+#[test]
+fn only_another_fee_makes_a_version() {
+    let mut room = room();
+    let first = payment(50, 1, 1).txid;
+    let mut original_of = |number: u8, coin: u32, to_bob: u64, fee: u64| {
+        let pays = [(1, 100 - to_bob - fee), (2, to_bob)].map(|(to, value)| (address(to), Amount::from_notches(value)));
+        let paid = Decoded { pays: pays.to_vec(), ..payment(number, 1, 1) };
+
+        room.accepted(0, paid.txid, Amount::from_notches(fee), 1, START_MS);
+        room.link_versions(&paid, [OutPoint { txid: Txid::default(), index: coin }].into());
+        room.snapshot(START_MS).payments.pop().expect("it is shown").original
+    };
+
+    assert_eq!(original_of(50, 0, 10, 1), None);
+    assert_eq!(original_of(51, 1, 10, 2), None, "an equal payment from another coin");
+    assert_eq!(original_of(52, 0, 10, 3), Some(first));
+    assert_eq!(original_of(53, 0, 10, 4), Some(first));
+    assert_eq!(original_of(54, 0, 1, 5), None, "Bob gets less");
 }

@@ -197,3 +197,23 @@ test("the network's state names the drawn tip", async () => {
     assert.equal(known.condition[0].said.values.height, 4);
     assert.ok(known.dirty.has("condition"));
 });
+
+test("the version that confirms stands for a payment", async () => {
+    const versions = [
+        { txid: "cheap", fee: 1 },
+        { txid: "bumped", fee: 9, original: "cheap" },
+    ];
+    for (const [winner, loser, text] of [
+        ["bumped", "cheap", /^replaced/],
+        ["cheap", "bumped", /^not needed/],
+    ]) {
+        const fate = ({ txid }) => (txid === winner ? {} : { blocks: [], height: null, gone: "conflict" });
+        const payments = versions.map((version) => ({ ...PAYMENT, ...version, ...fate(version) }));
+        const { room: known } = await room(state({ height: 2, payments }));
+        known.look();
+
+        const picture = show(known);
+        assert.deepEqual(picture.payments, [known.payments.get(winner)]);
+        assert.match(whereIs(known.payments.get(loser), known, picture).text, text);
+    }
+});

@@ -1,0 +1,73 @@
+//! "Pay more": the payer's wallet raises the fee of an unconfirmed transaction (RBF).
+//!
+//! In a terminal, `wallet bump` shows what it would do, and asks. Here nobody can answer, so the room first refuses
+//! what the payer would not want.
+
+use std::sync::Mutex;
+
+use tally_net::files::Error;
+use tally_net::network::{Wallet, people};
+use tally_net::nodes::client;
+use tally_net::testnet::Testnet;
+use tally_primitives::hash::Txid;
+use tally_primitives::sync::lock;
+use tally_rpc::client::{Client, ClientError};
+use tally_testnet_core::answer::{Answer, Payment};
+use tally_testnet_core::refusal::Refusal;
+use tally_testnet_core::topology::home;
+
+/// The wallet's exit codes for "not enough funds" and "no node reachable".
+const NOT_ENOUGH: u8 = 3;
+const NO_NODE: u8 = 5;
+
+#[derive(Default)]
+pub struct Bumper {
+    /// Held from the check until the node has the replacement, so that two equal requests raise the fee once.
+    turn: Mutex<()>,
+}
+
+impl Bumper {
+    pub fn bump(&self, net: &Testnet, from: &str, txid: &Txid) -> Result<Answer, Error> {
+        let payer = net.person(from)?;
+        let people = people::all(&net.layout, &net.settings)?;
+        let payer_index = people.iter().position(|person| person.name == payer.name).unwrap_or_default();
+
+        let _turn = lock(&self.turn);
+        let nodes = net.supervisor().state().nodes;
+        let own_node = home(payer_index, nodes.len());
+
+        // As in the wallet, the first node that answers decides.
+        for index in (own_node..nodes.len()).chain(0..own_node) {
+            let Some(client) = client(&net.layout, &nodes[index]) else { continue };
+            let Ok(refusal) = find_refusal(&client, txid) else { continue };
+            if let Some(refusal) = refusal {
+                return Err(refusal.into());
+            }
+
+            let wallet = Wallet::of(&net.programs.wallet, &net.layout, &payer.name).by_way_of(&nodes, index);
+            return match wallet.ask::<Payment>(&["bump", "--yes", "--json", &txid.to_string()]) {
+                Ok(sent) => Ok(Answer::Paid(Payment { obstacles: net.obstacles(), ..sent })),
+                Err(error) if error.exit_code() == NOT_ENOUGH => {
+                    Err(Refusal::plain("refusal.bump-money").with_code(NOT_ENOUGH).into())
+                }
+                // A block may have confirmed it since the check.
+                Err(error) => Err(find_refusal(&client, txid).ok().flatten().map_or(error, Error::from)),
+            };
+        }
+        Err(Refusal::plain("pay.no-node").with_code(NO_NODE).into())
+    }
+}
+
+/// Why this transaction must not be replaced. Fails if the node does not answer.
+fn find_refusal(client: &Client, txid: &Txid) -> Result<Option<Refusal>, ClientError> {
+    let is_confirmed = || client.transaction(txid).is_ok_and(|info| info.place.is_some());
+
+    let refusal = match client.mempool_entry(txid) {
+        Ok(entry) if entry.spentby.is_empty() => return Ok(None),
+        Ok(_) => Refusal::plain("refusal.bump-parent").with_hint("hint.bump-child"),
+        Err(ClientError::Rpc(_)) if is_confirmed() => Refusal::plain("refusal.bump-confirmed"),
+        Err(ClientError::Rpc(_)) => Refusal::plain("refusal.bump-gone"),
+        Err(error) => return Err(error),
+    };
+    Ok(Some(refusal.with_code(1)))
+}

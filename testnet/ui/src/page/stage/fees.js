@@ -1,0 +1,78 @@
+// What a payer can do about fees in a rush hour: choose one, and pay more later. The rates come from a node and from
+// the wallet.
+
+import { byId, html, setAttribute, setText } from "../common/dom.js";
+import { paymentsAhead, rateInWords } from "../state/rush.js";
+import { say } from "../common/words.js";
+
+/** @type {{ name: string, text: import("../common/words.js").Key }[]} */
+const CHOICES = [
+    { name: "next_block", text: "pay.next-block" },
+    { name: "six_blocks", text: "pay.six-blocks" },
+    { name: "minimum", text: "pay.minimum" },
+];
+
+/** The list of fees in the form of Pay. The form sends the rate that the list shows. */
+export class FeeChoice {
+    /** @param {import("../state/state.js").Room} room */
+    constructor(room) {
+        this.room = room;
+        this.select = /** @type {HTMLSelectElement} */ (byId("pay-fee"));
+        this.select.append(...CHOICES.map(({ name }) => html("option", { "data-fee": name })));
+        this.select.selectedIndex = CHOICES.findIndex(({ name }) => name === "six_blocks");
+    }
+
+    draw() {
+        const rates = this.room.crowd?.fee_rates;
+        setAttribute(byId("pay-fee-label"), "hidden", rates ? null : "");
+        this.select.disabled = !rates;
+        if (!rates) return;
+
+        // The options stay, so that a new block does not undo the user's choice.
+        for (const [index, { name, text }] of CHOICES.entries()) {
+            const option = this.select.options[index];
+            setAttribute(option, "value", String(rates[name] / 1000));
+            setText(option, say(text, { rate: rateInWords(rates[name]) }));
+        }
+    }
+}
+
+/** The button "Pay more" of one payment, with its answer. */
+export class PayMore {
+    /**
+     * @param {import("../details/controls.js").Controls} controls
+     * @param {Element} row The payment's row, which gets both.
+     */
+    constructor(controls, row) {
+        this.controls = controls;
+        this.button = html("button", { type: "button", class: "pay-more", hidden: "" }, say("pay.more"));
+        this.answer = html("output", { class: "answer" });
+        row.append(this.button, this.answer);
+
+        // The second click of a double click could meet the replacement.
+        this.button.addEventListener("click", (event) => event.detail < 2 && this.send());
+    }
+
+    /**
+     * @param {{ txid: string, from: string | null }} payment
+     * @param {import("../state/money.js").Place["state"]} state
+     */
+    draw({ txid, from }, state) {
+        const { room, allowed } = this.controls;
+        const hasWallet = room.wallets.some(({ name }) => name === from);
+        const isOffered = allowed && room.crowd && hasWallet && ["waits", "back"].includes(state);
+
+        this.request = { from, txid };
+        setAttribute(this.button, "hidden", isOffered ? null : "");
+        // No fee is faster than the next block.
+        setAttribute(this.button, "disabled", paymentsAhead(room, txid) > 0 ? null : "");
+    }
+
+    async send() {
+        if (this.button.ariaBusy) return;
+
+        this.button.ariaBusy = "true";
+        await this.controls.send("bump", this.request, this.answer);
+        this.button.ariaBusy = null;
+    }
+}
