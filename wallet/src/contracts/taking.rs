@@ -121,7 +121,7 @@ impl OnlineWallet {
                 let Some(entry) = self.waiting_entry(&rival)? else { return Ok(None) };
                 let blocks = taking.tip.get().saturating_sub(entry.height.get());
                 let least = self.least_fee(&entry, size)?;
-                let fee = stake.next_fee(entry.fees.descendant, blocks, least);
+                let fee = self.once_waiting(stake).next_fee(entry.fees.descendant, blocks, least);
                 if fee < least {
                     return Ok(None);
                 }
@@ -163,10 +163,19 @@ impl OnlineWallet {
     /// block: the owner may not look again.
     fn stake(&mut self, taking: &Taking, size: usize, parents: Vec<Txid>) -> Result<Stake> {
         let blocks = if taking.deadline.is_some() { NEXT_BLOCK } else { DEFAULT_BLOCKS };
-        let mut pricing = Pricing::ask(FeeChoice::WithinBlocks(blocks), &mut self.nodes)?;
+        let mut pricing = Pricing::ask(FeeChoice::WithinBlocks(blocks), &mut self.nodes)?.for_replacement();
         let fee = pricing.price(&mut self.nodes, size, parents)?.fee_for(size);
 
         Ok(Stake { value: taking.value(), size, market: FeeRate::of(fee, size), deadline: taking.deadline })
+    }
+
+    /// An estimate is the price of one more transaction. One that is in the mempool need not pay it while the whole
+    /// mempool fits into the next block.
+    fn once_waiting(&mut self, stake: Stake) -> Stake {
+        match self.nodes.ask(|node| node.mempool_queue()) {
+            Ok(queue) if !queue.is_congested() => Stake { market: FeeRate::ZERO, ..stake },
+            _ => stake,
+        }
     }
 
     /// `None` if the transaction is not in the mempool.
@@ -297,11 +306,12 @@ impl OnlineWallet {
 
         // Do not add a child if the parent alone pays enough: the child needs a fee too.
         let alone = self.stake(&taking, parents_size, entry.depends.clone())?;
-        if child.is_none() && alone.next_fee(paid, blocks, Amount::ZERO) <= paid {
+        if child.is_none() && self.once_waiting(alone).next_fee(paid, blocks, Amount::ZERO) <= paid {
             return Ok(None);
         }
 
         let together = self.stake(&taking, parents_size.saturating_add(size), entry.depends)?;
+        let together = self.once_waiting(together);
         let wanted = together.next_fee(paid, blocks, parents_fee.checked_add(least).unwrap_or(least));
         let fee = wanted.checked_sub(parents_fee).unwrap_or_default().min(together.most());
         if wanted <= paid || fee < least {

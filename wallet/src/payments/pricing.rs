@@ -10,6 +10,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, FeeRate};
 use tally_rpc::mempool::{MempoolEntry, SizeStep};
 
+use super::fees::step_above;
 use super::plan::{self, FeeLimit, Parents, Payment, Request, SendAmount};
 use super::{Result, Wallet, WalletError};
 use crate::ledger::{OwnedCoin, Snapshot, saturating_sum};
@@ -19,8 +20,11 @@ use crate::sources::{Nodes, unless_refused};
 pub const DEFAULT_BLOCKS: u32 = 6;
 pub const NEXT_BLOCK: u32 = 1;
 
-/// The wallet looks at no more ancestors than a node's largest cluster has.
-const MAX_ANCESTORS: usize = 128;
+/// The wallet looks at no more relatives than a node's largest cluster has.
+const MAX_RELATIVES: usize = 128;
+
+/// An estimate is this far above the rate to beat, which may be that of the wallet's own ancestors.
+const ESTIMATE_STEP: FeeRate = FeeRate::from_notches_per_kilobyte(100);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FeeChoice {
@@ -44,16 +48,20 @@ pub struct Pricing {
     rate: FeeRate,
     larger: Vec<SizeStep>,
     source: RateSource,
+    /// Set if [`Pricing::raise_to`] has changed the rate.
+    least: Option<FeeRate>,
     pays_for: PaysFor,
+    is_replacement: bool,
     /// What the node has answered so far. `None` if its mempool lacks the transaction.
-    mempool: BTreeMap<Txid, Option<Ancestor>>,
+    mempool: BTreeMap<Txid, Option<Relative>>,
 }
 
 #[derive(Clone, Debug)]
-struct Ancestor {
+struct Relative {
     size: usize,
     fee: Amount,
     parents: Vec<Txid>,
+    children: Vec<Txid>,
     /// With the relatives that are mined together with it.
     chunk_rate: FeeRate,
     chunk_size: usize,
@@ -101,12 +109,25 @@ impl Pricing {
 
     /// One rate for any size, and for all ancestors.
     pub fn flat(rate: FeeRate, source: RateSource) -> Pricing {
-        Pricing { rate, larger: Vec::new(), source, pays_for: PaysFor::All, mempool: BTreeMap::new() }
+        Pricing {
+            rate,
+            larger: Vec::new(),
+            source,
+            least: None,
+            pays_for: PaysFor::All,
+            is_replacement: false,
+            mempool: BTreeMap::new(),
+        }
     }
 
     /// The price of a payment of the usual size from confirmed coins.
     pub fn usual(&self) -> Price {
-        Price { rate: self.rate, source: self.source, paid: Parents::default(), unpaid: Parents::default() }
+        Price {
+            rate: self.rate,
+            source: self.source_of(self.rate),
+            paid: Parents::default(),
+            unpaid: Parents::default(),
+        }
     }
 
     /// For a fee that nobody looks at. A stranger could make the wallet pay for a huge transaction.
@@ -117,17 +138,23 @@ impl Pricing {
         }
     }
 
+    /// Then no other child of its parents counts, because the transaction may remove that child.
+    pub fn for_replacement(self) -> Pricing {
+        Pricing { is_replacement: true, ..self }
+    }
+
     /// Raises an estimate to at least `least`. A rate that the owner has named stays.
     pub fn raise_to(&mut self, least: FeeRate) {
         if self.source != RateSource::Given && self.rate < least {
             self.rate = least;
-            self.source = RateSource::Raised;
+            self.least = Some(least);
         }
     }
 
     /// Adds a transaction that no node can describe.
     pub fn assume(&mut self, txid: Txid, Parents { size, fee }: Parents, parents: Vec<Txid>) {
-        let ancestor = Ancestor { size, fee, parents, chunk_rate: FeeRate::of(fee, size), chunk_size: size };
+        let ancestor =
+            Relative { size, fee, parents, children: Vec::new(), chunk_rate: FeeRate::of(fee, size), chunk_size: size };
         self.mempool.insert(txid, Some(ancestor));
     }
 
@@ -138,29 +165,23 @@ impl Pricing {
 
     /// Prices `size` bytes that spend outputs of `parents`.
     pub fn price(&mut self, nodes: &mut Nodes, size: usize, parents: Vec<Txid>) -> Result<Price> {
-        let mut paid = Parents::default();
-        let mut unpaid = Parents::default();
-        let mut bytes_in_one_block = size;
-
-        for (txid, ancestor) in self.ancestors(nodes, parents)? {
-            // An ancestor that confirms alone neither costs nor helps.
-            let finds_room = self.finds_room(&ancestor);
-            if finds_room && ancestor.chunk_rate >= self.rate {
-                continue;
-            }
-
-            if matches!(&self.pays_for, PaysFor::Only(own) if !own.contains(&txid)) {
-                ancestor.add_to(&mut unpaid);
-                continue;
-            }
-
-            ancestor.add_to(&mut paid);
-            if !finds_room {
-                bytes_in_one_block = bytes_in_one_block.saturating_add(ancestor.size);
-            }
+        let mut paid = self.slow_ancestors(nodes, parents)?;
+        let mut unpaid = BTreeMap::new();
+        if let PaysFor::Only(own) = &self.pays_for {
+            (paid, unpaid) = paid.into_iter().partition(|(txid, _)| own.contains(txid));
+        }
+        if !self.is_replacement {
+            self.add_siblings(nodes, &mut paid)?;
         }
 
-        Ok(Price { rate: self.rate_for(bytes_in_one_block), source: self.source, paid, unpaid })
+        // Miners take them in one piece.
+        let paid = total(&paid);
+        let rate = self.rate_for(size.saturating_add(paid.size));
+        Ok(Price { rate, source: self.source_of(rate), paid, unpaid: total(&unpaid) })
+    }
+
+    fn source_of(&self, rate: FeeRate) -> RateSource {
+        if self.least == Some(rate) { RateSource::Raised } else { self.source }
     }
 
     fn rate_for(&self, size: usize) -> FeeRate {
@@ -168,23 +189,47 @@ impl Pricing {
         steps.map(|step| step.feerate).fold(self.rate, FeeRate::max)
     }
 
-    /// Whether an ancestor pays about the rate for its size. Estimates drift, and have a margin unless they are for the
-    /// next block. Without this tolerance, a chain of well-paid transactions would suddenly count as one huge one.
-    fn finds_room(&self, ancestor: &Ancestor) -> bool {
-        let has_margin = matches!(self.source, RateSource::Estimate { blocks } if blocks > NEXT_BLOCK);
-        let needed = self.rate_for(ancestor.chunk_size).to_notches_per_kilobyte();
-        let tolerance = if has_margin { needed / 10 } else { needed / 100 };
+    /// The ancestors that would not confirm in time alone. The others neither cost nor help.
+    fn slow_ancestors(&mut self, nodes: &mut Nodes, parents: Vec<Txid>) -> Result<BTreeMap<Txid, Relative>> {
+        let mut slow = self.ancestors(nodes, parents)?;
+        slow.retain(|_, ancestor| !self.is_enough(ancestor.chunk_rate, ancestor.chunk_size));
 
-        ancestor.chunk_rate.to_notches_per_kilobyte() >= needed - tolerance
+        // If a chunk is too large, miners still take those of its members that pay enough themselves, parents first.
+        while let Some((&txid, _)) = slow.iter().find(|(_, ancestor)| {
+            self.is_enough(ancestor.rate(), ancestor.size) && !ancestor.parents.iter().any(|it| slow.contains_key(it))
+        }) {
+            slow.remove(&txid);
+        }
+        Ok(slow)
+    }
+
+    fn is_enough(&self, rate: FeeRate, size: usize) -> bool {
+        let tolerance = if let RateSource::Estimate { .. } = self.source { ESTIMATE_STEP } else { FeeRate::ZERO };
+        step_above(rate, tolerance) >= self.rate_for(size)
+    }
+
+    /// Adds the other children of these ancestors that already pay a part of what they lack.
+    fn add_siblings(&mut self, nodes: &mut Nodes, paid: &mut BTreeMap<Txid, Relative>) -> Result<()> {
+        let children = Vec::from_iter(paid.values().flat_map(|ancestor| ancestor.children.clone()));
+
+        for txid in children.into_iter().take(MAX_RELATIVES) {
+            if let Some(sibling) = self.look_up(nodes, txid)?
+                && sibling.rate() > self.rate_for(sibling.chunk_size)
+                && sibling.parents.iter().all(|parent| paid.contains_key(parent))
+            {
+                paid.insert(txid, sibling);
+            }
+        }
+        Ok(())
     }
 
     /// Each one once, however many paths lead to it. The search ends at those that pay enough for any size, because
     /// miners never rank a parent below its child.
-    fn ancestors(&mut self, nodes: &mut Nodes, mut open: Vec<Txid>) -> Result<BTreeMap<Txid, Ancestor>> {
+    fn ancestors(&mut self, nodes: &mut Nodes, mut open: Vec<Txid>) -> Result<BTreeMap<Txid, Relative>> {
         let highest = self.rate_for(usize::MAX);
         let mut found = BTreeMap::new();
 
-        while let Some(txid) = open.pop().filter(|_| found.len() < MAX_ANCESTORS) {
+        while let Some(txid) = open.pop().filter(|_| found.len() < MAX_RELATIVES) {
             if !found.contains_key(&txid)
                 && let Some(ancestor) = self.look_up(nodes, txid)?.filter(|ancestor| ancestor.chunk_rate < highest)
             {
@@ -196,10 +241,10 @@ impl Pricing {
     }
 
     /// Light mode sees no mempool, and a token may lack the right to ask. Then no ancestor counts.
-    fn look_up(&mut self, nodes: &mut Nodes, txid: Txid) -> Result<Option<Ancestor>> {
+    fn look_up(&mut self, nodes: &mut Nodes, txid: Txid) -> Result<Option<Relative>> {
         if !self.mempool.contains_key(&txid) && nodes.light_client().is_none() {
             let entry = unless_refused(nodes.ask(|node| node.mempool_entry(&txid)))?;
-            self.mempool.insert(txid, entry.map(Ancestor::of));
+            self.mempool.insert(txid, entry.map(Relative::of));
         }
         Ok(self.mempool.get(&txid).cloned().flatten())
     }
@@ -250,22 +295,23 @@ impl Pricing {
         }
     }
 
-    /// Offers the coins in the order of what their ancestors lack, until they are enough.
+    /// Offers the coins in the order of what their ancestors lack, until they are enough. `max` gets all at once.
+    /// A coin that is worth less than its price is not offered.
     fn plan_with_cheap_coins(
         &mut self,
         nodes: &mut Nodes,
         request: &Request,
         coins: &[OwnedCoin],
     ) -> Result<Option<PricedPayment>> {
-        // A payment of everything has no choice.
-        if request.recipients.iter().any(|recipient| recipient.amount == SendAmount::Max) {
-            return Ok(None);
-        }
+        let is_max = request.recipients.iter().any(|recipient| recipient.amount == SendAmount::Max);
 
         let mut by_cost: BTreeMap<Amount, Vec<OwnedCoin>> = BTreeMap::new();
         for coin in coins {
-            let cost = self.price(nodes, 0, parents_of([coin]))?.missing_fee();
-            by_cost.entry(cost).or_default().push(coin.clone());
+            let price = self.price(nodes, request.input_size, parents_of([coin]))?;
+            if coin.value > price.fee_for(request.input_size) {
+                let cost = if is_max { Amount::ZERO } else { price.missing_fee() };
+                by_cost.entry(cost).or_default().push(coin.clone());
+            }
         }
 
         let mut offered = Vec::new();
@@ -285,21 +331,28 @@ pub fn parents_of<'a>(coins: impl IntoIterator<Item = &'a OwnedCoin>) -> Vec<Txi
     coins.into_iter().filter(|coin| coin.height.is_none()).map(|coin| coin.outpoint.txid).collect()
 }
 
-impl Ancestor {
-    fn of(entry: MempoolEntry) -> Ancestor {
+impl Relative {
+    fn of(entry: MempoolEntry) -> Relative {
         let bytes = |size: u64| usize::try_from(size).unwrap_or(usize::MAX);
-        Ancestor {
+        Relative {
             size: bytes(entry.vsize),
             fee: entry.fees.base,
             chunk_rate: entry.chunk_rate(),
             chunk_size: bytes(entry.chunksize),
             parents: entry.depends,
+            children: entry.spentby,
         }
     }
 
-    fn add_to(&self, total: &mut Parents) {
-        total.size = total.size.saturating_add(self.size);
-        total.fee = saturating_sum([total.fee, self.fee]);
+    fn rate(&self) -> FeeRate {
+        FeeRate::of(self.fee, self.size)
+    }
+}
+
+fn total(relatives: &BTreeMap<Txid, Relative>) -> Parents {
+    Parents {
+        size: relatives.values().fold(0, |size, relative| size.saturating_add(relative.size)),
+        fee: saturating_sum(relatives.values().map(|relative| relative.fee)),
     }
 }
 

@@ -89,11 +89,13 @@ pub(super) fn warn_if_held_back(context: &Context, nodes: &mut Nodes, priced: &P
     let Some(HeldBack { rate, needed, is_by_stranger }) = priced.held_back(nodes) else { return };
 
     let reason = match is_by_stranger {
-        true => "With --yes, the wallet pays for no stranger's transaction. If it waits too long, bump it",
+        true => {
+            "With --yes, the wallet does not pay for a stranger's transaction. If your payment waits too long, bump it"
+        }
         false => "Without --fee-rate, the wallet pays for them too",
     };
     context.notices.warning(format_args!(
-        "unconfirmed parents hold this transaction back: with them it pays {} notch/byte, and the next block takes {}. {reason}",
+        "unconfirmed parents hold this transaction back: with them it pays {} notch/byte, and the estimate for the next block is {}. {reason}",
         rate.short(),
         needed.short()
     ));

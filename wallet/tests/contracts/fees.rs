@@ -110,7 +110,10 @@ fn a_typed_rate_stays_and_gets_a_warning() {
     let sent = rush.alice.run(&["send", &rush.bob.address(), "1", "--fee-rate", "45", "--yes"]);
     let txid = sent.stdout.split_whitespace().last().unwrap();
     assert_eq!(rush.fee(txid), 45 * 260);
-    assert!(sent.stderr.contains("with them it pays 23 notch/byte, and the next block takes 40"), "{sent:?}");
+    assert!(
+        sent.stderr.contains("with them it pays 23 notch/byte, and the estimate for the next block is 40"),
+        "{sent:?}"
+    );
 
     let bumped = rush.alice.run(&["bump", txid, "--fee-rate", "99", "--yes"]);
     assert!(!bumped.stderr.contains("back"), "{bumped:?}");
@@ -137,6 +140,51 @@ fn a_shared_parent_counts_once() {
     let from_both = rush.send("40", &[]);
     assert_eq!(rush.alice.json(&["transaction", &from_both])["inputs"].as_array().unwrap().len(), 2);
     assert_confirms_at(&rush.network, &from_both, ESTIMATE);
+}
+
+#[test]
+fn a_second_child_pays_only_the_rest() {
+    let rush = Rush::begin();
+    let parent = rush.send_at("1");
+    pay(&rush.alice, &["speed-up", &parent, "--fee-rate", "39"]);
+
+    assert_confirms_at(&rush.network, &pay(&rush.bob, &["speed-up", &parent]), ESTIMATE);
+}
+
+#[test]
+fn a_chain_at_the_default_rate_stays_cheap() {
+    let rush = Rush::after(|_, crowd| crowd.pay(3, 900));
+
+    let fees = Vec::from_iter((0..12).map(|_| rush.fee(&rush.send("1", &[]))));
+    assert_eq!(fees, [10_426; 12]);
+}
+
+#[test]
+fn parents_count_for_the_size() {
+    let rush = Rush::after(|_, crowd| crowd.pay(8, 70));
+    for _ in 0..3 {
+        rush.send_at("38");
+    }
+
+    assert_confirms_at(&rush.network, &rush.send("1", &["--confirm-within", "1"]), 70_100);
+}
+
+#[test]
+fn max_leaves_a_coin_below_its_price() {
+    let rush = Rush::after(|rush, _| rush.network.fund(&rush.alice));
+    rush.send("49.9999", &["--fee-rate", "1"]);
+
+    let sent = rush.alice.json(&["send", &rush.bob.address(), "max", "--dry-run"]);
+    assert_eq!([&sent["fee"], &sent["left"]], [8_822, 10_000 - 260]);
+}
+
+#[test]
+fn an_absurd_next_block_stops_no_cancellation() {
+    let rush = Rush::after(|_, crowd| crowd.pay(11, 1_000));
+    let cancellation = pay(&rush.alice, &["cancel", &rush.send_at("1")]);
+
+    rush.network.mine(1);
+    assert_confirms_at(&rush.network, &cancellation, ESTIMATE);
 }
 
 #[test]
@@ -181,7 +229,7 @@ fn yes_pays_for_no_strangers_transaction() {
     let sent = rush.bob.run(&["send", &address, "2", "--yes"]);
     let txid = sent.stdout.split_whitespace().last().unwrap();
     assert_eq!(rush.fee(txid), 10_426 + LACK);
-    assert!(sent.stderr.contains("it pays 27 notch/byte") && sent.stderr.contains("no stranger's"), "{sent:?}");
+    assert!(sent.stderr.contains("it pays 27 notch/byte") && sent.stderr.contains("a stranger's"), "{sent:?}");
     assert_confirms_at(&rush.network, &pay(&rush.bob, &["bump", txid]), ESTIMATE);
 }
 
@@ -220,6 +268,16 @@ fn the_first_close_reaches_the_next_block() {
     let closing = channel.receiver.json(&["channel", "close", "earn"]);
     assert_eq!(channel.receiver.json(&["channel", "close", "earn"]), closing);
     assert_confirms_at(&channel.network, closing["txid"].as_str().unwrap(), ESTIMATE);
+}
+
+#[test]
+fn a_closing_that_just_fits_needs_no_child() {
+    let channel = Channel::open();
+    channel.pay("3");
+    Crowd::new(&channel.network, &channel.payer).pay(9, 40);
+
+    let closing = channel.receiver.json(&["channel", "close", "earn"]);
+    assert_confirms_at(&channel.network, closing["txid"].as_str().unwrap(), 1_000);
 }
 
 #[test]

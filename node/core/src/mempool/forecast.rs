@@ -44,6 +44,8 @@ pub struct Forecast {
     levels: Vec<Level>,
     /// The time in which the inflow has arrived. The current interval counts as half over.
     observed_half_blocks: u64,
+    /// No transaction must beat more than this, however large.
+    ceiling: Option<FeeRate>,
     /// The advice if blocks have room.
     floor: Option<FeeRate>,
     minimum: FeeRate,
@@ -61,12 +63,12 @@ impl Forecast {
     /// The fee rate to offer for `size` bytes that must be in one block. `None` if blocks have room, and the node has
     /// seen too few confirmations to say that its minimum is enough.
     pub fn rate_for(&self, size: usize) -> Option<FeeRate> {
-        if self.waiting_bytes.saturating_add(size) <= self.room {
+        if self.waiting_bytes == 0 || self.waiting_bytes.saturating_add(size) <= self.room {
             return self.floor;
         }
 
         // Room and inflow both grow linearly with time, so the first block or the last one is the cheapest.
-        let to_beat = self.rate_to_beat(1, size).min(self.rate_to_beat(self.blocks, size));
+        let to_beat = self.rate_to_beat(1, size).min(self.rate_to_beat(self.blocks, size)).min(self.ceiling);
 
         let above = to_beat.map(|rate| rate.to_notches_per_kilobyte().saturating_add(STEP));
         above.map(|rate| FeeRate::from_notches_per_kilobyte(rate).max(self.minimum)).max(self.floor)
@@ -81,8 +83,8 @@ impl Forecast {
 
         let leaves_room = |level: &Level| {
             let ahead = level.queued + self.expected_inflow(level, 2 * earlier_blocks + 1);
-            // Gaps in several blocks do not add up. A large transaction must fit beside the inflow of one block, which
-            // is often a payment below the average.
+            // Gaps in several blocks do not add up. A large transaction must fit beside the inflow of one block. It
+            // can wait for a block in which one payment fewer arrives than expected.
             let has_gap = block == 1 || self.expected_inflow(level, 2) <= room_beside + USUAL_SIZE as u64;
             ahead <= room_before + room_beside && has_gap
         };
@@ -126,7 +128,16 @@ impl Mempool {
             0 => self.recorded_rate(target),
             _ => self.estimate(MAX_TARGET_BLOCKS).and(Some(minimum)),
         };
-        Forecast { blocks, room, waiting_bytes: self.bytes(), levels, observed_half_blocks, floor, minimum }
+        Forecast {
+            blocks,
+            room,
+            waiting_bytes: self.bytes(),
+            levels,
+            observed_half_blocks,
+            ceiling: self.ceiling(),
+            floor,
+            minimum,
+        }
     }
 
     /// The best chunks, until they overfill this many blocks. A chunk that is larger than a block takes only one.
@@ -155,6 +166,16 @@ impl Mempool {
         let is_busy = |levels: &Vec<Level>| 2 * levels.iter().map(|level| level.arrived).sum::<u64>() >= room as u64;
         let first_busy = intervals.iter().position(is_busy).unwrap_or(0);
         intervals.split_off(first_busy)
+    }
+
+    /// The best rate that waits, or that has arrived in two intervals. A single burst that is over does not count.
+    fn ceiling(&self) -> Option<FeeRate> {
+        let best_of_each = self.inflow.intervals().filter_map(|all| all.map(|arrived| arrived.rate).max());
+        let mut best_of_each = Vec::from_iter(best_of_each);
+        best_of_each.sort_by_key(|rate| Reverse(*rate));
+
+        let second_best = best_of_each.get(1).copied();
+        self.chunks.first().map(|chunk| chunk.rate()).max(second_best)
     }
 
     /// The record's lowest rate for this target or a shorter one, or else that for the nearest longer one.

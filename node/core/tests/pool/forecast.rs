@@ -91,6 +91,17 @@ fn a_huge_transaction_takes_only_one_block() {
 }
 
 #[test]
+fn a_burst_that_is_over_sets_no_price() {
+    let mut market = Market::new();
+    let burst = market.send(6, 900);
+    market.mine(burst);
+    assert_eq!(market.bench.pool.forecast(6).rate_for(CAP + 1), Some(FeeRate::from_notches_per_byte(1)));
+
+    market.send(1, 5);
+    assert_eq!(market.bench.pool.forecast(6).rate_for(CAP + 1), Some(FeeRate::from_notches_per_kilobyte(5_100)));
+}
+
+#[test]
 fn replacements_are_not_a_rush() {
     let mut market = Market::new();
     market.send(30, 10);

@@ -21,7 +21,7 @@ struct Question {
 }
 
 const DEFAULT: Question = Question { target: DEFAULT_TARGET, size: USUAL_SIZE };
-const WITH_THREE_PARENTS: Question = Question { size: 4 * USUAL_SIZE, ..DEFAULT };
+const FOUR_TIMES_AS_LARGE: Question = Question { size: 4 * USUAL_SIZE, ..DEFAULT };
 const LARGER_THAN_A_BLOCK: Question = Question { size: 3_000, ..DEFAULT };
 
 const QUESTIONS: [Question; 6] = [
@@ -29,7 +29,7 @@ const QUESTIONS: [Question; 6] = [
     Question { target: 2, ..DEFAULT },
     DEFAULT,
     Question { target: 48, ..DEFAULT },
-    WITH_THREE_PARENTS,
+    FOUR_TIMES_AS_LARGE,
     LARGER_THAN_A_BLOCK,
 ];
 
@@ -69,7 +69,7 @@ fn play(demand: Demand, seed: u64, blocks: u32) -> Vec<Advice> {
 }
 
 fn assert_patience_is_free(market: &Market) {
-    for size in [USUAL_SIZE, WITH_THREE_PARENTS.size] {
+    for size in [USUAL_SIZE, FOUR_TIMES_AS_LARGE.size] {
         let rates = [1008, 48, 12, 6, 3, 2, 1].map(|target| market.advised_rate(target, size));
         assert!(rates.is_sorted(), "a longer target costs more: {rates:?}");
     }
@@ -139,8 +139,8 @@ fn assert_the_goal_is_met(demand: Demand) {
     let default = Score::of(&whole_rushes, DEFAULT);
     assert!(first_minute.in_time >= 0.9, "{first_minute}");
     assert!(default.in_time >= 0.9 && default.cost <= 1.7, "{default}");
-    assert!(Score::of(&whole_rushes, WITH_THREE_PARENTS).in_time >= 0.9);
-    // It must pay most of all, which costs too much to make sure.
+    assert!(Score::of(&whole_rushes, FOUR_TIMES_AS_LARGE).in_time >= 0.9);
+    // This one confirms only while nobody pays more, so any later payment may delay it.
     assert!(Score::of(&whole_rushes, LARGER_THAN_A_BLOCK).in_time >= 0.8);
 }
 

@@ -20,6 +20,7 @@ use crate::files::replace::FileLock;
 use crate::files::state_file::StateFile;
 use crate::payments::OnlineWallet;
 use crate::policies::blocks_until;
+use crate::program::outbid::find_outbid;
 use crate::program::{Context, ProgramError, Result, command_for};
 use crate::sources::NodesError;
 
@@ -141,6 +142,12 @@ impl<'a> Channel<'a> {
         let Ok(wanted) = online.market() else {
             return Ok(None);
         };
+
+        // The estimate is for one more transaction, so it may be above one that the next block will take.
+        if last.is_some_and(|last| matches!(online.nodes.ask(|node| find_outbid(node, last)), Ok(None))) {
+            return Ok(None);
+        }
+
         let waiting = last.and_then(|last| online.nodes.ask(|node| node.mempool_entry(&last)).ok());
         let fee_rate = waiting.as_ref().map_or(self.file.state.rate(), MempoolEntry::chunk_rate);
 

@@ -37,6 +37,7 @@ use crate::policies::UnixTime;
 use crate::policies::{Condition, KeyNames, PolicyUseError, largest_input};
 use crate::program::args::parse_send_amount;
 use crate::program::formats::{self, first_line};
+use crate::program::outbid::warn_if_held_back;
 use crate::program::recipients::Payee;
 use crate::program::{Context, ContextError, ProgramError, Result, prompt};
 use crate::sources::{Nodes, Scope, coins_at};
@@ -319,7 +320,9 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     };
     // This finds only the price. `create` knows the ways of spending, and so the exact size and the right error.
     let unlimited = Request { limit: FeeLimit::NONE, ..request.clone() };
-    if let Ok(PricedPayment { payment, price }) = pricing.plan(&mut nodes, &unlimited, &coins) {
+    if let Ok(priced) = pricing.plan(&mut nodes, &unlimited, &coins) {
+        warn_if_held_back(context, &mut nodes, &priced);
+        let PricedPayment { payment, price } = priced;
         request = Request { rate: price.rate, parents: price.paid, ..request };
         coins.retain(|coin| coin.height.is_some() || payment.spent.contains(coin));
     }

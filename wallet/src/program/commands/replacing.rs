@@ -18,7 +18,9 @@ use crate::keys::Keychain;
 use crate::ledger::{OwnedCoin, Snapshot, spends};
 use crate::orders::{Answer, Attempt, Command, Event, OrderError, OrderId, Status, Terms};
 use crate::payments::fees::{self, WaitingError, WaitingPayment};
-use crate::payments::plan::{FeeLimit, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
+use crate::payments::plan::{
+    ABSURD_RATE, FeeLimit, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement,
+};
 use crate::payments::pricing::{NEXT_BLOCK, Price, PricedPayment, Pricing, RateSource, parents_of};
 use crate::payments::selection::SelectionError;
 use crate::payments::{OnlineWallet, OrderHandling, SpendableCoins, SyncOptions, Wallet, WalletError};
@@ -26,7 +28,7 @@ use crate::program::args::{FeeOptions, Paying, pasted};
 use crate::program::ids::TypedTxid;
 use crate::program::outbid::warn_if_held_back;
 use crate::program::{Context, Result, prompt};
-use crate::sources::{Parents, Scope};
+use crate::sources::{Nodes, Parents, Scope};
 
 #[derive(Debug, Args)]
 pub struct ChangeWaiting {
@@ -68,7 +70,7 @@ impl<'a> Replacing<'a> {
         let (spent, spendable) = find_coins(online, snapshot, &waiting, order)?;
         let incremental = fees::for_replacement(&mut online.nodes)?;
         let to_beat = waiting.to_beat(&spent, incremental);
-        let pricing = Pricing::ask(options.paying.fee.choice(NEXT_BLOCK), &mut online.nodes)?;
+        let pricing = urgent_pricing(&options.paying.fee, &mut online.nodes)?.for_replacement();
         Ok(Replacing { session, waiting, order, spent, spendable, to_beat, pricing, options })
     }
 
@@ -118,6 +120,16 @@ impl<'a> Replacing<'a> {
         let draft = Draft { signer, missing, replaces: Some(self.waiting.txid), ..draft };
         Ok(self.session.sign_and_send(draft)?.report_change_of(self.waiting.txid, self.session))
     }
+}
+
+/// Aims at the next block by default. One sender can fill that at a rate which the wallet would refuse as a mistake.
+/// Then it aims at the block after.
+fn urgent_pricing(fee: &FeeOptions, nodes: &mut Nodes) -> Result<Pricing, WalletError> {
+    let pricing = Pricing::ask(fee.choice(NEXT_BLOCK), nodes)?;
+    if pricing.usual().rate > ABSURD_RATE && fee.limit() == FeeLimit::Usual {
+        return Pricing::ask(fee.choice(NEXT_BLOCK + 1), nodes);
+    }
+    Ok(pricing)
 }
 
 /// The coins that the payment spends, and others that it could add. Fails if they are somebody else's, or if this
@@ -409,7 +421,7 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     // Here a rate that the owner names is that of child and ancestors together.
     let mut pricing = match options.paying.fee.fee_rate {
         Some(rate) => Pricing::flat(rate, RateSource::Given),
-        None => Pricing::ask(options.paying.fee.choice(NEXT_BLOCK), &mut online.nodes)?,
+        None => urgent_pricing(&options.paying.fee, &mut online.nodes)?,
     };
     let paid = waiting.prepare_child(&mut pricing, online, snapshot)?;
     pricing.raise_to(fees::step_above(paid, fees::for_replacement(&mut online.nodes)?));
@@ -432,7 +444,7 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
         format!("Speed up {}", waiting.txid),
         format!("from {paid}, with its unconfirmed ancestors, to {}: {}", price.rate, price.source),
         format!(
-            "Fee     {:>17} TALLY  (for {} bytes more, and {} for the parents)",
+            "Fee     {:>17} TALLY  ({} bytes, and {} for parents)",
             payment.fee,
             payment.size,
             price.fee_for_parents()

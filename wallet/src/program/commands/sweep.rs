@@ -23,7 +23,7 @@ use crate::files::network;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::Closed;
 use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError, Words};
-use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
+use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, saturating_sum, sum};
 use crate::orders::FINAL_DEPTH;
 use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, Request, Signer, key_input};
@@ -499,12 +499,12 @@ impl Batch {
             Amount::checked_sum(self.payments.iter().map(|(payment, _)| part(payment))).unwrap_or_default()
         };
         let (amount, fee) = (total(Payment::amount), total(|payment| payment.fee));
-        self.limit.check(
-            fee,
-            self.payments.iter().map(|(payment, _)| payment.size).sum(),
-            amount,
-            Parents::default(),
-        )?;
+        let paid_for = || self.prices.iter().take(self.payments.len()).map(|price| price.paid);
+        let parents = Parents {
+            size: paid_for().fold(0, |size, it| size.saturating_add(it.size)),
+            fee: saturating_sum(paid_for().map(|it| it.fee)),
+        };
+        self.limit.check(fee, self.payments.iter().map(|(payment, _)| payment.size).sum(), amount, parents)?;
         let left = amount.checked_add(fee).and_then(|taken| self.there.checked_sub(taken)).unwrap_or_default();
         let mut summary = self.summary(amount, fee, left);
         summary.extend(self.policies.iter().map(|holding| format!("\n{}", holding.text())));

@@ -166,7 +166,7 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         inputs,
         outputs,
     };
-    Ok(Printed::new(context, &shown, shown.text(&context.command())))
+    Ok(Printed::new(context, &shown, shown.text(shown.remedy(&context.command(), &snapshot))))
 }
 
 /// What the history says about a transaction whose block the node has deleted.
@@ -287,11 +287,11 @@ impl Memo {
 }
 
 impl ShownTransaction {
-    fn text(&self, wallet_command: &str) -> String {
+    fn text(&self, remedy: Option<String>) -> String {
         let mut lines = vec![self.headline(), self.standing()];
         if let Some(outbid) = self.outbid {
             lines.push(outbid.to_string());
-            lines.extend(self.remedy().map(|verb| how_to_pay_more(&format!("{wallet_command} {verb}"), self.txid, "")));
+            lines.extend(remedy);
         }
         lines.extend(self.label.iter().map(|label| format!("Label: {label}")));
         lines.extend(self.status.map(|status| format!("Its order: {status}")));
@@ -306,12 +306,18 @@ impl ShownTransaction {
         lines.join("\n")
     }
 
-    /// The command with which this wallet can pay more.
-    fn remedy(&self) -> Option<&'static str> {
+    /// How this wallet can pay more. A recipient who has added a child already must raise the fee of that child.
+    fn remedy(&self, wallet_command: &str, snapshot: &Snapshot) -> Option<String> {
+        let advice = |verb, txid| how_to_pay_more(&format!("{wallet_command} {verb}"), txid, "");
         if self.is_paid_by_us() {
-            return Some("bump");
+            return Some(advice("bump", self.txid));
         }
-        self.outputs.iter().any(|output| output.ours).then_some("speed-up")
+
+        let received = snapshot.coins.iter().filter(|coin| coin.outpoint.txid == self.txid);
+        Some(match received.map(|coin| coin.spent_by).min()? {
+            None => advice("speed-up", self.txid),
+            Some(child) => advice("bump", child),
+        })
     }
 
     fn is_paid_by_us(&self) -> bool {
