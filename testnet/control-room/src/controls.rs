@@ -78,9 +78,8 @@ impl Controls {
     fn dispatch(&self, action: &Action) -> Result<Answer, Error> {
         match action {
             Action::Mine { node, blocks } => self.mine(node, blocks.unwrap_or(1)),
-            Action::Pay { from, to, amount, node } => self.pay(from, to, amount, node.as_deref(), None),
-            Action::PayAtRate { from, to, amount, node, fee_rate } => {
-                self.pay(from, to, amount, node.as_deref(), Some(fee_rate))
+            Action::Pay { from, to, amount, .. } | Action::PayWithFee { from, to, amount, .. } => {
+                self.pay(from, to, amount, pay_options(action))
             }
             Action::Bump { from, txid } => self.bumper.bump(&self.net, from, txid),
             Action::Limit { node, rate } => self.limit(node, *rate),
@@ -336,18 +335,7 @@ impl Controls {
         }
     }
 
-    fn pay(
-        &self,
-        from: &str,
-        to: &str,
-        amount: &str,
-        node: Option<&str>,
-        fee_rate: Option<&str>,
-    ) -> Result<Answer, Error> {
-        let mut options = PayOptions::default();
-        options.node = node;
-        options.fee_rate = fee_rate;
-
+    fn pay(&self, from: &str, to: &str, amount: &str, options: PayOptions<'_>) -> Result<Answer, Error> {
         let answer = self.net.pay_with(from, to, amount, options).map_err(reword_fee_hint)?;
         if let Answer::Paid(payment) = &answer
             && let Ok(txid) = payment.txid.parse::<Txid>()
@@ -377,6 +365,18 @@ impl Controls {
             Err(error) => Err(error),
         }
     }
+}
+
+fn pay_options(action: &Action) -> PayOptions<'_> {
+    let mut options = PayOptions::default();
+    if let Action::Pay { node, .. } | Action::PayWithFee { node, .. } = action {
+        options.node = node.as_deref();
+    }
+    if let Action::PayWithFee { fee_rate, confirm_within, .. } = action {
+        options.fee_rate = fee_rate.as_deref();
+        options.confirm_within = *confirm_within;
+    }
+    options
 }
 
 /// The wallet's hint for a very high fee names an option that only the wallet has.

@@ -50,14 +50,18 @@ pub enum Action<Who = String> {
         node: Option<Who>,
     },
     /// The same as [`Action::Pay`], whose fields are fixed: users of the simulator construct it.
-    PayAtRate {
+    PayWithFee {
         from: Who,
         to: Who,
         amount: String,
         #[serde(skip_serializing_if = "Option::is_none")]
         node: Option<Who>,
         /// In notches a byte.
-        fee_rate: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        fee_rate: Option<String>,
+        /// In blocks, in place of a rate. Then the wallet also pays what unconfirmed parents lack.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        confirm_within: Option<u32>,
     },
     /// Has the payer's wallet replace an unconfirmed transaction by one with a higher fee (RBF).
     Bump { from: Who, txid: Txid },
@@ -218,10 +222,10 @@ impl Action {
         let (key, values) = match self {
             Action::Mine { node, .. } => ("done.mine", json!({ "node": node, "blocks": mined(answer) })),
             Action::MineWrong { node } => ("done.mine-wrong", json!({ "node": node, "blocks": mined(answer) })),
-            Action::Pay { .. } | Action::PayAtRate { .. } | Action::Bump { .. } if is_in_doubt => {
+            Action::Pay { .. } | Action::PayWithFee { .. } | Action::Bump { .. } if is_in_doubt => {
                 ("done.unknown", Value::Null)
             }
-            Action::Pay { from, to, amount, .. } | Action::PayAtRate { from, to, amount, .. } => {
+            Action::Pay { from, to, amount, .. } | Action::PayWithFee { from, to, amount, .. } => {
                 ("done.pay", json!({ "from": from, "to": ShortId::ADDRESS.of(to.trim()), "amount": in_tally(amount) }))
             }
             Action::Bump { from, .. } => ("done.bump", json!({ "from": from })),

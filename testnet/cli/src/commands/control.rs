@@ -31,7 +31,7 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
     let layout = common.dir.open()?;
     layout.require_running()?;
     let answer = access::ask(&layout, action);
-    if let Action::Pay { from, .. } | Action::PayAtRate { from, .. } = action
+    if let Action::Pay { from, .. } | Action::PayWithFee { from, .. } = action
         && answer.as_ref().map_or_else(Error::exit_code, |_| 0) != BAD_REQUEST
     {
         // The control room pays in the background, and leaves them to a person.

@@ -147,15 +147,23 @@ impl<'a> Wallet<'a> {
 
     /// Pays, also if an equal payment is in doubt: each click is a payment of its own.
     pub fn send(&self, to: &str, amount: &str) -> Result<Payment, Error> {
-        self.send_at_rate(to, amount, None)
+        self.send_with_fee(to, amount, None, None)
     }
 
-    pub(crate) fn send_at_rate(&self, to: &str, amount: &str, fee_rate: Option<&str>) -> Result<Payment, Error> {
+    pub(crate) fn send_with_fee(
+        &self,
+        to: &str,
+        amount: &str,
+        fee_rate: Option<&str>,
+        confirm_within: Option<u32>,
+    ) -> Result<Payment, Error> {
         // One word, so that the wallet cannot take the rate for another option.
         let fee_rate = fee_rate.map(|rate| format!("--fee-rate={rate}"));
+        let target = confirm_within.map(|blocks| format!("--confirm-within={blocks}"));
 
         let mut arguments = vec!["send", "--new-order", "--yes", "--json"];
         arguments.extend(fee_rate.as_deref());
+        arguments.extend(target.as_deref());
         arguments.extend(self.is_large().then_some("--few-coins"));
         arguments.extend(["--", to, amount]);
         self.ask(&arguments)

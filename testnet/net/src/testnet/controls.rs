@@ -42,6 +42,8 @@ pub struct PayOptions<'a> {
     pub node: Option<&'a str>,
     /// In notches a byte, such as `2.5`. By default the wallet chooses it.
     pub fee_rate: Option<&'a str>,
+    /// The wallet's target in blocks, in place of a rate.
+    pub confirm_within: Option<u32>,
 }
 
 impl Testnet {
@@ -98,7 +100,7 @@ impl Testnet {
     }
 
     pub fn pay(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Answer, Error> {
-        self.pay_with(from, to, amount, PayOptions { node, fee_rate: None })
+        self.pay_with(from, to, amount, PayOptions { node, ..PayOptions::default() })
     }
 
     pub fn pay_with(&self, from: &str, to: &str, amount: &str, options: PayOptions<'_>) -> Result<Answer, Error> {
@@ -126,7 +128,7 @@ impl Testnet {
         }
         let address = receiver.map_or_else(|| to.to_owned(), |person| person.address.to_string());
         let wallet = Wallet::of(&self.programs.wallet, &self.layout, from).by_way_of(&nodes, first);
-        wallet.send_at_rate(&address, amount, options.fee_rate)
+        wallet.send_with_fee(&address, amount, options.fee_rate, options.confirm_within)
     }
 
     /// A person's wallet, which asks the first node that answers.

@@ -137,7 +137,7 @@ impl<'a> Participant<'a> {
     /// Pays a person or an address.
     pub fn pay(&self, to: &str, amount: Amount) -> Result<SentPayment<'a>, Error> {
         let home = node_name(self.home);
-        let options = PayOptions { node: Some(&home), fee_rate: None };
+        let options = PayOptions { node: Some(&home), ..PayOptions::default() };
         let sent = self.net.send(&self.name, to, &amount.to_string(), options)?;
         let txid = sent.txid.parse().map_err(Error::system("read the txid of the payment"))?;
         let payment = SentPayment { txid, net: self.net, home: self.home };

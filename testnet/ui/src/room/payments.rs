@@ -346,8 +346,8 @@ impl Owners {
         paid
     }
 
-    fn paid_by(&self, payment: &Decoded, payer: &String) -> Parties {
-        let from = Some(payer.clone());
+    fn paid_by(&self, payment: &Decoded, payer: &str) -> Parties {
+        let from = Some(payer.to_owned());
         let mut paid = self.without_change(payment);
 
         if paid.is_empty() {

@@ -118,6 +118,23 @@ fn a_payer_chooses_a_fee_and_raises_it() {
     assert_eq!(room.browser.count(".pay-more:not([hidden]), #pay-fee:enabled"), 0);
 }
 
+#[test]
+fn the_next_block_is_reached_behind_a_cheap_parent() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0", "--made-for", "1k"]);
+    room.net.control(&["pay", "max", "--to", "alice"]);
+    room.net.control(&["crowd"]);
+    room.net.control(&["pay", "1", "--fee-rate", "1"]);
+
+    room.click("#do-pay");
+    room.sees("the choice", || room.browser.count("#pay-fee-label:not([hidden])") == 1);
+    room.click("#pay-fee [data-blocks='1']");
+    room.click("#pay button");
+    room.answered("#pay-answer");
+
+    room.mine(0);
+    room.sees("both are confirmed", || room.browser.texts(".transfer .note") == ["in block 13, 1 confirmation"; 2]);
+}
+
 /// The node's entry for the newest payment on the stage. The page must show its fee rate, to one decimal.
 fn shown_payment(room: &RoomPage) -> MempoolEntry {
     let txid = room.browser.eval("document.querySelector('.transfer').dataset.payment");

@@ -8,9 +8,9 @@ import { asSentence, figure, language, refusal, say, told } from "../common/word
 /** Real networks lack these controls. */
 const SIMULATED = ["share", "selfish", "stop_selfish", "eclipse", "end_eclipse"];
 /** Simulated networks lack these. */
-const REAL = ["crowd", "pay_at_rate", "bump"];
+const REAL = ["crowd", "pay_with_fee", "bump"];
 /** A wallet carries these out. */
-const PAYING = ["pay", "pay_at_rate", "bump"];
+const PAYING = ["pay", "pay_with_fee", "bump"];
 /**
  * A wallet says in English why it does not pay. Its exit code says enough in other languages. @type {Record<number,
  * import("../common/words.js").Key>}
@@ -51,7 +51,7 @@ export class Controls {
                 to: to.trim(),
                 amount: data.get("amount").trim().replace(POINT, "."),
                 ...(node ? { node } : {}),
-                ...(data.has("fee_rate") ? { action: "pay_at_rate", fee_rate: data.get("fee_rate") } : {}),
+                ...(data.has("fee_rate") ? { action: "pay_with_fee", ...chosenFee() } : {}),
             };
         });
         this.form("partition", () => ({ side: this.links.side() }));
@@ -173,4 +173,13 @@ function done({ text, text_said: said, txid, hash, nobody_mines: isIdle }) {
     const what = txid && isIdle ? say("done.pay-waits", { what: told(text, said) }) : told(text, said);
     const id = txid ?? hash;
     return asSentence(id ? `${what}: ${short(id)}` : what);
+}
+
+/**
+ * A number of blocks goes to the wallet as its target. A fixed rate would not pay for unconfirmed parents.
+ * @returns {{confirm_within: number} | {fee_rate: string}}
+ */
+function chosenFee() {
+    const [option] = /** @type {HTMLSelectElement} */ (byId("pay-fee")).selectedOptions;
+    return option.dataset.blocks ? { confirm_within: Number(option.dataset.blocks) } : { fee_rate: option.value };
 }

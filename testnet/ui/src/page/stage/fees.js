@@ -5,20 +5,20 @@ import { byId, html, setAttribute, setText } from "../common/dom.js";
 import { paymentsAhead, rateInWords } from "../state/rush.js";
 import { say } from "../common/words.js";
 
-/** @type {{ name: string, text: import("../common/words.js").Key }[]} */
+/** @type {{ name: string, text: import("../common/words.js").Key, blocks: string }[]} */
 const CHOICES = [
-    { name: "next_block", text: "pay.next-block" },
-    { name: "six_blocks", text: "pay.six-blocks" },
-    { name: "minimum", text: "pay.minimum" },
+    { name: "next_block", text: "pay.next-block", blocks: "1" },
+    { name: "six_blocks", text: "pay.six-blocks", blocks: "6" },
+    { name: "minimum", text: "pay.minimum", blocks: "" },
 ];
 
-/** The list of fees in the form of Pay. The form sends the rate that the list shows. */
+/** The list of fees in the form of Pay. Its rates are for a usual payment from confirmed coins. */
 export class FeeChoice {
     /** @param {import("../state/state.js").Room} room */
     constructor(room) {
         this.room = room;
         this.select = /** @type {HTMLSelectElement} */ (byId("pay-fee"));
-        this.select.append(...CHOICES.map(({ name }) => html("option", { "data-fee": name })));
+        this.select.append(...CHOICES.map((it) => html("option", { "data-fee": it.name, "data-blocks": it.blocks })));
         this.select.selectedIndex = CHOICES.findIndex(({ name }) => name === "six_blocks");
     }
 
