@@ -16,6 +16,7 @@ fn why_would_i_pay_a_fee() {
     let bump = format!("wallet --wallet alice bump {id}");
     assert!(waiting.text().contains(&format!("To pay more: `tally {bump}`")), "{}", waiting.text());
 
+    user.sees(&format!("wallet transaction {id}"), &[&format!("To pay more: `tally {bump}`")]);
     user.sees(&format!("show tx {id}"), &["Waiting: 30 payments pay more than its 1 notch/byte."]);
 
     let marked = format!("◆ {id}  alice → bob 1");

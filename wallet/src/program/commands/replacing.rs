@@ -210,7 +210,9 @@ pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
 
     let addresses: Vec<Address> =
         request.recipients.iter().map(|recipient| old.session.online.wallet.address_to(recipient.to)).collect();
-    let mut summary = vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now", old.to_beat.rate)];
+    let parents = if price.paid.size > 0 { ", but waits for its unconfirmed parents" } else { "" };
+    let mut summary =
+        vec![format!("Replace {}", old.waiting.txid), format!("which pays {} now{parents}", old.to_beat.rate)];
     summary.extend(describe(&payment, (&addresses, &context.readable_names()), &price));
 
     payment.max_to = payment.max_to.or(max_to);

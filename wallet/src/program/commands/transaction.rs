@@ -11,6 +11,7 @@ use tally_primitives::names::Name;
 use tally_primitives::owners::Owners;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate, Height};
+use tally_process::tally::commands_in;
 use tally_rpc::fate::Rival;
 use tally_rpc::outbid::Outbid;
 use tally_rpc::transaction::{InputInfo, LostTransaction, OutputInfo, TransactionInfo};
@@ -291,7 +292,7 @@ impl ShownTransaction {
         let mut lines = vec![self.headline(), self.standing()];
         if let Some(outbid) = self.outbid {
             lines.push(outbid.to_string());
-            lines.extend(remedy);
+            lines.extend(remedy.map(|advice| commands_in(&advice).into_owned()));
         }
         lines.extend(self.label.iter().map(|label| format!("Label: {label}")));
         lines.extend(self.status.map(|status| format!("Its order: {status}")));

@@ -203,16 +203,16 @@ impl MempoolPage {
     }
 
     fn list(&self) -> Markup {
-        let headings = html! { th { "Block" } th { "Transaction" } th.number { "Notch/byte" } th.number { "Fee (notches)" } th.number { "Bytes" } th { "Received" } };
+        let headings = html! { th { "Block" } th.number { "Notch/byte" } th { "Transaction" } th.number { "Fee (notches)" } th.number { "Bytes" } th { "Received" } };
         let rows = html! {
             @for row in &self.top {
                 tr {
                     td { @match row.rank.queued_block { 1 => "next", number => { "in " (number) } } }
-                    td { (parts::transaction(&row.txid, None)) @if let Some(parties) = &row.parties { " " span.faint { (parties) } } }
                     td.number {
-                        @if row.rate != row.rank.chunk_rate { span.faint { "(alone " (parts::rate(row.rate)) ") " } }
                         (parts::rate(row.rank.chunk_rate))
+                        @if row.rate != row.rank.chunk_rate { br; span.faint { "alone " (row.rate.short()) } }
                     }
+                    td { (parts::transaction(&row.txid, None)) @if let Some(parties) = &row.parties { " " span.faint { (parties) } } }
                     td.number { (parts::grouped(row.fee.to_notches())) }
                     td.number { (parts::grouped(row.size as u64)) }
                     (parts::time_cell(row.time))
