@@ -161,7 +161,8 @@ fn takes_options_of(hint: &str, words: &[OsString]) -> bool {
     }
 
     let prose = hint.split('`').step_by(2).flat_map(|text| text.split([' ', ',', ';', '.']));
-    let mut named = prose.filter_map(|word| word.strip_prefix("--"));
+    // `-----BEGIN` is not an option.
+    let mut named = prose.filter_map(|word| word.strip_prefix("--")).filter(|name| !name.starts_with('-'));
     named.all(|name| options.iter().any(|option| option.get_long() == Some(name)))
 }
 
