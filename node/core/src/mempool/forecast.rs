@@ -26,7 +26,10 @@ const UNUSED_BYTES: usize = 127;
 const STEP: u64 = 100;
 
 /// The inflow varies, so the forecast expects more than the average.
-const EXPECTED_INFLOW_PERCENT: u64 = 125;
+const EXPECTED_INFLOW_PERCENT: u64 = 120;
+
+/// Times are in hundredths of the interval between two blocks.
+const ONE_BLOCK: u64 = 100;
 
 /// The inflow is averaged over at least this many blocks, so that a single burst is not taken for a trend. After a
 /// start, it is unknown until this many blocks have come, or enough transactions to fill them.
@@ -42,8 +45,9 @@ pub struct Forecast {
     waiting_bytes: usize,
     /// The highest rate first. Each level includes those before it.
     levels: Vec<Level>,
-    /// The time in which the inflow has arrived. The current interval counts as half over.
-    observed_half_blocks: u64,
+    /// The time in which the inflow has arrived, and the part of it since the last block.
+    observed_time: u64,
+    time_since_block: u64,
     /// No transaction must beat more than this, however large.
     ceiling: Option<FeeRate>,
     /// The advice if blocks have room.
@@ -67,8 +71,7 @@ impl Forecast {
             return self.floor;
         }
 
-        // Room and inflow both grow linearly with time, so the first block or the last one is the cheapest.
-        let to_beat = self.rate_to_beat(1, size).min(self.rate_to_beat(self.blocks, size)).min(self.ceiling);
+        let to_beat = (1..=self.blocks).map(|block| self.rate_to_beat(block, size)).fold(self.ceiling, Option::min);
 
         let above = to_beat.map(|rate| rate.to_notches_per_kilobyte().saturating_add(STEP));
         above.map(|rate| FeeRate::from_notches_per_kilobyte(rate).max(self.minimum)).max(self.floor)
@@ -80,19 +83,20 @@ impl Forecast {
         let room_before = earlier_blocks * (self.room - UNUSED_BYTES) as u64;
         // The best transaction always gets in, however large.
         let room_beside = self.room.saturating_sub(size).max(UNUSED_BYTES) as u64;
+        let time_left = (u64::from(block) * ONE_BLOCK - self.time_since_block).max(ONE_BLOCK / 2);
 
         let leaves_room = |level: &Level| {
-            let ahead = level.queued + self.expected_inflow(level, 2 * earlier_blocks + 1);
+            let ahead = level.queued + self.expected_inflow(level, time_left);
             // Gaps in several blocks do not add up. A large transaction must fit beside the inflow of one block. It
             // can wait for a block in which one payment fewer arrives than expected.
-            let has_gap = block == 1 || self.expected_inflow(level, 2) <= room_beside + USUAL_SIZE as u64;
+            let has_gap = block == 1 || self.expected_inflow(level, ONE_BLOCK) <= room_beside + USUAL_SIZE as u64;
             ahead <= room_before + room_beside && has_gap
         };
         self.levels.get(self.levels.partition_point(leaves_room)).map(|level| level.rate)
     }
 
-    fn expected_inflow(&self, level: &Level, half_blocks: u64) -> u64 {
-        (level.arrived * half_blocks * EXPECTED_INFLOW_PERCENT).div_ceil(100 * self.observed_half_blocks)
+    fn expected_inflow(&self, level: &Level, time: u64) -> u64 {
+        (level.arrived * time * EXPECTED_INFLOW_PERCENT).div_ceil(100 * self.observed_time)
     }
 }
 
@@ -108,11 +112,13 @@ impl Mempool {
         let room = self.block_room().max(USUAL_SIZE);
 
         let intervals = self.busy_intervals(room);
-        let observed_half_blocks = (2 * intervals.len() as u64).saturating_sub(1).max(2 * MIN_OBSERVED_BLOCKS);
+        let arrived = Vec::from_iter(intervals.iter().map(|levels| arrived_bytes(levels)));
+        let time_since_block = time_since_block(&arrived);
+        let whole_intervals = arrived.len().saturating_sub(1) as u64;
+        let observed_time = (whole_intervals * ONE_BLOCK + time_since_block).max(MIN_OBSERVED_BLOCKS * ONE_BLOCK);
 
         // Without the inflow, later blocks would look emptier than they will be.
-        let arrived: u64 = intervals.iter().flatten().map(|level| level.arrived).sum();
-        let blocks_known = u64::from(self.inflow.blocks_seen()).max(arrived / room as u64);
+        let blocks_known = u64::from(self.inflow.blocks_seen()).max(arrived.iter().sum::<u64>() / room as u64);
         let blocks = if blocks_known < MIN_OBSERVED_BLOCKS { 1 } else { target };
 
         let mut levels = self.queued_levels(room, blocks);
@@ -133,7 +139,8 @@ impl Mempool {
             room,
             waiting_bytes: self.bytes(),
             levels,
-            observed_half_blocks,
+            observed_time,
+            time_since_block,
             ceiling: self.ceiling(),
             floor,
             minimum,
@@ -163,8 +170,7 @@ impl Mempool {
         let level = |it: Arrived| Level { rate: it.rate, queued: 0, arrived: it.size.min(room / 4) as u64 };
         let mut intervals: Vec<Vec<Level>> = self.inflow.intervals().map(|all| all.map(level).collect()).collect();
 
-        let is_busy = |levels: &Vec<Level>| 2 * levels.iter().map(|level| level.arrived).sum::<u64>() >= room as u64;
-        let first_busy = intervals.iter().position(is_busy).unwrap_or(0);
+        let first_busy = intervals.iter().position(|levels| 2 * arrived_bytes(levels) >= room as u64).unwrap_or(0);
         intervals.split_off(first_busy)
     }
 
@@ -183,4 +189,16 @@ impl Mempool {
         let in_time = (1..=target).filter_map(|blocks| self.estimate(blocks)).min();
         in_time.or_else(|| (target..=MAX_TARGET_BLOCKS).find_map(|blocks| self.estimate(blocks)))
     }
+}
+
+fn arrived_bytes(levels: &[Level]) -> u64 {
+    levels.iter().map(|level| level.arrived).sum()
+}
+
+/// How much of the current interval is over, without a clock: its arrivals as a share of those of an average interval.
+fn time_since_block(arrived: &[u64]) -> u64 {
+    let Some((current, earlier)) = arrived.split_last() else { return 0 };
+
+    let share = (ONE_BLOCK * current * earlier.len() as u64).checked_div(earlier.iter().sum());
+    share.map_or(ONE_BLOCK / 2, |share| share.min(ONE_BLOCK))
 }

@@ -27,7 +27,10 @@ const QUIET_BLOCKS: u32 = 6;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Demand {
+    /// Its payments are spread over the time between two blocks.
     Crowd,
+    /// The crowd as on a testnet: it pays right after each block.
+    PromptCrowd,
     /// The crowd, and in every tenth block six payments at 1,000 notches a byte.
     RichSender,
     /// Up to four payments for each block, and in every tenth block ten at 100 notches a byte.
