@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context as Task, Poll};
+use std::task::{Context as Task, Poll, ready};
 use std::time::Duration;
 
 use axum::serve::Listener;
@@ -39,7 +39,7 @@ impl Limited {
         }
     }
 
-    /// Changes the limit for idle connections. It must be longer than the longest answer takes.
+    /// Changes the limit for idle connections. It must be longer than the longest answer to a stranger takes.
     #[must_use]
     pub fn with_idle_limit(mut self, limit: Duration) -> Self {
         self.idle_limit = limit;
@@ -120,6 +120,19 @@ impl Watched {
         let end = Instant::now() + self.idle_limit;
         self.idle.as_mut().reset(end);
     }
+
+    /// Ready when the connection has been idle for too long. A known client that waits for its answer is not idle:
+    /// thousands of blocks may take a slow disk minutes.
+    fn poll_idle(&mut self, task: &mut Task<'_>) -> Poll<()> {
+        ready!(self.idle.as_mut().poll(task));
+        if self.stalled || !self.place.serves_known_client() {
+            return Poll::Ready(());
+        }
+
+        self.moved();
+        task.waker().wake_by_ref();
+        Poll::Pending
+    }
 }
 
 impl AsyncRead for Watched {
@@ -129,7 +142,7 @@ impl AsyncRead for Watched {
                 self.moved();
                 Poll::Ready(result)
             }
-            Poll::Pending => self.idle.as_mut().poll(task).map(|()| Err(io::ErrorKind::TimedOut.into())),
+            Poll::Pending => self.poll_idle(task).map(|()| Err(io::ErrorKind::TimedOut.into())),
         }
     }
 }

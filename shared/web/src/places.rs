@@ -179,6 +179,11 @@ impl Place {
         self.places.table().entries.get(&self.id).is_some_and(|entry| entry.known)
     }
 
+    /// Whether the server is working on a request of a known client.
+    pub(crate) fn serves_known_client(&self) -> bool {
+        self.places.table().entries.get(&self.id).is_some_and(|entry| entry.known && entry.state == State::Served)
+    }
+
     /// Notes that the whole request is there, or that nobody reads the rest.
     pub(crate) fn set_arrived(&self) {
         self.change(|state, _| if matches!(state, State::Receiving(_)) { State::Served } else { state });

@@ -43,3 +43,27 @@ async fn a_connection_on_which_nothing_moves_ends() {
     let read: io::Result<usize> = taken.read(&mut [0; 8]).await;
     assert_eq!(read.expect_err("nothing came").kind(), ErrorKind::TimedOut);
 }
+
+#[tokio::test]
+async fn a_known_client_may_wait_for_a_slow_answer() {
+    let (listener, address) = limited(2).await;
+    let listener = listener.with_idle_limit(Duration::from_millis(1));
+
+    let _known_client = TcpStream::connect(&address).await.expect("connected");
+    let (mut known, place) = listener.next_connection().await;
+    let request = place.begin(true, true).expect("a request");
+
+    // This connection is younger, so its limit is over later.
+    let _other_client = TcpStream::connect(&address).await.expect("connected");
+    let (mut stranger, place) = listener.next_connection().await;
+    let _other_request = place.begin(false, true).expect("a request");
+
+    tokio::select! {
+        biased;
+        read = known.read_u8() => panic!("it has ended before its answer: {read:?}"),
+        read = stranger.read_u8() => assert_eq!(read.expect_err("nothing came").kind(), ErrorKind::TimedOut),
+    }
+
+    drop(request);
+    assert_eq!(known.read_u8().await.expect_err("nothing came").kind(), ErrorKind::TimedOut);
+}
