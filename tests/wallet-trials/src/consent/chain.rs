@@ -47,6 +47,8 @@ pub struct Chain {
     pub source: Source,
     /// The best chain, from block 1 on.
     pub blocks: Vec<Mined>,
+    /// The first block of each.
+    removed_branches: Vec<BlockHash>,
     /// Every transaction that a node has ever had.
     pub transactions: BTreeMap<Txid, Transaction>,
     /// How far the miners' clock is ahead. A testnet's clock is behind after a pause.
@@ -66,6 +68,7 @@ impl Chain {
             is_pruned,
             source: Source::Node,
             blocks: Vec::new(),
+            removed_branches: Vec::new(),
             transactions: BTreeMap::new(),
             clock_seconds: 0,
             crowd: Vec::new(),
@@ -89,6 +92,7 @@ impl Chain {
         let mempool = self.mempool();
         if let Some(first_hidden) = self.blocks.get(self.visible_height()) {
             self.node.call("reconsiderblock", &[json!(first_hidden.hash)]);
+            self.leave_removed_branches(&mempool);
         }
         if self.source == Source::Snapshot {
             self.relay(&mempool);
@@ -113,6 +117,20 @@ impl Chain {
             }
         }
         self.settings()
+    }
+
+    /// `reconsiderblock` makes all descendants valid again, also those that [`Chain::rewind`] has removed.
+    fn leave_removed_branches(&mut self, mempool: &[Txid]) {
+        let tip = self.node.call("getbestblockhash", &[]);
+        for first in &self.removed_branches {
+            self.node.call("invalidateblock", &[json!(first)]);
+        }
+
+        // The transactions of that branch must not stay in the mempool.
+        if self.node.call("getbestblockhash", &[]) != tip {
+            self.restart();
+            self.relay(mempool);
+        }
     }
 
     fn settings(&self) -> String {
@@ -165,6 +183,8 @@ impl Chain {
     /// Mines the mempool. The reward is split into these coins, and a rest for `lock`.
     pub fn mine_to(&mut self, lock: LockHash, coins: &[Output]) {
         let template = self.node.client().block_template(None).expect("the node makes a template");
+        assert_eq!(template.height.get() as usize, self.blocks.len() + 1, "the node has the trial's chain");
+
         let rest = coins.iter().try_fold(template.coinbasevalue, |rest, coin| rest.checked_sub(coin.value));
         let outputs = [coins, &[Output { value: rest.expect("the reward is enough"), lock }]].concat();
         // With the count, no block equals one that was invalidated.
@@ -220,6 +240,7 @@ impl Chain {
     /// Removes the blocks above this height, and the mempool.
     pub fn rewind(&mut self, height: usize) {
         self.invalidate_above(height);
+        self.removed_branches.extend(self.blocks.get(height).map(|first| first.hash));
         self.blocks.truncate(height);
         self.snapshot = None;
     }

@@ -369,7 +369,6 @@ impl Session {
         self.judge.bills[bill].may_be_doubted |= command == "cancel";
         let line = CommandLine::draw(command, &mut self.numbers).with(&txid.to_string());
         if let Some(new) = self.run(wallet, &line).txid().filter(|_| command == "bump") {
-            self.judge.bumps.insert(new);
             self.sent.push((bill, new));
         }
     }

@@ -196,6 +196,7 @@ impl Session {
         let printed = self.execute(line);
         let after = self.chain.mempool();
         let typed = line.0.join(" ");
+        self.judge.bumps.extend(printed.txid().filter(|_| line.has("bump")));
 
         self.judge.require(!line.has("--dry-run") || self.is_waiting || before == after, judge::DRY_RUN, &typed);
         if let Some(limit) = line.value("--max-fee").and_then(|limit| limit.strip_suffix("notch")?.parse().ok()) {
