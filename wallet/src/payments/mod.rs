@@ -306,8 +306,7 @@ impl WalletError {
     /// Why no coins could be selected, if that is the failure.
     pub fn selection(&self) -> Option<&SelectionError> {
         match self {
-            WalletError::Payment(PaymentError::Selection(error))
-            | WalletError::Partial(PartialError::Payment(PaymentError::Selection(error))) => Some(error),
+            WalletError::Payment(PaymentError::Selection(error)) => Some(error),
             _ => None,
         }
     }
@@ -318,7 +317,7 @@ impl WalletError {
 
     /// Adds to "not enough funds" how much the owner has frozen. Coin selection never sees frozen coins.
     pub fn with_frozen(mut self, sum: Amount) -> WalletError {
-        if let WalletError::Payment(error) | WalletError::Partial(PartialError::Payment(error)) = &mut self
+        if let WalletError::Payment(error) = &mut self
             && let PaymentError::Selection(SelectionError::NotEnough { frozen, .. }) = error
         {
             *frozen = sum;

@@ -3,7 +3,7 @@
 //! All signatures of a transaction sign the same message. It covers the coins that are spent, but not the witness. So signatures belong to keys and
 //! not to inputs, they can be made in any order, any two copies can be combined, and the branch of a policy can be chosen at the end.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -13,13 +13,13 @@ use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, PreimageHash, SigHash, Txid};
 use tally_primitives::keys::{PublicKey, SecretKey, Signature};
 use tally_primitives::spending::{Preimage, SpendContext, SpendingPolicy, Witness};
-use tally_primitives::transaction::{CURRENT_VERSION, DUST_LIMIT as DUST, Input, OutPoint, Output, Transaction};
+use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
-use super::plan::{DEFAULT_MAX_FEE, PaymentError, Request, SendAmount, choose};
+use super::plan::DEFAULT_MAX_FEE;
 use crate::files::armour::{self, ArmourError, Kind};
 use crate::ledger::{OwnedCoin, readable};
-use crate::policies::{AtHand, Condition, KeyNames, Way, keys_of, satisfy, short_text, ways};
+use crate::policies::{AtHand, Condition, KeyNames, Way, keys_of, largest_input, satisfy, short_text, ways};
 
 const KIND: Kind = Kind { title: "PARTIAL TRANSACTION", version: 1 };
 
@@ -43,8 +43,6 @@ pub enum PartialError {
     Incomplete { input: usize, missing: Vec<Vec<Condition>>, names: KeyNames },
     #[error("no coin can be spent yet: the first opens {}", opens.text(&Default::default()))]
     Locked { opens: Condition },
-    #[error(transparent)]
-    Payment(#[from] PaymentError),
     #[error("there is no way {number}: the policy has {ways} (`wallet policy show` lists them)")]
     NoSuchWay { number: usize, ways: usize },
 }
@@ -280,35 +278,6 @@ fn asks_for(policy: &SpendingPolicy, hash: &PreimageHash) -> bool {
     }
 }
 
-/// An order for several signers.
-#[derive(Clone, Debug)]
-pub struct PartialRequest {
-    /// To one recipient. Its `input_size` is for the change.
-    pub request: Request,
-    pub genesis: BlockHash,
-    /// The way of spending, from 1. Without it, the fee is enough for every way that is open.
-    pub way: Option<usize>,
-    pub height: Height,
-}
-
-/// Selects coins, and computes the fee and the change. Nothing is signed. Each coin comes with its policy.
-pub fn create(
-    PartialRequest { request, genesis, way, height }: &PartialRequest,
-    coins: &[(OwnedCoin, SpendingPolicy)],
-) -> Result<PartialTransaction, PartialError> {
-    let amount = match request.recipients[0].amount {
-        SendAmount::Exactly(amount) if amount < DUST => return Err(PaymentError::Dust { amount }.into()),
-        SendAmount::Exactly(amount) => amount,
-        SendAmount::Max => Amount::ZERO,
-    };
-    let payment = choose(request, amount, &open_coins(coins, *way, *height)?).map_err(PaymentError::from)?;
-    request.limit.check(payment.fee, payment.size, payment.amount(), request.parents)?;
-    let policies: BTreeMap<LockHash, &SpendingPolicy> =
-        coins.iter().map(|(coin, policy)| (coin.lock, policy)).collect();
-    let inputs = payment.spent.iter().map(|coin| PartialInput::of(coin, policies[&coin.lock].clone()));
-    PartialTransaction::new(*genesis, inputs.collect(), payment.outputs, request.memo.clone())
-}
-
 /// All ways of spending, or only the one with this number, from 1.
 fn allowed_ways(policy: &SpendingPolicy, number: Option<usize>) -> Result<Vec<Way>, PartialError> {
     let mut ways = ways(policy);
@@ -319,24 +288,39 @@ fn allowed_ways(policy: &SpendingPolicy, number: Option<usize>) -> Result<Vec<Wa
     }
 }
 
-/// The coins that can be spent at this height, each with the size of its input.
-fn open_coins(
-    coins: &[(OwnedCoin, SpendingPolicy)],
+/// Coins that no time lock holds.
+#[derive(Debug)]
+pub struct OpenCoins {
+    pub coins: Vec<OwnedCoin>,
+    /// For the largest way that is open, so that the fee is enough whichever the signers take.
+    pub input_size: usize,
+}
+
+/// The coins of a policy that can be spent at this height, in any way or in the one with this number.
+pub fn open_coins(
+    coins: Vec<OwnedCoin>,
+    policy: &SpendingPolicy,
     way: Option<usize>,
     height: Height,
-) -> Result<Vec<(&OwnedCoin, usize)>, PartialError> {
-    let (mut open, mut locks) = (Vec::new(), Vec::new());
-    for (coin, policy) in coins {
-        let wanted = allowed_ways(policy, way)?;
+) -> Result<OpenCoins, PartialError> {
+    let wanted = allowed_ways(policy, way)?;
+    let mut open = Vec::new();
+    let mut input_size = None;
+    let mut locks = Vec::new();
+
+    for coin in coins {
         let opens = |way: &Way| way.time_lock(policy, height, coin.height);
-        match wanted.iter().filter(|way| opens(way).is_none()).map(|way| way.input_size(policy)).max() {
-            Some(input_size) => open.push((coin, input_size)),
+        let largest = wanted.iter().filter(|way| opens(way).is_none()).map(|way| way.input_size(policy)).max();
+        input_size = input_size.max(largest);
+        match largest {
+            Some(_) => open.push(coin),
             None => locks.extend(wanted.iter().filter_map(opens)),
         }
     }
+
     match locks.into_iter().min() {
         Some(opens) if open.is_empty() => Err(PartialError::Locked { opens }),
-        _ => Ok(open),
+        _ => Ok(OpenCoins { coins: open, input_size: input_size.unwrap_or_else(|| largest_input(policy)) }),
     }
 }
 

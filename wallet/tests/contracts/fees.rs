@@ -39,6 +39,18 @@ impl Rush {
         rush
     }
 
+    /// A reorg returns Alice's payment to the mempool, after Bob has spent from it.
+    fn with_strangers_ancestor() -> Rush {
+        Rush::after(|Rush { network, alice, bob }, _| {
+            pay(alice, &["send", &bob.address(), "10", "--fee-rate", "1"]);
+            network.mine(1);
+            pay(bob, &["send", &alice.address(), "1", "--fee-rate", "1"]);
+
+            let tip = network.client.best_block_hash().unwrap();
+            network.client.call::<Value>("invalidateblock", vec![json!(tip)]).unwrap();
+        })
+    }
+
     /// Alice pays Bob.
     fn send(&self, amount: &str, options: &[&str]) -> String {
         pay(&self.alice, &[&["send", &self.bob.address(), amount], options].concat())
@@ -55,6 +67,11 @@ impl Rush {
 
 fn pay(person: &Person, arguments: &[&str]) -> String {
     person.json(&[arguments, &["--yes"]].concat())["txid"].as_str().unwrap().to_owned()
+}
+
+fn follow_advice(person: &Person, shown: &str) -> String {
+    let advice = Vec::from_iter(shown.split('`').nth(1).unwrap().split(' '));
+    pay(person, &advice[advice.len() - 2..])
 }
 
 /// Miners count exactly this rate, apart from rounding, and the next block confirms the transaction.
@@ -212,16 +229,7 @@ fn a_large_payment_outbids_enough_to_fit() {
 
 #[test]
 fn yes_pays_for_no_strangers_transaction() {
-    // A reorg returns Alice's payment to the mempool, after Bob has spent from it.
-    let rush = Rush::after(|Rush { network, alice, bob }, _| {
-        pay(alice, &["send", &bob.address(), "10", "--fee-rate", "1"]);
-        network.mine(1);
-        pay(bob, &["send", &alice.address(), "1", "--fee-rate", "1"]);
-        network
-            .client
-            .call::<Value>("invalidateblock", vec![json!(network.client.best_block_hash().unwrap())])
-            .unwrap();
-    });
+    let rush = Rush::with_strangers_ancestor();
 
     let address = rush.alice.address();
     assert_eq!(rush.bob.json(&["send", &address, "2", "--dry-run"])["fee"], 10_426 + 2 * LACK);
@@ -242,10 +250,43 @@ fn payer_and_recipient_get_advice_that_works() {
         let shown = person.text(&["transaction", &rush.send_at("1")]);
         assert!(shown.contains(&format!("Waiting: {ahead} payments pay more than its 1 notch/byte.")), "{shown}");
 
-        let advice = Vec::from_iter(shown.split('`').nth(1).unwrap().split(' '));
-        let remedy = pay(person, &advice[advice.len() - 2..]);
+        let remedy = follow_advice(person, &shown);
         assert!(!person.text(&["transaction", &remedy]).contains("Waiting"));
         assert_confirms_at(&rush.network, &remedy, ESTIMATE);
+    }
+}
+
+#[test]
+fn a_bump_keeps_what_it_paid_for_parents() {
+    let rush = Rush::begin();
+    rush.send_at("1");
+    let last_in_queue = rush.send_at("79");
+
+    assert_confirms_at(&rush.network, &pay(&rush.alice, &["bump", &last_in_queue]), 40_500);
+}
+
+#[test]
+fn a_partial_transaction_pays_for_cheap_parents() {
+    let rush = Rush::begin();
+    let parent = rush.send_at("1");
+
+    let created = rush.alice.run(&["partial", "create", &rush.bob.address(), "2", "--output", "rent"]);
+    assert!(created.stderr.contains(&format!("and {} to lift", Amount::from_notches(LACK))), "{created:?}");
+
+    rush.alice.text(&["partial", "sign", "rent", "--yes", "--output", "rent"]);
+    rush.alice.text(&["partial", "broadcast", "rent"]);
+    assert_confirms_at(&rush.network, &parent, ESTIMATE);
+}
+
+#[test]
+fn partial_create_refuses_as_send_does() {
+    let rush = Rush::begin();
+    rush.send_at("1");
+
+    let address = rush.bob.address();
+    for (code, arguments) in [(2, &["20notch"][..]), (3, &["1000"]), (1, &["2", "--max-fee", "20000notch"])] {
+        let refusal = |command: &[&str]| rush.alice.error(code, &[command, &[&address], arguments].concat());
+        assert_eq!(refusal(&["partial", "create"]), refusal(&["send", "--dry-run"]));
     }
 }
 

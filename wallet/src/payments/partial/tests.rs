@@ -5,11 +5,11 @@ use tally_primitives::spending::{Preimage, SpendingPolicy};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate, Height};
 
-use super::{PartialError, PartialRequest, PartialTransaction, View, Viewer, create};
+use super::{OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins};
 use crate::keys::{KeyPath, Keychain};
 use crate::ledger::OwnedCoin;
-use crate::payments::plan::{FeeLimit, PaymentError, Recipient, Request, SendAmount};
-use crate::policies::{Condition, KeyNames, largest_input, parse};
+use crate::payments::plan::{FeeLimit, Recipient, Request, SendAmount, plan};
+use crate::policies::{Condition, KeyNames, parse};
 
 const GENESIS: BlockHash = BlockHash::from_bytes([7; 32]);
 
@@ -30,7 +30,7 @@ fn policy(text: &str) -> SpendingPolicy {
 }
 
 /// Coins of 10,000 notches in block 10.
-fn coins(policy: &SpendingPolicy, count: u8) -> Vec<(OwnedCoin, SpendingPolicy)> {
+fn coins(policy: &SpendingPolicy, count: u8) -> Vec<OwnedCoin> {
     let coin = |index| OwnedCoin {
         outpoint: OutPoint { txid: Txid::from_bytes([index; 32]), index: 0 },
         value: Amount::from_notches(10_000),
@@ -40,25 +40,32 @@ fn coins(policy: &SpendingPolicy, count: u8) -> Vec<(OwnedCoin, SpendingPolicy)>
         coinbase: false,
         spent_by: None,
     };
-    (1..=count).map(|index| (coin(index), policy.clone())).collect()
+    (1..=count).map(coin).collect()
 }
 
-fn request(policy: &SpendingPolicy, notches: u64, height: u32) -> PartialRequest {
-    let limit = FeeLimit::UpTo(Amount::from_notches(5000));
+fn pay_from(open: &OpenCoins, policy: &SpendingPolicy, notches: u64) -> PartialTransaction {
     let amount = SendAmount::Exactly(Amount::from_notches(notches));
     let request = Request {
         recipients: vec![Recipient { to: LockHash::from_bytes([0xaa; 32]), amount }],
         memo: b"rent".to_vec(),
-        input_size: largest_input(policy),
-        ..Request::all_to(policy.hash(), FeeRate::from_notches_per_byte(2), limit)
+        input_size: open.input_size,
+        ..Request::all_to(policy.hash(), FeeRate::from_notches_per_byte(2), FeeLimit::NONE)
     };
-    PartialRequest { request, genesis: GENESIS, way: None, height: Height::new(height) }
+
+    let payment = plan(&request, &open.coins).unwrap();
+    let inputs = payment.spent.iter().map(|coin| PartialInput::of(coin, policy.clone()));
+    PartialTransaction::new(GENESIS, inputs.collect(), payment.outputs, request.memo).unwrap()
+}
+
+/// A payment in block 20.
+fn create(policy: &SpendingPolicy, notches: u64, coin_count: u8) -> PartialTransaction {
+    pay_from(&open_coins(coins(policy, coin_count), policy, None, Height::new(20)).unwrap(), policy, notches)
 }
 
 #[test]
 fn two_of_three_sign_in_any_order() {
     let policy = policy("2 of (alice, bob, carol)");
-    let empty = create(&request(&policy, 15_000, 20), &coins(&policy, 3)).unwrap();
+    let empty = create(&policy, 15_000, 3);
     assert_eq!(empty.inputs.len(), 2);
     let signed = |seeds: &[u8]| {
         let mut partial = PartialTransaction::read(&empty.to_text()).unwrap();
@@ -85,10 +92,10 @@ fn two_of_three_sign_in_any_order() {
 #[test]
 fn the_heir_waits_and_reveals_only_her_branch() {
     let policy = policy("alice or (heir and older(100 blocks))");
-    let heirs = PartialRequest { way: Some(2), ..request(&policy, 5000, 109) };
-    let locked = create(&heirs, &coins(&policy, 1)).unwrap_err();
+    let for_heir = |height| open_coins(coins(&policy, 1), &policy, Some(2), Height::new(height));
+    let locked = for_heir(109).unwrap_err();
     assert_eq!(locked, PartialError::Locked { opens: Condition::FromHeight(Height::new(110)) });
-    let mut partial = create(&PartialRequest { height: Height::new(110), ..heirs }, &coins(&policy, 1)).unwrap();
+    let mut partial = pay_from(&for_heir(110).unwrap(), &policy, 5000);
     partial.sign(&secret(4)).unwrap();
     assert!(matches!(partial.finalise(None, None), Err(PartialError::Incomplete { .. })));
     assert!(matches!(partial.finalise(Some(Height::new(109)), None), Err(PartialError::Incomplete { .. })));
@@ -107,7 +114,7 @@ fn the_heir_waits_and_reveals_only_her_branch() {
 fn a_secret_counts_only_where_the_policy_asks() {
     let preimage = Preimage::from_bytes([5; 32]);
     let policy = policy(&format!("(bob and hash({})) or (alice and after(500))", preimage.hash()));
-    let mut partial = create(&request(&policy, 5000, 20), &coins(&policy, 1)).unwrap();
+    let mut partial = create(&policy, 5000, 1);
     assert!(!partial.reveal(Preimage::from_bytes([6; 32])));
     partial.sign(&secret(2)).unwrap();
     assert!(partial.finalise(None, None).is_err());
@@ -119,7 +126,7 @@ fn a_secret_counts_only_where_the_policy_asks() {
 #[test]
 fn what_no_wallet_makes_is_refused() {
     let policy = policy("alice");
-    let partial = create(&request(&policy, 5000, 20), &coins(&policy, 1)).unwrap();
+    let partial = create(&policy, 5000, 1);
     let refused = |change: &dyn Fn(&mut PartialTransaction)| {
         let mut changed = partial.clone();
         changed.sign(&secret(1)).unwrap();
@@ -141,20 +148,6 @@ fn what_no_wallet_makes_is_refused() {
     assert_eq!(stranger.combine(&partial), Err(PartialError::Different));
 }
 
-#[test]
-fn absurd_amounts_are_refused() {
-    let policy = policy("alice and bob");
-    let refused = |request: PartialRequest| match create(&request, &coins(&policy, 2)).unwrap_err() {
-        PartialError::Payment(error) => error,
-        error => panic!("{error}"),
-    };
-    assert!(matches!(refused(request(&policy, 20, 20)), PaymentError::Dust { .. }));
-    assert!(matches!(refused(request(&policy, 20_000, 20)), PaymentError::Selection(_)));
-    let mut stingy = request(&policy, 5000, 20);
-    stingy.request.limit = FeeLimit::UpTo(Amount::from_notches(10));
-    assert!(matches!(refused(stingy), PaymentError::FeeAboveLimit { .. }));
-}
-
 fn seen(partial: &PartialTransaction, height: Option<Height>) -> View {
     partial.view(&Viewer {
         prefix: "dtally".parse().unwrap(),
@@ -167,7 +160,7 @@ fn seen(partial: &PartialTransaction, height: Option<Height>) -> View {
 #[test]
 fn a_person_sees_who_gets_what() {
     let policy = policy("2 of (alice, bob, carol)");
-    let mut partial = create(&request(&policy, 5000, 20), &coins(&policy, 1)).unwrap();
+    let mut partial = create(&policy, 5000, 1);
     partial.sign(&secret(2)).unwrap();
     let text = seen(&partial, None).text();
     for part in
@@ -186,7 +179,7 @@ proptest! {
     #[test]
     fn signatures_meet_in_any_order(turns in Just(vec![1u8, 2, 3, 4]).prop_shuffle(), pairs in proptest::collection::vec((0..4usize, 0..4usize), 12)) {
         let policy = policy("4 of (alice, bob, carol, heir)");
-        let partial = create(&request(&policy, 5000, 20), &coins(&policy, 1)).unwrap();
+        let partial = create(&policy, 5000, 1);
         let mut copies = vec![partial; 4];
         for (copy, seed) in copies.iter_mut().zip(&turns) {
             copy.sign(&secret(*seed)).unwrap();

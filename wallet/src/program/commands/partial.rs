@@ -20,7 +20,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::tally::typed;
 use tally_rpc::address::AddressUtxo;
 
-use super::paying::warn_of_drops;
+use super::paying::{fee_parts, warn_of_drops};
 use super::{Printed, sent_in};
 use crate::files::replace::{check_place, write_atomically};
 use crate::files::wallet_file::{Closed, FileError};
@@ -29,12 +29,12 @@ use crate::keys::words::without_margins;
 use crate::ledger::{OwnedCoin, Snapshot};
 use crate::orders::{Answer, CoinChoice, Command, Signed};
 use crate::payments::fees::{WaitingError, list, parse_rate};
-use crate::payments::partial::{PartialError, PartialRequest, PartialTransaction, View, Viewer, create};
+use crate::payments::partial::{OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing};
 use crate::payments::{Funds, OnlineWallet, SyncOptions, Wallet, WalletError};
 use crate::policies::UnixTime;
-use crate::policies::{Condition, KeyNames, PolicyUseError, largest_input};
+use crate::policies::{Condition, KeyNames, PolicyUseError};
 use crate::program::args::parse_send_amount;
 use crate::program::formats::{self, first_line};
 use crate::program::outbid::warn_if_held_back;
@@ -290,7 +290,7 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
         context.notices.warning(warning);
     }
 
-    let (Funds { height, mut coins, withheld }, change_policy) = match &options.from {
+    let (Funds { height, coins, withheld }, change_policy) = match &options.from {
         Some(name) => {
             let known = wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() })?;
             let policy = known.policy.clone();
@@ -306,35 +306,33 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
         }
     };
 
+    // The policies of the wallet's own coins differ only in their keys.
+    let height = height.next();
+    let OpenCoins { coins, input_size } = open_coins(coins, &change_policy, options.way, height)?;
+
     let choice = options.fee_rate.map_or(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), FeeChoice::Rate);
     let mut pricing = Pricing::ask(choice, &mut nodes)?;
-    let mut request = Request {
+    let limit = FeeLimit::UpTo(options.max_fee.unwrap_or(DEFAULT_MAX_FEE));
+    let request = Request {
         recipients: vec![Recipient { to: to.lock, amount: options.amount }],
         memo: options.memo.clone().unwrap_or_default().into_bytes(),
-        input_size: largest_input(&change_policy),
-        ..Request::all_to(
-            change_policy.hash(),
-            pricing.usual().rate,
-            FeeLimit::UpTo(options.max_fee.unwrap_or(DEFAULT_MAX_FEE)),
-        )
+        input_size,
+        ..Request::all_to(change_policy.hash(), pricing.usual().rate, limit)
     };
-    // This finds only the price. `create` knows the ways of spending, and so the exact size and the right error.
-    let unlimited = Request { limit: FeeLimit::NONE, ..request.clone() };
-    if let Ok(priced) = pricing.plan(&mut nodes, &unlimited, &coins) {
-        warn_if_held_back(context, &mut nodes, &priced);
-        let PricedPayment { payment, price } = priced;
-        request = Request { rate: price.rate, parents: price.paid, ..request };
-        coins.retain(|coin| coin.height.is_some() || payment.spent.contains(coin));
+    let priced = pricing.plan(&mut nodes, &request, &coins).map_err(|error| error.with_frozen(withheld.frozen))?;
+
+    warn_if_held_back(context, &mut nodes, &priced);
+    let PricedPayment { payment, price } = priced;
+    if price.fee_for_parents() > Amount::ZERO {
+        context.notices.note(format_args!("the fee is for {}", fee_parts(&payment, &price).join(", ")));
     }
 
-    let with_policy = |coin: OwnedCoin| {
+    let input = |coin: &OwnedCoin| {
         let policy = if options.from.is_some() { change_policy.clone() } else { wallet.account.policy(coin.path)? };
-        Ok((coin, policy))
+        Ok(PartialInput::of(coin, policy))
     };
-    let coins: Vec<_> = coins.into_iter().map(with_policy).collect::<Result<_, WalletError>>()?;
-    let (genesis, way, height) = (wallet.params.genesis_hash(), options.way, height.next());
-    let partial = create(&PartialRequest { request, genesis, way, height }, &coins);
-    let partial = partial.map_err(|error| WalletError::from(error).with_frozen(withheld.frozen))?;
+    let inputs = payment.spent.iter().map(input).collect::<Result<_, WalletError>>()?;
+    let partial = PartialTransaction::new(wallet.params.genesis_hash(), inputs, payment.outputs, request.memo)?;
     Written::seen(context, &mut wallet, &partial, Some(height))?.to(&options.output, &partial)
 }
 

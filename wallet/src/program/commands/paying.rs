@@ -290,7 +290,7 @@ pub(super) fn fee_line(payment: &Payment, price: &Price) -> String {
 }
 
 /// What the fee pays for: the transaction's own bytes, and perhaps its parents.
-fn fee_parts(payment: &Payment, price: &Price) -> Vec<String> {
+pub(super) fn fee_parts(payment: &Payment, price: &Price) -> Vec<String> {
     let for_parents = price.fee_for_parents();
     let rate = FeeRate::of(payment.fee.checked_sub(for_parents).unwrap_or_default(), payment.size);
 
