@@ -13,7 +13,7 @@ use super::market::{DEFAULT_TARGET, Demand, MINIMUM, Market, USUAL_SIZE};
 /// With the testnet's usual three seconds between blocks.
 const BLOCKS_A_MINUTE: u32 = 20;
 
-/// What a payer asks the node.
+/// A request for an estimate: a target in blocks, and a size in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Question {
     target: u32,

@@ -8,7 +8,6 @@ use tally_primitives::clocks::NodeDate;
 use tally_primitives::flow::CROWD_MEMO;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
-use tally_primitives::units::FeeRate;
 use tally_process::signs;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{FORBIDDEN, METHOD_NOT_FOUND};
@@ -41,16 +40,15 @@ pub fn mempool(source: &Source) -> Result<Shown> {
 }
 
 fn list(source: &Source, entries: &BTreeMap<Txid, MempoolEntry>) -> Result<Vec<String>> {
-    let rate = |entry: &MempoolEntry| FeeRate::of(entry.fees.base, usize::try_from(entry.vsize).unwrap_or(usize::MAX));
     let mut sorted = Vec::from_iter(entries);
-    sorted.sort_by_key(|(_, entry)| (Reverse(rate(entry)), entry.time));
+    sorted.sort_by_key(|(_, entry)| (Reverse(entry.rate()), entry.time));
 
     let clocks = source.clocks();
     let mut rows = Vec::new();
     for (txid, entry) in sorted.into_iter().take(MAX_ROWS) {
         let transaction = fetch(source, "getrawtransaction", &json!(txid))?;
         let payment = transaction.map(|transaction| summary(&transaction, &source.owners)).unwrap_or_default();
-        rows.push([short(txid), clocks.age(NodeDate(entry.time)).short(), rate(entry).to_string(), payment]);
+        rows.push([short(txid), clocks.age(NodeDate(entry.time)).short(), entry.rate().to_string(), payment]);
     }
 
     let mut lines = vec![format!("The mempool has {}.", counted(entries.len(), "unconfirmed transaction"))];

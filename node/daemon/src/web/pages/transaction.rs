@@ -47,7 +47,7 @@ pub(super) struct TransactionPage {
     headline: String,
     lost_to: Option<RivalRow>,
     won_against: Option<RivalRow>,
-    /// Why it is not in the next block.
+    /// Set if higher fees keep the transaction out of the next block.
     #[serde(skip_serializing_if = "Option::is_none")]
     outbid: Option<Outbid>,
     /// The coins and the bytes.
