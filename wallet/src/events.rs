@@ -15,6 +15,7 @@ use crate::files::state_file::StateFileError;
 use crate::files::wallet_file::FileError;
 use crate::keys::hide_in_debug;
 use crate::orders::{BlindSpot, OrderId, OrderRef};
+use crate::payments::pricing::HeldBack;
 
 /// Receives the events of a wallet, or of the nodes that it asks.
 #[derive(Clone)]
@@ -38,6 +39,8 @@ pub enum WalletEvent {
     Source(SourceEvent),
     File(FileEvent),
     Progress(ProgressEvent),
+    /// A payment into a contract will wait for a stranger's transaction.
+    FundingHeldBack(HeldBack),
     /// A wallet that is restored from the recovery phrase would not find this address.
     AddressBeyondGap,
     /// The same for the policy key with this index.

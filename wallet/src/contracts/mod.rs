@@ -19,6 +19,7 @@ use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{DUST_LIMIT as DUST, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 
+use crate::events::WalletEvent;
 use crate::files::armour::ArmourError;
 use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, CoinStatus, Snapshot, spends, spends_any};
@@ -156,8 +157,12 @@ impl OnlineWallet {
             ..Request::all_to(to, pricing.usual().rate, FeeLimit::UpTo(DEFAULT_MAX_FEE))
         };
         let planned = pricing.plan(&mut self.nodes, &request, &coins);
-        let payment = planned.map_err(|error| error.with_frozen(self.wallet.withheld(snapshot).frozen))?.payment;
-        Ok(payment.sign(&self.wallet.account, &self.wallet.params.genesis_hash())?)
+        let priced = planned.map_err(|error| error.with_frozen(self.wallet.withheld(snapshot).frozen))?;
+
+        if let Some(held_back) = priced.held_back(&mut self.nodes) {
+            self.wallet.events.emit(WalletEvent::FundingHeldBack(held_back));
+        }
+        Ok(priced.payment.sign(&self.wallet.account, &self.wallet.params.genesis_hash())?)
     }
 
     /// Remembers a contract in the wallet: the balance then shows its coins, and they can be reached without the state file.

@@ -23,11 +23,6 @@ pub fn for_replacement(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
     }
 }
 
-/// The lowest rate that miners would notice as a raise.
-pub fn step_above(paid: FeeRate, step: FeeRate) -> FeeRate {
-    FeeRate::from_notches_per_kilobyte(paid.to_notches_per_kilobyte().saturating_add(step.to_notches_per_kilobyte()))
-}
-
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("'{text}' is not a fee rate: write notches per byte, such as 1 or 2.5 (at most three decimals, after a point)")]
 pub struct RateParseError {

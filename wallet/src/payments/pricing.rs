@@ -10,7 +10,6 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, FeeRate};
 use tally_rpc::mempool::{MempoolEntry, SizeStep};
 
-use super::fees::step_above;
 use super::plan::{self, FeeLimit, Parents, Payment, Request, SendAmount};
 use super::{Result, Wallet, WalletError};
 use crate::ledger::{OwnedCoin, Snapshot, saturating_sum};
@@ -48,8 +47,8 @@ pub struct Pricing {
     rate: FeeRate,
     larger: Vec<SizeStep>,
     source: RateSource,
-    /// Set if [`Pricing::raise_to`] has changed the rate.
-    least: Option<FeeRate>,
+    /// Whether [`Pricing::raise_to`] has changed `rate`.
+    is_raised: bool,
     pays_for: PaysFor,
     is_replacement: bool,
     /// What the node has answered so far. `None` if its mempool lacks the transaction.
@@ -113,7 +112,7 @@ impl Pricing {
             rate,
             larger: Vec::new(),
             source,
-            least: None,
+            is_raised: false,
             pays_for: PaysFor::All,
             is_replacement: false,
             mempool: BTreeMap::new(),
@@ -147,7 +146,7 @@ impl Pricing {
     pub fn raise_to(&mut self, least: FeeRate) {
         if self.source != RateSource::Given && self.rate < least {
             self.rate = least;
-            self.least = Some(least);
+            self.is_raised = true;
         }
     }
 
@@ -175,13 +174,14 @@ impl Pricing {
         }
 
         // Miners take them in one piece.
-        let paid = total(&paid);
+        let paid = total(paid.values().map(Relative::as_parent));
+        let unpaid = total(unpaid.values().map(Relative::as_parent));
         let rate = self.rate_for(size.saturating_add(paid.size));
-        Ok(Price { rate, source: self.source_of(rate), paid, unpaid: total(&unpaid) })
+        Ok(Price { rate, source: self.source_of(rate), paid, unpaid })
     }
 
     fn source_of(&self, rate: FeeRate) -> RateSource {
-        if self.least == Some(rate) { RateSource::Raised } else { self.source }
+        if self.is_raised && rate == self.rate { RateSource::Raised } else { self.source }
     }
 
     fn rate_for(&self, size: usize) -> FeeRate {
@@ -326,6 +326,11 @@ impl Pricing {
     }
 }
 
+/// The lowest rate that miners would notice as a raise.
+pub fn step_above(paid: FeeRate, step: FeeRate) -> FeeRate {
+    FeeRate::from_notches_per_kilobyte(paid.to_notches_per_kilobyte().saturating_add(step.to_notches_per_kilobyte()))
+}
+
 /// The unconfirmed transactions that have made these coins.
 pub fn parents_of<'a>(coins: impl IntoIterator<Item = &'a OwnedCoin>) -> Vec<Txid> {
     coins.into_iter().filter(|coin| coin.height.is_none()).map(|coin| coin.outpoint.txid).collect()
@@ -347,13 +352,17 @@ impl Relative {
     fn rate(&self) -> FeeRate {
         FeeRate::of(self.fee, self.size)
     }
+
+    fn as_parent(&self) -> Parents {
+        Parents { size: self.size, fee: self.fee }
+    }
 }
 
-fn total(relatives: &BTreeMap<Txid, Relative>) -> Parents {
-    Parents {
-        size: relatives.values().fold(0, |size, relative| size.saturating_add(relative.size)),
-        fee: saturating_sum(relatives.values().map(|relative| relative.fee)),
-    }
+pub fn total(parents: impl Iterator<Item = Parents>) -> Parents {
+    parents.fold(Parents::default(), |sum, next| Parents {
+        size: sum.size.saturating_add(next.size),
+        fee: saturating_sum([sum.fee, next.fee]),
+    })
 }
 
 impl Price {
@@ -392,12 +401,25 @@ impl PricedPayment {
     }
 }
 
+#[derive(Debug)]
 pub struct HeldBack {
     /// Together with its ancestors.
     pub rate: FeeRate,
     /// For the next block.
     pub needed: FeeRate,
     pub is_by_stranger: bool,
+}
+
+impl fmt::Display for HeldBack {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "unconfirmed parents hold this transaction back: with them it pays {} notch/byte, and the estimate for the \
+             next block is {}",
+            self.rate.short(),
+            self.needed.short()
+        )
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

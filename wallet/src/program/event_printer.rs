@@ -47,6 +47,9 @@ impl EventPrinter {
             WalletEvent::Source(event) => self.notices.warning(source_text(event)),
             WalletEvent::File(event) => self.print_file(event),
             WalletEvent::Progress(event) => self.print_progress(event),
+            WalletEvent::FundingHeldBack(held_back) => self.notices.warning(format_args!(
+                "{held_back}. A payment into a contract does not pay for a stranger's transaction"
+            )),
             WalletEvent::AddressBeyondGap => self.notices.warning(format_args!(
                 "{GAP_LIMIT} addresses before this one are unused; a wallet restored from the recovery phrase \
                  would not look this far until one of them is paid"

@@ -1,5 +1,6 @@
 //! Tells somebody whose payment waits that the fee is the reason, and how to pay more.
 
+use std::iter;
 use std::time::{Duration, Instant};
 
 use tally_primitives::hash::Txid;
@@ -9,7 +10,8 @@ use tally_rpc::client::{Client, ClientError};
 use tally_rpc::outbid::Outbid;
 
 use super::{Context, Notices};
-use crate::payments::pricing::{HeldBack, PricedPayment};
+use crate::payments::Wallet;
+use crate::payments::pricing::PricedPayment;
 use crate::sources::Nodes;
 
 /// A large mempool takes a node some milliseconds to describe.
@@ -22,8 +24,6 @@ const BLOCKS_MISSED: u32 = 3;
 /// Explains each version of a payment at most once.
 pub(super) struct FeeAdvice {
     notices: Notices,
-    /// How the user calls the wallet that could raise the fee, if there is one.
-    wallet_command: Option<String>,
     explained: Option<Txid>,
     asked_at: Option<Instant>,
     /// In light mode: the transaction, and the tip at its first look.
@@ -31,24 +31,25 @@ pub(super) struct FeeAdvice {
 }
 
 impl FeeAdvice {
-    pub(super) fn new(notices: &Notices, wallet_command: Option<String>) -> FeeAdvice {
-        FeeAdvice { notices: notices.clone(), wallet_command, explained: None, asked_at: None, first_seen: None }
+    pub(super) fn new(notices: &Notices) -> FeeAdvice {
+        FeeAdvice { notices: notices.clone(), explained: None, asked_at: None, first_seen: None }
     }
 
     /// Call this after each look that finds the transaction unconfirmed. `ask` calls [`find_outbid`] with a node.
-    pub(super) fn check(&mut self, txid: Txid, ask: impl FnOnce() -> Option<Outbid>) {
+    /// `remedy` is the command that raises its fee, if the user has a wallet for that.
+    pub(super) fn check(&mut self, txid: Txid, remedy: Option<&str>, ask: impl FnOnce() -> Option<Outbid>) {
         if self.explained == Some(txid) || self.asked_at.is_some_and(|last| last.elapsed() < ASK_EVERY) {
             return;
         }
         self.asked_at = Some(Instant::now());
 
         if let Some(outbid) = ask() {
-            self.explain(txid, &outbid.to_string(), "");
+            self.explain(txid, &outbid.to_string(), remedy);
         }
     }
 
     /// The same in light mode, which knows only the height of the tip.
-    pub(super) fn check_without_mempool(&mut self, txid: Txid, tip: Height) {
+    pub(super) fn check_without_mempool(&mut self, txid: Txid, remedy: &str, tip: Height) {
         self.first_seen.take_if(|(first, _)| *first != txid);
         let (_, since) = *self.first_seen.get_or_insert((txid, tip));
 
@@ -56,16 +57,16 @@ impl FeeAdvice {
             let reason = format!(
                 "Waiting: {BLOCKS_MISSED} blocks have left it out, perhaps for its fee. Light mode has no estimate."
             );
-            self.explain(txid, &reason, " --fee-rate RATE");
+            self.explain(txid, &reason, Some(&format!("{remedy} --fee-rate RATE")));
         }
     }
 
-    fn explain(&mut self, txid: Txid, reason: &str, options: &str) {
+    fn explain(&mut self, txid: Txid, reason: &str, remedy: Option<&str>) {
         self.explained = Some(txid);
         self.notices.say(reason);
 
-        if let Some(wallet) = &self.wallet_command {
-            self.notices.say(how_to_pay_more(&format!("{wallet} bump"), txid, options));
+        if let Some(remedy) = remedy {
+            self.notices.say(how_to_pay_more(remedy));
         }
     }
 }
@@ -79,26 +80,33 @@ pub(super) fn find_outbid(node: &Client, txid: Txid) -> Result<Option<Outbid>, C
     Ok(Outbid::in_queue(&queue, txid, &node.mempool_entry(&txid)?))
 }
 
-/// `command` is the wallet's `bump` or `speed-up`. Both find the fee for the next block themselves.
-pub(super) fn how_to_pay_more(command: &str, txid: Txid, options: &str) -> String {
-    format!("To pay more: `{command} {}{options}`", ShortId::TYPED.of(txid))
+pub(super) fn how_to_pay_more(remedy: &str) -> String {
+    format!("To pay more: `{remedy}`")
+}
+
+/// The `bump` that speeds up a transaction of the wallet. Its replacement would drop later payments that spend its
+/// change. So this names the last of those, whose fee pays for its ancestors too.
+pub(super) fn bump_command(context: &Context, wallet: &Wallet, txid: Txid) -> String {
+    let child_of = |parent: &Txid| {
+        let mut sent = wallet.book.attempts().map(|attempt| attempt.txid).filter(|txid| wallet.view.has(txid));
+        sent.find(|child| wallet.book.graph().inputs(child).any(|coin| coin.txid == *parent))
+    };
+
+    let last = iter::successors(Some(txid), child_of).last().unwrap_or(txid);
+    format!("{} bump {}", context.command(), ShortId::TYPED.of(last))
 }
 
 /// Warns before a payment is signed.
 pub(super) fn warn_if_held_back(context: &Context, nodes: &mut Nodes, priced: &PricedPayment) {
-    let Some(HeldBack { rate, needed, is_by_stranger }) = priced.held_back(nodes) else { return };
+    let Some(held_back) = priced.held_back(nodes) else { return };
 
-    let reason = match is_by_stranger {
+    let reason = match held_back.is_by_stranger {
         true => {
             "With --yes, the wallet does not pay for a stranger's transaction. If your payment waits too long, bump it"
         }
         false => "Without --fee-rate, the wallet pays for them too",
     };
-    context.notices.warning(format_args!(
-        "unconfirmed parents hold this transaction back: with them it pays {} notch/byte, and the estimate for the next block is {}. {reason}",
-        rate.short(),
-        needed.short()
-    ));
+    context.notices.warning(format_args!("{held_back}. {reason}"));
 }
 
 #[cfg(test)]

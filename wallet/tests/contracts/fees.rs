@@ -257,6 +257,22 @@ fn payer_and_recipient_get_advice_that_works() {
 }
 
 #[test]
+fn advice_for_a_parent_keeps_later_payments() {
+    let rush = Rush::begin();
+    let [first, _, _] = ["1", "2", "3"].map(|amount| rush.send(amount, &["--fee-rate", "1"]));
+
+    let shown = rush.alice.text(&["transaction", &first]);
+    let advice = shown.lines().find(|line| line.starts_with("To pay more")).unwrap();
+    // Order 1 has paid the crowd.
+    let waited = rush.alice.run(&["retry", "2", "--wait", "--timeout", "0"]);
+    assert!(waited.stdout.contains(&first) && waited.stderr.contains(advice), "{waited:?}");
+
+    follow_advice(&rush.alice, advice);
+    rush.network.mine(1);
+    assert_eq!(rush.bob.json(&["balance"])["confirmed"], 600_000_000);
+}
+
+#[test]
 fn a_bump_keeps_what_it_paid_for_parents() {
     let rush = Rush::begin();
     rush.send_at("1");
@@ -288,6 +304,14 @@ fn partial_create_refuses_as_send_does() {
         let refusal = |command: &[&str]| rush.alice.error(code, &[command, &[&address], arguments].concat());
         assert_eq!(refusal(&["partial", "create"]), refusal(&["send", "--dry-run"]));
     }
+}
+
+#[test]
+fn a_funding_warns_of_a_strangers_ancestor() {
+    let Rush { alice, bob, .. } = &Rush::with_strangers_ancestor();
+
+    let opened = bob.run(&["channel", "open", "pay", &alice.key(), &alice.address(), "2", "--lock", "30", "--yes"]);
+    assert!(opened.stderr.contains("it pays 27 notch/byte") && opened.stderr.contains("a stranger's"), "{opened:?}");
 }
 
 #[test]

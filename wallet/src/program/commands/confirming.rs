@@ -15,7 +15,7 @@ use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
 use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
 use crate::payments::{OnlineWallet, SyncOptions, Wallet, WalletError};
-use crate::program::outbid::{FeeAdvice, find_outbid};
+use crate::program::outbid::{FeeAdvice, bump_command, find_outbid};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
 use crate::program::{Code, Context, ProgramError};
 use crate::sources::Scope;
@@ -105,16 +105,17 @@ fn follow(
     txid: Txid,
     args: WaitArgs,
 ) -> Result<Confirmed, WaitError> {
-    let mut advice = FeeAdvice::new(&context.notices, Some(context.command()));
+    let mut advice = FeeAdvice::new(&context.notices);
 
     wait::poll(Instant::now(), txid, args, context.testnet().as_ref(), &context.notices, |txid, time_left| {
         online.nodes.limit_calls(wait::call_limit(time_left, online.nodes.count()));
         let progress = look(context, online, order, txid)?;
 
         if let Progress::Unconfirmed(txid) = progress {
+            let remedy = bump_command(context, &online.wallet, txid);
             match online.nodes.light_client().and_then(|client| client.height()) {
-                Some(tip) => advice.check_without_mempool(txid, tip),
-                None => advice.check(txid, || online.nodes.ask(|node| find_outbid(node, txid)).ok()?),
+                Some(tip) => advice.check_without_mempool(txid, &remedy, tip),
+                None => advice.check(txid, Some(&remedy), || online.nodes.ask(|node| find_outbid(node, txid)).ok()?),
             }
         }
         Ok(progress)

@@ -21,7 +21,7 @@ use crate::payments::fees::{self, WaitingError, WaitingPayment};
 use crate::payments::plan::{
     ABSURD_RATE, FeeLimit, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement,
 };
-use crate::payments::pricing::{NEXT_BLOCK, Price, PricedPayment, Pricing, RateSource, parents_of};
+use crate::payments::pricing::{NEXT_BLOCK, Price, PricedPayment, Pricing, RateSource, parents_of, step_above};
 use crate::payments::selection::SelectionError;
 use crate::payments::{OnlineWallet, OrderHandling, SpendableCoins, SyncOptions, Wallet, WalletError};
 use crate::program::args::{FeeOptions, Paying, pasted};
@@ -97,7 +97,7 @@ impl<'a> Replacing<'a> {
     fn plan_least(&self, request: &Request, coins: &[OwnedCoin]) -> Result<PricedPayment, WalletError> {
         // Nodes demand less if the new payment is larger than the old one, but then it would hardly be faster.
         let mut pricing = self.pricing.clone();
-        pricing.raise_to(fees::step_above(self.to_beat.rate, self.to_beat.incremental));
+        pricing.raise_to(step_above(self.to_beat.rate, self.to_beat.incremental));
         let price = pricing.usual();
 
         let request = Request { rate: price.rate, limit: FeeLimit::NONE, ..request.clone() };
@@ -426,7 +426,7 @@ pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
         None => urgent_pricing(&options.paying.fee, &mut online.nodes)?,
     };
     let paid = waiting.prepare_child(&mut pricing, online, snapshot)?;
-    pricing.raise_to(fees::step_above(paid, fees::for_replacement(&mut online.nodes)?));
+    pricing.raise_to(step_above(paid, fees::for_replacement(&mut online.nodes)?));
     let wanted = pricing.usual().rate;
     if paid >= wanted {
         return Err(WaitingError::FastEnough { txid, rate: paid, wanted }.into());

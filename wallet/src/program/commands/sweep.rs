@@ -23,11 +23,11 @@ use crate::files::network;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::Closed;
 use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError, Words};
-use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, saturating_sum, sum};
+use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
 use crate::orders::FINAL_DEPTH;
 use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, Request, Signer, key_input};
-use crate::payments::pricing::{DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
+use crate::payments::pricing::{self, DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
 use crate::payments::{
     OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, Wallet, WalletError, change_policy,
 };
@@ -37,7 +37,7 @@ use crate::program::event_printer::print_events;
 use crate::program::notices::Progress;
 use crate::program::prompt::PassphraseSource;
 use crate::program::{Context, Result, command_for, formats};
-use crate::sources::{Nodes, NodesError, Parents, Scope, scan_chain};
+use crate::sources::{Nodes, NodesError, Scope, scan_chain};
 
 #[derive(Debug, Args)]
 pub struct Sweep {
@@ -499,11 +499,7 @@ impl Batch {
             Amount::checked_sum(self.payments.iter().map(|(payment, _)| part(payment))).unwrap_or_default()
         };
         let (amount, fee) = (total(Payment::amount), total(|payment| payment.fee));
-        let paid_for = || self.prices.iter().take(self.payments.len()).map(|price| price.paid);
-        let parents = Parents {
-            size: paid_for().fold(0, |size, it| size.saturating_add(it.size)),
-            fee: saturating_sum(paid_for().map(|it| it.fee)),
-        };
+        let parents = pricing::total(self.prices.iter().take(self.payments.len()).map(|price| price.paid));
         self.limit.check(fee, self.payments.iter().map(|(payment, _)| payment.size).sum(), amount, parents)?;
         let left = amount.checked_add(fee).and_then(|taken| self.there.checked_sub(taken)).unwrap_or_default();
         let mut summary = self.summary(amount, fee, left);

@@ -7,6 +7,7 @@ use tally_primitives::address::Address;
 use tally_primitives::conflict::{Conflict, Outcome};
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
+use tally_primitives::human::ShortId;
 use tally_primitives::names::Name;
 use tally_primitives::owners::Owners;
 use tally_primitives::transaction::OutPoint;
@@ -26,7 +27,7 @@ use crate::policies::UnixTime;
 use crate::program::args::pasted;
 use crate::program::flow::{Flow, Row, counted};
 use crate::program::ids::TypedTxid;
-use crate::program::outbid::{find_outbid, how_to_pay_more};
+use crate::program::outbid::{bump_command, find_outbid, how_to_pay_more};
 use crate::program::{Context, Result};
 use crate::sources::{Nodes, NodesError, Scope, describe};
 
@@ -59,7 +60,7 @@ struct ShownTransaction {
     replaced_by: Option<Txid>,
     #[serde(skip_serializing_if = "Option::is_none")]
     outcome: Option<Outcome>,
-    /// Why it is not in the next block.
+    /// Set if higher fees keep the transaction out of the next block.
     #[serde(skip_serializing_if = "Option::is_none")]
     outbid: Option<Outbid>,
     #[serde(skip)]
@@ -167,7 +168,7 @@ pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         inputs,
         outputs,
     };
-    Ok(Printed::new(context, &shown, shown.text(shown.remedy(&context.command(), &snapshot))))
+    Ok(Printed::new(context, &shown, shown.text(shown.remedy(context, &wallet, &snapshot))))
 }
 
 /// What the history says about a transaction whose block the node has deleted.
@@ -292,7 +293,7 @@ impl ShownTransaction {
         let mut lines = vec![self.headline(), self.standing()];
         if let Some(outbid) = self.outbid {
             lines.push(outbid.to_string());
-            lines.extend(remedy.map(|advice| commands_in(&advice).into_owned()));
+            lines.extend(remedy.map(|remedy| commands_in(&how_to_pay_more(&remedy)).into_owned()));
         }
         lines.extend(self.label.iter().map(|label| format!("Label: {label}")));
         lines.extend(self.status.map(|status| format!("Its order: {status}")));
@@ -308,16 +309,15 @@ impl ShownTransaction {
     }
 
     /// How this wallet can pay more. A recipient who has added a child already must raise the fee of that child.
-    fn remedy(&self, wallet_command: &str, snapshot: &Snapshot) -> Option<String> {
-        let advice = |verb, txid| how_to_pay_more(&format!("{wallet_command} {verb}"), txid, "");
+    fn remedy(&self, context: &Context, wallet: &Wallet, snapshot: &Snapshot) -> Option<String> {
         if self.is_paid_by_us() {
-            return Some(advice("bump", self.txid));
+            return Some(bump_command(context, wallet, self.txid));
         }
 
         let received = snapshot.coins.iter().filter(|coin| coin.outpoint.txid == self.txid);
         Some(match received.map(|coin| coin.spent_by).min()? {
-            None => advice("speed-up", self.txid),
-            Some(child) => advice("bump", child),
+            None => format!("{} speed-up {}", context.command(), ShortId::TYPED.of(self.txid)),
+            Some(child) => bump_command(context, wallet, child),
         })
     }
 

@@ -8,8 +8,9 @@ use crate::program::Notices;
 fn light_mode_advises_a_fee_rate_once() {
     let txid = Txid::from_bytes([1; 32]);
     let notices = Notices::default();
-    let mut advice = FeeAdvice::new(&notices, Some("wallet".to_owned()));
-    let mut said_at = |height| notices.collect(|| advice.check_without_mempool(txid, Height::new(height))).1;
+    let mut advice = FeeAdvice::new(&notices);
+    let remedy = "wallet bump 01010101";
+    let mut said_at = |height| notices.collect(|| advice.check_without_mempool(txid, remedy, Height::new(height))).1;
 
     assert!(said_at(10).is_empty());
     assert!(said_at(12).is_empty());

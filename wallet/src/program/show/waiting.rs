@@ -22,7 +22,7 @@ pub fn wait_for(mut source: Source, what: Option<&str>, args: WaitArgs) -> Resul
     let txid = find(&mut source, what.ok_or_else(needs_transaction)?, args, start)?;
 
     let testnet = source.testnet.clone();
-    let mut advice = FeeAdvice::new(&Notices::default(), None);
+    let mut advice = FeeAdvice::new(&Notices::default());
     let confirmed = wait::poll(start, txid, args, testnet.as_ref(), &Notices::default(), |txid, time_left| {
         limit_calls(&mut source, time_left);
         let fate = source.node.transaction_fate(&txid, None);
@@ -33,7 +33,7 @@ pub fn wait_for(mut source: Source, what: Option<&str>, args: WaitArgs) -> Resul
         match fate {
             Ok(fate) => wait::follow(&source.node, &fate).inspect(|progress| {
                 if let Progress::Unconfirmed(txid) = *progress {
-                    advice.check(txid, || find_outbid(&source.node, txid).ok()?);
+                    advice.check(txid, None, || find_outbid(&source.node, txid).ok()?);
                 }
             }),
             Err(ClientError::Rpc(error)) if error.code == INVALID_ADDRESS_OR_KEY => Ok(Progress::Unconfirmed(txid)),
