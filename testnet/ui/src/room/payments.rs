@@ -230,9 +230,10 @@ impl Room {
         contents.insert(payment.txid, Content { coins, decoded: payment.clone() });
     }
 
-    /// Call this when a control paid: it knows the payer and the receiver.
+    /// Call this when a control paid: it knows the payer and the receiver. It knows no amount for `max`.
     pub fn paid(&mut self, txid: Txid, parties: Parties) {
-        self.payments.name(&txid, &parties);
+        let amount = parties.amount.or_else(|| self.payments.find(&txid)?.amount);
+        self.payments.name(&txid, &Parties { amount, ..parties.clone() });
         self.owners.tell(txid, parties);
     }
 
@@ -323,7 +324,8 @@ impl Owners {
 
         match self.told.iter().rev().find(|(txid, _)| *txid == payment.txid) {
             Some((_, told)) => {
-                Parties { to: told.to.clone().or(found.to.filter(|_| found.from.is_some())), ..told.clone() }
+                let to = told.to.clone().or(found.to.filter(|_| found.from.is_some()));
+                Parties { to, amount: told.amount.or(found.amount), ..told.clone() }
             }
             None => found,
         }

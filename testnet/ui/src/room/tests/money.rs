@@ -11,7 +11,7 @@ use super::{START_MS, address, described, hash, pulses, room, spread, wallet};
 use crate::model::{Event, PileView, PulseKind};
 use crate::room::payments::Decoded;
 use crate::room::tree::Described;
-use crate::room::{Room, Sender};
+use crate::room::{Parties, Room, Sender};
 
 /// Alice pays Bob from one of her addresses, with change.
 fn payment(number: u8, from: u8, change: u8) -> Decoded {
@@ -309,4 +309,24 @@ fn only_another_fee_makes_a_version() {
     assert_eq!(original_of(52, 0, 10, 3), Some(first));
     assert_eq!(original_of(53, 0, 10, 4), Some(first));
     assert_eq!(original_of(54, 0, 1, 5), None, "Bob gets less");
+}
+
+#[test]
+fn a_payment_of_max_shows_its_amount() {
+    let all = Decoded { pays: vec![(address(2), Amount::from_notches(99))], ..payment(50, 1, 1) };
+    let told = Parties { from: Some("alice".to_owned()), to: Some("bob".to_owned()), more: 0, amount: None };
+
+    for is_told_first in [true, false] {
+        let mut room = room();
+        room.accepted(0, all.txid, Amount::from_notches(1), 1, START_MS);
+        if is_told_first {
+            room.paid(all.txid, told.clone());
+            room.decoded(&all);
+        } else {
+            room.decoded(&all);
+            room.paid(all.txid, told.clone());
+        }
+
+        assert_eq!(room.snapshot(START_MS).payments[0].amount, Some(Amount::from_notches(99)), "{is_told_first}");
+    }
 }
