@@ -66,3 +66,19 @@ fn a_bump_happens_once_and_loses_nothing() {
     assert_refused(bump(&net, "alice", &replacement), "already in a block");
     assert!(mempool().is_empty());
 }
+
+#[test]
+fn a_bad_fee_pays_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let net = Net::up(dir.path(), &PAUSED);
+    let pay = |rate: &str, confirm_within| {
+        let [from, to, amount] = ["alice", "bob", "1"].map(str::to_owned);
+        let fee_rate = Some(rate.to_owned());
+        access::ask(&net.layout, &Action::PayWithFee { from, to, amount, node: None, fee_rate, confirm_within })
+    };
+
+    assert_refused(pay("--again", None), "is not a fee rate");
+    assert_refused(pay("5000", None), "refused as a mistake");
+    assert_refused(pay("5", Some(1)), "cannot be used with");
+    assert!(net.client(0).mempool_ids().unwrap().is_empty());
+}
