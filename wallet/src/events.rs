@@ -8,14 +8,13 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use tally_primitives::hash::Txid;
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_wire::peer_address::PeerAddress;
 
 use crate::files::state_file::StateFileError;
 use crate::files::wallet_file::FileError;
 use crate::keys::hide_in_debug;
 use crate::orders::{BlindSpot, OrderId, OrderRef};
-use crate::payments::pricing::HeldBack;
 
 /// Receives the events of a wallet, or of the nodes that it asks.
 #[derive(Clone)]
@@ -47,6 +46,16 @@ pub enum WalletEvent {
     PolicyKeyBeyondGap {
         index: u32,
     },
+}
+
+/// The fee rates of a transaction that will wait because of its unconfirmed ancestors.
+#[derive(Debug)]
+pub struct HeldBack {
+    /// Together with its ancestors.
+    pub rate: FeeRate,
+    /// For the next block.
+    pub needed: FeeRate,
+    pub is_by_stranger: bool,
 }
 
 /// A transaction is not where the owner has last heard of it. An `amount` is what others receive.

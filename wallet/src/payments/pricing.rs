@@ -12,6 +12,7 @@ use tally_rpc::mempool::{MempoolEntry, SizeStep};
 
 use super::plan::{self, FeeLimit, Parents, Payment, Request, SendAmount};
 use super::{Result, Wallet, WalletError};
+use crate::events::HeldBack;
 use crate::ledger::{OwnedCoin, Snapshot, saturating_sum};
 use crate::sources::{Nodes, unless_refused};
 
@@ -398,27 +399,6 @@ impl PricedPayment {
         let rate = FeeRate::of(saturating_sum([self.payment.fee, paid.fee, unpaid.fee]), size);
         let needed = Pricing::ask(FeeChoice::WithinBlocks(NEXT_BLOCK), nodes).ok()?.rate_for(size);
         (rate < needed).then_some(HeldBack { rate, needed, is_by_stranger: source != RateSource::Given })
-    }
-}
-
-#[derive(Debug)]
-pub struct HeldBack {
-    /// Together with its ancestors.
-    pub rate: FeeRate,
-    /// For the next block.
-    pub needed: FeeRate,
-    pub is_by_stranger: bool,
-}
-
-impl fmt::Display for HeldBack {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "unconfirmed parents hold this transaction back: with them it pays {} notch/byte, and the estimate for the \
-             next block is {}",
-            self.rate.short(),
-            self.needed.short()
-        )
     }
 }
 

@@ -8,7 +8,7 @@ use tally_primitives::units::{Amount, Height};
 
 use super::notices::{Notices, Progress, draw_progress};
 use crate::events::{
-    Absence, Advice, Difference, Disagreement, EventSink, FileEvent, Loss, Obstacle, Outcome, PaymentEvent,
+    Absence, Advice, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome, PaymentEvent,
     ProgressEvent, SourceEvent, WalletEvent,
 };
 use crate::ledger::GAP_LIMIT;
@@ -48,7 +48,8 @@ impl EventPrinter {
             WalletEvent::File(event) => self.print_file(event),
             WalletEvent::Progress(event) => self.print_progress(event),
             WalletEvent::FundingHeldBack(held_back) => self.notices.warning(format_args!(
-                "{held_back}. A payment into a contract does not pay for a stranger's transaction"
+                "{}. A payment into a contract does not pay for a stranger's transaction",
+                held_back_text(&held_back)
             )),
             WalletEvent::AddressBeyondGap => self.notices.warning(format_args!(
                 "{GAP_LIMIT} addresses before this one are unused; a wallet restored from the recovery phrase \
@@ -265,6 +266,15 @@ fn source_text(event: SourceEvent) -> String {
             format!("{what}, which could hide transactions: {}", faults.join("; "))
         }
     }
+}
+
+pub(super) fn held_back_text(held_back: &HeldBack) -> String {
+    format!(
+        "unconfirmed parents hold this transaction back: with them it pays {} notch/byte, and the estimate for the \
+         next block is {}",
+        held_back.rate.short(),
+        held_back.needed.short()
+    )
 }
 
 fn difference_text(difference: Difference) -> String {

@@ -9,6 +9,7 @@ use tally_primitives::units::Height;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::outbid::Outbid;
 
+use super::event_printer::held_back_text;
 use super::{Context, Notices};
 use crate::payments::Wallet;
 use crate::payments::pricing::PricedPayment;
@@ -106,7 +107,7 @@ pub(super) fn warn_if_held_back(context: &Context, nodes: &mut Nodes, priced: &P
         }
         false => "Without --fee-rate, the wallet pays for them too",
     };
-    context.notices.warning(format_args!("{held_back}. {reason}"));
+    context.notices.warning(format_args!("{}. {reason}", held_back_text(&held_back)));
 }
 
 #[cfg(test)]
