@@ -16,7 +16,7 @@ use self::unix as this;
 use self::windows as this;
 
 pub use this::{
-    CommandExt, DirBuilderExt, FAULTS_OF_DATA, Family, FileExt, NEEDS_REUSE_ADDRESS, OPENER, OpenOptionsExt,
+    CommandExt, DirBuilderExt, FAULTS_OF_DATA, Family, FileExt, NEEDS_REUSE_ADDRESS, OPENER, OpenOptionsExt, OtherUser,
     UNREADABLE, be_less_urgent, bytes_on_disk, can_sync_directory, can_write, close_new_files, close_to_others,
     close_tree_to_others, command_lines, command_to_close, detach, ending_signal, enter_network, forbid_core_dumps,
     free_bytes, has_terminal, is_background_job, is_input_waiting, is_locked, is_own, is_regular_file, kill_self,

@@ -22,9 +22,11 @@ pub use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 pub use std::os::unix::process::CommandExt;
 
 mod family;
+mod other_user;
 #[cfg(feature = "signals")]
 mod stop;
 pub use family::{Family, open_output};
+pub use other_user::OtherUser;
 #[cfg(feature = "signals")]
 pub use stop::{StopSignals, survive_file_limit};
 

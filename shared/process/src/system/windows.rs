@@ -314,6 +314,18 @@ pub fn free_bytes(_: &Path) -> Option<u64> {
 /// Changes nothing: there is no such limit.
 pub fn limit_unsent<S>(_: &S, _: u32) {}
 
+/// Never exists: a new file gets the rights of its directory, whoever makes it.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct OtherUser {}
+
+impl OtherUser {
+    /// Always `None`.
+    pub fn owner_of(_: &Path) -> Option<Self> {
+        None
+    }
+}
+
 /// Fails: there are no network namespaces.
 pub fn enter_network(_: &File) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())

@@ -1,0 +1,43 @@
+//! Root, working as another user.
+
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use rustix::process::{Gid, Uid, getegid, geteuid};
+
+/// While this exists, the thread has the rights of another user, and its new files belong to that user. Threads that it
+/// starts in that time keep those rights.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct OtherUser {
+    own_group: Gid,
+}
+
+impl OtherUser {
+    /// Becomes the owner of a file. `None` unless root calls this on Linux, and the file belongs to somebody else.
+    pub fn owner_of(path: &Path) -> Option<Self> {
+        let file = path.metadata().ok().filter(|file| geteuid().is_root() && file.uid() != 0)?;
+        let other = Self { own_group: getegid() };
+        switch(Uid::from_raw(file.uid()), Gid::from_raw(file.gid())).ok().map(|()| other)
+    }
+}
+
+impl Drop for OtherUser {
+    fn drop(&mut self) {
+        // If this fails, the thread only has fewer rights.
+        let _ = switch(Uid::ROOT, self.own_group);
+    }
+}
+
+/// The real and the saved ids stay, which allows the way back.
+#[cfg(target_os = "linux")]
+fn switch(user: Uid, group: Gid) -> io::Result<()> {
+    rustix::thread::set_thread_res_gid(None, group, None)?;
+    Ok(rustix::thread::set_thread_res_uid(None, user, None)?)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn switch(_: Uid, _: Gid) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
