@@ -18,7 +18,7 @@ use super::config::settings::LocationArgs;
 use super::{print, print_text};
 use crate::machine::{self, CommandError, Result, clock, random_bytes};
 use crate::rpc::access::accounts::Account;
-use crate::store::directory::belongs_to_node;
+use crate::store::directory::{act_as_owner, belongs_to_node};
 
 const USER_EXAMPLES: &str = "\
 Examples:
@@ -154,6 +154,8 @@ pub fn token(args: &TokenArgs) -> Result<()> {
         return Err(CommandError::usage(format!("{} is not the data directory of a node", directory.display()))
             .with_hint("start the node once, or name its --network or --data-dir"));
     }
+
+    let _owner = act_as_owner(directory);
     if args.revoke_all {
         open_key(&key, |_| false)?;
         lines::say("all tokens of this node have ended");

@@ -95,8 +95,21 @@ fn peer_row(peer: &Value) -> [String; 4] {
     [field("addr").to_owned(), ShortId::TYPED.of(field("node_id")), direction.to_owned(), route.to_string()]
 }
 
-fn call(client: &Client, method: &str, params: Vec<Value>) -> Result<Value> {
-    client.call(method, params).map_err(|error| failure(&error))
+struct NodeClient {
+    client: Client,
+    /// `None` if the user has given a URL, which may lead to any node.
+    data_dir: Option<PathBuf>,
+}
+
+fn call(node: &NodeClient, method: &str, params: Vec<Value>) -> Result<Value> {
+    node.client.call(method, params).map_err(|error| match error {
+        ClientError::Unreachable { .. } if node.data_dir.as_deref().is_some_and(is_starting) => {
+            CommandError::new(exit_code::UNREACHABLE, &"the node is starting, and does not answer yet").with_hint(
+                "try again later: its log shows the progress. If you have not started it, it is stopping, or `node check` or `node reindex` is at work",
+            )
+        }
+        error => failure(&error),
+    })
 }
 
 /// The node of the local testnet to ask: with `--network local`, or without options if the user has no node.
@@ -136,7 +149,7 @@ fn has_own_node(args: &NodeArgs) -> Result<bool> {
     Ok(usual.is_symlink() || usual.try_exists().unwrap_or(true))
 }
 
-fn client_for(args: &NodeArgs) -> Result<Client> {
+fn client_for(args: &NodeArgs) -> Result<NodeClient> {
     let local = local_node(args)?.map(|node| LocationArgs { network: None, data_dir: Some(node.dir), config: None });
     let (location, own) = Location::resolve_with_rpc(local.as_ref().unwrap_or(&args.location))?;
 
@@ -158,7 +171,16 @@ fn client_for(args: &NodeArgs) -> Result<Client> {
         _ => return Err(CommandError::usage("--user and --password go together")),
     };
     let timeouts = Timeouts { call: CALL_LIMIT, ..Timeouts::default() };
-    Ok(Client::with_timeouts(url, auth, timeouts).trusting_node_in(location.data_dir()).telling(lines::say))
+    let client = Client::with_timeouts(url, auth, timeouts).trusting_node_in(location.data_dir()).telling(lines::say);
+    Ok(NodeClient { client, data_dir: args.url.is_none().then(|| location.data_dir().to_owned()) })
+}
+
+/// A node locks its directory first, and writes its file when it is ready. Until then, the file may be a killed node's.
+fn is_starting(data_dir: &Path) -> bool {
+    let lock = data_dir.join(testnet::NODE_LOCK_FILE);
+    let holder = std::fs::read_to_string(&lock).ok().and_then(|text| text.trim().parse::<u32>().ok());
+    let is_ready = NodeFile::read(data_dir).is_some_and(|file| holder.is_none_or(|pid| pid == file.pid));
+    !is_ready && is_held(&lock)
 }
 
 /// In the copy of a running testnet, a node's files would open the original's node.

@@ -1,6 +1,8 @@
 //! Opens the store for all commands, and has those that need no running node. If the index is missing or damaged, it is
 //! rebuilt from the block files, with a progress bar.
 
+use std::fmt::Display;
+use std::io::ErrorKind;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -12,56 +14,89 @@ use tally_node_core::chain::store::{ChainStore, StoreError};
 use tally_primitives::hash::{BlockHash, SetDigest};
 use tally_primitives::units::{Amount, Height};
 use tally_process::system::close_new_files;
-use tally_process::{lines, shell, system_manager};
+use tally_process::{lines, shell, signals, system_manager};
 
 use super::config::Location;
 use super::config::settings::{LocationArgs, StoreArgs};
 use super::{Bar, print_json, print_text, start_for_command};
 use crate::machine::{self, CommandError, Result, clock};
+use crate::store::catch_up::{CatchUpError, CaughtUp};
 use crate::store::damage::CheckReport;
-use crate::store::directory::{
-    BLOCKS_DIRECTORY, LockError, SECOND_DIRECTORY as DIRECTORY, Shadow, belongs_to_node, is_node_file_name,
-    is_read_only,
-};
+use crate::store::directory::{INDEX_DIRECTORY, act_as_owner, belongs_to_node, inspect_genesis, is_node_file_name};
+use crate::store::error::{LockError, is_read_only};
+use crate::store::failure::{Cause, Failure};
 use crate::store::flat::FlatError;
-use crate::store::index::IndexError;
-use crate::store::open::evidence::unexplained;
-use crate::store::open::{CatchUpError, CaughtUp};
+use crate::store::problem::{Gap, Problem};
+use crate::store::records::OLD_VERSION;
+use crate::store::shadow::Shadow;
 use crate::store::snapshot::{self, Head, SnapshotError};
 use crate::store::validate::{ValidationError, block_that_breaks_a_rule};
-use crate::store::{OpenError, Opened, Store, StoreConfig};
+use crate::store::{
+    Decision, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig, temporary,
+};
 
 /// Opens the store, and connects the blocks that it has not connected: the newest if a node was killed, or all if its
 /// index was lost or damaged. In between it asks `go_on` whether to continue.
 pub fn open_store(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<Store> {
-    let store = open_logged(location)?.store;
+    let store = open_logged(&LockedDirectory::lock(&location.store)?, &Occasion::Start, bar)?.store;
     connect_blocks(&store, location, bar, go_on)?;
     Ok(store)
 }
 
 /// As [`open_store`], for a node. After a kill, it connects the blocks while it runs and answers.
-pub fn open_store_to_run(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<Store> {
-    let opened = open_logged(location)?;
-    if opened.rebuild.is_some() && !opened.interrupted {
+pub fn open_store_to_run(
+    locked: &LockedDirectory<'_>,
+    occasion: &Occasion,
+    location: &Location,
+    bar: &Bar,
+    go_on: &dyn Fn() -> bool,
+) -> Result<Store> {
+    let opened = open_logged(locked, occasion, bar)?;
+    if opened.rebuild.is_some_and(|problem| !matches!(problem, Problem::Unfinished(_))) {
         let CaughtUp { blocks, unusable, tip } = connect_blocks(&opened.store, location, bar, go_on)?;
         tracing::info!(height = tip.height.get(), blocks, unusable, "the index is rebuilt");
     }
     Ok(opened.store)
 }
 
-fn open_logged(location: &Location) -> Result<Opened> {
-    let config = &location.store;
-    refuse_to_change_engine(config)?;
-    let opened = Store::open(config)?;
-    if let Some(reason) = &opened.rebuild {
-        tracing::warn!(reason, "the index cannot be used; rebuilding it from the block files");
+fn open_with_bar(locked: &LockedDirectory<'_>, occasion: &Occasion, bar: &Bar) -> Result<Opened> {
+    let opened = locked.open(occasion, &|step, done, total| bar.set(step, done, total));
+    bar.clear();
+    Ok(opened?)
+}
+
+fn open_logged(locked: &LockedDirectory<'_>, occasion: &Occasion, bar: &Bar) -> Result<Opened> {
+    let opened = open_with_bar(locked, occasion, bar)?;
+    if let Some(problem) = &opened.rebuild {
+        tracing::warn!(reason = problem.to_string(), "the index cannot be used; rebuilding it from the block files");
     }
+
     let recovered = opened.recovered;
     if recovered.cut_bytes > 0 || recovered.damaged_bytes > 0 {
-        let (cut, damaged) = (recovered.cut_bytes, recovered.damaged_bytes);
-        tracing::info!(cut, damaged, "the last run left unfinished records in the block files; they are removed");
+        tracing::info!(
+            cut = recovered.cut_bytes,
+            damaged = recovered.damaged_bytes,
+            "the last run left unfinished records in the block files; they are removed"
+        );
     }
     Ok(opened)
+}
+
+/// How to open a closed store after it has failed. Fails if its files are not the cause.
+pub fn occasion_after(config: &StoreConfig, failure: &Failure) -> Result<Occasion> {
+    let index = config.directory.join(INDEX_DIRECTORY);
+    match failure.cause {
+        Cause::Refused => Err(refused(failure)),
+        Cause::DamagedNewBlock | Cause::ReorgTooDeep => Ok(Occasion::Start),
+        Cause::Damaged => Ok(Occasion::Known(Problem::Damaged { index, what: failure.reason.clone() })),
+        Cause::Unexplained => match LockedDirectory::lock(config)?.inspect(&Occasion::Doubt) {
+            Ok(Decision::Rebuild(problem)) | Err(OpenError::Irreplaceable { problem, .. }) => {
+                Ok(Occasion::Known(problem))
+            }
+            Ok(_) => Err(CommandError::failure(format!("{failure}; the index has no damage")).with_hint(NOT_DAMAGE)),
+            Err(error) => Err(error.into()),
+        },
+    }
 }
 
 pub fn connect_blocks(store: &Store, location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<CaughtUp> {
@@ -71,7 +106,12 @@ pub fn connect_blocks(store: &Store, location: &Location, bar: &Bar, go_on: &dyn
     });
     bar.clear();
     outcome.map_err(|error| match error {
-        CatchUpError::Chain(ChainError::Store(error)) => error.into(),
+        CatchUpError::Chain(ChainError::Store(error)) => match store.explain(error) {
+            failure @ Failure { cause: Cause::Refused, .. } => refused(failure),
+            failure => {
+                CommandError::failure(failure).with_hint("try again; `node check` shows whether the index is sound")
+            }
+        },
         error => CommandError::failure(error),
     })
 }
@@ -97,63 +137,38 @@ pub fn require_chain(location: &Location) -> Result<()> {
         .with_hint("give the data directory of a node with --data-dir"))
 }
 
-/// Refuses to rebuild the index if the block files do not have everything that is in it.
-pub fn refuse_to_lose_coins(config: &StoreConfig) -> Result<()> {
-    let reason = Store::why_not_from_files(config)?;
-    let second = || has_second(&config.directory).then(|| "the coins came from a snapshot".to_owned());
-    let Some(reason) = reason.or_else(second) else {
-        return Ok(());
-    };
-    let has_other_engine = Store::has_other_engine(config)?;
-    let (engine, hint) = match config.engine.filter(|_| has_other_engine) {
-        Some(engine) => (
-            format!(" with {engine}"),
-            "leave out --index-engine, TALLY_INDEX_ENGINE, and `index-engine` in the configuration file: the index keeps its engine",
-        ),
-        None => (
-            String::new(),
-            "`node check` shows whether the index is sound. If it is not, delete `index` and `blocks` in the data directory, and start the node: it downloads everything again",
-        ),
-    };
-    let message = format!("the index cannot be rebuilt{engine} from the block files: {reason}");
-    Err(CommandError::failure(message).with_hint(hint))
-}
-
-pub fn has_second(data_dir: &Path) -> bool {
-    data_dir.join(DIRECTORY).join(BLOCKS_DIRECTORY).exists()
-}
-
-/// The same if the index is sound, but another engine is configured than the one that made it.
-pub fn refuse_to_change_engine(config: &StoreConfig) -> Result<()> {
-    if Store::has_other_engine(config)? { refuse_to_lose_coins(config) } else { Ok(()) }
-}
-
 const ONLY_A_COPY: &str = "nothing is changed: a check converts only a temporary copy. Make room for it, or set TMPDIR";
 
 /// The hint for errors of the system, such as a full disk.
-pub(super) const REFUSED: &str = "nothing is lost: make room on the disk, check its permissions, or raise the limits of open files, of their size and of threads (ulimit -n, -f and -u), and try again";
+const REFUSED: &str = "nothing is lost: make room on the disk, check its permissions, or raise the limits of open files, of their size and of threads (ulimit -n, -f and -u), and try again";
 
 /// The hint for a failure that does not come from the store's files.
 const NOT_DAMAGE: &str = "nothing is lost: try again. If it happens again, check this machine, and whether the program or the network's rules have changed";
 
-/// The damage that the examination of a store has found. Without any, `failure` ends the command.
-pub(super) fn require_damage(failure: &str, examined: Result<Option<String>, OpenError>) -> Result<String> {
-    match examined {
-        Ok(Some(damage)) => Ok(damage),
-        Ok(None) => Err(CommandError::failure(format!("{failure}; the index has no damage")).with_hint(NOT_DAMAGE)),
-        Err(error) => {
-            let CommandError { message, hint, code } = CommandError::from(error);
-            Err(CommandError { hint, ..CommandError::new(code, &format!("{failure}; {message}")) })
-        }
-    }
+/// The hint for a store that the node cannot repair.
+pub(super) const BRING_BACK: &str = "nothing is changed: bring the file back, by mounting its disk or from a backup, and try again. If it is lost, `node reindex --from-scratch` sets the old data aside, and the node downloads the chain again";
+
+pub(super) fn refused(failure: impl Display) -> CommandError {
+    CommandError::failure(failure).with_hint(REFUSED)
 }
 
-/// Fails if the failure of a store is unexplained, and the closed store has no damage.
-fn confirm_damage(config: &StoreConfig, failure: &str) -> Result<()> {
-    if let Some(failure) = unexplained(failure) {
-        require_damage(&failure, Store::examine(config))?;
+/// What to do about an index that the block files cannot replace.
+fn advice(problem: &Problem, gap: &Gap) -> &'static str {
+    match (problem, gap) {
+        (Problem::OtherEngine { .. }, _) => {
+            "leave out --index-engine, TALLY_INDEX_ENGINE, and `index-engine` in the configuration file: the index keeps its engine"
+        }
+        (Problem::Reindex, Gap::DamagedBlock { .. }) => {
+            "the old index stays. Run `node check --repair`, then start the node: it downloads the block again from a peer. If no peer has it, delete `index` in the data directory"
+        }
+        (Problem::Reindex, Gap::Pruned | Gap::Snapshot(_)) => {
+            "`node check` shows whether the index is sound. `node reindex --from-scratch` sets the old data aside, and the node downloads the chain again"
+        }
+        (Problem::Marked { .. }, _) => {
+            "nothing is changed: if you can bring the damaged file back, delete the mark and run `node check`. Otherwise `node reindex --from-scratch` sets the old data aside, and the node downloads the chain again"
+        }
+        _ => BRING_BACK,
     }
-    Ok(())
 }
 
 /// The error of a service that systemd keeps from its data directory. Only other settings help, and the unit names this exit
@@ -192,11 +207,10 @@ impl From<OpenError> for CommandError {
                 "run the node as the directory's owner, or give another --data-dir; to look at it, node check is enough",
             ),
             OpenError::Lock(LockError::Io { .. })
-            | OpenError::Index(IndexError::Io { .. })
-            | OpenError::EngineFails { source: IndexError::Io { .. }, .. }
             | OpenError::Flat(FlatError::Io { .. }) => failure.with_hint(REFUSED),
             OpenError::Store(error) => error.into(),
-            OpenError::EngineFails { .. } => failure.with_hint(NOT_DAMAGE),
+            OpenError::Irreplaceable { problem, gap } => failure.with_hint(advice(&problem, &gap)),
+            OpenError::DeadLink { .. } => failure.with_hint(BRING_BACK),
             OpenError::NoWorkingDirectory { .. } => failure.with_hint("nothing is lost: change to a directory that exists, and try again"),
             OpenError::Migration { .. } => failure.with_hint(REFUSED),
             OpenError::NewerIndex { .. } => failure.with_hint("nothing is lost: use the newer program that wrote it, or give another --data-dir"),
@@ -205,6 +219,7 @@ impl From<OpenError> for CommandError {
             ),
             OpenError::NotANodes { .. } => failure.with_hint("give an empty directory with --data-dir"),
             OpenError::OtherChain { .. } => failure.with_hint("give another --data-dir for this network"),
+            OpenError::Io { source, .. } if source.kind() == ErrorKind::StorageFull => failure.with_hint(REFUSED),
             OpenError::Io { .. } => failure.with_hint("check the path and its permissions, or give another --data-dir"),
             _ => failure,
         }
@@ -213,10 +228,6 @@ impl From<OpenError> for CommandError {
 
 impl From<StoreError> for CommandError {
     fn from(error: StoreError) -> Self {
-        if let Some(failure) = unexplained(&error.to_string()) {
-            return Self::failure(failure).with_hint("try again; `node check` shows whether the index is sound");
-        }
-
         let failure = Self::failure(&error);
         if matches!(error, StoreError::Io { .. }) { failure.with_hint(REFUSED) } else { failure }
     }
@@ -281,6 +292,9 @@ pub fn check_store(args: &CheckArgs) -> Result<()> {
     require_chain(&location)?;
     prepare_process();
     machine::leave_deleted_directory(location.data_dir());
+    let _owner = act_as_owner(location.data_dir());
+    remove_copies_when_interrupted();
+
     let outcome =
         if args.repair { check(&location.store, &location, args, &bar)? } else { check_only(&location, args, &bar)? };
     bar.clear();
@@ -296,6 +310,18 @@ pub fn check_store(args: &CheckArgs) -> Result<()> {
             Err(CommandError::failure(problem.unwrap_or_default()).with_hint(outcome.hint.as_deref().unwrap_or(REPAIR)))
         }
     }
+}
+
+/// The exit code of a shell's command that Ctrl-C has ended.
+const INTERRUPTED: i32 = 130;
+
+fn remove_copies_when_interrupted() {
+    temporary::remove_abandoned();
+    // If this fails, the next check removes them.
+    let _ = signals::on_stop(|| {
+        temporary::remove_all_own();
+        std::process::exit(INTERRUPTED);
+    });
 }
 
 fn describe(outcome: &Checked) -> String {
@@ -321,7 +347,7 @@ fn check_only(location: &Location, args: &CheckArgs, bar: &Bar) -> Result<Checke
     let shadow = match Shadow::if_read_only(location.data_dir())? {
         Some(shadow) => shadow,
         // The old program may still be in use.
-        None if Store::has_old_index(&location.store)? => Shadow::of(location.data_dir())?,
+        None if has_old_index(&location.store)? => Shadow::of(location.data_dir())?,
         None => return check(&location.store, location, args, bar),
     };
 
@@ -334,47 +360,69 @@ fn check_only(location: &Location, args: &CheckArgs, bar: &Bar) -> Result<Checke
     Ok(Checked { problem: outcome.problem.map(|problem| shadow.translate(&problem)), ..outcome })
 }
 
+fn has_old_index(config: &StoreConfig) -> Result<bool> {
+    Ok(LockedDirectory::lock(config)?.meta()?.is_some_and(|meta| meta.version == OLD_VERSION))
+}
+
 fn check(config: &StoreConfig, location: &Location, args: &CheckArgs, bar: &Bar) -> Result<Checked> {
-    let repair = args.repair;
-    let genesis = Store::inspect_genesis(config)?;
-    if let Some(problem) = genesis.clone().filter(|_| !repair) {
+    let genesis = inspect_genesis(config)?;
+    if let Some(problem) = genesis.clone().filter(|_| !args.repair) {
         return Ok(failed(problem));
     }
-    // Before the store is opened: opening it would already replace a damaged index.
-    if let Some(problem) = Store::inspect(config)? {
-        if !repair {
-            return Ok(failed(problem));
+
+    // The second round is for damage that only shows when the whole index is read.
+    let mut occasion = Occasion::Start;
+    let mut is_last_round = false;
+    loop {
+        let locked = LockedDirectory::lock(config)?;
+        if !args.repair
+            && let Some(outcome) = problem_before_opening(&locked, &occasion)?
+        {
+            return Ok(outcome);
         }
-        refuse_to_lose_coins(config)?;
-    }
-    let Opened { mut store, rebuild, .. } = Store::open(config)?;
-    let mut problem = rebuild.map(|reason| format!("the index cannot be used: {reason}"));
-    let checked = match check_index(&store, location, bar)? {
-        Ok(sound) => Ok(sound),
-        Err(found) => {
-            drop(store);
-            confirm_damage(config, &found)?;
-            if !repair {
-                return Ok(failed(found));
+        let Opened { store, rebuild, .. } = open_with_bar(&locked, &occasion, bar)?;
+        drop(locked);
+        // Only the conversion finds the damage of an old index.
+        if let Some(problem) = rebuild.as_ref().filter(|_| !args.repair) {
+            return Ok(failed(problem.to_string()));
+        }
+
+        match check_index(&store, location, bar) {
+            Ok(SoundIndex { report, refused_block }) => {
+                let repaired = rebuild.map(|problem| problem.to_string()).or(genesis);
+                let outcome = if args.repair {
+                    repair_files(&store, report, repaired, bar)
+                } else {
+                    check_files(&store, report, bar)
+                }?;
+                let checks_rules = args.rules && outcome.ok;
+                return if checks_rules {
+                    check_rules(&store, refused_block, location, outcome, bar)
+                } else {
+                    Ok(outcome)
+                };
             }
-
-            problem = Some(found);
-            refuse_to_lose_coins(config)?;
-            store = Store::open_for_reindex(config)?.store;
-            check_index(&store, location, bar)?
+            Err(failure) if is_last_round && failure.cause != Cause::Refused => return Ok(failed(failure.reason)),
+            Err(failure) => {
+                drop(store);
+                occasion = occasion_after(config, &failure)?;
+                is_last_round = true;
+            }
         }
-    };
-    let SoundIndex { report, refused_block } = match checked {
-        Ok(sound) => sound,
-        Err(found) => return Ok(failed(found)),
-    };
+    }
+}
 
-    let outcome = if repair {
-        repair_files(&store, report, problem.or(genesis), bar)?
-    } else {
-        check_files(&store, report, bar)?
-    };
-    if args.rules && outcome.ok { check_rules(&store, refused_block, location, outcome, bar) } else { Ok(outcome) }
+/// The outcome of a check if opening the store would repair it, or would fail for damage.
+fn problem_before_opening(locked: &LockedDirectory<'_>, occasion: &Occasion) -> Result<Option<Checked>> {
+    match locked.inspect(occasion) {
+        Ok(Decision::Begin | Decision::Open) => Ok(None),
+        Ok(Decision::Download(problem) | Decision::Rebuild(problem)) => Ok(Some(failed(problem.to_string()))),
+        Err(error) if error.needs_file_back() => {
+            let CommandError { message, hint, .. } = error.into();
+            Ok(Some(Checked { hint, ..failed(message) }))
+        }
+        Err(error) => Err(error.into()),
+    }
 }
 
 fn check_files(store: &Store, report: CheckReport, bar: &Bar) -> Result<Checked> {
@@ -432,7 +480,7 @@ struct SoundIndex {
 
 /// What is in the index, or what is wrong with it. First connects the blocks that are stored but not connected, as the
 /// next start would do.
-fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<Result<SoundIndex, String>> {
+fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<SoundIndex, Failure> {
     let caught_up = store.catch_up(&location.params, |done, total| {
         bar.set("connecting blocks", done, total);
         ControlFlow::Continue(())
@@ -440,18 +488,14 @@ fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<Result<S
 
     // A broken rule is not damage, whether the node was stopped or killed.
     let refused_block = caught_up.as_ref().err().and_then(|error| block_that_breaks_a_rule(&error.to_string()));
-    let caught_up = if refused_block.is_some() { Ok(()) } else { caught_up.map(drop) };
-
-    match caught_up.and_then(|()| Ok(store.check_index()?)) {
-        Ok(report) => Ok(Ok(SoundIndex { report, refused_block })),
-        // If the system refuses to read something, it may still be sound.
-        Err(CatchUpError::Chain(ChainError::Store(error @ StoreError::Io { .. })))
-            if unexplained(&error.to_string()).is_none() =>
-        {
-            Err(error.into())
-        }
-        Err(error) => Ok(Err(error.to_string())),
+    if let Err(CatchUpError::Chain(error)) = caught_up
+        && refused_block.is_none()
+    {
+        return Err(store.explain(error));
     }
+
+    let report = store.check_index().map_err(|error| store.explain(error))?;
+    Ok(SoundIndex { report, refused_block })
 }
 
 /// The index is sound. Damaged records of the block files are dropped: the node downloads these blocks again.
@@ -492,6 +536,9 @@ pub struct ReindexArgs {
     pub location: LocationArgs,
     #[command(flatten)]
     pub store: StoreArgs,
+    /// Move the blocks and the index to DATA_DIR/set-aside, so that the node downloads the whole chain again
+    #[arg(long)]
+    pub from_scratch: bool,
     /// Print the result as JSON
     #[arg(long)]
     pub json: bool,
@@ -504,6 +551,9 @@ struct Reindexed {
     height: Height,
     tip: BlockHash,
     seconds: f64,
+    /// With `--from-scratch`: the directory of the old data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    set_aside: Option<String>,
 }
 
 pub fn reindex(args: &ReindexArgs) -> Result<()> {
@@ -512,46 +562,32 @@ pub fn reindex(args: &ReindexArgs) -> Result<()> {
     require_chain(&location)?;
     prepare_process();
     machine::leave_deleted_directory(location.data_dir());
+    let _owner = act_as_owner(location.data_dir());
+
     let begun = Instant::now();
     let config = &location.store;
-    refuse_to_lose_coins(config)?;
-    refuse_to_lose_blocks(config, &bar)?;
-    lines::note_slow_build("a reindex");
-    let opened = Store::open_for_reindex(config)?;
+    let set_aside = args.from_scratch.then(|| Store::start_from_scratch(config, SecondStore::Moves)).transpose()?;
+    let opened = if args.from_scratch { Store::open(config) } else { Store::open_for_reindex(config) }?;
+    if !args.from_scratch {
+        lines::note_slow_build("a reindex");
+    }
     let CaughtUp { blocks, unusable, tip } = connect_blocks(&opened.store, &location, &bar, &|| true)?;
     let seconds = begun.elapsed().as_secs_f64();
-    let outcome = Reindexed { blocks, unusable, height: tip.height, tip: tip.hash, seconds };
-    if args.json {
-        return print_json(&outcome);
-    }
-    let (height, hash) = (tip.height.get(), tip.hash);
-    print_text(&format!("{blocks} blocks in {seconds:.1} s, {unusable} of them unusable; tip {height} {hash}\n"))
-}
 
-/// Refuses if the index is sound and a block cannot be read: a new index would end below that block.
-fn refuse_to_lose_blocks(config: &StoreConfig, bar: &Bar) -> Result<()> {
-    // Whatever engine is wanted next, this reads the index that exists.
-    let config = StoreConfig { engine: None, ..config.clone() };
-    if Store::inspect(&config)?.is_some() {
-        return Ok(());
+    let set_aside = set_aside.map(|path| path.display().to_string());
+    if args.json {
+        return print_json(&Reindexed { blocks, unusable, height: tip.height, tip: tip.hash, seconds, set_aside });
     }
-    let store = Store::open(&config)?.store;
-    let unreadable = store.unreadable_blocks(|done, total| bar.set("checking", done, total));
-    bar.clear();
-    drop(store);
-    let unreadable = match unreadable {
-        // The index is damaged after all, and worth nothing.
-        Err(StoreError::Damaged { what }) => return confirm_damage(&config, &what),
-        unreadable => unreadable?,
-    };
-    let Some((height, hash)) = unreadable.first() else {
-        return Ok(());
-    };
-    let problem =
-        format!("block {hash} at height {height} is damaged in the block files: a new index would end below it");
-    Err(CommandError::failure(problem).with_hint(
-        "the old index is sound. Run `node check --repair`, then start the node: it downloads the block again from a peer. If no peer has it, delete `index` in the data directory",
-    ))
+    print_text(&match set_aside {
+        Some(path) => {
+            format!("the old data are in {path}\nstart the node to download the chain again, and then delete them\n")
+        }
+        None => format!(
+            "{blocks} blocks in {seconds:.1} s, {unusable} of them unusable; tip {} {}\n",
+            tip.height.get(),
+            tip.hash
+        ),
+    })
 }
 
 #[derive(Debug, Subcommand)]
@@ -614,15 +650,18 @@ pub fn write_snapshot(args: &SnapshotWriteArgs) -> Result<()> {
     let bar = start_for_command(args.json)?;
     require_chain(&location)?;
     machine::raise_file_limit(0);
-    let config = &location.store;
-    // Opening would drop a damaged index, and with it coins that the block files may not have.
-    if Store::inspect(config)?.is_some() {
-        refuse_to_lose_coins(config)?;
-    }
-    let store = open_store(&location, &bar, &|| true)?;
+
+    // Opening and closing the store write to it. The snapshot's file is the caller's.
+    let store = {
+        let _owner = act_as_owner(location.data_dir());
+        open_store(&location, &bar, &|| true)?
+    };
     let mut progress = |done, total| bar.set("writing coins", done, total);
     let outcome = snapshot::write(&store, &args.file, args.depth, &mut progress);
     bar.clear();
+
+    let _owner = act_as_owner(location.data_dir());
+    drop(store);
     show(&outcome?, args.json, "written")
 }
 

@@ -12,11 +12,12 @@ use super::block_dates::BlockDates;
 use super::inputs::{Call, Input, Inputs, Task};
 use super::log::log_event;
 use super::publisher::Publisher;
-use super::repair::{self, DriverError};
+use super::repair::{self, DriverError, VolatileState};
 use super::state::Core;
-use super::storage::{Halt, Storage};
+use super::storage::Storage;
 use super::warnings::Warnings;
 use crate::machine::clock;
+use crate::store::failure::Failure;
 
 /// The loop reads the wall clock at least this often, because somebody may set it.
 const MAX_PAUSE: Duration = Duration::from_secs(1);
@@ -35,10 +36,13 @@ pub(super) struct EventLoop {
 impl EventLoop {
     pub async fn run(mut self) -> Result<(), DriverError> {
         let result = self.run_until_stopped().await;
-        result.map_err(|halt| repair::prepare_restart(halt, self.storage.store(), &self.core.node))
+        result.map_err(|seen| DriverError::Halted {
+            failure: self.storage.store().explain(seen),
+            state: VolatileState::of(&self.core.node),
+        })
     }
 
-    async fn run_until_stopped(&mut self) -> Result<(), Halt> {
+    async fn run_until_stopped(&mut self) -> Result<(), Failure> {
         self.update_clock();
         self.pump()?;
 
@@ -54,7 +58,7 @@ impl EventLoop {
                 Input::Call(Call::WhenSynced(reply)) => self.storage.reply_when_synced(reply),
                 Input::Call(Call::Stop(committed)) => return self.stop(now, Some(committed)).await,
                 Input::Closed => return self.stop(now, None).await,
-                Input::StoreFailed(halt) => return Err(halt),
+                Input::StoreFailed(failure) => return Err(failure),
             }
             self.pump()?;
             self.repair_store(now)?;
@@ -92,7 +96,7 @@ impl EventLoop {
     }
 
     /// Runs a call, and replies only after its result is stored.
-    fn run_call(&mut self, now: Timestamp, task: Task) -> Result<(), Halt> {
+    fn run_call(&mut self, now: Timestamp, task: Task) -> Result<(), Failure> {
         let reply = task(&mut self.core, now);
         self.publisher.publish_block_cap(self.core.node.mempool().block_cap());
 
@@ -111,7 +115,7 @@ impl EventLoop {
 
     /// Carries out everything that the node wants, and publishes the chain's new status. It follows every input.
     /// Returns whether the input has caused a commit.
-    fn pump(&mut self) -> Result<bool, Halt> {
+    fn pump(&mut self) -> Result<bool, Failure> {
         // This comes before any relay, so that no peer records an earlier time.
         self.core.record_arrivals();
 
@@ -132,7 +136,7 @@ impl EventLoop {
     }
 
     /// Carries out the node's outputs in order, until none is left. Returns whether one of them was a commit.
-    fn drain_outputs(&mut self) -> Result<bool, Halt> {
+    fn drain_outputs(&mut self) -> Result<bool, Failure> {
         let mut has_committed = false;
         loop {
             while let Some(output) = self.core.node.poll_output() {
@@ -147,7 +151,7 @@ impl EventLoop {
         }
     }
 
-    fn carry_out(&mut self, output: Output) -> Result<(), Halt> {
+    fn carry_out(&mut self, output: Output) -> Result<(), Failure> {
         let Core { node, connections, .. } = &mut self.core;
         match output {
             Output::Commit(changes) => self.storage.commit(*changes)?,
@@ -161,7 +165,7 @@ impl EventLoop {
                 connections.close(peer);
             }
             Output::Emit(event) => self.emit(event),
-            Output::Halt { reason, cause } => return Err(Halt { reason, cause }),
+            Output::Halt { reason, cause } => return Err(Failure { reason, cause: cause.into() }),
         }
         Ok(())
     }
@@ -180,7 +184,7 @@ impl EventLoop {
     }
 
     /// Repairs the damage that readers on other threads have reported.
-    fn repair_store(&mut self, now: Timestamp) -> Result<(), Halt> {
+    fn repair_store(&mut self, now: Timestamp) -> Result<(), Failure> {
         repair::check_suspect_index(self.storage.store())?;
 
         for (kind, hash) in self.storage.store().take_damaged() {
@@ -191,7 +195,7 @@ impl EventLoop {
     }
 
     /// Commits everything that the node has, reports that to `committed`, and waits until it is stored.
-    async fn stop(&mut self, now: Timestamp, committed: Option<oneshot::Sender<()>>) -> Result<(), Halt> {
+    async fn stop(&mut self, now: Timestamp, committed: Option<oneshot::Sender<()>>) -> Result<(), Failure> {
         self.core.node.flush(now);
         self.pump()?;
 

@@ -9,8 +9,9 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 
 use super::state::Core;
-use super::storage::{Halt, Reply};
+use super::storage::Reply;
 use crate::network::PeerEvent;
+use crate::store::failure::Failure;
 
 const CALLS_WAITING: usize = 1024;
 
@@ -19,7 +20,7 @@ pub(super) enum Input {
     Peer(Box<PeerEvent>),
     /// The node's timeout has passed, or nothing has happened for a while.
     Tick,
-    StoreFailed(Halt),
+    StoreFailed(Failure),
     /// A queue has lost all its senders.
     Closed,
 }
@@ -51,7 +52,7 @@ impl Inputs {
     }
 
     /// Waits for the next input, at most for `time_to_tick`.
-    pub async fn next(&mut self, time_to_tick: Duration, store_failure: impl Future<Output = Halt>) -> Input {
+    pub async fn next(&mut self, time_to_tick: Duration, store_failure: impl Future<Output = Failure>) -> Input {
         // Busy peers must not delay the stop.
         if self.is_stopping.load(Ordering::Relaxed)
             && let Ok(call) = self.calls.try_recv()

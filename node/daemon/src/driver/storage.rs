@@ -4,7 +4,6 @@ use std::io;
 use std::path::PathBuf;
 
 use tally_node_core::chain::store::{ChangeSet, StoreError};
-use tally_node_core::node::output::HaltCause;
 use tally_node_core::node::peers::connection::{DisconnectReason, Violation};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
@@ -13,7 +12,8 @@ use tally_rpc::node_file::{REFUSED_FILE, RefusedBlock};
 use tokio::sync::oneshot;
 
 use crate::machine::save_addresses;
-use crate::store::index::{NICENESS, UNEXPLAINED};
+use crate::store::failure::{Cause, Failure};
+use crate::store::index::NICENESS;
 use crate::store::{DELAY, Store, StoreWriter};
 
 /// Entries of `refused.json`. A whole branch needs only one.
@@ -21,19 +21,6 @@ const REFUSED_BLOCKS_KEPT: usize = 16;
 
 /// Sends the result of a call to its caller.
 pub(super) type Reply = Box<dyn FnOnce() + Send>;
-
-/// Why the node cannot continue: the store has failed, or its contents do not fit together.
-pub(super) struct Halt {
-    pub reason: String,
-    pub cause: HaltCause,
-}
-
-impl From<StoreError> for Halt {
-    fn from(error: StoreError) -> Self {
-        let cause = if matches!(error, StoreError::Damaged { .. }) { HaltCause::Damaged } else { HaltCause::Refused };
-        Self { reason: error.to_string(), cause }
-    }
-}
 
 pub(super) struct Storage {
     store: Store,
@@ -55,7 +42,7 @@ impl Storage {
         &self.store
     }
 
-    pub fn commit(&self, changes: ChangeSet) -> Result<(), Halt> {
+    pub fn commit(&self, changes: ChangeSet) -> Result<(), Failure> {
         Ok(self.writer.put(changes)?)
     }
 
@@ -68,17 +55,15 @@ impl Storage {
     }
 
     /// Waits until all commits are stored.
-    pub async fn finish(&mut self) -> Result<(), Halt> {
+    pub async fn finish(&mut self) -> Result<(), Failure> {
         if self.store.settle() { Ok(()) } else { Err(self.failure().await) }
     }
 
     /// Waits until one of the store's threads fails. A thread that ends without an error has panicked.
-    pub async fn failure(&mut self) -> Halt {
+    pub async fn failure(&mut self) -> Failure {
         match (&mut self.failure).await {
             Ok(error) => error.into(),
-            Err(_) => {
-                Halt { reason: format!("the store's thread has panicked {UNEXPLAINED}"), cause: HaltCause::Refused }
-            }
+            Err(_) => Failure { cause: Cause::Unexplained, reason: "the store's thread has panicked".to_owned() },
         }
     }
 

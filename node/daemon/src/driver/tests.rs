@@ -19,6 +19,7 @@ use super::background::restore;
 use super::{Driver, DriverError, NodeHandle, VolatileState};
 use crate::machine::clock;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
+use crate::store::failure::{Cause, Failure};
 use crate::store::{Store, StoreConfig};
 
 fn open(directory: &TempDir) -> Store {
@@ -108,7 +109,7 @@ async fn a_damaged_store_stops_the_node_for_repair() {
     });
     assert!(!outcome.await.unwrap_or(false));
     match join(driver).await {
-        Err(DriverError::Halted { state: Some(_), .. }) => {}
+        Err(DriverError::Halted { failure, .. }) => assert_eq!(failure.cause, Cause::Damaged),
         other => panic!("{other:?}"),
     }
     drop((handle, store));
@@ -133,7 +134,9 @@ async fn a_full_disk_stops_the_node_without_loss() {
     std::fs::rename(&blocks, &away).unwrap();
     assert!(!extend(&handle).await, "what is not stored is not acknowledged");
     match join(driver).await {
-        Err(DriverError::Halted { state: None, reason, .. }) => assert!(reason.contains("blocks-"), "{reason}"),
+        Err(DriverError::Halted { failure: Failure { cause: Cause::Refused, reason }, .. }) => {
+            assert!(reason.contains("blocks-"), "{reason}")
+        }
         other => panic!("{other:?}"),
     }
     assert!(!handle.stop().await, "a node that has failed does not report its blocks as stored");

@@ -57,7 +57,7 @@ pub const NAMES: [&str; 32] = [
     "rebuild.scanned",
     "rebuild.connect",
     "migrate.advance",
-    "migrate.delete",
+    "index.delete",
     "migrate.move",
     "file.write",
     "file.rename",

@@ -15,6 +15,7 @@ use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 
+use super::buffer::Appended;
 use super::flat::{FlatError, Kind, Place};
 use super::index::{IndexBatch, Table};
 use super::records::{self, HistoryRow, Meta, TransactionPlace};
@@ -75,7 +76,7 @@ impl Store {
 
     fn check_index_as_of(&self, meta: &Meta) -> Result<CheckReport> {
         let inner = self.inner.as_ref();
-        inner.index.verify()?;
+        inner.index.verify().map_err(|error| inner.engine_failed(error))?;
         let mut report = CheckReport { coins: self.check_coins_as_of(meta)?, headers: 0 };
         inner.for_each(Table::Headers, &[], |key, record: IndexRecord| {
             if record.header.hash().as_bytes() != key {
@@ -210,20 +211,17 @@ impl Store {
         Ok(missing)
     }
 
-    /// The same, and blocks of the active chain that are damaged in the files. Reads all of them.
-    pub fn unreadable_blocks(&self, mut progress: impl FnMut(u64, u64)) -> Result<Vec<(Height, BlockHash)>> {
-        let mut unreadable = self.missing_blocks()?;
-        self.read_bodies(&mut progress, &mut |kind, hash, error| {
-            if !matches!(error, FlatError::Damaged { .. }) {
-                return Err(error.into());
+    /// Reads every record of the flat files, and reports the damaged ones to the driver. The index keeps their places, in
+    /// case their file comes back.
+    pub(super) fn report_damaged(&self) -> Result<()> {
+        let mut report = |kind, hash: &BlockHash, error| match error {
+            FlatError::Damaged { .. } => {
+                self.inner.found_damaged(kind, hash);
+                Ok(())
             }
-            if kind == Kind::Block {
-                unreadable.extend(self.inner.active_height(hash)?.map(|height| (height, *hash)));
-            }
-            Ok(())
-        })?;
-        unreadable.sort_unstable();
-        Ok(unreadable)
+            error => Err(error.into()),
+        };
+        self.read_bodies(&mut |_, _| (), &mut report).map(drop)
     }
 
     pub fn watch(&self) -> StoreWatch {
@@ -251,6 +249,19 @@ impl Inner {
     pub fn found_damaged(&self, kind: Kind, hash: &BlockHash) {
         if lock(&self.damaged).insert((kind, *hash)) {
             lock(&self.damage_reports).records.push((kind, *hash));
+        }
+    }
+
+    /// These records are in the files. Undo data are made from blocks, so they get another try when all blocks are back.
+    pub fn note_appended(&self, places: &[Appended]) {
+        let mut damaged = lock(&self.damaged);
+        let mut has_restored_block = false;
+        for (record @ (kind, _), _) in places {
+            has_restored_block |= damaged.remove(record) && *kind == Kind::Block;
+        }
+
+        if has_restored_block && damaged.iter().all(|(kind, _)| *kind == Kind::Undo) {
+            lock(&self.damage_reports).records.extend(damaged.iter());
         }
     }
 

@@ -1,26 +1,25 @@
 //! The data directory: the names of its files, whether it is a node's, the chain that it belongs to, its lock, and who
 //! else may read it.
 
-use std::fs::{self, DirBuilder, DirEntry, File};
+use std::fs::{self, DirEntry, File};
 use std::io::{self, ErrorKind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use tally_primitives::hash::BlockHash;
 use tally_process::disks;
 use tally_process::files::{self, FileLock, create_directory, is_lock_file, list_directory, open_lock_file};
-use tally_process::system::{
-    DirBuilderExt, can_write, close_to_others, close_tree_to_others, command_to_close, link_file, rights_of_others,
-};
+use tally_process::system::{OtherUser, close_to_others, close_tree_to_others, command_to_close, rights_of_others};
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::node_file::NODE_FILE;
 use tally_rpc::token::TOKEN_KEY_FILE;
 use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 
+use super::config::StoreConfig;
+use super::error::{LockError, OpenError};
 use super::flat::{FlatError, FlatFiles, Kind, Position};
 use super::index::Engine;
-use super::open::{OpenError, StoreConfig};
-use super::{filters, migrate};
+use super::{filters, tree};
 use crate::machine::{ADDRESSES_FILE, BANS_FILE, FEES_FILE, KEY_FILE, MEMPOOL_FILE, is_refusal};
 
 pub const INDEX_DIRECTORY: &str = "index";
@@ -28,70 +27,83 @@ pub const INDEX_DIRECTORY: &str = "index";
 pub const BLOCKS_DIRECTORY: &str = "blocks";
 /// Has the hash of the genesis block: to which chain the directory belongs.
 pub const GENESIS_FILE: &str = "genesis";
-/// Marks the index as damaged, with the reason: the next start rebuilds it.
+/// Marks the index as unusable, with the reason. It exists while a rebuild deletes the old index.
 pub const REBUILD_FILE: &str = "rebuild-index";
 
-/// Makes the directories, takes the lock, and checks that the directory belongs to this chain.
-pub fn prepare(config: &StoreConfig) -> Result<FileLock, OpenError> {
-    refuse_foreign_files(&config.directory)?;
-    let path = config.directory.clone();
-    create_directory(&path.join(BLOCKS_DIRECTORY)).map_err(|source| OpenError::Io {
-        action: "make the directory",
-        path,
-        source,
-    })?;
-    let lock = lock_index(&config.directory)?;
-    // Without it, only a warning is lost that may never be needed.
-    let _ = disks::remember(&config.directory);
-    let path = config.directory.join(GENESIS_FILE);
-    let text = read_if_there(&path)?;
-    let known = text.as_ref().and_then(|text| text.trim().parse::<BlockHash>().ok());
-    if text == Some(genesis_text(config)) {
-        return Ok(lock);
-    }
+/// Takes the lock of a directory that is new, or belongs to this chain.
+pub fn lock_own(config: &StoreConfig) -> Result<FileLock, OpenError> {
+    let directory = &config.directory;
+    refuse_foreign_files(directory)?;
+    create_directory(directory).map_err(OpenError::io("make the directory", directory))?;
+    let lock = lock_directory(directory)?;
+
     // The first block of the block files decides: the genesis file may be damaged or deleted.
-    if let Some(found) = block_files(config).first()?.or(known)
+    if !has_right_genesis_file(config)?
+        && let Some(found) = flat_files(config, Kind::Block).first()?.or_else(|| genesis_in(directory))
         && found != config.genesis
     {
-        return Err(OpenError::OtherChain { directory: config.directory.clone(), found, expected: config.genesis });
+        return Err(OpenError::OtherChain { directory: directory.clone(), found, expected: config.genesis });
     }
-    std::fs::write(&path, genesis_text(config)).map_err(|source| OpenError::Io { action: "write", path, source })?;
     Ok(lock)
 }
 
-/// Takes the lock, and finishes an interrupted migration. Until then the index may lack files.
-pub fn lock_index(directory: &Path) -> Result<FileLock, OpenError> {
-    let lock = lock_directory(directory)?;
-    migrate::finish(directory)?;
-    Ok(lock)
+/// Fails if a part of the store is a link to a disk that is not mounted.
+pub fn refuse_dead_links(directory: &Path) -> Result<(), OpenError> {
+    for link in [INDEX_DIRECTORY, BLOCKS_DIRECTORY].map(|name| directory.join(name)) {
+        if let Ok(target) = fs::read_link(&link)
+            && matches!(link.try_exists(), Ok(false))
+        {
+            return Err(OpenError::DeadLink { link, target });
+        }
+    }
+    Ok(())
 }
 
-pub fn genesis_text(config: &StoreConfig) -> String {
+/// Makes the directory of the blocks and the genesis file, once it is decided that the store opens.
+pub fn complete(config: &StoreConfig) -> Result<(), OpenError> {
+    let blocks = config.directory.join(BLOCKS_DIRECTORY);
+    create_directory(&blocks).map_err(OpenError::io("make the directory", &blocks))?;
+    // Without it, only a warning is lost that may never be needed.
+    let _ = disks::remember(&config.directory);
+
+    if !has_right_genesis_file(config)? {
+        let path = config.directory.join(GENESIS_FILE);
+        fs::write(&path, genesis_text(config)).map_err(OpenError::io("write", &path))?;
+    }
+    Ok(())
+}
+
+fn genesis_text(config: &StoreConfig) -> String {
     format!("{}\n", config.genesis)
 }
 
-pub fn is_empty(config: &StoreConfig) -> Result<bool, FlatError> {
-    let blocks = config.directory.join(BLOCKS_DIRECTORY);
-    Ok(!config.directory.join(INDEX_DIRECTORY).exists() && (!blocks.exists() || !has_blocks(config)?))
+fn has_right_genesis_file(config: &StoreConfig) -> Result<bool, OpenError> {
+    Ok(read_if_there(&config.directory.join(GENESIS_FILE))? == Some(genesis_text(config)))
+}
+
+/// What is wrong with the genesis file, if the block files belong to this chain. [`complete`] writes it again.
+pub fn inspect_genesis(config: &StoreConfig) -> Result<Option<String>, OpenError> {
+    let is_wrong = !has_right_genesis_file(config)? && flat_files(config, Kind::Block).first()? == Some(config.genesis);
+    let path = config.directory.join(GENESIS_FILE);
+    Ok(is_wrong.then(|| format!("{} does not name the chain of the block files", path.display())))
+}
+
+/// The files of a closed store.
+pub fn flat_files(config: &StoreConfig, kind: Kind) -> FlatFiles {
+    FlatFiles::open(&config.directory.join(BLOCKS_DIRECTORY), kind, Position::default(), config.file_limit)
 }
 
 pub fn is_pruned(config: &StoreConfig) -> Result<bool, FlatError> {
-    let blocks = config.directory.join(BLOCKS_DIRECTORY);
-    Ok(blocks.exists() && block_files(config).numbers()?.first().is_some_and(|first| *first > 0))
-}
-
-pub fn block_files(config: &StoreConfig) -> FlatFiles {
-    let directory = config.directory.join(BLOCKS_DIRECTORY);
-    FlatFiles::open(&directory, Kind::Block, Position::default(), config.file_limit)
+    Ok(flat_files(config, Kind::Block).numbers()?.first().is_some_and(|first| *first > 0))
 }
 
 pub fn has_blocks(config: &StoreConfig) -> Result<bool, FlatError> {
-    Ok(block_files(config).bytes()? > 0)
+    Ok(flat_files(config, Kind::Block).bytes()? > 0)
 }
 
-/// Whether the directory has never had a chain: it has no blocks, and no node has finished a start in it.
-pub fn is_unused(config: &StoreConfig) -> Result<bool, OpenError> {
-    Ok(!has_blocks(config)? && read_if_there(&config.directory.join(RULES_FILE))?.is_none())
+/// Whether a node has finished a start with this store.
+pub fn has_run(config: &StoreConfig) -> bool {
+    !tree::is_absent(&config.directory.join(RULES_FILE))
 }
 
 pub fn read_if_there(path: &Path) -> Result<Option<String>, OpenError> {
@@ -112,20 +124,16 @@ pub const RULES_FILE: &str = "rules.json";
 /// Directory of the second store, which verifies a snapshot.
 pub const SECOND_DIRECTORY: &str = "verify";
 
-/// Directory of old indexes that could not be rebuilt from the block files.
+/// Directory of old stores that the node has given up.
 pub const SET_ASIDE_DIRECTORY: &str = "set-aside";
 
-/// Directory of a new index that shows whether the engine works. It exists only for a moment.
-pub const TRIAL_DIRECTORY: &str = "trial-index";
-
 /// Names that a node replaces or removes in its data directory.
-const NAMES: [&str; 14] = [
+const NAMES: [&str; 13] = [
     GENESIS_FILE,
     INDEX_DIRECTORY,
     REBUILD_FILE,
     filters::DIRECTORY,
     SECOND_DIRECTORY,
-    TRIAL_DIRECTORY,
     LOCK_FILE,
     COOKIE_FILE,
     NODE_FILE,
@@ -206,46 +214,6 @@ const WAIT_LIMIT: Duration = Duration::from_secs(1);
 
 pub const LOCK_FILE: &str = tally_process::testnet::NODE_LOCK_FILE;
 
-#[derive(Debug, thiserror::Error)]
-pub enum LockError {
-    #[error("the data directory {} is in use by {}", directory.display(), holder(*pid))]
-    InUse { directory: PathBuf, pid: Option<u32> },
-    /// The directory is on a read-only disk, or belongs to somebody else.
-    #[error("the data directory {} cannot be written: {source}", directory.display())]
-    NotWritable { directory: PathBuf, source: io::Error },
-    /// The drive has no file locks.
-    #[error("cannot lock the data directory {}: {source}", directory.display())]
-    NoLocks { directory: PathBuf, source: io::Error },
-    #[error("cannot use the lock file of the data directory {}: {source}", directory.display())]
-    Io { directory: PathBuf, source: io::Error },
-}
-
-/// Containers count their processes on their own. So the id may belong to somebody else here: on a machine, 1 is never a
-/// node, and this process is not the holder.
-fn holder(pid: Option<u32>) -> String {
-    match pid.filter(|pid| ![1, std::process::id()].contains(pid)) {
-        Some(pid) => format!("process {pid}"),
-        None => "another process, perhaps in a container".to_owned(),
-    }
-}
-
-/// Whether the system lets this process only read.
-pub fn is_read_only(error: &io::Error) -> bool {
-    matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem)
-}
-
-impl LockError {
-    fn of(directory: &Path, error: files::LockError) -> Self {
-        let directory = directory.to_owned();
-        match error {
-            files::LockError::Held { pid } => Self::InUse { directory, pid },
-            files::LockError::Unsupported(source) => Self::NoLocks { directory, source },
-            files::LockError::Open(source) if is_read_only(&source) => Self::NotWritable { directory, source },
-            files::LockError::Open(source) => Self::Io { directory, source },
-        }
-    }
-}
-
 /// Locks an existing directory. Waits up to a second for another holder.
 pub fn lock_directory(directory: &Path) -> Result<FileLock, LockError> {
     let path = directory.join(LOCK_FILE);
@@ -267,6 +235,15 @@ pub fn share_lock(directory: &Path) -> Result<Option<FileLock>, LockError> {
         Err(files::LockError::Unsupported(_)) => Ok(None),
         Err(error) => Err(LockError::of(directory, error)),
     }
+}
+
+/// Lets root work as the owner of a data directory. Files that root makes would lock that user's node out.
+///
+/// Root stays root if the owner could not use the store anyway.
+pub fn act_as_owner(data_dir: &Path) -> Option<OtherUser> {
+    let owner = OtherUser::owner_of(data_dir)?;
+    let parts = [LOCK_FILE, GENESIS_FILE, TOKEN_KEY_FILE, INDEX_DIRECTORY, BLOCKS_DIRECTORY, SECOND_DIRECTORY];
+    parts.iter().all(|name| tree::can_write_all(&data_dir.join(name))).then_some(owner)
 }
 
 /// The permissions of the group and all others to read a file, and to enter a directory.
@@ -331,119 +308,6 @@ fn may_be_shared(entry: &DirEntry) -> bool {
     let is_hidden = entry.file_name().to_string_lossy().starts_with('.') && path.is_file();
     let is_nodes = path.extension().is_some_and(|extension| extension == "toml" || extension == "log");
     !is_hidden && !is_nodes && rights(&path) & OTHERS_READ != 0
-}
-
-/// Directory of fjall's tables, which never change once they are written.
-const TABLES_DIRECTORY: &str = "tables";
-
-/// A temporary copy of a data directory, which `node check` opens if the original cannot or must not be written: the
-/// storage engines write even when they only open an index, and an old index is converted. Finished files are links in
-/// it. Dropping this removes it.
-pub struct Shadow {
-    original: PathBuf,
-    copy: PathBuf,
-    _lock: Option<FileLock>,
-}
-
-impl Shadow {
-    pub fn if_read_only(directory: &Path) -> Result<Option<Self>, OpenError> {
-        if can_write(directory) { Ok(None) } else { Self::of(directory).map(Some) }
-    }
-
-    pub fn of(directory: &Path) -> Result<Self, OpenError> {
-        let lock = share_lock(directory)?;
-        let failed = |path: &Path| {
-            let path = path.to_owned();
-            move |source| OpenError::Io { action: "copy", path, source }
-        };
-        let copy = make_directory().map_err(failed(directory))?;
-        let shadow = Self { original: directory.to_owned(), copy, _lock: lock };
-        for name in [GENESIS_FILE, REBUILD_FILE] {
-            copy_file(&directory.join(name), &shadow.copy.join(name)).map_err(failed(&directory.join(name)))?;
-        }
-        let blocks = directory.join(BLOCKS_DIRECTORY);
-        let growing = newest_files(&blocks).map_err(failed(&blocks))?;
-        copy_tree(&blocks, &shadow.copy.join(BLOCKS_DIRECTORY), &|path| !growing.iter().any(|file| file == path))
-            .map_err(failed(&blocks))?;
-        let index = directory.join(INDEX_DIRECTORY);
-        let is_table = |path: &Path| path.parent().is_some_and(|parent| parent.ends_with(TABLES_DIRECTORY));
-        copy_tree(&index, &shadow.copy.join(INDEX_DIRECTORY), &is_table).map_err(failed(&index))?;
-        Ok(shadow)
-    }
-
-    pub fn config(&self, config: &StoreConfig) -> StoreConfig {
-        StoreConfig { directory: self.copy.clone(), prune_target: None, ..config.clone() }
-    }
-
-    /// Replaces the path of the copy in a message by that of the original.
-    pub fn translate(&self, message: &str) -> String {
-        message.replace(&self.copy.display().to_string(), &self.original.display().to_string())
-    }
-}
-
-impl Drop for Shadow {
-    fn drop(&mut self) {
-        if let Err(error) = fs::remove_dir_all(&self.copy) {
-            tracing::warn!(path = %self.copy.display(), %error, "cannot remove a temporary copy");
-        }
-    }
-}
-
-/// A new directory that nobody else can enter.
-fn make_directory() -> io::Result<PathBuf> {
-    let mut number = 0;
-    loop {
-        let path = std::env::temp_dir().join(format!("tally-check-{}-{number}", std::process::id()));
-        match DirBuilder::new().mode(0o700).create(&path) {
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
-            made => return made.map(|()| path),
-        }
-    }
-}
-
-/// The last file of each kind. It may end with a torn record, which opening the store removes, so it is copied.
-fn newest_files(blocks: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut newest = Vec::new();
-    if !blocks.exists() {
-        return Ok(newest);
-    }
-    for kind in [Kind::Block, Kind::Undo] {
-        let mut last = None;
-        for entry in fs::read_dir(blocks)? {
-            last = last.max(entry?.file_name().to_str().and_then(|name| kind.number_of(name)));
-        }
-        newest.extend(last.map(|number| blocks.join(kind.file_name(number))));
-    }
-    Ok(newest)
-}
-
-/// Copies a directory. Finished files become links.
-fn copy_tree(from: &Path, to: &Path, is_finished: &dyn Fn(&Path) -> bool) -> io::Result<()> {
-    if !from.exists() {
-        return Ok(());
-    }
-    fs::create_dir(to)?;
-    for entry in list_directory(from)? {
-        let path = entry.path();
-        let copy = to.join(path.file_name().unwrap_or_default());
-        if path.is_dir() {
-            copy_tree(&path, &copy, is_finished)?;
-        } else if is_finished(&path) {
-            link_file(&fs::canonicalize(&path)?, &copy)?;
-        } else {
-            copy_file(&path, &copy)?;
-        }
-    }
-    Ok(())
-}
-
-/// Copies the content of a file, if it exists. It does not copy the permissions, because the original may be read-only.
-fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
-    let mut original = match fs::File::open(from) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
-        original => original?,
-    };
-    io::copy(&mut original, &mut fs::File::create(to)?).map(drop)
 }
 
 #[cfg(test)]

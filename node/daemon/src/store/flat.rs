@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
 use std::io;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
@@ -17,6 +18,7 @@ use tally_primitives::sync::lock;
 use tally_process::files::remove_if_there;
 use tally_process::system::{FileExt, UNREADABLE, sync_directory};
 
+use super::tree;
 use crate::machine::{self, failpoint};
 
 type Result<T, E = FlatError> = std::result::Result<T, E>;
@@ -64,6 +66,11 @@ impl Kind {
     pub fn number_of(self, file_name: &str) -> Option<u32> {
         file_name.strip_prefix(self.stem())?.strip_prefix('-')?.strip_suffix(".dat")?.parse().ok()
     }
+
+    /// Whether this is the name of a file of either kind.
+    pub fn any_owns(file_name: &str) -> bool {
+        [Self::Block, Self::Undo].into_iter().any(|kind| kind.number_of(file_name).is_some())
+    }
 }
 
 fn checksum(start: &[u8], payload: &[u8]) -> u32 {
@@ -85,6 +92,13 @@ pub struct Place {
 pub struct Position {
     pub file: u32,
     pub offset: u64,
+}
+
+impl Position {
+    /// The beginning of the next file.
+    fn after(file: u32) -> Self {
+        Self { file: file.saturating_add(1), offset: 0 }
+    }
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -145,7 +159,7 @@ impl FlatFiles {
         record.extend_from_slice(payload);
         let mut state = lock(&self.state);
         if state.end.offset >= self.file_limit {
-            state.end = Position { file: state.end.file.saturating_add(1), offset: 0 };
+            state.end = Position::after(state.end.file);
         }
         let end = state.end;
         let file = self.file(&mut state, end.file, true)?;
@@ -203,6 +217,10 @@ impl FlatFiles {
 
     /// The numbers of the files that exist, lowest first.
     pub fn numbers(&self) -> Result<Vec<u32>> {
+        if tree::is_absent(&self.directory) {
+            return Ok(Vec::new());
+        }
+
         let failed = |source| FlatError::Io { action: "listing", path: self.directory.clone(), source };
         let mut numbers = Vec::new();
         for entry in std::fs::read_dir(&self.directory).map_err(failed)? {
@@ -241,7 +259,8 @@ impl FlatFiles {
         let others = Self::open(directory, self.kind, Position::default(), self.file_limit);
         let mut next = self.numbers()?.last().map_or(0, |last| last.saturating_add(1));
         for number in others.numbers()? {
-            let moved = move_into(&self.directory, &self.kind.file_name(next), &others.path(number));
+            let moved =
+                tree::move_path(&others.path(number), &self.path(next)).and_then(|()| sync_directory(&self.directory));
             moved.map_err(|source| others.io("moving", number, source))?;
             next = next.saturating_add(1);
         }
@@ -292,7 +311,7 @@ impl FlatFiles {
         })
     }
 
-    fn path(&self, number: u32) -> PathBuf {
+    pub fn path(&self, number: u32) -> PathBuf {
         self.directory.join(self.kind.file_name(number))
     }
 
@@ -361,6 +380,9 @@ impl FlatFiles {
         from: Position,
         mut visit: impl FnMut(Found) -> Result<(), E>,
     ) -> Result<ScanReport, E> {
+        // A file that has lost its end is not continued, so that a complete copy of it can come back.
+        let from = if self.reaches(from)? { from } else { Position::after(from.file) };
+
         let mut report = ScanReport::default();
         let mut end = from;
         let numbers: Vec<u32> = self.numbers()?.into_iter().filter(|number| *number >= from.file).collect();
@@ -371,7 +393,10 @@ impl FlatFiles {
             }
 
             let good = self.scan_file(*number, start, &mut report, &mut visit)?;
-            if *number == from.file || good > 0 {
+            if !self.is_readable_from(*number, good)? {
+                // A bad sector is not a torn record, and may be readable again.
+                end = Position::after(*number);
+            } else if *number == from.file || good > 0 {
                 end = Position { file: *number, offset: good };
             }
         }
@@ -402,19 +427,20 @@ impl FlatFiles {
         Ok(hashes)
     }
 
-    /// Whether any good record matches. It reads no further than the first file that has one.
-    pub fn any(&self, matches: impl Fn(&Found) -> bool) -> Result<bool> {
-        for number in self.numbers()? {
-            let mut has_match = false;
-            self.scan_file(number, 0, &mut ScanReport::default(), &mut |found: Found| {
-                has_match |= matches(&found);
-                Ok::<_, FlatError>(())
-            })?;
-            if has_match {
-                return Ok(true);
-            }
+    /// Visits the good records of one file, until `visit` returns `Break`.
+    pub fn walk(&self, number: u32, mut visit: impl FnMut(Found) -> ControlFlow<()>) -> Result<ControlFlow<()>> {
+        // The error `None` is the visitor's `Break`.
+        let mut visit = |found| visit(found).continue_value().ok_or(None::<FlatError>);
+        match self.scan_file(number, 0, &mut ScanReport::default(), &mut visit) {
+            Ok(_) => Ok(ControlFlow::Continue(())),
+            Err(None) => Ok(ControlFlow::Break(())),
+            Err(Some(error)) => Err(error),
         }
-        Ok(false)
+    }
+
+    /// Fails if the system refuses to open one of the files.
+    pub fn require_readable(&self) -> Result<()> {
+        self.numbers()?.into_iter().try_for_each(|number| self.file(&mut lock(&self.state), number, false).map(drop))
     }
 
     /// The block of the very first record, if that is good.
@@ -445,6 +471,11 @@ impl FlatFiles {
             return Ok(good.min(length));
         }
         let file = self.file(&mut lock(&self.state), number, false)?;
+
+        // If both ends are unreadable, the disk fails as a whole. That says nothing about the records.
+        let probe = read_exact(&file, &mut [0], 0).or_else(|_| read_exact(&file, &mut [0], length - 1));
+        probe.map_err(|source| self.io("reading", number, source))?;
+
         while offset < length {
             let Some(found) = self.record_at(&file, number, offset)? else {
                 let next = self.search(&file, offset + 1).map_err(|source| self.io("reading", number, source))?;
@@ -458,6 +489,20 @@ impl FlatFiles {
             visit(found)?;
         }
         Ok(good)
+    }
+
+    /// Whether the disk can read a file from `start` to its end.
+    fn is_readable_from(&self, number: u32, start: u64) -> Result<bool> {
+        let length = self.length_of(number)?;
+        let mut window = vec![0; SEARCH_WINDOW];
+        for offset in (start..length).step_by(SEARCH_WINDOW) {
+            let file = self.file(&mut lock(&self.state), number, false)?;
+            window.truncate(usize::try_from(length - offset).unwrap_or(usize::MAX));
+            if !self.read_fully(&file, number, &mut window, offset)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// The record that begins here; `None` if it is damaged.
@@ -481,9 +526,9 @@ impl FlatFiles {
         Ok(is_sound.then_some(Found { hash, place: Place { file: number, offset, length }, payload }))
     }
 
-    /// Fills `buffer` from `offset`; false if the data are lost.
+    /// Fills `buffer` from `offset`; false if the data are lost. A disk may fail once, and then succeed.
     fn read_fully(&self, file: &File, number: u32, buffer: &mut [u8], offset: u64) -> Result<bool> {
-        match read_exact(file, buffer, offset) {
+        match read_exact(file, buffer, offset).or_else(|_| read_exact(file, buffer, offset)) {
             Ok(()) => Ok(true),
             Err(error) if is_lost(&error) => Ok(false),
             Err(source) => Err(self.io("reading", number, source)),
@@ -560,28 +605,6 @@ pub fn read_some(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usiz
         }
     }
     Ok(got)
-}
-
-/// Moves a file into `directory` under another name, also from another disk.
-pub fn move_into(directory: &Path, name: &str, from: &Path) -> io::Result<()> {
-    failpoint::hit("flat.move")?;
-    let to = directory.join(name);
-    match std::fs::rename(from, &to) {
-        Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {}
-        outcome => return outcome,
-    }
-    let part = to.with_extension("part");
-    // Windows only syncs files that are open for writing.
-    let copied = std::fs::copy(from, &part).and_then(|_| File::options().write(true).open(&part)?.sync_all());
-    if let Err(error) = copied.and_then(|()| std::fs::rename(&part, &to)) {
-        // The disk may be full, so the incomplete copy goes.
-        let _ = std::fs::remove_file(&part);
-        return Err(error);
-    }
-    sync_directory(directory)?;
-    // If this fails, the file exists twice, which does no harm.
-    let _ = std::fs::remove_file(from);
-    Ok(())
 }
 
 #[cfg(test)]

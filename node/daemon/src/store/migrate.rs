@@ -24,14 +24,11 @@ use tally_process::system::{free_bytes, sync_directory};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::directory::INDEX_DIRECTORY;
+use super::error::OpenError;
 use super::index::{Engine, IndexBatch, IndexError, IndexStore, Table, Writes};
-use super::open::{OpenError, StoreConfig};
-use super::records::{self, HistoryRow, INDEX_VERSION, META_KEY, Meta, TAG_KEY_KEY, TagKey};
-use super::{damaged, directory_bytes};
+use super::records::{self, HistoryRow, INDEX_VERSION, META_KEY, Meta, OLD_VERSION, TAG_KEY_KEY, TagKey};
+use super::{Store, damaged, tree};
 use crate::machine::failpoint;
-
-/// The version that all earlier releases have written.
-pub const OLD_VERSION: u32 = 4;
 
 const COPYING: &str = "migration-copying";
 const COPIED: &str = "migration-copied";
@@ -39,6 +36,17 @@ const MOVING: &str = "migration-moving";
 
 /// Bytes of keys and values in one commit.
 const BATCH_BYTES: usize = 16 << 20;
+
+/// The progress is reported after this many rows.
+const PROGRESS_STEP: u64 = 10_000;
+
+/// Receives the name of a step, the number of rows that are done, and that of all.
+pub type Progress<'a> = &'a dyn Fn(&'static str, u64, u64);
+
+/// Whether a conversion makes a directory of this name in the index.
+pub fn owns(name: &str) -> bool {
+    [COPYING, COPIED, MOVING].contains(&name)
+}
 
 #[derive(Serialize, Deserialize)]
 struct OldHistoryRow {
@@ -66,13 +74,13 @@ fn new_index_failed(error: IndexError) -> Failure {
     Failure::New(error.to_string())
 }
 
-/// Replaces the index of a data directory. `old` is that index, which `engine` has opened.
-pub fn migrate(config: &StoreConfig, engine: Engine, old: Box<dyn IndexStore>) -> Result<(), OpenError> {
-    let directory = &config.directory;
+/// Replaces the index of `old`, which `engine` has opened. No other handle of that store may exist.
+pub fn migrate(old: Store, engine: Engine, progress: Progress<'_>) -> Result<(), OpenError> {
+    let directory = &old.directory().to_owned();
     tracing::info!(from = OLD_VERSION, to = INDEX_VERSION, "converting the index to its new format");
 
     let index = directory.join(INDEX_DIRECTORY);
-    let migrated = copy(&index, engine, old.as_ref()).and_then(|()| {
+    let migrated = copy(&index, engine, old.inner.index.as_ref(), progress).and_then(|()| {
         drop(old);
         Ok(advance(&index, COPYING, COPIED)?)
     });
@@ -94,7 +102,7 @@ pub fn finish(data_dir: &Path) -> Result<(), OpenError> {
             fs::remove_dir_all(index.join(COPYING))?;
         }
         if let Some(engine) = Engine::found_in(&index.join(COPIED)) {
-            delete_old_files(&index, engine)?;
+            tree::delete_entries(&index, &|name| engine.owns(name))?;
             advance(&index, COPIED, MOVING)?;
         }
         if index.join(MOVING).exists() { move_new_files(&index) } else { Ok(()) }
@@ -110,16 +118,6 @@ fn advance(index: &Path, from: &str, to: &str) -> io::Result<()> {
     sync_directory(index)
 }
 
-fn delete_old_files(index: &Path, engine: Engine) -> io::Result<()> {
-    for entry in list_directory(index)? {
-        if entry.file_name().to_str().is_some_and(|name| engine.owns(name)) {
-            failpoint::hit("migrate.delete")?;
-            if entry.file_type()?.is_dir() { fs::remove_dir_all(entry.path())? } else { fs::remove_file(entry.path())? }
-        }
-    }
-    Ok(())
-}
-
 fn move_new_files(index: &Path) -> io::Result<()> {
     let moving = index.join(MOVING);
     for entry in list_directory(&moving)? {
@@ -133,21 +131,24 @@ fn move_new_files(index: &Path) -> io::Result<()> {
 }
 
 /// Step 1.
-fn copy(index: &Path, engine: Engine, old: &dyn IndexStore) -> Result<(), Failure> {
+fn copy(index: &Path, engine: Engine, old: &dyn IndexStore, progress: Progress<'_>) -> Result<(), Failure> {
     check_space(index)?;
+    let total = RowSum::of(old, &|_| ()).map_err(|error| Failure::Old(error.into()))?.rows;
 
     let open = || engine.open(&index.join(COPYING)).map_err(new_index_failed);
     let tag_key = TagKey::random().map_err(|error| Failure::New(error.to_string()))?;
     let mut copy = NewIndex { index: open()?, tag_key, batch: IndexBatch::default(), written: RowSum::default() };
     copy.batch.put_record(Table::Meta, TAG_KEY_KEY, &tag_key);
+    let mut rows = RowCounter { done: 0, report: &|done| progress("converting the index", done, total) };
     for table in Table::ALL {
-        copy.add_table(old, table)?;
+        copy.add_table(old, table, &mut rows)?;
     }
     copy.commit()?;
 
     let written = copy.written;
     drop(copy);
-    let found = RowSum::of(open()?.as_ref()).map_err(new_index_failed)?;
+    let report = |done| progress("checking the converted index", done, written.rows);
+    let found = RowSum::of(open()?.as_ref(), &report).map_err(new_index_failed)?;
     if found != written {
         let reason = format!("the copy differs: {} rows were written, and {} are read", written.rows, found.rows);
         return Err(Failure::New(reason));
@@ -157,7 +158,7 @@ fn copy(index: &Path, engine: Engine, old: &dyn IndexStore) -> Result<(), Failur
 
 /// The new index is smaller than the old one, but an engine needs room to merge.
 fn check_space(index: &Path) -> Result<(), Failure> {
-    let needed = directory_bytes(index);
+    let needed = tree::directory_bytes(index);
     match free_bytes(index) {
         Some(free) if free < needed => Err(Failure::New(format!(
             "that needs {} MB of free space, and the disk has {} MB",
@@ -165,6 +166,20 @@ fn check_space(index: &Path) -> Result<(), Failure> {
             free / 1_000_000
         ))),
         _ => Ok(()),
+    }
+}
+
+struct RowCounter<'a> {
+    done: u64,
+    report: &'a dyn Fn(u64),
+}
+
+impl RowCounter<'_> {
+    fn count(&mut self) {
+        if self.done.is_multiple_of(PROGRESS_STEP) {
+            (self.report)(self.done);
+        }
+        self.done += 1;
     }
 }
 
@@ -177,9 +192,10 @@ struct NewIndex {
 }
 
 impl NewIndex {
-    fn add_table(&mut self, old: &dyn IndexStore, table: Table) -> Result<(), Failure> {
+    fn add_table(&mut self, old: &dyn IndexStore, table: Table, rows: &mut RowCounter<'_>) -> Result<(), Failure> {
         let mut outcome = Ok(());
         let walked = old.iter(table, &[], &mut |key, value| {
+            rows.count();
             outcome = self.convert(table, key, value).map_err(Failure::Old).and_then(|()| self.commit_if_full());
             if outcome.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });
@@ -237,10 +253,12 @@ struct RowSum {
 }
 
 impl RowSum {
-    fn of(index: &dyn IndexStore) -> Result<Self, IndexError> {
+    fn of(index: &dyn IndexStore, report: &dyn Fn(u64)) -> Result<Self, IndexError> {
+        let mut rows = RowCounter { done: 0, report };
         let mut all = Self::default();
         for table in Table::ALL {
             index.iter(table, &[], &mut |key, value| {
+                rows.count();
                 all.add(table, key, value);
                 ControlFlow::Continue(())
             })?;

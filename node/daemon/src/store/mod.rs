@@ -1,7 +1,8 @@
 //! The store on disk: flat files of blocks, and an index that is derived from them.
 //!
 //! A reader may begin with what is written where (`directory`, `flat`, `records`), and follow a change to the disk in
-//! `writer`, `buffer` and `rows`. The engines of the index are below `index`. `open` has everything about a store that was left by a kill.
+//! `writer`, `buffer` and `rows`. The engines of the index are below `index`. `open` decides what happens to a store that
+//! is damaged, and `recover` and `catch_up` continue one that was left by a kill.
 //!
 //! A kill at any moment is harmless because of the order of writes. Blocks and undo data are appended and synced first.
 //! Then one transaction makes the index refer to them, for many blocks at once. So after a crash the files may have
@@ -9,24 +10,37 @@
 //! connects them.
 
 mod buffer;
+pub mod catch_up;
+mod config;
+mod coverage;
 pub mod damage;
 pub mod directory;
+pub mod error;
+mod examine;
+pub mod failure;
 pub mod filters;
 pub mod flat;
 pub mod holdings;
 pub mod index;
 mod migrate;
 pub mod open;
+pub mod problem;
 pub mod prune;
 pub mod query;
 pub mod records;
+mod recover;
 mod rows;
 mod set_aside;
+pub mod shadow;
 pub mod snapshot;
+pub mod takeover;
+pub mod temporary;
+mod tree;
 pub mod validate;
 mod writer;
 
 use std::collections::{BTreeSet, VecDeque};
+use std::io;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,17 +58,22 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
 
+use crate::machine::failpoint;
 use buffer::Buffers;
 use damage::DamageReports;
+use failure::Failure;
 use filters::Filters;
 use flat::{FlatError, FlatFiles, Kind, MAX_PAYLOAD_SIZE, Place};
 use index::{IndexStore, Range, Table, end_of};
 use records::{Content, Meta, TagKey};
 use writer::Progress;
 
+pub use config::StoreConfig;
 pub use damage::StoreWatch;
-pub use directory::REBUILD_FILE;
-pub use open::{OpenError, Opened, StoreConfig};
+pub use error::OpenError;
+pub use examine::Occasion;
+pub use open::{Decision, LockedDirectory, Opened};
+pub use set_aside::SecondStore;
 pub use writer::{DELAY, StoreWriter};
 
 pub type Result<T, E = StoreError> = std::result::Result<T, E>;
@@ -81,6 +100,7 @@ struct Inner {
     damaged: Mutex<BTreeSet<(Kind, BlockHash)>>,
     /// Damage that the driver has not repaired yet.
     damage_reports: Mutex<DamageReports>,
+    first_failure: Mutex<Option<Failure>>,
     buffers: Mutex<Buffers>,
     /// Maximum memory of `buffers`, in bytes.
     cache_bytes: usize,
@@ -99,12 +119,46 @@ struct Inner {
 }
 
 impl Store {
+    fn assemble(
+        config: &StoreConfig,
+        index: Box<dyn IndexStore>,
+        tag_key: TagKey,
+        lock: &Arc<FileLock>,
+        meta: Meta,
+    ) -> Self {
+        let blocks = config.directory.join(directory::BLOCKS_DIRECTORY);
+        let inner = Inner {
+            directory: config.directory.clone(),
+            index,
+            tag_key,
+            blocks: FlatFiles::open(&blocks, Kind::Block, meta.blocks_end, config.file_limit),
+            undo: FlatFiles::open(&blocks, Kind::Undo, meta.undo_end, config.file_limit),
+            meta: RwLock::new(meta),
+            recent: Default::default(),
+            damaged: Default::default(),
+            damage_reports: Default::default(),
+            first_failure: Default::default(),
+            buffers: Default::default(),
+            cache_bytes: usize::try_from(config.cache_bytes).unwrap_or(usize::MAX),
+            subtotals: Default::default(),
+            prune_target: config.prune_target,
+            verification: config.verification,
+            file_heights: Default::default(),
+            filters: Default::default(),
+            snapshot_verified: Default::default(),
+            progress: Default::default(),
+            changed: Default::default(),
+            _lock: Arc::clone(lock),
+        };
+        Self { inner: Arc::new(inner) }
+    }
+
     pub fn directory(&self) -> &Path {
         &self.inner.directory
     }
 
     /// Opens or makes the files of compact filters, and uses them from now on.
-    pub fn keep_filters(&self) -> std::io::Result<&Filters> {
+    pub fn keep_filters(&self) -> io::Result<&Filters> {
         if let Some(filters) = self.filters() {
             return Ok(filters);
         }
@@ -143,7 +197,7 @@ impl Store {
     pub fn bytes_on_disk(&self) -> u64 {
         let files = [&self.inner.blocks, &self.inner.undo];
         let flat: u64 = files.iter().filter_map(|files| files.bytes().ok()).sum();
-        flat + directory_bytes(&self.inner.directory.join(directory::INDEX_DIRECTORY))
+        flat + tree::directory_bytes(&self.inner.directory.join(directory::INDEX_DIRECTORY))
     }
 }
 
@@ -176,7 +230,8 @@ impl Inner {
     }
 
     fn read<T: Content>(&self, table: Table, key: &[u8]) -> Result<Option<T>> {
-        records::read(self.index.as_ref(), table, key)
+        let value = self.index.get(table, key).map_err(|error| self.engine_failed(error))?;
+        value.map(|value| records::open(table, key, &value)).transpose()
     }
 
     fn header(&self, hash: &BlockHash) -> Result<Option<IndexRecord>> {
@@ -250,10 +305,11 @@ impl Inner {
         mut visit: impl FnMut(&[u8], T) -> Result<bool>,
     ) -> Result<()> {
         let mut outcome = Ok(true);
-        self.index.range(table, range, &mut |key, value| {
+        let walked = self.index.range(table, range, &mut |key, value| {
             outcome = records::open(table, key, value).and_then(|content| visit(key, content));
             if let Ok(true) = outcome { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        })?;
+        });
+        walked.map_err(|error| self.engine_failed(error))?;
         outcome.map(drop)
     }
 
@@ -277,25 +333,16 @@ fn damaged_body(what: &str, hash: &BlockHash, error: &encode::DecodeError) -> St
     damaged(&format!("the {what} of {hash} does not decode: {error}"))
 }
 
-/// Size of all files in a directory and its subdirectories; 0 if it cannot be read. A journal is mostly a hole.
-fn directory_bytes(directory: &Path) -> u64 {
-    let Ok(entries) = std::fs::read_dir(directory) else {
-        return 0;
-    };
-    let bytes = |entry: std::io::Result<std::fs::DirEntry>| {
-        let entry = entry.ok()?;
-        let metadata = entry.metadata().ok()?;
-        Some(if metadata.is_dir() {
-            directory_bytes(&entry.path())
-        } else {
-            tally_process::system::bytes_on_disk(&metadata)
-        })
-    };
-    entries.filter_map(bytes).sum()
+/// A point at which a test can end the process.
+fn hit(point: &'static str) -> Result<()> {
+    failpoint::hit(point).map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData => StoreError::Damaged { what: format!("a test's damage at {point}") },
+        _ => StoreError::Io { action: format!("pass {point}"), reason: error.to_string() },
+    })
 }
 
 /// A node that cannot read its filters serves none, and works otherwise.
-fn without_failure<T>(read: std::io::Result<T>) -> Option<T> {
+fn without_failure<T>(read: io::Result<T>) -> Option<T> {
     read.inspect_err(|error| tracing::warn!(%error, "cannot read compact filters")).ok()
 }
 
@@ -365,7 +412,7 @@ impl ChainStore for Store {
     fn audit(&self) -> Result<()> {
         // The check reads the index, which must have all changes first.
         if !self.settle() {
-            let reason = format!("it has stopped {}", index::UNEXPLAINED);
+            let reason = "it has failed before".to_owned();
             return Err(StoreError::Io { action: "check the coins".to_owned(), reason });
         }
         self.check_coins().map(drop)

@@ -20,6 +20,9 @@ use super::{Result, damaged};
 /// The version of the index's format. `migrate` converts the one before, and a newer one is refused.
 pub const INDEX_VERSION: u32 = 5;
 
+/// The version before it, which the first releases have written.
+pub const OLD_VERSION: u32 = 4;
+
 pub const META_KEY: &[u8] = b"meta";
 
 /// The record of [`Table::Meta`] that has the [`TagKey`].

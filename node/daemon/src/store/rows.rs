@@ -14,6 +14,7 @@ use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::Amount;
 
 use super::buffer::{Buffer, Change, Log, Move};
+use super::failure::{Cause, Failure};
 use super::index::{IndexBatch, Table, Write, Writes, fetch_each};
 use super::records::{self, Content, HistoryRow, LockTag, Meta, TagKey, TransactionPlace};
 use super::{Inner, Result, damaged};
@@ -98,7 +99,11 @@ impl<'a> Rows<'a> {
 
     fn add_block(&mut self, store: &Inner, step: &Move) -> Result<()> {
         let Move { hash, is_connected, .. } = *step;
-        let missing = |what: &str| damaged(&format!("the {what} of block {hash} is not in the store"));
+        let missing = |what: &str| {
+            let reason = format!("the {what} of block {hash} is damaged or missing");
+            store.note_failure(Failure { cause: Cause::DamagedNewBlock, reason: reason.clone() });
+            damaged(&reason)
+        };
         let block = store.block_once(&hash)?.ok_or_else(|| missing("body"))?;
         let undo = match block.transactions.len() {
             // A block with nothing but a coinbase spends no coins.

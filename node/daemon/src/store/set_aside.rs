@@ -1,76 +1,93 @@
-//! Keeps an unusable index that the block files cannot replace.
+//! Moves a store out of the way, so that the node can begin again: for `reindex --from-scratch`, and after a reorg below
+//! the kept blocks.
 //!
-//! In a pruned store, and in one that began with a snapshot, only the index has the UTXO set. The node continues without
-//! it, but its owner may still be able to rescue it. So it moves to `set-aside/N/`, which the node never deletes.
+//! The files move to `set-aside/moving`, which then gets a number as its name. It is a data directory that the node
+//! never deletes. After an interruption, the next start moves the rest ([`finish`]).
 
 use std::fs;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use tally_primitives::block::Header;
-use tally_primitives::units::Height;
-use tally_process::files::{create_directory, list_directory, sync_name};
+use tally_process::files::{create_directory, sync_name};
+use tally_process::system::{free_bytes, mount_point};
 
-use super::directory::{BLOCKS_DIRECTORY, INDEX_DIRECTORY, SET_ASIDE_DIRECTORY, block_files, is_pruned};
-use super::flat::{FlatError, Found};
-use super::open::{OpenError, StoreConfig};
-use super::records::Meta;
+use super::directory::{
+    BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, SECOND_DIRECTORY, SET_ASIDE_DIRECTORY,
+};
+use super::error::OpenError;
+use super::flat::Kind;
+use super::index::Engine;
+use super::{migrate, tree};
 
-/// Sets the index aside unless it can be rebuilt. `meta` is its description, if that can be read.
-pub fn keep_if_irreplaceable(config: &StoreConfig, meta: Option<&Meta>) -> Result<(), OpenError> {
-    let path = config.directory.join(INDEX_DIRECTORY);
-    let is_empty = !path.exists() || list_directory(&path).is_ok_and(|entries| entries.is_empty());
-    if is_empty || can_be_rebuilt(config, meta)? {
-        return Ok(());
+const MOVING: &str = "moving";
+
+/// What happens to a second store that verifies a snapshot.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum SecondStore {
+    Moves,
+    Stays,
+}
+
+/// Returns the directory that has the store afterwards. The data directory must be locked.
+pub fn set_aside(data_dir: &Path, second: SecondStore) -> Result<PathBuf, OpenError> {
+    let moving = data_dir.join(SET_ASIDE_DIRECTORY).join(MOVING);
+    let move_all = || {
+        require_room(data_dir, &moving)?;
+        create_directory(&moving)?;
+        sync_name(&moving)?;
+        sync_name(&data_dir.join(SET_ASIDE_DIRECTORY))?;
+
+        if second == SecondStore::Moves {
+            tree::move_entries(data_dir, &moving, &|name| name == SECOND_DIRECTORY)?;
+        }
+        move_store(data_dir, &moving)
+    };
+    move_all().map_err(OpenError::io("move the store to", &moving))
+}
+
+pub fn finish(data_dir: &Path) -> Result<(), OpenError> {
+    let moving = data_dir.join(SET_ASIDE_DIRECTORY).join(MOVING);
+    if moving.exists() {
+        move_store(data_dir, &moving).map_err(OpenError::io("move the store to", &moving))?;
     }
-
-    let kept = set_aside(&config.directory).map_err(|source| OpenError::Io { action: "set aside", path, source })?;
-    tracing::warn!(
-        path = %kept.display(),
-        "the block files cannot replace the old index, so it is set aside; delete it when the node has its chain again"
-    );
     Ok(())
 }
 
-fn can_be_rebuilt(config: &StoreConfig, meta: Option<&Meta>) -> Result<bool, FlatError> {
-    if is_pruned(config)? {
-        return Ok(false);
-    }
+/// Files on another disk are copied.
+fn require_room(data_dir: &Path, moving: &Path) -> io::Result<()> {
+    let disk = mount_point(moving)?;
+    let parts = [INDEX_DIRECTORY, BLOCKS_DIRECTORY].map(|name| data_dir.join(name));
+    let elsewhere = parts.iter().filter(|part| mount_point(part).is_ok_and(|other| other != disk));
+    let needed: u64 = elsewhere.map(|part| tree::directory_bytes(part)).sum();
 
-    let blocks = block_files(config);
-    if let Some(meta) = meta {
-        return Ok(meta.snapshot.is_none()
-            && meta.blocks_from == Height::GENESIS
-            && blocks.reaches(meta.blocks_end)?);
+    if free_bytes(&disk).is_none_or(|free| free >= needed) {
+        return Ok(());
     }
-
-    // A store that began with a snapshot has genesis, but not block 1.
-    blocks.any(|found: &Found| {
-        found.payload.first_chunk().is_some_and(|bytes| Header::from_bytes(bytes).prev_block == config.genesis)
-    })
+    Err(io::Error::new(ErrorKind::StorageFull, format!("that needs {} MB of free space", needed.div_ceil(1_000_000))))
 }
 
-/// Returns the directory that has the index afterwards.
-fn set_aside(data_dir: &Path) -> io::Result<PathBuf> {
-    let directory = |number: u64| data_dir.join(SET_ASIDE_DIRECTORY).join(number.to_string());
+fn move_store(data_dir: &Path, moving: &Path) -> io::Result<PathBuf> {
+    let is_of_store = |name: &str| Engine::any_owns(name) || migrate::owns(name) || Kind::any_owns(name);
+    for name in [INDEX_DIRECTORY, BLOCKS_DIRECTORY] {
+        let part = data_dir.join(name);
+        if part.is_dir() {
+            tree::move_entries(&part, &moving.join(name), &is_of_store)?;
+        } else if !tree::is_absent(&part) {
+            // A link to a disk that is gone.
+            fs::rename(&part, moving.join(name))?;
+        }
+    }
+
+    // Without its file of rules, the data directory counts as unused.
+    tree::copy_file(&data_dir.join(GENESIS_FILE), &moving.join(GENESIS_FILE))?;
+    tree::move_entries(data_dir, moving, &|name| [REBUILD_FILE, RULES_FILE].contains(&name))?;
+
     let mut number = 1;
-    while directory(number).exists() {
+    while !tree::is_absent(&moving.with_file_name(number.to_string())) {
         number += 1;
     }
-    let kept = directory(number);
-
-    // The index refers to flat files that the node is about to delete. Links keep them, on drives that have links:
-    // copies could fill the disk.
-    let blocks = kept.join(BLOCKS_DIRECTORY);
-    create_directory(&blocks)?;
-    for file in list_directory(&data_dir.join(BLOCKS_DIRECTORY))? {
-        let _ = fs::hard_link(file.path(), blocks.join(file.file_name()));
-    }
-
-    let index = kept.join(INDEX_DIRECTORY);
-    fs::rename(data_dir.join(INDEX_DIRECTORY), &index)?;
-    for path in [&index, &kept, &data_dir.join(SET_ASIDE_DIRECTORY)] {
-        sync_name(path)?;
-    }
+    let kept = moving.with_file_name(number.to_string());
+    fs::rename(moving, &kept)?;
+    sync_name(&kept)?;
     Ok(kept)
 }

@@ -23,13 +23,12 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height, Timestamp};
 use tally_process::files::sync_name;
 
-use super::directory::{INDEX_DIRECTORY, is_empty};
+use super::directory::{INDEX_DIRECTORY, RULES_FILE, act_as_owner, flat_files, remove_if_there};
 use super::flat::{FlatError, Kind};
-use super::index::{IndexBatch, Table};
-use super::open::{OpenError, StoreConfig};
+use super::index::{Engine, IndexBatch, Table};
 use super::query::View;
 use super::records::{self, Meta, Rebuilding, SnapshotBase};
-use super::{Store, damaged};
+use super::{Decision, LockedDirectory, Occasion, OpenError, Store, StoreConfig, damaged, tree};
 
 type Result<T, E = SnapshotError> = std::result::Result<T, E>;
 
@@ -265,37 +264,50 @@ pub fn load(
     if let Some(expected) = expect.filter(|expected| **expected != head.digest) {
         return Err(SnapshotError::OtherCoins { found: head.digest, expected: *expected });
     }
-    if !is_empty(config)? && !remove_unfinished(config)? {
-        return Err(SnapshotError::NotEmpty { directory: config.directory.clone() });
+
+    let _owner = act_as_owner(&config.directory);
+    let locked = lock_if_without_chain(config)?;
+    let locked = locked.ok_or_else(|| SnapshotError::NotEmpty { directory: config.directory.clone() })?;
+    discard(config)?;
+
+    let store = locked.open(&Occasion::Start, &|_, _, _| ())?.store;
+    let outcome = Loading { store, file, head: head.clone(), batch: IndexBatch::default() }.run(params, now, progress);
+    if outcome.is_err() {
+        discard(config)?;
     }
-    let mut loading = Loading { store: Store::open(config)?.store, file, head, batch: IndexBatch::default() };
-    let outcome = loading.run(params, now, progress);
-    let Loading { store, head, .. } = loading;
-    match outcome {
-        Ok(()) => Ok(head),
-        Err(error) => {
-            discard(store)?;
-            Err(error)
-        }
-    }
+    outcome.map(|()| head)
 }
 
-/// Removes the remains of an interrupted load. False if the directory contains anything else.
-fn remove_unfinished(config: &StoreConfig) -> Result<bool> {
-    let is_unfinished = Store::is_unfinished_snapshot(config)?;
-    if is_unfinished {
-        discard(Store::open_with_memory_index(config)?)?;
+/// Locks a directory that is new, or has nothing but genesis: after an interrupted load, or `reindex --from-scratch`.
+fn lock_if_without_chain(config: &StoreConfig) -> Result<Option<LockedDirectory<'_>>> {
+    let blocks = flat_files(config, Kind::Block);
+    let has_only_genesis = blocks.numbers()?.iter().all(|number| *number == 0)
+        && blocks.hashes(0)?.iter().all(|hash| *hash == config.genesis);
+    if !has_only_genesis {
+        return Ok(None);
     }
-    Ok(is_unfinished)
+
+    let locked = LockedDirectory::lock(config)?;
+    let has_no_coins = match locked.meta()? {
+        Some(meta) => meta.tip.is_none_or(|tip| tip == config.genesis),
+        None => matches!(locked.inspect(&Occasion::Start)?, Decision::Begin | Decision::Rebuild(_)),
+    };
+    Ok(has_no_coins.then_some(locked))
 }
 
-/// Deletes everything loaded so far, so that the directory is empty again.
-fn discard(store: Store) -> Result<()> {
-    store.inner.blocks.delete_all()?;
-    store.inner.undo.delete_all()?;
-    let path = store.directory().join(INDEX_DIRECTORY);
-    drop(store);
-    std::fs::remove_dir_all(&path).map_err(failed("remove", &path))
+/// Deletes such a store, so that the directory is unused again.
+fn discard(config: &StoreConfig) -> Result<()> {
+    remove_if_there(&config.directory.join(RULES_FILE))?;
+    flat_files(config, Kind::Block).delete_all()?;
+    flat_files(config, Kind::Undo).delete_all()?;
+
+    let index = config.directory.join(INDEX_DIRECTORY);
+    tree::delete_entries(&index, &Engine::any_owns).map_err(failed("empty", &index))?;
+    // A link or a mount point stays.
+    if !index.is_symlink() {
+        let _ = std::fs::remove_dir(&index);
+    }
+    Ok(())
 }
 
 fn read_head(file: &mut ChunkReader, config: &StoreConfig) -> Result<Head> {

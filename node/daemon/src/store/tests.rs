@@ -17,11 +17,11 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Height, Timestamp};
 use tempfile::TempDir;
 
-use super::directory::LockError;
+use super::error::LockError;
 use super::flat::Kind;
 use super::index::{Engine, IndexBatch, Table};
-use super::open::{OpenError, Opened, StoreConfig};
-use super::{Inner, Store};
+use super::problem::{Gap, Problem};
+use super::{Decision, Inner, LockedDirectory, Occasion, OpenError, Opened, Store, StoreConfig};
 
 /// A chain with its store on disk.
 pub struct DiskChain {
@@ -84,6 +84,18 @@ pub fn config(directory: &Path) -> StoreConfig {
 
 pub fn open(directory: &Path) -> Opened {
     Store::open(&config(directory)).unwrap()
+}
+
+pub fn inspect(config: &StoreConfig) -> Result<Decision, OpenError> {
+    LockedDirectory::lock(config)?.inspect(&Occasion::Start)
+}
+
+/// Why the store is neither opened nor rebuilt.
+pub fn gap_of(outcome: Result<Opened, OpenError>) -> Gap {
+    match outcome.err() {
+        Some(OpenError::Irreplaceable { gap, .. }) => *gap,
+        other => panic!("{other:?}"),
+    }
 }
 
 /// Thirty blocks with payments, and a stale branch of three.
@@ -188,10 +200,10 @@ fn an_index_keeps_its_engine_unless_configured() {
     let engine = || Engine::found_in(&directory.path().join("index"));
     assert_eq!(engine(), Some(Engine::Fjall));
 
-    let reason = Store::inspect(&with(Some(Engine::Redb))).unwrap().unwrap();
-    assert_eq!(reason, "fjall made it, and redb is asked for");
+    let problem = Problem::OtherEngine { found: Engine::Fjall, asked: Engine::Redb };
+    assert_eq!(inspect(&with(Some(Engine::Redb))).unwrap(), Decision::Rebuild(problem.clone()));
     let opened = Store::open(&with(Some(Engine::Redb))).unwrap();
-    assert_eq!(opened.rebuild.as_deref(), Some(reason.as_str()));
+    assert_eq!(opened.rebuild, Some(problem));
     let store = rebuilt(opened);
     assert_eq!((engine(), store.tip().unwrap()), (Some(Engine::Redb), Some(tip)));
     drop(store);

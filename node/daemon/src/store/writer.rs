@@ -38,12 +38,12 @@ use tally_process::system::be_less_urgent;
 use tokio::sync::oneshot;
 
 use super::buffer::{Appended, Buffer, Change};
+use super::failure::{Cause, Failure};
 use super::flat::Kind;
 use super::index::{IndexBatch, Table, Writes};
-use super::open::hit;
 use super::records::{META_KEY, Meta, TAG_KEY_KEY};
 use super::rows::Rows;
-use super::{Inner, Result, Store, records};
+use super::{Inner, Result, Store, hit, records};
 
 /// Another thread only reads the index for this many coins.
 const COINS_PER_THREAD: usize = 128;
@@ -66,7 +66,7 @@ impl Store {
             }
         }
         let ends = (inner.blocks.end(), inner.undo.end());
-        lock(&inner.damaged).retain(|record| places.iter().all(|(appended, _)| appended != record));
+        inner.note_appended(&places);
         lock(&inner.buffers).current.add(changes, places, ends);
         Ok(())
     }
@@ -122,7 +122,7 @@ impl Inner {
     fn commit_described(&self, writes: &dyn Writes, meta: Meta) -> Result<()> {
         let mut current = self.meta.write().unwrap_or_else(PoisonError::into_inner);
         hit("index.commit.before")?;
-        self.index.commit(writes)?;
+        self.index.commit(writes).map_err(|error| self.engine_failed(error))?;
         hit("index.commit.after")?;
         *current = meta;
         Ok(())
@@ -238,7 +238,7 @@ pub(super) struct Progress {
     synced: u64,
     stored: u64,
     uncounted: Uncounted,
-    /// When the last flush ended, until the index is told that the store is at rest.
+    /// When the threads started or the last flush ended, until the index is told that the store is at rest.
     flushed: Option<Instant>,
     /// This many must be in the index without delay.
     wanted: u64,
@@ -386,7 +386,7 @@ pub struct StoreWriter {
 }
 
 /// Sends the first error to the driver.
-type Failure = Arc<Mutex<Option<oneshot::Sender<StoreError>>>>;
+type FailureSender = Arc<Mutex<Option<oneshot::Sender<StoreError>>>>;
 
 impl StoreWriter {
     /// Starts the threads; `delay` and `niceness` are those of the index. If the store fails, the receiver gets the error,
@@ -397,8 +397,8 @@ impl StoreWriter {
         niceness: i32,
     ) -> std::io::Result<(Self, oneshot::Receiver<StoreError>)> {
         let (failed, failure) = oneshot::channel();
-        let failed: Failure = Arc::new(Mutex::new(Some(failed)));
-        *lock(&store.inner.progress) = Progress { delay, ..Progress::default() };
+        let failed: FailureSender = Arc::new(Mutex::new(Some(failed)));
+        *lock(&store.inner.progress) = Progress { delay, flushed: Some(Instant::now()), ..Progress::default() };
         // From here, dropping the writer also ends threads that have started.
         let mut writer = Self { store, threads: Vec::new() };
         writer.spawn("sync", &failed, Progress::next_sync, None)?;
@@ -406,7 +406,7 @@ impl StoreWriter {
         Ok((writer, failure))
     }
 
-    fn spawn(&mut self, name: &str, failed: &Failure, next: Next, niceness: Option<i32>) -> std::io::Result<()> {
+    fn spawn(&mut self, name: &str, failed: &FailureSender, next: Next, niceness: Option<i32>) -> std::io::Result<()> {
         let (store, failed) = (self.store.clone(), Arc::clone(failed));
         let thread = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
             let mut guard = FailUnlessDone { inner: &store.inner, done: false };
@@ -416,6 +416,7 @@ impl StoreWriter {
             match work(&store, next) {
                 Ok(()) => guard.done = true,
                 Err(error) => {
+                    store.inner.note_failure(error.clone().into());
                     let first = lock(&failed).take();
                     // It fails if the driver has ended.
                     let _ = first.map(|failed| failed.send(error));
@@ -492,6 +493,9 @@ struct FailUnlessDone<'a> {
 impl Drop for FailUnlessDone<'_> {
     fn drop(&mut self) {
         if !self.done {
+            let reason = "the store's thread has panicked".to_owned();
+            self.inner.note_failure(Failure { cause: Cause::Unexplained, reason });
+
             let mut waiting = lock(&self.inner.progress);
             waiting.failed = true;
             // Dropping the replies tells those who wait that none will come.

@@ -12,7 +12,8 @@ use tally_node_core::testing::{allocations, lock_of, params, pay_on, rich_key};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::LockHash;
-use tally_testing::node::{Place, TestNode, somebody, stderr};
+use tally_process::system::{End, signal};
+use tally_testing::node::{DEADLINE, Place, TestNode, program, somebody, stderr, wait_for};
 
 use super::repair::{FAILPOINTS, copy};
 
@@ -121,7 +122,7 @@ fn a_kill_or_a_full_disk_at_any_step_loses_nothing() {
         let points = [
             ("index.commit.inside", 1),
             ("migrate.advance", 1),
-            ("migrate.delete", visit),
+            ("index.delete", visit),
             ("migrate.advance", 2),
             ("migrate.move", visit),
         ];
@@ -180,4 +181,47 @@ fn damage_in_an_old_index_is_found() {
 
     let output = place.offline("check", "old", &[]);
     assert!(stderr(&output).contains("table \"history\" is damaged"), "{}", stderr(&output));
+}
+
+#[test]
+fn a_converting_node_is_starting_and_shows_progress() {
+    let place = Place::new(&params());
+    old_directory(&place, Engine::Fjall);
+    let ask = || place.offline("rpc", "old", &["getblockcount"]);
+
+    let node = TestNode::spawn_with(&place, "old", &[], &[(FAILPOINTS, "migrate.advance=hang")]);
+    wait_for("the copy is made", || node.log().contains("lets this thread hang").then_some(()));
+    assert!(node.log().contains("converting the index done=0 total="), "{}", node.log());
+    assert!(!node.data_dir.join("node.json").exists());
+    assert_eq!(ask().status.code(), Some(5));
+    assert!(stderr(&ask()).starts_with("error: the node is starting"), "{}", stderr(&ask()));
+
+    node.kill();
+    assert!(!stderr(&ask()).contains("starting"));
+}
+
+#[test]
+fn an_interrupted_check_leaves_no_copy() {
+    let place = Place::new(&params());
+    old_directory(&place, Engine::Fjall);
+    let temporary = place.data_dir("temporary");
+    fs::create_dir(&temporary).unwrap();
+    let copies = || fs::read_dir(&temporary).unwrap().count();
+    let check = |name: &str, points: &str| {
+        let mut command = program();
+        command.arg("check").args(place.location("old")).env("TMPDIR", &temporary).env(FAILPOINTS, points);
+        tally_testing::node::start(&place, name, command)
+    };
+
+    for (end, left) in [(End::Ask, 0), (End::Kill, 1)] {
+        let mut process = check(&format!("{end:?}"), "migrate.advance=hang");
+        wait_for("the copy is made", || process.log().contains("lets this thread hang").then_some(()));
+        assert_eq!(copies(), 1);
+        signal(process.pid(), end);
+        assert!(!process.wait(DEADLINE).unwrap().success());
+        assert_eq!(copies(), left, "{end:?}");
+    }
+
+    assert!(check("whole", "").wait(DEADLINE).unwrap().success());
+    assert_eq!(copies(), 0);
 }

@@ -1,6 +1,7 @@
 //! The real program, started as a process and used through its own interfaces.
 
 mod access;
+mod disks;
 mod explorer;
 mod http;
 mod inspect;

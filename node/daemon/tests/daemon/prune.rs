@@ -5,7 +5,8 @@ use tally_node_core::testing::params;
 use tally_primitives::hash::BlockHash;
 use tally_testing::node::{Place, TestNode, another, stderr, wait_for, wait_for_tip};
 
-use super::repair::spoil;
+use super::disks::assert_stops_for;
+use super::repair::{FAILPOINTS, mine, spoil};
 
 /// The smallest target, with files of a few dozen blocks.
 const PRUNED: [&str; 4] = ["--prune-bytes", "1", "--block-file-size", "4096"];
@@ -103,7 +104,7 @@ fn a_pruned_node_survives_restart_and_reorganisation() {
 }
 
 #[test]
-fn without_its_index_it_fetches_everything_again() {
+fn without_its_index_it_waits_for_the_operator() {
     let place = Place::new(&params());
     let (full, pruned) = pair(&place);
     let directory = pruned.data_dir.clone();
@@ -112,9 +113,32 @@ fn without_its_index_it_fetches_everything_again() {
     assert_eq!(reindex.status.code(), Some(1));
     assert!(stderr(&reindex).contains("pruned"), "{}", stderr(&reindex));
     std::fs::remove_dir_all(directory.join("index")).unwrap();
+    assert_stops_for(&place, "pruned", &directory.join("index"));
+    for words in [["reindex"].as_slice(), &["check"], &["check", "--repair"]] {
+        let refused = place.offline(words[0], "pruned", &words[1..]);
+        assert_eq!(refused.status.code(), Some(1));
+        assert!(stderr(&refused).contains("--from-scratch"), "{}", stderr(&refused));
+    }
+
+    assert!(place.offline("reindex", "pruned", &["--from-scratch"]).status.success());
     let pruned = place.start("pruned", &[&["--connect", full.listen().as_str()], PRUNED.as_slice()].concat());
     wait_for_tip(&[&pruned], full.tip());
-    assert!(pruned.log().contains("downloads all blocks again"), "{}", pruned.log());
+}
+
+#[test]
+fn damage_while_running_stops_a_pruned_node() {
+    let place = Place::new(&params());
+    let (_full, pruned) = pair(&place);
+    assert_eq!(pruned.stop(), Some(0));
+
+    let mut pruned = TestNode::start_with(&place, "pruned", &PRUNED, &[(FAILPOINTS, "index.commit.before=damage@20")]);
+    let mined = (0..100).take_while(|_| mine(&pruned).is_ok()).count();
+    assert_eq!(pruned.wait(), Some(1));
+    assert!(pruned.log().contains("--from-scratch"), "{}", pruned.log());
+
+    let pruned = place.start("pruned", &PRUNED);
+    assert!(info(&pruned)["headers"].as_u64().unwrap() >= 340 + mined as u64);
+    assert!(!pruned.data_dir.join("set-aside").exists());
 }
 
 /// The coins could not be recovered from the remaining files, so they are not discarded because of one block.

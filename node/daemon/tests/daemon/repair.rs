@@ -108,7 +108,6 @@ fn a_node_that_repairs_itself_in_vain_stops() {
     let log = node.log();
     assert!(log.contains("damaged 4 times in a row") && log.contains("check the disk and the memory"), "{log}");
     assert_eq!(log.matches("rebuilding the index").count(), 3, "{log}");
-    // The store is marked: the next start repairs it once more.
     let node = place.start("node", &[]);
     mine(&node).unwrap();
 }
@@ -121,7 +120,7 @@ pub fn spoil(path: &Path, at: u64) {
 }
 
 /// The position of a block's bytes in the file.
-fn position(path: &Path, node: &TestNode, hash: &BlockHash) -> u64 {
+pub fn position(path: &Path, node: &TestNode, hash: &BlockHash) -> u64 {
     let header = node.call("getblockheader", &[json!(hash), json!(false)]);
     let header = header.as_str().unwrap();
     let header: Vec<u8> =
@@ -293,7 +292,7 @@ fn files_cut_short_deleted_and_exchanged_come_right() {
     let (blocks, undo) = ("blocks/blocks-00000.dat", "blocks/undo-00000.dat");
     let wrongs: [Wrong<'_>; 10] = [
         ("blocks cut", &|dir| cut(dir.join(blocks))),
-        ("blocks gone", &|dir| gone(dir.join(blocks))),
+        ("both cut", &|dir| [blocks, undo].into_iter().for_each(|name| cut(dir.join(name)))),
         ("undo cut", &|dir| cut(dir.join(undo))),
         ("undo gone", &|dir| gone(dir.join(undo))),
         ("database cut", &|dir| cut(largest(&dir.join("index")))),

@@ -1,6 +1,5 @@
 //! A node that starts with another node's coin set.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
@@ -13,9 +12,9 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 use tally_testing::node::{Place, TestNode, another, program, somebody, stderr, wait_for, wait_for_tip};
-use tempfile::TempDir;
 
-use super::repair::{DAMAGED, FAILPOINTS, mine};
+use super::disks::{assert_stops_for, move_to_own_disk};
+use super::repair::{DAMAGED, FAILPOINTS, mine, position, spoil};
 
 const BLOCKS: u32 = 60;
 const DEPTH: u32 = 15;
@@ -198,18 +197,6 @@ fn verified(place: &Place, settings: &[(&str, &str)]) -> (TestNode, TestNode) {
     (full, loaded)
 }
 
-/// As if the node called `loaded` had ended before the verdict, with its own store marked as damaged. Returns its
-/// directory; there are no peers.
-fn damaged_before_the_verdict(place: &Place) -> PathBuf {
-    let (full, loaded) = verified(place, &[]);
-    assert_eq!(loaded.stop(), Some(0));
-    full.kill();
-    let data_dir = place.data_dir("loaded");
-    std::fs::remove_file(data_dir.join("verify/verdict")).unwrap();
-    std::fs::write(data_dir.join("rebuild-index"), "a test").unwrap();
-    data_dir
-}
-
 /// It is now an ordinary node, with the history that it has verified.
 fn assert_is_complete(node: &TestNode) {
     assert!(node.height().get() >= BLOCKS - DEPTH, "{}", node.log());
@@ -219,26 +206,28 @@ fn assert_is_complete(node: &TestNode) {
     assert!(!node.data_dir.join("verify").exists());
 }
 
-/// The second store ends at its verdict, and nobody else may have the blocks since then. Here they are on another
-/// volume, if there is one.
+/// The second store ends at its verdict, and nobody else may have the blocks since then.
 #[test]
-fn blocks_since_the_verdict_stay() {
+fn a_takeover_keeps_new_blocks_and_disks() {
     let place = Place::new(&params());
     let (full, loaded) = verified(&place, &[]);
     full.kill();
     let tip = *loaded.generate(3).last().unwrap();
     assert_eq!(loaded.stop(), Some(0));
-    let volume = TempDir::new_in("/dev/shm").or_else(|_| TempDir::new()).unwrap();
-    let blocks = place.data_dir("loaded").join("blocks");
-    for entry in std::fs::read_dir(&blocks).unwrap() {
-        let entry = entry.unwrap();
-        std::fs::copy(entry.path(), volume.path().join(entry.file_name())).unwrap();
-    }
-    std::fs::remove_dir_all(&blocks).unwrap();
-    std::os::unix::fs::symlink(volume.path(), &blocks).unwrap();
-    let loaded = place.start("loaded", &[]);
+
+    let parts = ["blocks", "index"].map(|name| place.data_dir("loaded").join(name));
+    let _disks = parts.each_ref().map(|part| move_to_own_disk(part));
+    // Each start is killed after it has moved a few more files.
+    let loaded = (0..50).find_map(|_| {
+        let mut node =
+            TestNode::spawn_with(&place, "loaded", &[], &[(FAILPOINTS, "flat.move=kill@5,index.delete=kill@3")]);
+        node.try_wait_until_it_answers().then_some(node)
+    });
+
+    let loaded = loaded.unwrap();
     wait_for_tip(&[&loaded], tip);
     assert_is_complete(&loaded);
+    assert!(parts.iter().all(|part| part.is_symlink()));
 }
 
 /// No peer may have the later blocks.
@@ -259,28 +248,52 @@ fn a_node_keeps_blocks_that_it_cannot_move() {
     wait_for_tip(&[&loaded], tip);
 }
 
-/// A snapshot's coins cannot be recovered from block files. The history verified so far is better than nothing.
 #[test]
-fn the_verified_store_replaces_a_damaged_one() {
+fn without_a_verdict_the_second_store_replaces_nothing() {
     let place = Place::new(&params());
-    damaged_before_the_verdict(&place);
-    assert_is_complete(&place.start("loaded", &[]));
-}
+    let (full, loaded) = verified(&place, &[]);
+    assert_eq!(loaded.stop(), Some(0));
+    let data_dir = place.data_dir("loaded");
+    std::fs::remove_file(data_dir.join("verify/verdict")).unwrap();
+    let mark = data_dir.join("rebuild-index");
+    std::fs::write(&mark, "a test").unwrap();
 
-/// Opening a damaged store empties it, including the snapshot's coins. `node snapshot write` does not do that; if
-/// anything else has, the verified history still replaces it.
-#[test]
-fn the_verified_store_replaces_an_empty_one() {
-    let place = Place::new(&params());
-    let data_dir = damaged_before_the_verdict(&place);
+    assert_stops_for(&place, "loaded", &mark);
     let output = place.offline_of("snapshot", "write", "loaded", &["/nonexistent/file"]);
     let text = stderr(&output);
     assert!(output.status.code() == Some(1) && text.contains("from a snapshot"), "{text}");
 
-    let opened = Store::open(&StoreConfig::new(&data_dir, params().genesis_hash())).unwrap();
-    assert!(opened.rebuild.is_some());
-    drop(opened);
-    assert_is_complete(&place.start("loaded", &[]));
+    std::fs::remove_file(mark).unwrap();
+    wait_for_tip(&[&place.start("loaded", &[])], full.tip());
+}
+
+#[test]
+fn a_damaged_new_block_costs_only_its_descendants() {
+    let place = Place::new(&params());
+    let file = stopped_full_node(&place);
+    write(&place, &file);
+    assert_eq!(load(&place, "loaded", &[&file, "--trust-the-file"]).0, Some(0));
+
+    // The flush waits before it reads the new blocks.
+    let flag = place.data_dir("stall");
+    let settings = [(FAILPOINTS, "undo.sync.before=stall"), ("STALL_WHILE", flag.to_str().unwrap())];
+    let loaded = TestNode::start_with(&place, "loaded", &[], &settings);
+    let full = place.start("full", &[]);
+    std::fs::write(&flag, "").unwrap();
+    let hash_at = |height| full.client.block_hash(Height::new(height)).unwrap();
+    for height in BLOCKS - DEPTH + 1..=BLOCKS {
+        loaded.call("submitblock", &[full.call("getblock", &[json!(hash_at(height)), json!(0)])]);
+    }
+
+    let blocks = loaded.data_dir.join("blocks/blocks-00000.dat");
+    spoil(&blocks, position(&blocks, &full, &hash_at(50)) + 100);
+    std::fs::remove_file(flag).unwrap();
+    let _ = loaded.try_call("getaddressutxos", &[json!({ "addresses": [somebody()] })]);
+
+    wait_for("it continues below the block", || (loaded.try_call("getblockcount", &[]).ok()? == 49).then_some(()));
+    loaded.call("addnode", &[json!(full.listen()), json!("add")]);
+    wait_for_tip(&[&loaded], full.tip());
+    assert_eq!(coins_of(&loaded), coins_of(&full));
 }
 
 #[test]

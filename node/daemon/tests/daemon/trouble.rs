@@ -17,7 +17,7 @@ const SMALL_FILES: [&str; 2] = ["--block-file-size", "4096"];
 fn assert_nothing_was_given_up(node: &TestNode) {
     let log = node.log();
     assert!(!log.contains(DAMAGED) && !log.contains("from the block files"), "{log}");
-    for name in ["rebuild-index", "set-aside", "trial-index"] {
+    for name in ["rebuild-index", "set-aside"] {
         assert!(!node.data_dir.join(name).exists(), "{name}: {log}");
     }
 }
@@ -78,16 +78,15 @@ fn a_panic_over_sound_files_stops_the_node() {
     }
 }
 
-/// The start commits the blocks that it finds. The third commit goes to the new index of the trial.
+/// The start commits the blocks that it finds.
 #[test]
-fn a_repeated_panic_is_damage_if_the_engine_works() {
+fn only_a_repeated_panic_leads_to_a_rebuild() {
     let place = Place::new(&params());
     let tip = killed_with_blocks_ahead(&place, &["--index-engine", "redb"], 1)[0];
     let panics = |count: usize| vec!["index.commit.inside=panic"; count].join(",");
 
-    let mut node = TestNode::spawn_with(&place, "node", &[], &[(FAILPOINTS, &panics(3))]);
-    assert_eq!(node.wait(), Some(1));
-    assert!(node.log().contains("redb does not work here"), "{}", node.log());
+    copy(&place.data_dir("node"), &place.data_dir("once"));
+    let node = TestNode::start_with(&place, "once", &[], &[(FAILPOINTS, &panics(1))]);
     assert_nothing_was_given_up(&node);
 
     let node = TestNode::start_with(&place, "node", &[], &[(FAILPOINTS, &panics(2))]);

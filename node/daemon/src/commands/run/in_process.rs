@@ -103,9 +103,7 @@ impl InProcess {
         stop.send_replace(true);
         match self.runtime.block_on(ended).map_err(CommandError::failure)?? {
             Ended::Stopped => Ok(()),
-            Ended::Damaged { reason } | Ended::Unexplained { reason } | Ended::ReorgTooDeep { reason } => {
-                Err(CommandError::failure(reason))
-            }
+            Ended::Failed(failure) => Err(CommandError::failure(failure)),
         }
     }
 

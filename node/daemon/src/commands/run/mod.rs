@@ -13,10 +13,9 @@ use std::time::Duration;
 
 use tally_node_core::chain::ChainError;
 use tally_node_core::chain::signatures::Verification;
-use tally_node_core::chain::store::StoreError;
 use tally_node_core::node::discovery::buckets::Secret;
 use tally_node_core::node::discovery::outbound::FindingConfig;
-use tally_node_core::node::{HaltCause, Node, NodeConfig};
+use tally_node_core::node::{Node, NodeConfig};
 use tally_primitives::sync::lock;
 use tally_process::threads;
 use tally_quic::QuicConfig;
@@ -31,7 +30,6 @@ use tokio::time::{sleep, timeout};
 
 use super::config::Config;
 use super::config::settings::RunArgs;
-use super::store::REFUSED;
 use super::{Bar, start_logging};
 use crate::driver::background::{self, Keeper, restore};
 use crate::driver::onion::{self, OnionConfig};
@@ -114,16 +112,11 @@ async fn run_node(process: Arc<Process>, store: Store, sockets: Arc<Sockets>) ->
             second_store::fail_if_snapshot_was_wrong(process.config.location.data_dir())?;
             Ok(Ended::Stopped)
         }
-        Err(DriverError::Halted { state: Some(node), reason, cause }) => {
+        Err(DriverError::Halted { failure, state }) => {
             let miner_limit = miner.map(|miner| miner.read().limit);
-            *lock(&process.survivors) = Survivors { node, miner_limit, has_halted: true };
-            Ok(match cause {
-                HaltCause::Damaged => Ended::Damaged { reason },
-                HaltCause::Refused => Ended::Unexplained { reason },
-                HaltCause::ReorgTooDeep => Ended::ReorgTooDeep { reason },
-            })
+            *lock(&process.survivors) = Survivors { node: state, miner_limit, has_halted: true };
+            Ok(Ended::Failed(failure))
         }
-        Err(error @ DriverError::Halted { .. }) => Err(CommandError::failure(error).with_hint(REFUSED)),
         Err(error) => Err(CommandError::failure(error)),
     }
 }
@@ -167,29 +160,11 @@ async fn make_node(
                 let _ = fs::write(&rules_file, rules);
                 Ok(Ok((node, replaceable)))
             }
-            Err(error) => end_of_failed_start(&store, &error).map(Err),
+            Err(error @ ChainError::WrongGenesis { .. }) => Err(CommandError::failure(error)),
+            Err(error) => Ok(Err(Ended::Failed(store.explain(error)))),
         }
     })
     .await?
-}
-
-/// Marks the store if it is damaged. Fails if a repair cannot help.
-fn end_of_failed_start(store: &Store, error: &ChainError) -> Result<Ended> {
-    let reason = error.to_string();
-    if let Some(reason) = store.doubt(&reason) {
-        return Ok(Ended::Unexplained { reason });
-    }
-
-    match error {
-        ChainError::Store(StoreError::Damaged { .. })
-        | ChainError::Inconsistent { .. }
-        | ChainError::ReorgTooDeep { .. } => {
-            store.mark_damaged(&reason).map_err(|error| CommandError::failure(format!("{reason}; {error}")))?;
-            Ok(Ended::Damaged { reason })
-        }
-        ChainError::Store(StoreError::Io { .. }) => Err(CommandError::failure(reason).with_hint(REFUSED)),
-        _ => Err(CommandError::failure(reason)),
-    }
 }
 
 fn log_start(process: &Process, node: &Node) {

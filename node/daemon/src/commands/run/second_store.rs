@@ -3,11 +3,10 @@
 //!
 //! This is done by a second node in the same process, without RPC, miner or inbound peers, in the directory `verify` of
 //! the data directory. It asks the peers of the first node. It writes down its verdict, and at the next start the second
-//! store replaces the first ([`take_over`]). If the snapshot was right, this adds what was missing: old blocks, and the
+//! store replaces the first ([`take_over_if_due`]). If the snapshot was right, this adds what was missing: old blocks, and the
 //! history of addresses. If it was wrong, none of its coins may stay, so the node stops at once.
 //!
-//! The second store also replaces a first one that is damaged. That cannot be repaired, because its block files do not
-//! have the blocks that made the snapshot's coins.
+//! The second store also replaces the first after a reorganisation below the snapshot.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -20,7 +19,8 @@ use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::peers::peer::PeerInfo;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_primitives::pow::Work;
-use tally_process::files::{Readers, list_directory, replace};
+use tally_primitives::units::Height;
+use tally_process::files::{Readers, replace};
 use tally_process::threads;
 use tally_wire::peer_address::Target;
 use tokio::runtime::Handle;
@@ -30,20 +30,32 @@ use tokio::time::sleep;
 
 use crate::commands::Bar;
 use crate::commands::config::{Config, Location};
-use crate::commands::store::{has_second, open_store, refuse_to_change_engine};
-use crate::driver::{Driver, NodeHandle, Stopped};
+use crate::commands::store::{BRING_BACK, connect_blocks, occasion_after, open_store};
+use crate::driver::{Driver, DriverError, NodeHandle, Stopped};
 use crate::machine::task::{blocking, boxed, until_set};
 use crate::machine::{CommandError, Result, clock};
 use crate::network::connection::open_key;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
 use crate::store::directory::{
-    BLOCKS_DIRECTORY as BLOCKS, LockError, SECOND_DIRECTORY as DIRECTORY, lock_directory, refuse_foreign_files,
+    BLOCKS_DIRECTORY as BLOCKS, SECOND_DIRECTORY as DIRECTORY, lock_directory, read_if_there, remove_if_there,
 };
-use crate::store::flat::{FILE_SIZE_LIMIT, FlatFiles, Kind, Position};
-use crate::store::open::evidence::unexplained;
+use crate::store::error::LockError;
+use crate::store::failure::Failure;
+use crate::store::problem::{Gap, Problem};
 use crate::store::records::SnapshotBase;
 use crate::store::snapshot::{SnapshotError, coins_at};
-use crate::store::{OpenError, REBUILD_FILE, Store, StoreConfig};
+use crate::store::takeover::{VERDICT_FILE, require_readable, second_store};
+use crate::store::{Decision, LockedDirectory, Occasion, OpenError, SecondStore, Store, StoreConfig};
+
+/// Why there is no verdict.
+#[derive(Debug, thiserror::Error)]
+enum VerifyError {
+    /// The second store has failed while it was open.
+    #[error(transparent)]
+    Store(#[from] Failure),
+    #[error(transparent)]
+    Other(#[from] CommandError),
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
@@ -92,20 +104,22 @@ async fn verify_and_report(
         }
         Ok(None) => {}
         Err(error) => {
-            tracing::error!(%error, "cannot verify the snapshot");
-            if unexplained(&error.message).is_some() {
-                let location = second(&config.location);
-                // Without a mark, the next start tries the same store again.
-                let _ = blocking(move || mark_if_damaged(&location)).await;
+            let second = second_store(&config.location.store);
+            let path = second.directory.display();
+            tracing::error!(%error, "cannot verify the snapshot; if a restart does not help, delete {path} to begin again");
+            if let VerifyError::Store(failure) = error {
+                // If this fails, the next start tries the same store again.
+                let _ = blocking(move || repair(&second, &failure)).await;
             }
         }
     }
 }
 
-/// Lets the next start repair the second store, if it is damaged.
-fn mark_if_damaged(second: &Location) -> Result<()> {
-    wait_until_released(second.data_dir())?;
-    Store::mark_if_damaged(&second.store)?;
+/// Replaces a damaged index of the second store. The next start connects its blocks.
+fn repair(second: &StoreConfig, failure: &Failure) -> Result<()> {
+    wait_until_released(&second.directory)?;
+    let occasion = occasion_after(second, failure)?;
+    LockedDirectory::lock(second)?.open(&occasion, &|_, _, _| ())?;
     Ok(())
 }
 
@@ -120,7 +134,7 @@ async fn verify(
     base: SnapshotBase,
     main: &NodeHandle,
     mut stop: watch::Receiver<bool>,
-) -> Result<Option<Verdict>> {
+) -> Result<Option<Verdict>, VerifyError> {
     let work = main.call(move |core, _| core.node.chain().index().entry(&base.block).map(|entry| entry.work));
     let Ok(Some(work)) = work.await else {
         return Ok(None);
@@ -130,16 +144,10 @@ async fn verify(
     let stopping = stop.clone();
     let opening = blocking(move || open_store(&location, &Bar::new(true), &|| !*stopping.borrow()));
     let store = opening.await.map_err(CommandError::failure)??;
-    let node_config = NodeConfig {
-        relay: RelayPolicy { max_bytes: MEMPOOL_BYTES, ..RelayPolicy::default() },
-        max_inbound: 0,
-        minimum_chain_work: config.node.minimum_chain_work.max(work),
-        verification: config.node.verification,
-        finding: FindingConfig { behind_proxy: config.proxy.is_some(), ..FindingConfig::default() },
-        ..NodeConfig::default()
-    };
+
     let now = clock::now();
-    let node = Node::new(node_config, Arc::clone(&params), Box::new(store.clone()), now.as_millis(), now);
+    let node =
+        Node::new(second_node_config(config, work), Arc::clone(&params), Box::new(store.clone()), now.as_millis(), now);
     let network = TransportConfig {
         magic: params.magic,
         default_port: params.peer_port,
@@ -149,11 +157,12 @@ async fn verify(
         pins: Pins::default(),
         proxy: config.proxy.clone(),
     };
-    let node = node.map_err(CommandError::failure)?;
+    let node = node.map_err(|error| store.explain(error))?;
     let start = || Driver::start(node, store.clone(), network, Some(data_dir), Handle::current());
     let (driver, handle, _transport) = tracing::info_span!("verifying_the_snapshot")
         .in_scope(start)
         .map_err(|error| CommandError::failure(format!("cannot start a thread: {}", threads::explain(error))))?;
+
     let mut called = BTreeSet::new();
     let verdict = loop {
         // It ends when one of the two nodes stops. The next start continues with what is stored.
@@ -168,17 +177,32 @@ async fn verify(
             () = until_set(&mut stop) => break None,
         }
     };
+
     handle.stop().await;
-    let ended = blocking(move || driver.join()).await.map_err(CommandError::failure)?;
-    ended.map_err(CommandError::failure)?;
+    match blocking(move || driver.join()).await.map_err(CommandError::failure)? {
+        Err(DriverError::Halted { failure, .. }) => return Err(failure.into()),
+        ended => ended.map_err(CommandError::failure)?,
+    }
     drop(store);
     if let Some(verdict) = verdict {
         let SnapshotBase { height, block, .. } = base;
         let verdict = if verdict == Verdict::Right { "right" } else { WRONG };
         let text = format!("the snapshot of block {height} {block} was {verdict}");
-        write_verdict(&config.location, &text).map_err(CommandError::failure)?;
+        write_verdict(&config.location.store, &text)?;
     }
     Ok(verdict)
+}
+
+/// `work` is the work of the chain up to the snapshot's block.
+fn second_node_config(config: &Config, work: Work) -> NodeConfig {
+    NodeConfig {
+        relay: RelayPolicy { max_bytes: MEMPOOL_BYTES, ..RelayPolicy::default() },
+        max_inbound: 0,
+        minimum_chain_work: config.node.minimum_chain_work.max(work),
+        verification: config.node.verification,
+        finding: FindingConfig { behind_proxy: config.proxy.is_some(), ..FindingConfig::default() },
+        ..NodeConfig::default()
+    }
 }
 
 async fn call_peers(main: &NodeHandle, own: &NodeHandle, called: &mut BTreeSet<Target>) -> Result<(), Stopped> {
@@ -224,12 +248,11 @@ fn is_on_chain(chain: &Chain, base: &SnapshotBase, work: Work) -> Option<bool> {
     (is_here || is_best).then_some(is_here)
 }
 
-/// Why the second store replaces the first. Once this file exists, every start continues the replacement.
-const VERDICT_FILE: &str = "verdict";
-
 /// Writes down why the second store replaces the first at the next start.
-pub fn write_verdict(location: &Location, verdict: &str) -> std::io::Result<()> {
-    replace(&second(location).data_dir().join(VERDICT_FILE), format!("{verdict}\n").as_bytes(), Readers::Owner)
+fn write_verdict(first: &StoreConfig, verdict: &str) -> Result<()> {
+    let path = first.directory.join(DIRECTORY).join(VERDICT_FILE);
+    replace(&path, format!("{verdict}\n").as_bytes(), Readers::Owner)
+        .map_err(|source| OpenError::Io { action: "write", path, source }.into())
 }
 
 pub fn fail_if_snapshot_was_wrong(data_dir: &Path) -> Result<()> {
@@ -241,11 +264,8 @@ pub fn fail_if_snapshot_was_wrong(data_dir: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The second store of a node. It is not pruned before it replaces the first.
-pub fn second(location: &Location) -> Location {
-    let store =
-        StoreConfig { directory: location.data_dir().join(DIRECTORY), prune_target: None, ..location.store.clone() };
-    Location { params: Arc::clone(&location.params), store }
+fn second(location: &Location) -> Location {
+    Location { params: Arc::clone(&location.params), store: second_store(&location.store) }
 }
 
 /// Removes what is left of an interrupted replacement. There is no second store in it any more.
@@ -257,82 +277,79 @@ pub fn clean_up(data_dir: &Path) {
     }
 }
 
-/// Before a node starts: replaces the first store by the second, if there is a verdict, or if the first one cannot be
-/// used.
-pub fn take_over_if_due(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<()> {
-    let data_dir = location.data_dir();
-    refuse_foreign_files(data_dir)?;
-    let is_decided = data_dir.join(DIRECTORY).join(VERDICT_FILE).exists();
-    let is_first_usable = || -> Result<bool> {
-        let config = &location.store;
-        refuse_to_change_engine(config)?;
-        let problem = Store::inspect(config)?;
-        // A first store without the snapshot was started again from nothing, and knows less than the second.
-        Ok(problem.is_none() && Store::is_from_snapshot(config)?)
-    };
-    if is_decided {
-        // The replacement deletes the first index, which may belong to a newer program.
-        Store::require_readable(&location.store)?;
+/// After a reorganisation below the kept blocks, the node continues with the second store, or else with an empty one.
+pub fn give_up_first(first: &StoreConfig) -> Result<()> {
+    let second = first.directory.join(DIRECTORY);
+    if second.join(VERDICT_FILE).exists() {
+        return Ok(());
     }
-    if is_decided || (has_second(data_dir) && !is_first_usable()?) {
-        return take_over(location, bar, go_on);
+
+    let kept = Store::start_from_scratch(first, SecondStore::Stays)?;
+    tracing::warn!(path = %kept.display(), "the old store is set aside; delete it when the node has its chain again");
+    if second.join(BLOCKS).exists() {
+        write_verdict(first, "the store that began with a snapshot cannot continue")?;
     }
     Ok(())
 }
 
-/// Replaces the first store, which must not be open, by the second. A kill at any step is harmless: the next start
-/// continues.
-pub fn take_over(location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<()> {
-    let data_dir = location.data_dir();
+/// Before a node starts: replaces the first store by the second, if there is a verdict. Returns whether it has.
+pub fn take_over_if_due(
+    first: &LockedDirectory<'_>,
+    location: &Location,
+    bar: &Bar,
+    go_on: &dyn Fn() -> bool,
+) -> Result<bool> {
     let second = second(location);
     let verdict_file = second.data_dir().join(VERDICT_FILE);
-    if !verdict_file.exists() {
-        wait_until_released(second.data_dir())?;
-        // Opening it repairs it, if needed.
-        drop(open_store(&second, bar, go_on)?);
-        Store::keep_irreplaceable_index(&location.store)?;
-        write_verdict(location, "the store that began with a snapshot cannot continue")
-            .map_err(CommandError::failure)?;
+    let Some(verdict) = read_if_there(&verdict_file)? else { return Ok(false) };
+    let verdict = verdict.trim();
+    require_disks(first)?;
+    require_readable(&location.store)?;
+
+    // The chain that refutes a snapshot may be shorter.
+    let is_wrong = verdict.ends_with(WRONG);
+    let base = first.meta()?.and_then(|meta| meta.snapshot);
+    let needed = base.filter(|_| !is_wrong).map_or(Height::GENESIS, |base| base.height);
+
+    if height_of_second(&second, bar, go_on)?.is_some_and(|height| height >= needed) {
+        first.take_over()?;
+        tracing::info!(reason = verdict, "the node now uses the store that it verified in the background");
+        return Ok(true);
     }
-    let verdict = std::fs::read_to_string(&verdict_file).map_err(CommandError::failure)?;
-    let _lock = lock_directory(data_dir).map_err(OpenError::from)?;
-    // The first store may have newer blocks, and perhaps no peer has them yet. Their undo data are rebuilt: the old
-    // ones may come from wrong coins.
-    let (blocks, old_blocks) = (second.data_dir().join(BLOCKS), data_dir.join(BLOCKS));
-    if blocks.exists() && old_blocks.exists() {
-        let blocks = FlatFiles::open(&blocks, Kind::Block, Position::default(), FILE_SIZE_LIMIT);
-        blocks.adopt(&old_blocks).map_err(OpenError::from)?;
+
+    let path = second.data_dir().display();
+    if is_wrong && base.is_some() {
+        return Err(CommandError::failure(format!("{verdict}, and {path} has lost files")).with_hint(BRING_BACK));
     }
-    let moved = move_parts(second.data_dir(), data_dir).and_then(|()| std::fs::remove_dir_all(second.data_dir()));
-    moved.map_err(|error| {
-        CommandError::failure(format!(
-            "cannot replace {1} by {0}: {error}",
-            second.data_dir().display(),
-            data_dir.display()
-        ))
-    })?;
-    tracing::info!(reason = verdict.trim(), "the node now uses the store that it verified in the background");
-    Ok(())
+    // The verdict stays if the node has to stop.
+    first.inspect(&Occasion::Start)?;
+    tracing::warn!("{path} has lost files, so the node keeps its first store");
+    remove_if_there(&verdict_file)?;
+    Ok(false)
 }
 
-/// Moves the blocks and the index, whose name may have a suffix. The mark of a damaged index goes: it was about the old
-/// one.
-fn move_parts(from: &Path, to: &Path) -> std::io::Result<()> {
-    let mark = to.join(REBUILD_FILE);
-    if mark.exists() {
-        std::fs::remove_file(mark)?;
+/// Fails if a disk of the first store may be absent, or its newest blocks are. A damaged index does not matter.
+fn require_disks(first: &LockedDirectory<'_>) -> Result<(), OpenError> {
+    let Err(error) = first.inspect(&Occasion::Start) else { return Ok(()) };
+    match &error {
+        OpenError::Irreplaceable { problem: Problem::EmptyIndex(_) | Problem::ShortFile(_), .. } => Err(error),
+        OpenError::Irreplaceable { gap, .. } if !matches!(**gap, Gap::NoBlocks(_)) => Ok(()),
+        _ => Err(error),
     }
-    for entry in list_directory(from)? {
-        let name = entry.file_name();
-        if name.to_str().is_some_and(|name| name == BLOCKS || name.starts_with("index")) {
-            let place = to.join(&name);
-            if place.exists() {
-                std::fs::remove_dir_all(&place)?;
-            }
-            std::fs::rename(from.join(&name), place)?;
-        }
+}
+
+/// Repairs the second store, and returns its height. `None` if it has lost blocks.
+fn height_of_second(second: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<Option<Height>> {
+    wait_until_released(second.data_dir())?;
+    let locked = LockedDirectory::lock(&second.store)?;
+    match locked.inspect(&Occasion::Start) {
+        Ok(Decision::Open | Decision::Rebuild(_)) => {}
+        Err(error) if !error.needs_file_back() => return Err(error.into()),
+        _ => return Ok(None),
     }
-    Ok(())
+
+    let opened = locked.open(&Occasion::Start, &|step, done, total| bar.set(step, done, total))?;
+    Ok(Some(connect_blocks(&opened.store, second, bar, go_on)?.tip.height))
 }
 
 /// How long the last threads of the second node may take to release its store.

@@ -1,11 +1,8 @@
-//! The process around a node. When the node finds its store damaged, everything above the store stops, the index is
-//! rebuilt from the block files, and the node starts again, on the same ports and with the same cookie. Nobody has to
-//! restart it. The same happens if a reorganisation goes below a snapshot or the prune height.
+//! The process around a node. When its store fails, everything above the store stops. If the store can be repaired
+//! without a loss, the node then starts again, on the same ports and with the same cookie. Nobody has to restart it. The
+//! same happens if a reorganisation goes below a snapshot or the prune height.
 //!
-//! After an unexplained failure, the closed store is examined first. If it is sound, the node stops.
-//!
-//! The index is marked as damaged before anything is changed, so after a kill the next start does the repair. A node
-//! whose store is damaged again and again stops: then the cause is the disk or the memory.
+//! A node whose store is damaged again and again stops: then the cause is the disk or the memory.
 //!
 //! A stop takes about two seconds, whatever the store is doing. A kill at any moment is harmless, so a process that has
 //! saved everything does not wait for its index.
@@ -36,16 +33,17 @@ use tokio::time::sleep;
 use super::{certificate, local_testnet, run_node, second_store};
 use crate::commands::Bar;
 use crate::commands::config::Config;
-use crate::commands::store::{open_store_to_run, require_damage};
+use crate::commands::store::{occasion_after, open_store_to_run, refused};
 use crate::driver::VolatileState;
 use crate::machine::task::{ThreadEnded, blocking, boxed, start_checking_threads, start_runtime};
-use crate::machine::{self, CommandError, PrivateFile, Result};
+use crate::machine::{self, CommandError, KEY_FILE, PrivateFile, Result};
 use crate::network::connection::open_key;
 use crate::network::quic::UseQuic;
 use crate::network::{Pins, bind};
 use crate::rpc::{Guard, refuse_during_repair};
-use crate::store::directory::{check_password_file, protect, refuse_foreign_files};
-use crate::store::{Store, StoreWatch};
+use crate::store::directory::{act_as_owner, check_password_file, genesis_in, protect, refuse_foreign_files};
+use crate::store::failure::{Cause, Failure};
+use crate::store::{LockedDirectory, Occasion, Store, StoreWatch};
 
 /// What stays the same from run to run.
 pub(super) struct Process {
@@ -75,16 +73,7 @@ pub(super) struct Survivors {
 
 pub(super) enum Ended {
     Stopped,
-    Damaged {
-        reason: String,
-    },
-    /// The store has failed, and it is not known whether it is damaged.
-    Unexplained {
-        reason: String,
-    },
-    ReorgTooDeep {
-        reason: String,
-    },
+    Failed(Failure),
 }
 
 /// Who may use RPC. `secret` is what the owner's clients send: `user:password`.
@@ -132,6 +121,14 @@ pub(super) fn supervise(mut config: Config, bar: Bar) -> Result<()> {
     machine::leave_deleted_directory(config.location.data_dir());
     machine::raise_file_limit(config.node.max_inbound);
     config.node.max_inbound = machine::share_descriptors(config.node.max_inbound);
+
+    // Before the threads start. In a new directory root stays root, as in a container with a volume.
+    let data_dir = config.location.data_dir();
+    let owner = genesis_in(data_dir).and_then(|_| act_as_owner(data_dir));
+    if owner.is_some() {
+        tracing::info!("running as the owner of the data directory, not as root");
+    }
+
     start_checking_threads();
     let runtime = start_runtime(&mut Builder::new_current_thread()).map_err(cannot_start)?;
     let outcome = runtime.block_on(run_until_stopped(config, bar));
@@ -145,7 +142,7 @@ async fn run_until_stopped(config: Config, bar: Bar) -> Result<()> {
     let (stop, stop_seen) = watch::channel(false);
     watch_signals(stop.clone())?;
     survive_file_limit();
-    let mut store = until_stopped(open(&config, &bar, &stop_seen), &stop_seen).await?;
+    let mut store = until_stopped(open(&config, Occasion::Start, &bar, &stop_seen), &stop_seen).await?;
     let directory = local_testnet::watch_directory(&config, &bar);
     let sockets = Arc::new(Sockets::bind(&config)?);
     let key = open_key(config.location.data_dir())?;
@@ -181,16 +178,14 @@ async fn run_until_stopped(config: Config, bar: Bar) -> Result<()> {
             directory.exit_if_gone();
         }
 
-        let ended = ended?;
-        match &ended {
-            Ended::Stopped => return Ok(()),
-            Ended::ReorgTooDeep { reason } => {
-                tracing::warn!(reason, "the reorganisation is too deep for this store; syncing the older blocks first");
-            }
-            Ended::Damaged { reason } | Ended::Unexplained { reason } => {
+        let Ended::Failed(failure) = ended? else { return Ok(()) };
+        match failure.cause {
+            Cause::Refused => return Err(refused(format!("the node cannot continue: {failure}"))),
+            Cause::ReorgTooDeep => {}
+            Cause::Damaged | Cause::DamagedNewBlock | Cause::Unexplained => {
                 repairs = if begun.elapsed() < SOUND_AFTER { repairs + 1 } else { 1 };
                 if repairs > MAX_REPAIRS {
-                    return Err(damaged_too_often(repairs, reason));
+                    return Err(damaged_too_often(repairs, &failure.reason));
                 }
             }
         }
@@ -198,7 +193,7 @@ async fn run_until_stopped(config: Config, bar: Bar) -> Result<()> {
         // During the repair RPC answers "warming up", so clients retry.
         let encryption = process.encryption(process.guard.knows_certificates());
         let refusing = refuse_during_repair(open_socket(&sockets.rpc)?.0, Arc::clone(&process.guard), encryption);
-        let repairing = repair(Arc::clone(&process), watch, ended, stop_seen.clone());
+        let repairing = repair(Arc::clone(&process), watch, failure, stop_seen.clone());
         store = tokio::select! {
             repaired = until_stopped(repairing, &stop_seen) => repaired?,
             () = refusing => return Err(CommandError::failure("RPC has ended")),
@@ -223,13 +218,21 @@ fn watch_signals(stop: watch::Sender<bool>) -> Result<()> {
 
 /// Opens the store, and repairs it if needed. If there is a second store that verifies the history behind a snapshot, that
 /// one may replace it.
-async fn open(config: &Config, bar: &Bar, stop: &watch::Receiver<bool>) -> Result<Store> {
+async fn open(config: &Config, occasion: Occasion, bar: &Bar, stop: &watch::Receiver<bool>) -> Result<Store> {
     let (config, bar, stop) = (config.clone(), bar.clone(), stop.clone());
     blocking(move || {
         let go_on = || !*stop.borrow();
         close_data_dir(&config)?;
-        second_store::take_over_if_due(&config.location, &bar, &go_on)?;
-        open_store_to_run(&config.location, &bar, &go_on)
+
+        let locked = LockedDirectory::lock(&config.location.store)?;
+        // A bad key stops the node before a long repair, not after it.
+        if config.location.data_dir().join(KEY_FILE).exists() {
+            open_key(config.location.data_dir())?;
+        }
+
+        let is_replaced = second_store::take_over_if_due(&locked, &config.location, &bar, &go_on)?;
+        let occasion = if is_replaced { Occasion::Start } else { occasion };
+        open_store_to_run(&locked, &occasion, &config.location, &bar, &go_on)
     })
     .await?
 }
@@ -293,28 +296,30 @@ const READERS_LIMIT: Duration = Duration::from_secs(60);
 
 const READERS_PAUSE: Duration = Duration::from_millis(5);
 
-/// Waits until nothing reads the old store any more, and opens it again. That repairs it, because it is marked by then.
-async fn repair(process: Arc<Process>, old: StoreWatch, ended: Ended, stop: watch::Receiver<bool>) -> Result<Store> {
-    let log_damage = |reason: &str| {
-        tracing::warn!(reason, "the store is damaged; rebuilding the index from the block files");
+/// Waits until nothing reads the old store any more, and opens it again.
+async fn repair(
+    process: Arc<Process>,
+    old: StoreWatch,
+    failure: Failure,
+    stop: watch::Receiver<bool>,
+) -> Result<Store> {
+    let news = match failure.cause {
+        Cause::ReorgTooDeep => "the reorganisation is too deep for this store; syncing the older blocks first",
+        Cause::DamagedNewBlock => "a new block is damaged; the node continues below it",
+        Cause::Damaged => "the store is damaged; rebuilding the index if the block files are complete",
+        Cause::Unexplained | Cause::Refused => "the store has failed; reading its whole index to look for damage",
     };
+    tracing::warn!(reason = failure.reason, "{news}");
+    wait_until_closed(old).await?;
 
-    match ended {
-        Ended::Unexplained { reason } => {
-            tracing::warn!(reason, "the store has failed; reading its whole index to look for damage");
-            wait_until_closed(old).await?;
-
-            let config = process.config.location.store.clone();
-            let damage = blocking(move || require_damage(&reason, Store::mark_if_damaged(&config))).await??;
-            log_damage(&damage);
+    let config = process.config.location.store.clone();
+    let occasion = blocking(move || {
+        if failure.cause == Cause::ReorgTooDeep {
+            second_store::give_up_first(&config)?;
         }
-        Ended::Damaged { reason } => {
-            log_damage(&reason);
-            wait_until_closed(old).await?;
-        }
-        Ended::Stopped | Ended::ReorgTooDeep { .. } => wait_until_closed(old).await?,
-    }
-    open(&process.config, &process.bar, &stop).await
+        occasion_after(&config, &failure)
+    });
+    open(&process.config, occasion.await??, &process.bar, &stop).await
 }
 
 async fn wait_until_closed(old: StoreWatch) -> Result<()> {
@@ -322,7 +327,7 @@ async fn wait_until_closed(old: StoreWatch) -> Result<()> {
     while !old.is_closed() {
         if begun.elapsed() > READERS_LIMIT {
             return Err(CommandError::failure("the store has failed and is still in use, so it cannot be repaired")
-                .with_hint("start the node again: it then rebuilds a damaged index from the block files"));
+                .with_hint("nothing is lost: start the node again"));
         }
         sleep(READERS_PAUSE).await;
     }

@@ -11,12 +11,11 @@ use tally_node_core::testing;
 use tally_primitives::params::Params;
 use tempfile::TempDir;
 
-use super::{
-    LockError, NAMES, Shadow, belongs_to_node, holder, left_open, lock_directory, protect, refuse_foreign_files,
-};
-use crate::store::Store;
-use crate::store::open::{OpenError, StoreConfig};
-use crate::store::tests::{DiskChain, busy_chain, config};
+use super::{LockError, NAMES, belongs_to_node, left_open, lock_directory, protect, refuse_foreign_files};
+use crate::store::error::holder;
+use crate::store::shadow::Shadow;
+use crate::store::tests::{DiskChain, busy_chain, config, inspect};
+use crate::store::{Decision, OpenError, Store, StoreConfig};
 
 #[test]
 fn files_of_somebody_else_survive_a_wrong_directory() {
@@ -190,7 +189,7 @@ fn a_copy_is_checked_and_the_original_stays() {
 
     let shadow = Shadow::of(directory.path()).unwrap();
     let copy = shadow.config(&config(directory.path()));
-    assert_eq!(Store::inspect(&copy).unwrap(), None);
+    assert_eq!(inspect(&copy).unwrap(), Decision::Open);
     let store = Store::open(&copy).unwrap().store;
     store.catch_up(&testing::params(), |_, _| ControlFlow::Continue(())).unwrap();
     assert_eq!(store.tip().unwrap(), Some(block.hash()));

@@ -2,7 +2,7 @@
 //! an engine's `cause_of` is a refusal.
 //!
 //! Some failures prove nothing. A flipped bit can make an engine panic, and so can a bug or the state of the machine.
-//! Their text has the words [`UNEXPLAINED`], and `store::open::evidence` decides about them by experiment.
+//! They count as damage only if they happen again after the index is opened again.
 
 use std::any::Any;
 use std::error::Error;
@@ -11,25 +11,25 @@ use std::io::{self, ErrorKind};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
-use fjall::LsmError;
+use lsm_tree::Error as LsmError;
 use tally_node_core::chain::store::StoreError;
 
 use super::{Result, Table};
 use crate::machine::{is_refusal, is_refusal_text, system_error};
-
-/// The sign of a failure that may or may not come from damage. It is in the text, because nothing else of an error
-/// passes through the core.
-pub const UNEXPLAINED: &str = "for an unknown reason";
 
 #[derive(Debug, thiserror::Error)]
 pub enum IndexError {
     /// The engine's files are wrong.
     #[error("the index engine failed: {reason}")]
     Engine { reason: String },
-    #[error("the index engine failed {UNEXPLAINED}: {reason}")]
+    #[error("{} is missing", .0.display())]
+    MissingFile(PathBuf),
+    #[error("{} is damaged", .0.display())]
+    DamagedFile(PathBuf),
+    #[error("the index engine failed for an unknown reason: {reason}")]
     Unexplained { reason: String },
     /// The engine is closed, or refuses all calls after an earlier failure.
-    #[error("the index engine has stopped {UNEXPLAINED}: {reason}")]
+    #[error("the index engine has stopped for an unknown reason: {reason}")]
     Stopped { reason: String },
     #[error("{action} {}: {source}", path.display())]
     Io { action: &'static str, path: PathBuf, source: io::Error },
@@ -37,11 +37,27 @@ pub enum IndexError {
     ValueTooLong { table: Table, size: usize, max: usize },
 }
 
+impl IndexError {
+    /// Adds the file that was being read. An engine's own errors do not name it.
+    pub(super) fn in_file(self, path: &Path) -> Self {
+        let with_path = |reason: &dyn Display| format!("reading {}: {reason}", path.display());
+        match self {
+            Self::Engine { reason } => Self::Engine { reason: with_path(&reason) },
+            Self::Unexplained { reason } => Self::Unexplained { reason: with_path(&reason) },
+            Self::MissingFile(_) | Self::DamagedFile(_) => Self::Engine { reason: with_path(&self) },
+            other => other,
+        }
+    }
+}
+
 impl From<IndexError> for StoreError {
     fn from(error: IndexError) -> Self {
         match error {
             // Readers report only damage to the driver, and it must hear of an unexplained failure too.
-            IndexError::Engine { .. } | IndexError::Unexplained { .. } => Self::Damaged { what: error.to_string() },
+            IndexError::Engine { .. }
+            | IndexError::MissingFile(_)
+            | IndexError::DamagedFile(_)
+            | IndexError::Unexplained { .. } => Self::Damaged { what: error.to_string() },
             IndexError::Io { action, path, source } => {
                 Self::Io { action: format!("finish {action} {}", path.display()), reason: source.to_string() }
             }
@@ -151,6 +167,7 @@ pub(super) fn io_error(action: &'static str, path: &Path, source: io::Error) -> 
 /// The error of an unreadable file.
 pub(super) fn read_error(path: &Path, source: io::Error) -> IndexError {
     match Cause::of_io(&source) {
+        _ if source.kind() == ErrorKind::NotFound => IndexError::MissingFile(path.to_owned()),
         Cause::Refusal => io_error("reading", path, source),
         cause => error_of(cause, format!("{} cannot be read: {source}", path.display())),
     }

@@ -1,9 +1,11 @@
 //! The journal of fjall's small commits.
 
 use std::cmp;
-use std::fs::{File, OpenOptions};
-use std::io::{self, Read, Seek, SeekFrom, Write};
-use std::path::Path;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+
+use tally_process::files::sync_name;
 
 use super::{IndexBatch, Table, Writes};
 
@@ -25,7 +27,11 @@ const REMOVED: u32 = u32::MAX;
 /// Frames of an earlier epoch are already in the tables, and are skipped, so it does not matter when the file is
 /// cleared. The first incomplete frame ends the file: a crash left it, and no commit after it was finished.
 pub(super) struct Journal {
-    file: File,
+    path: PathBuf,
+    /// The length of the complete frames when the file was read.
+    whole: u64,
+    /// `None` until the first write.
+    file: Option<File>,
 }
 
 /// What the tables do not have yet.
@@ -36,17 +42,19 @@ pub(super) struct Replayed {
 }
 
 impl Journal {
-    /// Opens the file, or makes an empty one. Reads the frames of `epoch`, and removes a torn one at the end.
+    /// Reads the frames of `epoch`. Only the first write makes the file, or removes a torn frame at its end.
     pub fn open(path: &Path, epoch: u64) -> io::Result<(Self, Replayed)> {
-        let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
-        let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes)?;
+        let bytes = match fs::read(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+            bytes => bytes?,
+        };
+
         let mut replayed = Replayed { writes: IndexBatch::default(), ahead: None };
         let mut rest = bytes.as_slice();
         let mut whole = 0;
         while let Some((content, behind)) = split_frame(rest) {
             // The checksum is right, so this is neither torn nor damaged.
-            let unknown = || io::Error::new(io::ErrorKind::Unsupported, "a newer program has written it");
+            let unknown = || io::Error::new(ErrorKind::Unsupported, "a newer program has written it");
             let (of, writes) = decode_frame(content).ok_or_else(unknown)?;
             match of.cmp(&epoch) {
                 cmp::Ordering::Less => {}
@@ -56,23 +64,36 @@ impl Journal {
             whole = bytes.len() - behind.len();
             rest = behind;
         }
-        if whole < bytes.len() {
-            file.set_len(whole as u64)?;
-            file.seek(SeekFrom::Start(whole as u64))?;
-        }
-        Ok((Self { file }, replayed))
+        Ok((Self { path: path.to_owned(), whole: whole as u64, file: None }, replayed))
     }
 
     /// Appends a commit, and syncs it.
     pub fn append(&mut self, epoch: u64, writes: &dyn Writes) -> io::Result<()> {
-        self.file.write_all(&frame(epoch, writes)?)?;
-        self.file.sync_data()
+        let file = self.file()?;
+        file.write_all(&frame(epoch, writes)?)?;
+        file.sync_data()
     }
 
     pub fn clear(&mut self) -> io::Result<()> {
-        self.file.set_len(0)?;
-        self.file.seek(SeekFrom::Start(0)).map(|_| ())
+        cut(self.file()?, 0)
     }
+
+    fn file(&mut self) -> io::Result<&mut File> {
+        match &mut self.file {
+            Some(file) => Ok(file),
+            closed => {
+                let mut file = OpenOptions::new().write(true).create(true).truncate(false).open(&self.path)?;
+                cut(&mut file, self.whole)?;
+                sync_name(&self.path)?;
+                Ok(closed.insert(file))
+            }
+        }
+    }
+}
+
+fn cut(file: &mut File, length: u64) -> io::Result<()> {
+    file.set_len(length)?;
+    file.seek(SeekFrom::Start(length)).map(drop)
 }
 
 fn frame(epoch: u64, writes: &dyn Writes) -> io::Result<Vec<u8>> {
@@ -97,7 +118,7 @@ fn frame(epoch: u64, writes: &dyn Writes) -> io::Result<Vec<u8>> {
 
 fn length_of(bytes: usize) -> io::Result<u32> {
     let length = u32::try_from(bytes).ok().filter(|length| *length < REMOVED);
-    length.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "a commit of 4 GiB"))
+    length.ok_or_else(|| io::Error::new(ErrorKind::InvalidInput, "a commit of 4 GiB"))
 }
 
 fn checksum(length: &[u8], content: &[u8]) -> u32 {

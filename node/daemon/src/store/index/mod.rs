@@ -16,6 +16,7 @@ mod strays;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::fs::{self, File};
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::str::FromStr;
@@ -29,9 +30,10 @@ use self::cause::{Cause, drop_guarded, guarded, guarded_by, io_error, read_error
 use self::fjall::{FjallIndex, Limits};
 use self::redb::{FILE, RedbIndex};
 use self::sled::SledIndex;
+use super::tree;
 
 pub use self::batch::{IndexBatch, Write, Writes, fetch_each};
-pub use self::cause::{IndexError, UNEXPLAINED};
+pub use self::cause::IndexError;
 
 pub type Result<T, E = IndexError> = std::result::Result<T, E>;
 
@@ -135,6 +137,11 @@ pub trait IndexStore: Send + Sync {
     /// Checks everything that the engine itself can check.
     fn verify(&self) -> Result<()>;
 
+    /// Whether the files show that the index may have wrong rows. Then each start checks all of it.
+    fn is_suspect(&self) -> bool {
+        false
+    }
+
     /// No commit is expected soon, so this is the time for work that makes reads faster. It does not wait for that work.
     fn tidy(&self) {}
 
@@ -194,6 +201,44 @@ impl Engine {
         Self::ALL.into_iter().find(|engine| directory.join(engine.mark()).exists())
     }
 
+    /// Whether any engine makes a file or directory of this name.
+    pub fn any_owns(name: &str) -> bool {
+        Self::ALL.into_iter().any(|engine| engine.owns(name))
+    }
+
+    /// As [`Engine::found_in`], for an index that may have lost some of its files.
+    pub fn of_files_in(directory: &Path) -> Result<Option<Self>> {
+        for engine in Self::found_in(directory).into_iter().chain(Self::ALL) {
+            if engine.has_files_in(directory)? {
+                return Ok(Some(engine));
+            }
+        }
+        Ok(None)
+    }
+
+    fn has_files_in(self, directory: &Path) -> Result<bool> {
+        Ok(!self.files_in(directory)?.is_empty())
+    }
+
+    fn files_in(self, directory: &Path) -> Result<Vec<fs::DirEntry>> {
+        if tree::is_absent(directory) {
+            return Ok(Vec::new());
+        }
+        tree::entries(directory, &|name| self.owns(name)).map_err(|source| io_error("reading", directory, source))
+    }
+
+    /// Fails if the system refuses to open one of the engine's files. The engine's own error would not name it.
+    pub fn require_readable(self, directory: &Path) -> Result<()> {
+        let mut entries = self.files_in(directory)?;
+        while let Some(entry) = entries.pop() {
+            let path = entry.path();
+            let below =
+                if path.is_dir() { tree::entries(&path, &|_| true) } else { File::open(&path).map(|_| Vec::new()) };
+            entries.extend(below.map_err(|source| read_error(&path, source))?);
+        }
+        Ok(())
+    }
+
     /// Whether the engine works on the drive of `directory`. fjall fails where it cannot sync a directory.
     pub fn works_in(self, directory: &Path) -> bool {
         self != Self::Fjall || can_sync_directory(directory)
@@ -210,6 +255,20 @@ impl Engine {
             Self::Fjall => Box::new(FjallIndex::open(directory, BLOCK_CACHE_BYTES, Limits::USUAL)?),
             Self::Sled => Box::new(SledIndex::open(directory, PAGE_CACHE_BYTES)?),
             Self::Redb => Box::new(RedbIndex::open(directory, PAGE_CACHE_BYTES)?),
+        })
+    }
+
+    /// Whether [`Engine::open`] changes the files. sled even discards what it cannot read.
+    pub fn writes_when_opened(self) -> bool {
+        self != Self::Fjall
+    }
+
+    /// Opens an existing index only for reading, and leaves its files as they are.
+    pub fn open_unchanged(self, directory: &Path) -> Result<Box<dyn IndexStore>> {
+        Ok(match self {
+            Self::Fjall => self.open(directory)?,
+            Self::Sled => Box::new(SledIndex::open_copy(directory, PAGE_CACHE_BYTES)?),
+            Self::Redb => Box::new(RedbIndex::open_unchanged(directory, PAGE_CACHE_BYTES)?),
         })
     }
 }
@@ -247,6 +306,12 @@ pub fn end_of(prefix: &[u8]) -> Option<Vec<u8>> {
 
 fn without_table(prefixed: &[u8]) -> &[u8] {
     prefixed.get(1..).unwrap_or_default()
+}
+
+/// Fails if a file is missing or empty. An engine would begin a new one.
+fn require_content(path: &Path) -> Result<()> {
+    let length = fs::metadata(path).map_err(|source| read_error(path, source))?.len();
+    if length > 0 { Ok(()) } else { Err(IndexError::DamagedFile(path.to_owned())) }
 }
 
 /// Makes the names in a directory durable, and its own name.

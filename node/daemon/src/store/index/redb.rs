@@ -7,6 +7,8 @@
 //! - redb's errors have no `source()`, and after an error of the system it refuses everything without a reason
 //!   ([`cause_of`], [`RedbIndex::call`]).
 
+mod unchanged;
+
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,9 +16,10 @@ use std::sync::{PoisonError, RwLock};
 
 use redb::{Database, ReadOnlyTable, ReadableDatabase, TableDefinition, WriteTransaction};
 
+use self::unchanged::UnchangedFile;
 use super::{
     Cause, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by, io_error, prefixed,
-    sync_with_parent, without_table,
+    read_error, require_content, sync_with_parent, without_table,
 };
 use crate::machine::failpoint;
 
@@ -40,13 +43,26 @@ impl RedbIndex {
         let cache = usize::try_from(cache_bytes).unwrap_or(usize::MAX);
         let path = directory.join(FILE);
         let is_new = !path.exists();
-        let database = guarded(|| Database::builder().set_cache_size(cache).create(&path))?;
+        let database = guarded(|| Database::builder().set_cache_size(cache).create(&path))
+            .map_err(|error| error.in_file(&path))?;
         if is_new {
             let write = guarded(|| begin_write(&database))?;
             guarded(|| write.open_table(RECORDS).map(drop))?;
             guarded(|| write.commit())?;
         }
         sync_with_parent(directory)?;
+        Ok(Self { database: Some(RwLock::new(database)), is_damaged: AtomicBool::new(false) })
+    }
+
+    /// Opens an existing index, and keeps all changes in memory.
+    pub fn open_unchanged(directory: &Path, cache_bytes: u64) -> Result<Self> {
+        let path = directory.join(FILE);
+        require_content(&path)?;
+        let file = UnchangedFile::open(&path).map_err(|source| read_error(&path, source))?;
+
+        let cache = usize::try_from(cache_bytes).unwrap_or(usize::MAX);
+        let database = guarded(|| Database::builder().set_cache_size(cache).create_with_backend(file));
+        let database = database.map_err(|error| error.in_file(&path))?;
         Ok(Self { database: Some(RwLock::new(database)), is_damaged: AtomicBool::new(false) })
     }
 

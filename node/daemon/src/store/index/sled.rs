@@ -9,6 +9,7 @@
 //! - Opening fails if no thread can start: sled would wait forever for its pool of threads.
 //! - Opening waits a moment if the database was just closed, because sled's own threads release it a little later than
 //!   its last handle.
+//! - While it opens, sled overwrites what it cannot read. So an index that must not change is opened in a copy.
 //! - Every call runs under `catch_unwind`: a single flipped bit can make sled panic.
 
 use std::fs::{File, OpenOptions};
@@ -19,13 +20,16 @@ use std::time::{Duration, Instant};
 
 use sled::Transactional;
 use sled::transaction::{ConflictableTransactionError, TransactionError, TransactionalTree};
+use tally_process::system::free_bytes;
 
 use super::strays::move_strays;
 use super::{
-    Cause, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by, io_error,
-    sync_with_parent,
+    Cause, Engine, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by, io_error,
+    require_content, sync_with_parent,
 };
 use crate::machine::failpoint;
+use crate::store::temporary::TemporaryDirectory;
+use crate::store::tree::{copy_tree, directory_bytes};
 
 /// The longest value in bytes that sled writes to its log, which is synced.
 pub const MAX_VALUE_SIZE: usize = 4096;
@@ -44,6 +48,8 @@ pub struct SledIndex {
     trees: Vec<sled::Tree>,
     directory: PathBuf,
     log: File,
+    /// It is removed after the database is closed.
+    copy: Option<TemporaryDirectory>,
 }
 
 impl SledIndex {
@@ -67,12 +73,35 @@ impl SledIndex {
         let log = OpenOptions::new().write(true).open(&path).map_err(|source| io_error("opening", &path, source))?;
         log.sync_all().map_err(|source| io_error("syncing", directory, source))?;
         sync_with_parent(directory)?;
-        Ok(Self { database: Some(database), trees, directory: directory.to_owned(), log })
+        Ok(Self { database: Some(database), trees, directory: directory.to_owned(), log, copy: None })
+    }
+
+    /// Opens a temporary copy of an existing index, or the index itself if there is no room for a copy.
+    pub fn open_copy(directory: &Path, cache_bytes: u64) -> Result<Self> {
+        require_content(&directory.join("db"))?;
+
+        let has_room = free_bytes(&std::env::temp_dir()).is_none_or(|free| free > 2 * directory_bytes(directory));
+        let Some(copy) = TemporaryDirectory::new().ok().filter(|_| has_room) else {
+            tracing::warn!("no room for a temporary copy of the index, so sled may change a damaged one; set TMPDIR");
+            return Self::open(directory, cache_bytes);
+        };
+        let path = copy.path().join("index");
+        copy_tree(directory, &path, &|_| false).map_err(|source| io_error("copying", directory, source))?;
+
+        let mut index = Self::open(&path, cache_bytes).map_err(|error| error.in_file(&likely_culprit(directory)))?;
+        index.copy = Some(copy);
+        Ok(index)
     }
 
     fn tree(&self, table: Table) -> &sled::Tree {
         &self.trees[table as usize]
     }
+}
+
+/// The file to name if sled cannot open an index: an empty one, or else the whole directory.
+fn likely_culprit(directory: &Path) -> PathBuf {
+    let mut paths = Engine::Sled.files_in(directory).into_iter().flatten().map(|entry| entry.path());
+    paths.find(|path| path.is_file() && require_content(path).is_err()).unwrap_or_else(|| directory.to_owned())
 }
 
 fn require_thread() -> io::Result<()> {

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use super::fjall::{FjallIndex, Limits};
 use super::sled::{MAX_VALUE_SIZE, SledIndex};
-use super::{Engine, IndexBatch, IndexError, IndexStore, MemoryIndex, Range, Table, Writes, fjall};
+use super::{Engine, IndexBatch, IndexError, IndexStore, MemoryIndex, Range, Table, Writes};
 
 const CACHE: u64 = 4 * 1024 * 1024;
 
@@ -237,30 +237,24 @@ fn an_index_in_use_is_not_damaged() {
     }
 }
 
-/// fjall does not check the checksums of its lists of tables: after a flipped bit it could request more memory than
-/// there is.
+/// Also after a kill, when the engine has something to repair.
 #[test]
-fn flipped_bits_in_fjalls_table_lists_are_found() {
-    let directory = TempDir::new().unwrap();
-    let path = directory.path().join("index");
-    drop(fjall_with(&path, Limits { run: 0, overlay: 0 }).unwrap());
-    fjall::check_versions(&path).unwrap();
-    let lists =
-        files(&path.join("keyspaces")).into_iter().filter(|file| file.ends_with("current")).flat_map(|current| {
-            let number = u64::from_le_bytes(std::fs::read(&current).unwrap()[..8].try_into().unwrap());
-            [current.with_file_name(format!("v{number}")), current]
-        });
-    for file in lists {
-        let bytes = std::fs::read(&file).unwrap();
-        for place in 0..bytes.len() {
-            let mut flipped = bytes.clone();
-            flipped[place] ^= 1 << (place % 8);
-            std::fs::write(&file, flipped).unwrap();
-            assert!(fjall::check_versions(&path).is_err(), "byte {place} of {}", file.display());
-        }
-        std::fs::write(&file, bytes).unwrap();
+fn an_index_can_be_read_without_a_change() {
+    for engine in Engine::ALL {
+        let directory = TempDir::new().unwrap();
+        let running = engine.open(&directory.path().join("index")).unwrap();
+        running.commit(&put(Table::Coins, &[1], &[2])).unwrap();
+        let killed = directory.path().join("killed");
+        crate::store::tree::copy_tree(&directory.path().join("index"), &killed, &|_| false).unwrap();
+
+        let contents = || files(&killed).iter().map(|file| std::fs::read(file).unwrap()).collect::<Vec<_>>();
+        let before = contents();
+        let store = engine.open_unchanged(&killed).unwrap();
+        store.verify().unwrap();
+        assert_eq!(store.get(Table::Coins, &[1]).unwrap(), Some(vec![2]), "{engine}");
+        drop(store);
+        assert!(contents() == before, "{engine}");
     }
-    fjall::check_versions(&path).unwrap();
 }
 
 #[test]

@@ -4,11 +4,12 @@ use tally_node_core::chain::store::ChainStore;
 use tally_node_core::testing::{self, branch_on, now};
 use tempfile::TempDir;
 
-use super::{CatchUpError, OpenError};
+use super::{Gap, OpenError, Problem};
 use crate::store::Store;
+use crate::store::catch_up::CatchUpError;
 use crate::store::index::{Engine, IndexBatch, Table};
 use crate::store::records::{INDEX_VERSION, META_KEY, Meta, Rebuilding};
-use crate::store::tests::{DiskChain, busy_chain, config, open, rebuilt};
+use crate::store::tests::{DiskChain, busy_chain, config, gap_of, inspect, open, rebuilt};
 
 #[test]
 fn the_next_start_continues_a_rebuild() {
@@ -33,7 +34,7 @@ fn an_unfinished_index_is_made_again() {
         store.inner.commit(IndexBatch::default(), Meta { rebuilding, ..store.meta() }).unwrap();
         drop(store);
         let opened = open(directory.path());
-        assert!(opened.interrupted);
+        assert!(matches!(opened.rebuild, Some(Problem::Unfinished(_))));
         assert_eq!(rebuilt(opened).tip().unwrap(), Some(tip));
     }
 }
@@ -76,7 +77,7 @@ fn blocks_dated_ahead_survive_a_rebuild() {
 fn a_replaceable_index_is_not_set_aside() {
     let directory = TempDir::new().unwrap();
     let (tip, _) = busy_chain(directory.path());
-    open(directory.path()).store.mark_damaged("a flipped bit").unwrap();
+    std::fs::write(directory.path().join("rebuild-index"), "a flipped bit").unwrap();
 
     assert_eq!(rebuilt(open(directory.path())).tip().unwrap(), Some(tip));
     assert!(!directory.path().join("set-aside").exists());
@@ -140,9 +141,29 @@ fn an_index_on_an_absent_disk_is_not_missing() {
     std::fs::rename(&index, &away).unwrap();
     std::os::unix::fs::symlink(&disk, &index).unwrap();
 
-    let error = Store::inspect(&config(directory.path())).unwrap_err();
-    assert!(matches!(error, OpenError::Io { action: "read", .. }), "{error}");
+    let error = inspect(&config(directory.path())).unwrap_err();
+    assert!(matches!(error, OpenError::DeadLink { .. }), "{error}");
 
     std::fs::rename(&away, &disk).unwrap();
     assert_eq!(open(directory.path()).rebuild, None);
+}
+
+#[test]
+fn a_damaged_index_waits_for_missing_block_files() {
+    let directory = TempDir::new().unwrap();
+    let (tip, _) = busy_chain(directory.path());
+    let version = directory.path().join("index/version");
+    std::fs::write(&version, "spoiled").unwrap();
+
+    for name in ["blocks/blocks-00001.dat", "blocks/blocks-00002.dat"] {
+        let file = directory.path().join(name);
+        let away = directory.path().join("away");
+        std::fs::rename(&file, &away).unwrap();
+        let gap = gap_of(Store::open(&config(directory.path())));
+        assert!(gap == Gap::MissingFile(file.clone()) || matches!(gap, Gap::EndsEarly { .. }), "{gap}");
+        assert_eq!(std::fs::read_to_string(&version).unwrap(), "spoiled");
+        std::fs::rename(&away, &file).unwrap();
+    }
+
+    assert_eq!(rebuilt(open(directory.path())).tip().unwrap(), Some(tip));
 }

@@ -1,4 +1,3 @@
-use std::ops::ControlFlow;
 use std::path::Path;
 
 use tally_node_core::testing::{self, branch_on};
@@ -8,11 +7,13 @@ use tally_primitives::units::Height;
 use tempfile::TempDir;
 
 use super::KEPT_BLOCKS;
+use crate::store::SecondStore;
 use crate::store::Store;
 use crate::store::directory::is_pruned;
 use crate::store::flat::Kind;
-use crate::store::open::{Opened, StoreConfig};
-use crate::store::tests::{DiskChain, config};
+use crate::store::problem::Gap;
+use crate::store::tests::{DiskChain, config, gap_of};
+use crate::store::{Opened, StoreConfig};
 
 const BLOCKS: u32 = KEPT_BLOCKS + 60;
 
@@ -60,19 +61,6 @@ fn pruning_keeps_blocks_for_a_reorganisation() {
     }
     assert_eq!(disk.chain.tip().height.get(), BLOCKS + 1);
     disk.store.check_index().unwrap();
-}
-
-#[test]
-fn a_pruned_index_is_set_aside() {
-    let directory = TempDir::new().unwrap();
-    let disk = pruned_chain(directory.path());
-    let tip = disk.chain.tip().hash;
-    disk.store.mark_damaged("a false alarm").unwrap();
-    drop(disk);
-    assert!(open(directory.path()).rebuild.is_some());
-
-    let rescued = open(&directory.path().join("set-aside/1"));
-    assert_eq!(rescued.store.meta().tip, Some(tip));
 }
 
 #[test]
@@ -127,21 +115,21 @@ fn nothing_goes_without_a_target_or_within_it() {
     assert!(!is_pruned(&roomy).unwrap());
 }
 
-/// The index cannot be rebuilt from the remaining files: the directory starts empty, and peers send the blocks.
 #[test]
-fn a_pruned_directory_without_an_index_begins_anew() {
+fn only_the_operator_gives_up_a_pruned_store() {
     let directory = TempDir::new().unwrap();
-    let disk = pruned_chain(directory.path());
-    disk.store.mark_damaged("a test").unwrap();
-    drop(disk);
-    assert!(is_pruned(&pruned_config(directory.path())).unwrap());
-    let opened = open(directory.path());
-    let reason = opened.rebuild.clone().unwrap();
-    assert!(reason.contains("a test") && reason.contains("pruned"), "{reason}");
-    let caught_up = opened.store.catch_up(&testing::params(), |_, _| ControlFlow::Continue(())).unwrap();
-    assert_eq!(caught_up.tip.height, Height::GENESIS);
-    let mut disk = DiskChain::on(opened.store);
+    let tip = pruned_chain(directory.path()).chain.tip().hash;
+    let config = pruned_config(directory.path());
+    std::fs::write(directory.path().join("rebuild-index"), "a false alarm").unwrap();
+    assert_eq!(gap_of(Store::open(&config)), Gap::Pruned);
+
+    let kept = Store::start_from_scratch(&config, SecondStore::Moves).unwrap();
+    let mut disk = DiskChain::on(open(directory.path()).store);
+    assert_eq!(disk.chain.tip().height, Height::GENESIS);
     assert_eq!(disk.store.blocks_from(), Height::GENESIS);
     disk.mine(3);
     disk.store.check_index().unwrap();
+
+    std::fs::remove_file(kept.join("rebuild-index")).unwrap();
+    assert_eq!(open(&kept).store.meta().tip, Some(tip));
 }

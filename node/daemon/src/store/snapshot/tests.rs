@@ -15,9 +15,10 @@ use super::{
     COINS, ChunkKind, ChunkReader, ChunkWriter, END, HEAD, HEADERS, Head, SnapshotError, coins_at, load, write,
 };
 use crate::store::Store;
+use crate::store::StoreConfig;
 use crate::store::index::{Engine, IndexBatch};
-use crate::store::open::StoreConfig;
-use crate::store::tests::{DiskChain, busy_chain, config};
+use crate::store::problem::Gap;
+use crate::store::tests::{DiskChain, busy_chain, config, gap_of};
 
 /// A store with the usual busy chain of 30 blocks, and room for more directories.
 struct Bench {
@@ -148,16 +149,16 @@ fn other_programs_files_are_not_damage() {
 }
 
 #[test]
-fn an_unreadable_snapshot_index_is_set_aside() {
+fn an_unreadable_snapshot_index_is_kept() {
     let bench = Bench::new();
     let (file, head) = bench.write("coins", 5);
     bench.load(&file, "loaded").unwrap();
     let version = std::fs::read(bench.path("loaded/index/version")).unwrap();
     std::fs::write(bench.path("loaded/index/version"), "spoiled").unwrap();
-    assert!(Store::open(&bench.config("loaded")).unwrap().rebuild.is_some());
+    assert_eq!(gap_of(Store::open(&bench.config("loaded"))), Gap::NoFirstBlock);
 
-    std::fs::write(bench.path("loaded/set-aside/1/index/version"), version).unwrap();
-    let rescued = Store::open(&bench.config("loaded/set-aside/1")).unwrap();
+    std::fs::write(bench.path("loaded/index/version"), version).unwrap();
+    let rescued = Store::open(&bench.config("loaded")).unwrap();
     assert_eq!(rescued.store.tip().unwrap(), Some(head.block));
 }
 

@@ -6,11 +6,11 @@ use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 use tempfile::TempDir;
 
-use super::{DiskChain, busy_chain, config, open, rebuilt};
+use super::{DiskChain, busy_chain, config, gap_of, inspect, open, rebuilt};
 use crate::store::flat::Kind;
 use crate::store::index::{Engine, IndexBatch, Table};
-use crate::store::open::{OpenError, StoreConfig};
-use crate::store::{Store, records};
+use crate::store::problem::Gap;
+use crate::store::{OpenError, Store, StoreConfig, records};
 
 #[test]
 fn a_lost_index_is_rebuilt_from_block_files() {
@@ -53,7 +53,7 @@ fn rubbish_in_the_index_is_found_and_repaired() {
 }
 
 #[test]
-fn files_shorter_than_the_index_says_are_noticed() {
+fn a_shortened_block_file_can_come_back() {
     let directory = TempDir::new().unwrap();
     let mut disk = DiskChain::open(directory.path());
     disk.mine(8);
@@ -61,9 +61,18 @@ fn files_shorter_than_the_index_says_are_noticed() {
     drop(disk);
     let path = directory.path().join("blocks").join(Kind::Block.file_name(end.file));
     let file = std::fs::OpenOptions::new().write(true).open(&path).unwrap();
+    let whole = std::fs::read(&path).unwrap();
     file.set_len(end.offset - 1).unwrap();
-    let disk = DiskChain::on(rebuilt(open(directory.path())));
-    assert_eq!(disk.chain.tip().height, Height::new(7));
+
+    let mut disk = DiskChain::open(directory.path());
+    assert_eq!(disk.store.take_damaged(), [(Kind::Block, disk.chain.tip().hash)]);
+    disk.mine(1);
+    drop(disk);
+
+    std::fs::write(&path, whole).unwrap();
+    let disk = DiskChain::open(directory.path());
+    assert_eq!(disk.chain.tip().height, Height::new(9));
+    disk.store.check_bodies(|_, _| {}).unwrap();
 }
 
 /// The same path as for too many open files, or a disk that cannot be read.
@@ -73,12 +82,7 @@ fn an_unreadable_index_is_kept() {
     let (tip, stats) = busy_chain(directory.path());
     let config = config(directory.path());
     let elsewhere = Engine::Fjall.open(&directory.path().join("index")).unwrap();
-    let refused = [
-        Store::open(&config).err(),
-        Store::inspect(&config).err(),
-        Store::why_not_from_files(&config).err(),
-        Store::is_from_snapshot(&config).err(),
-    ];
+    let refused = [Store::open(&config).err(), inspect(&config).err(), Store::open_for_reindex(&config).err()];
     for error in refused {
         assert!(matches!(error, Some(OpenError::Store(StoreError::Io { .. }))), "{error:?}");
     }
@@ -127,11 +131,12 @@ fn a_damaged_block_only_costs_its_descendants() {
     assert_eq!(opened.store.block(&hash).unwrap(), None, "a damaged block counts as missing");
     assert!(!lock(&opened.store.inner.damaged).is_empty());
     assert!(opened.store.check_bodies(|_, _| {}).is_err());
-    opened.store.mark_damaged("a test").unwrap();
     drop(opened);
-    let opened = open(directory.path());
-    assert_eq!(opened.rebuild.as_deref(), Some("a test"));
-    let mut disk = DiskChain::on(rebuilt(opened));
+    let gap = gap_of(Store::open_for_reindex(&config(directory.path())));
+    assert_eq!(gap, Gap::DamagedBlock { height: Height::new(6), hash, path });
+
+    std::fs::remove_dir_all(directory.path().join("index")).unwrap();
+    let mut disk = DiskChain::on(rebuilt(open(directory.path())));
     assert_eq!(disk.chain.tip().height, Height::new(5));
     disk.offer(&block);
     assert_eq!(disk.chain.tip().height, Height::new(6));

@@ -12,8 +12,7 @@ use tally_primitives::transaction::OutPoint;
 use tempfile::TempDir;
 
 use super::{FLUSH_INTERVAL, Progress, Step, StoreWriter, Uncounted};
-use crate::store::Store;
-use crate::store::open::StoreConfig;
+use crate::store::{Store, StoreConfig};
 
 /// Longer than any test waits.
 const NEVER: Duration = Duration::from_secs(1_000_000);
@@ -147,6 +146,17 @@ fn the_index_is_tidied_once_when_nothing_follows_a_flush() {
     progress.delay = Duration::ZERO;
     assert!(matches!(progress.next_at_rest(), Ok(Step::Tidy)));
     assert!(matches!(progress.next_at_rest(), Err(None)));
+}
+
+#[test]
+fn a_start_leads_to_a_merge_without_a_block() {
+    let directory = TempDir::new().unwrap();
+    let store = Store::open(&config(directory.path())).unwrap().store;
+    let _writer = StoreWriter::start(store.clone(), NEVER, 0).unwrap();
+
+    let mut progress = lock(&store.inner.progress);
+    progress.delay = Duration::ZERO;
+    assert!(matches!(progress.next_flush(&store.inner), Ok(Step::Tidy)));
 }
 
 #[test]

@@ -1,10 +1,10 @@
 use std::io::{self, ErrorKind};
 
-use fjall::LsmError;
+use lsm_tree::Error as LsmError;
 use rustix::io::Errno;
 use tally_node_core::chain::store::StoreError;
 
-use super::{Cause, IndexError, UNEXPLAINED, guarded};
+use super::{Cause, IndexError, guarded};
 use crate::store::index::Table;
 
 fn system(errno: Errno) -> io::Error {
@@ -33,8 +33,7 @@ fn only_wrong_bytes_prove_damage() {
 #[test]
 fn a_panic_proves_nothing() {
     let error = guarded::<(), io::Error>(|| panic!("out of bounds")).unwrap_err();
-    let text = StoreError::from(error).to_string();
-    assert!(text.contains(UNEXPLAINED) && text.contains("out of bounds"), "{text}");
+    assert!(matches!(&error, IndexError::Unexplained { reason } if reason.contains("out of bounds")), "{error}");
 }
 
 #[test]

@@ -1,0 +1,149 @@
+//! Whether the block files have everything that a new index needs. This only reads.
+
+use std::collections::HashMap;
+use std::ops::ControlFlow;
+
+use tally_primitives::block::Header;
+use tally_primitives::hash::BlockHash;
+use tally_primitives::units::Height;
+
+use super::config::StoreConfig;
+use super::directory::{BLOCKS_DIRECTORY, SECOND_DIRECTORY, flat_files, has_blocks, has_run, is_pruned};
+use super::flat::{FlatError, FlatFiles, Found, Kind};
+use super::problem::{Gap, Problem};
+use super::{Result, Store};
+
+/// A quick test that is false for pruned stores, and for those that began with a snapshot.
+pub fn has_first_block(config: &StoreConfig) -> Result<bool, FlatError> {
+    let search = flat_files(config, Kind::Block).walk(0, |found| match parent_of(&found) == Some(config.genesis) {
+        true => ControlFlow::Break(()),
+        false => ControlFlow::Continue(()),
+    });
+    Ok(search?.is_break())
+}
+
+/// What a new index would lack. `old` is the store with the old index, if that opens. This may read all blocks.
+pub fn find_gap(config: &StoreConfig, old: Option<&Store>, problem: &Problem) -> Result<Option<Gap>> {
+    if !has_blocks(config)? {
+        return Ok(Some(Gap::NoBlocks(config.directory.join(BLOCKS_DIRECTORY))));
+    }
+    if let Some(base) = old.and_then(|old| old.meta().snapshot) {
+        return Ok(Some(Gap::Snapshot(base.height)));
+    }
+    if is_pruned(config)? || old.is_some_and(|old| old.blocks_from() > Height::GENESIS) {
+        return Ok(Some(Gap::Pruned));
+    }
+
+    let stored = StoredBlocks::read(config)?;
+    // A damaged index may fail at any read.
+    match old.filter(|old| old.meta().tip.is_some()).map(|old| stored.gap_below_tip(old)) {
+        Some(Ok(gap)) => Ok(gap),
+        _ => stored.gap_without_index(config, problem),
+    }
+}
+
+fn parent_of(found: &Found) -> Option<BlockHash> {
+    found.payload.first_chunk().map(|bytes| Header::from_bytes(bytes).prev_block)
+}
+
+/// The sound blocks of the files.
+struct StoredBlocks {
+    files: FlatFiles,
+    /// Those whose ancestors are all there.
+    linked: HashMap<BlockHash, Height>,
+    /// The others, by their parent.
+    orphans: HashMap<BlockHash, Vec<BlockHash>>,
+    /// The greatest height in `linked`, and the file that completed its chain.
+    height: Height,
+    last_file: u32,
+}
+
+impl StoredBlocks {
+    fn read(config: &StoreConfig) -> Result<Self, FlatError> {
+        let mut stored = Self {
+            files: flat_files(config, Kind::Block),
+            linked: HashMap::from([(config.genesis, Height::GENESIS)]),
+            orphans: HashMap::new(),
+            height: Height::GENESIS,
+            last_file: 0,
+        };
+
+        let files = flat_files(config, Kind::Block);
+        for number in files.numbers()? {
+            let _ = files.walk(number, |found| {
+                stored.add(&found);
+                ControlFlow::Continue(())
+            })?;
+        }
+        Ok(stored)
+    }
+
+    fn add(&mut self, found: &Found) {
+        let Some(parent) = parent_of(found).filter(|_| !self.linked.contains_key(&found.hash)) else { return };
+        self.orphans.entry(parent).or_default().push(found.hash);
+
+        let mut parents = vec![parent];
+        while let Some(parent) = parents.pop()
+            && let Some(height) = self.linked.get(&parent).map(|height| height.next())
+        {
+            for child in self.orphans.remove(&parent).into_iter().flatten() {
+                self.linked.insert(child, height);
+                parents.push(child);
+                if height > self.height {
+                    self.height = height;
+                    self.last_file = found.place.file;
+                }
+            }
+        }
+    }
+
+    /// The first block of the old index's chain that the files lack. It is not needed if they have a longer chain.
+    fn gap_below_tip(&self, old: &Store) -> Result<Option<Gap>> {
+        let tip = old.view().height()?;
+        if self.height > tip {
+            return Ok(None);
+        }
+
+        for height in (1..=tip.get()).map(Height::new) {
+            if let Some(hash) = old.inner.active(height)?.filter(|hash| !self.linked.contains_key(hash)) {
+                let file = old.inner.place(Kind::Block, &hash)?.map_or(self.last_file, |place| place.file);
+                return Ok(Some(Gap::DamagedBlock { height, hash, path: self.files.path(file) }));
+            }
+        }
+        Ok(None)
+    }
+
+    fn gap_without_index(&self, config: &StoreConfig, problem: &Problem) -> Result<Option<Gap>> {
+        if self.height == Height::GENESIS && self.may_be_from_snapshot(config, problem) {
+            return Ok(Some(Gap::NoFirstBlock));
+        }
+        if last_connected(config)?.is_none_or(|hash| self.linked.contains_key(&hash)) {
+            return Ok(None);
+        }
+
+        let missing = (0..).zip(self.files.numbers()?).find(|(expected, found)| expected != found);
+        Ok(Some(match missing {
+            Some((number, _)) => Gap::MissingFile(self.files.path(number)),
+            None => Gap::EndsEarly { height: self.height, path: self.files.path(self.last_file) },
+        }))
+    }
+
+    /// The files of a snapshot that has no later block yet are those of a node at height 0. But until its first start it
+    /// has never run, and afterwards it has a second store.
+    fn may_be_from_snapshot(&self, config: &StoreConfig, problem: &Problem) -> bool {
+        let is_just_loaded = !has_run(config) && !matches!(problem, Problem::Unfinished(_));
+        let has_second_store = config.directory.join(SECOND_DIRECTORY).exists();
+        !config.is_second && (is_just_loaded || has_second_store || !self.orphans.is_empty())
+    }
+}
+
+/// Undo data are written when a block is connected, so the last ones show how far the chain had come.
+fn last_connected(config: &StoreConfig) -> Result<Option<BlockHash>, FlatError> {
+    let undo = flat_files(config, Kind::Undo);
+    for number in undo.numbers()?.into_iter().rev() {
+        if let Some(hash) = undo.hashes(number)?.pop() {
+            return Ok(Some(hash));
+        }
+    }
+    Ok(None)
+}

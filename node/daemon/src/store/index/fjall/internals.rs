@@ -1,0 +1,207 @@
+//! Everything that we use of fjall and lsm-tree beyond their documented interface: hidden functions, and private files.
+//!
+//! Any release may change these, so `Cargo.toml` pins both crates. Each item gives its reason, and each assumption has a
+//! test. Before an upgrade, run those tests and the whole trial `files`.
+
+use std::fs::{self, File};
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use fjall::{Database, DatabaseBuilder, Keyspace, SeqNo};
+use lsm_tree::AbstractTree;
+use tally_process::files::list_directory;
+use xxhash_rust::xxh3::xxh3_128;
+
+use crate::store::index::strays::move_strays;
+use crate::store::index::{IndexError, Result, guarded, io_error, read_error, require_content};
+
+/// It has a numbered directory for each keyspace. Number 0 has the names of the others.
+const KEYSPACES: &str = "keyspaces";
+const TABLES: &str = "tables";
+
+/// fjall's own journal. Bulk ingestion does not write to it.
+const FIRST_JOURNAL: &str = "0.jnl";
+
+/// A list of tables counts the runs of a level in one byte. With more runs, fjall writes a list that it cannot read.
+pub const MAX_RUNS: usize = 255;
+
+/// fjall's own thread would begin to merge while the index opens, and also on a disk that has no room for it.
+pub fn without_threads(builder: DatabaseBuilder<Database>) -> DatabaseBuilder<Database> {
+    builder.worker_threads_unchecked(0)
+}
+
+/// Does the merge that fjall's thread would do, if one is due. We take no snapshots, so no old row needs to stay.
+pub fn merge_if_due(keyspace: &Keyspace) -> Result<()> {
+    guarded(|| keyspace.tree.compact(keyspace.config.compaction_strategy.clone(), SeqNo::MAX))
+}
+
+/// Merges all runs into one, so that a read searches only that one.
+pub fn merge_all(keyspace: &Keyspace) -> Result<()> {
+    guarded(|| keyspace.major_compact())
+}
+
+/// Deletes merged tables and old lists of tables, which fjall would keep for snapshots. A walk holds its own tables.
+///
+/// Otherwise the index would take twice its size. And with an older copy of `current`, fjall would use an old list, and
+/// delete the newer tables.
+pub fn delete_old_versions(keyspace: &Keyspace) {
+    if let Err(error) = guarded(|| keyspace.tree.get_version_history_lock().maintenance(keyspace.path(), SeqNo::MAX)) {
+        tracing::warn!(%error, "cannot delete merged tables of the index");
+    }
+}
+
+/// The sizes that decide about a merge.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Levels {
+    /// Each unmerged run has at least one table.
+    pub unmerged_tables: usize,
+    pub unmerged_bytes: u64,
+    /// The level into which these runs are merged.
+    pub next_bytes: u64,
+}
+
+impl Levels {
+    pub fn of(keyspace: &Keyspace) -> Self {
+        let version = keyspace.tree.current_version();
+        let next_bytes = version.iter_levels().skip(1).map(|level| level.size()).find(|bytes| *bytes > 0);
+        Self {
+            unmerged_tables: version.l0().table_count(),
+            unmerged_bytes: version.l0().size(),
+            next_bytes: next_bytes.unwrap_or(0),
+        }
+    }
+}
+
+/// Reads every table from the disk. An ordinary read uses the cache, which may have what the disk has lost.
+pub fn read_all_tables(keyspace: &Keyspace) -> Result<()> {
+    keyspace.tree.current_version().iter_tables().try_for_each(|table| {
+        guarded(|| table.scan()?.try_for_each(|entry| entry.map(drop))).map_err(|error| error.in_file(&table.path))
+    })
+}
+
+/// Whether a file of the index never changes once it is written.
+pub fn is_table(path: &Path) -> bool {
+    path.parent().is_some_and(|parent| parent.ends_with(TABLES))
+}
+
+/// Moves the files that fjall would mistake for its own. Its journals, keyspaces and tables have numbers as names.
+pub fn move_all_strays(directory: &Path) -> Result<()> {
+    move_strays(directory, directory, |name| {
+        name.to_ascii_lowercase().ends_with(".jnl") && !name.strip_suffix(".jnl").is_some_and(is_number)
+    })?;
+
+    let keyspaces = directory.join(KEYSPACES);
+    move_strays(directory, &keyspaces, |name| {
+        let is_file = keyspaces.join(name).symlink_metadata().is_ok_and(|found| found.is_file());
+        !is_number(name) && !is_file
+    })?;
+
+    for keyspace in list_keyspaces(directory)? {
+        // fjall would delete these as old lists of tables.
+        move_strays(directory, &keyspace, |name| name.strip_prefix('v').is_some_and(|rest| !is_number(rest)))?;
+        move_strays(directory, &keyspace.join(TABLES), |name| {
+            let is_skipped_by_fjall = name == ".DS_Store" || name.starts_with("._");
+            !is_number(name) && !is_skipped_by_fjall
+        })?;
+    }
+    Ok(())
+}
+
+fn is_number(name: &str) -> bool {
+    name.parse::<u64>().is_ok()
+}
+
+fn list_keyspaces(directory: &Path) -> Result<Vec<PathBuf>> {
+    let keyspaces = directory.join(KEYSPACES);
+    let mut entries = match list_directory(&keyspaces) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries.map_err(|source| read_error(&keyspaces, source))?,
+    };
+    entries.retain(|entry| entry.file_name().to_str().is_some_and(is_number));
+    Ok(entries.iter().map(fs::DirEntry::path).collect())
+}
+
+/// Fails unless an existing index has all files that hold data. fjall must not open it then: it takes a missing file for
+/// the sign of a half-made keyspace, and deletes all of its tables.
+pub fn require_complete(directory: &Path) -> Result<()> {
+    let version = directory.join("version");
+    if !read(&version)?.starts_with(b"FJL\x03") {
+        return Err(IndexError::DamagedFile(version));
+    }
+
+    let names = directory.join(KEYSPACES).join("0");
+    if count_tables(&names)? == 0 {
+        return Err(IndexError::DamagedFile(names.join("current")));
+    }
+
+    let mut others = list_keyspaces(directory)?;
+    others.retain(|keyspace| *keyspace != names);
+    if others.is_empty() {
+        return Err(IndexError::MissingFile(names.with_file_name("1")));
+    }
+    others.iter().try_for_each(|keyspace| count_tables(keyspace).map(drop))
+}
+
+/// Fails if a table of the keyspace is missing or empty. fjall's own error would not name it.
+fn count_tables(keyspace: &Path) -> Result<usize> {
+    let numbers = table_numbers(&read_list(keyspace)?).ok_or_else(|| IndexError::DamagedFile(keyspace.to_owned()))?;
+    for number in &numbers {
+        require_content(&keyspace.join(TABLES).join(number.to_string()))?;
+    }
+    Ok(numbers.len())
+}
+
+/// The newest list of tables. The file `current` has its number and its checksum, but fjall does not compare the
+/// checksum. After a flipped bit, fjall may ask for more memory than there is, which ends the process.
+fn read_list(keyspace: &Path) -> Result<Vec<u8>> {
+    let current = keyspace.join("current");
+    let content = read(&current)?;
+    // The zero is the kind of checksum.
+    let Some((number, [checksum @ .., 0])) = content.split_first_chunk() else {
+        return Err(IndexError::DamagedFile(current));
+    };
+
+    let path = keyspace.join(format!("v{}", u64::from_le_bytes(*number)));
+    let list = read(&path).map_err(|error| error.in_file(&current))?;
+    let is_sound = xxh3_128(&list).to_le_bytes() == checksum;
+    if is_sound { Ok(list) } else { Err(IndexError::DamagedFile(path).in_file(&current)) }
+}
+
+/// A list begins with a byte, lsm-tree's version as text, and three more bytes. Levels of runs of tables follow.
+fn table_numbers(list: &[u8]) -> Option<Vec<u64>> {
+    const ENTRY_BYTES: usize = 8 + 1 + 16 + 8;
+
+    let version_length = list.iter().skip(1).take_while(|byte| byte.is_ascii_graphic()).count();
+    let mut rest = list.get(1 + version_length + 3..)?;
+    let mut numbers = Vec::new();
+    for _level in 0..*rest.split_off_first()? {
+        for _run in 0..*rest.split_off_first()? {
+            for _table in 0..u32::from_le_bytes(*rest.split_off(..4)?.first_chunk()?) {
+                numbers.push(u64::from_le_bytes(*rest.split_off(..ENTRY_BYTES)?.first_chunk()?));
+            }
+        }
+    }
+    Some(numbers)
+}
+
+fn read(path: &Path) -> Result<Vec<u8>> {
+    fs::read(path).map_err(|source| read_error(path, source))
+}
+
+/// Makes the two files again that hold no data. Without its lock file, fjall does not open. Without a journal it does,
+/// but its sequence numbers begin again: then old rows win over new ones, and spent coins come back.
+pub fn restore_empty_files(directory: &Path) -> Result<()> {
+    let journal = (!has_lost_its_journal(directory)).then_some(FIRST_JOURNAL);
+    for path in journal.into_iter().chain(["lock"]).map(|name| directory.join(name)) {
+        File::options().append(true).create(true).open(&path).map_err(|source| io_error("making", &path, source))?;
+    }
+    Ok(())
+}
+
+/// Whether an earlier program has opened the index without a journal. fjall made one with the next number then.
+pub fn has_lost_its_journal(directory: &Path) -> bool {
+    directory.join("1.jnl").exists()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,89 @@
+//! Replaces a store that began with a snapshot by the second store, which has the blocks from genesis.
+//!
+//! Only files move. `index` and `blocks` stay, because each may be a link or a disk of its own. The name of the second
+//! index says how far the replacement has come, and after an interruption the next start continues ([`finish`]):
+//!
+//! 1. `index-checked`: the first store's blocks join the second store, and the rest of the first store is deleted.
+//! 2. `index-moving`: the second store's files move up.
+
+use std::fs;
+use std::io;
+use std::path::Path;
+
+use tally_process::files::{remove_if_there, sync_name};
+
+use super::config::StoreConfig;
+use super::directory::{BLOCKS_DIRECTORY, INDEX_DIRECTORY, REBUILD_FILE, SECOND_DIRECTORY, flat_files};
+use super::error::OpenError;
+use super::flat::Kind;
+use super::index::Engine;
+use super::tree;
+
+/// The file of the second store that says why it replaces the first.
+pub const VERDICT_FILE: &str = "verdict";
+
+const CHECKED: &str = "index-checked";
+const MOVING: &str = "index-moving";
+
+/// The second store of a node. It is not pruned before it replaces the first.
+pub fn second_store(config: &StoreConfig) -> StoreConfig {
+    let directory = config.directory.join(SECOND_DIRECTORY);
+    let found = |data_dir: &Path| Engine::found_in(&data_dir.join(INDEX_DIRECTORY));
+    let engine = config.engine.or_else(|| found(&directory)).or_else(|| found(&config.directory));
+    StoreConfig { directory, engine, prune_target: None, is_second: true, ..config.clone() }
+}
+
+/// Fails for an unreadable file that the node would keep. After the replacement it would have another name.
+pub fn require_readable(config: &StoreConfig) -> Result<(), OpenError> {
+    let second = second_store(config);
+    flat_files(config, Kind::Block).require_readable()?;
+    flat_files(&second, Kind::Block).require_readable()?;
+    Ok(flat_files(&second, Kind::Undo).require_readable()?)
+}
+
+/// The data directory must be locked, both stores must be closed, and the second one must be sound.
+pub fn take_over(config: &StoreConfig) -> Result<(), OpenError> {
+    let second = second_store(config);
+    let begun = advance(&second.directory, INDEX_DIRECTORY, CHECKED);
+    begun.map_err(OpenError::io("replace the store by", &second.directory))?;
+    finish(config)
+}
+
+pub fn finish(config: &StoreConfig) -> Result<(), OpenError> {
+    let first = &config.directory;
+    let second = &first.join(SECOND_DIRECTORY);
+    let failed = || OpenError::io("replace the store by", second);
+
+    if second.join(CHECKED).exists() {
+        // Perhaps no peer has the newest blocks yet. Their undo data may come from wrong coins, and are made again.
+        flat_files(&second_store(config), Kind::Block).adopt(&first.join(BLOCKS_DIRECTORY))?;
+        flat_files(config, Kind::Undo).delete_all()?;
+        delete_index(first).and_then(|()| advance(second, CHECKED, MOVING)).map_err(failed())?;
+    }
+    if second.join(MOVING).exists() {
+        move_up(second, first).map_err(failed())?;
+    }
+    Ok(())
+}
+
+fn advance(second: &Path, from: &str, to: &str) -> io::Result<()> {
+    tree::move_path(&second.join(from), &second.join(to))?;
+    sync_name(&second.join(to))
+}
+
+fn delete_index(first: &Path) -> io::Result<()> {
+    remove_if_there(&first.join(REBUILD_FILE))?;
+    tree::delete_entries(&first.join(INDEX_DIRECTORY), &Engine::any_owns)
+}
+
+fn move_up(second: &Path, first: &Path) -> io::Result<()> {
+    let blocks = second.join(BLOCKS_DIRECTORY);
+    if blocks.exists() {
+        tree::move_entries(&blocks, &first.join(BLOCKS_DIRECTORY), &Kind::any_owns)?;
+        fs::remove_dir_all(blocks)?;
+    }
+    tree::move_entries(&second.join(MOVING), &first.join(INDEX_DIRECTORY), &Engine::any_owns)?;
+
+    remove_if_there(&second.join(VERDICT_FILE))?;
+    fs::remove_dir_all(second)
+}
