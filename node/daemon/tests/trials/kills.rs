@@ -54,7 +54,7 @@ fn visits(scene: Scene, point: &str) -> u64 {
     match point {
         _ if matches!(scene, Scene::Sync | Scene::Reorganisation | Scene::Reindex) => 2,
         _ if ["rebuild.", "mark.", "recover.", "undo.delete"].iter().any(|name| point.starts_with(name)) => 1,
-        _ if point.starts_with("file.") => 3,
+        _ if point.starts_with("file.") || point == "index.delete" => 3,
         _ => 10,
     }
 }
@@ -74,7 +74,7 @@ const SCENES: [Scene; 5] = [Scene::Mining, Scene::Sync, Scene::Reorganisation, S
 impl Scene {
     /// Whether a failpoint can be reached during this task.
     fn passes(self, point: &str) -> bool {
-        let of_repair = ["rebuild.", "undo.delete"].iter().any(|name| point.starts_with(name));
+        let of_repair = ["rebuild.", "undo.delete", "index.delete"].iter().any(|name| point.starts_with(name));
         match self {
             Self::Mining | Self::Sync | Self::Reorganisation => {
                 !of_repair && !["mark.", "flat.", "migrate."].iter().any(|name| point.starts_with(name))

@@ -1,10 +1,11 @@
-//! Hundreds of kills and flipped bits, against the real program. `cargo test` runs a few of each, and a few dozen where
-//! `CI` is set; as a program it runs as many as requested:
+//! Hundreds of kills, flipped bits and lost files, against the real program. `cargo test` runs a few of each, and a few
+//! dozen where `CI` is set; as a program it runs as many as requested:
 //!
 //! ```text
 //! cargo test -p tally-node --test trials -- --kills 1000 --seed 7 --json
 //! cargo test -p tally-node --test trials -- --flips 500
 //! cargo test -p tally-node --test trials -- --flips 500 --only 137     repeats one trial
+//! cargo test -p tally-node --test trials -- --files 9999               all files of all kinds of nodes
 //! ```
 //!
 //! | file | what |
@@ -13,10 +14,12 @@
 //! | `truth` | all answers of a node about its chain |
 //! | `kills` | the program is killed, and must still have everything that it had acknowledged |
 //! | `flips` | one bit is flipped, and every answer must be right in the end |
+//! | `files` | one file is missing, empty, unreadable or old, and the chain must survive |
 //! | `numbers` | repeatable random numbers |
 
 #![allow(clippy::unwrap_used, reason = "a trial ends as a test does, and its panic is its outcome")]
 
+mod files;
 mod flips;
 mod kills;
 mod numbers;
@@ -37,13 +40,17 @@ use serde::Serialize;
 /// The number of trials in a full run: they take a minute or two.
 const KILLS: u32 = 50;
 const FLIPS: u32 = 40;
+const FILES: u32 = 40;
+
+/// A data directory takes seconds to make, so a sample of files has one for this many trials.
+const FILES_PER_SETUP: usize = 8;
 
 /// The number of parallel trials: nodes mostly wait for their disk.
 const AT_A_TIME: usize = 3;
 
 #[derive(Debug, Parser)]
 struct Args {
-    /// `kills` or `flips`; both by default. `cargo test` passes its filter here.
+    /// `kills`, `flips` or `files`; all by default. `cargo test` passes its filter here.
     filter: Vec<String>,
     /// How often the program is killed
     #[arg(long, value_name = "N")]
@@ -51,6 +58,9 @@ struct Args {
     /// How many bits are flipped, one at a time
     #[arg(long, value_name = "N")]
     flips: Option<u32>,
+    /// How many faults of files are tried at most, one at a time
+    #[arg(long, value_name = "N")]
+    files: Option<u32>,
     /// Seed of the random numbers
     #[arg(long, value_name = "S", default_value_t = 1)]
     seed: u64,
@@ -119,10 +129,10 @@ struct Failure {
 fn main() -> ExitCode {
     let args = Args::parse();
     if args.list {
-        println!("kills: test\nflips: test");
+        println!("kills: test\nflips: test\nfiles: test");
         return ExitCode::SUCCESS;
     }
-    let all = args.kills.is_none() && args.flips.is_none();
+    let all = args.kills.is_none() && args.flips.is_none() && args.files.is_none();
     let wanted = |name: &str| {
         let named = args.filter.is_empty() || args.filter.iter().any(|filter| name.contains(filter.as_str()));
         named && !args.ignored && !args.skip.iter().any(|skip| name.contains(skip.as_str()))
@@ -135,6 +145,12 @@ fn main() -> ExitCode {
     if let Some(count) = args.flips.or(all.then(|| tally_testing::rounds(FLIPS))).filter(|_| wanted("flips")) {
         let stage = flips::Stage::new();
         sound &= run("flips", &args, count, &flips::BAD, |number| stage.flip(args.seed, number));
+    }
+    if let Some(count) = args.files.or(all.then(|| tally_testing::rounds(FILES))).filter(|_| wanted("files")) {
+        let mut setups = files::Setup::all();
+        setups.truncate((count as usize).div_ceil(FILES_PER_SETUP));
+        let stage = files::Stage::new(&setups, args.seed);
+        sound &= run("files", &args, count.min(stage.case_count()), &files::BAD, |number| stage.try_case(number));
     }
     if sound { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
@@ -157,8 +173,7 @@ fn run(
         for _ in 0..AT_A_TIME {
             scope.spawn(|| {
                 while let Some(number) = numbers.get(next.fetch_add(1, Ordering::Relaxed) as usize) {
-                    let outcome = catch_unwind(AssertUnwindSafe(|| trial(*number)));
-                    let outcome = outcome.unwrap_or_else(|panic| broken(text_of(panic.as_ref())));
+                    let outcome = unless_broken(|| trial(*number));
                     outcomes.lock().unwrap().push((*number, outcome));
                 }
             });
@@ -187,6 +202,10 @@ fn run(
     report.failures.is_empty()
 }
 
+fn unless_broken(trial: impl FnOnce() -> Outcome) -> Outcome {
+    catch_unwind(AssertUnwindSafe(trial)).unwrap_or_else(|panic| broken(text_of(panic.as_ref())))
+}
+
 /// The outcome for a panic in a trial: something took too long, or a node failed.
 fn broken(why: String) -> Outcome {
     let word = if why.contains("waited in vain") { "hangs" } else { "dead" };
@@ -210,6 +229,11 @@ fn print(report: &Report, json: bool) {
     }
     for Failure { number, outcome, what, why } in &report.failures {
         println!("  trial {number}: {outcome}: {what}: {why}");
-        println!("    again: --{} {} --seed {} --only {number}", report.trials, number + 1, report.seed);
+        println!(
+            "    again: --{} {} --seed {} --only {number}",
+            report.trials,
+            report.count.max(number + 1),
+            report.seed
+        );
     }
 }
