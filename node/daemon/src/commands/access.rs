@@ -155,7 +155,8 @@ pub fn token(args: &TokenArgs) -> Result<()> {
             .with_hint("start the node once, or name its --network or --data-dir"));
     }
 
-    let _owner = act_as_owner(directory);
+    // A key that exists keeps its owner.
+    let _owner = if key.exists() { None } else { act_as_owner(directory) };
     if args.revoke_all {
         open_key(&key, |_| false)?;
         lines::say("all tokens of this node have ended");

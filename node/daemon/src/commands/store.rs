@@ -167,6 +167,9 @@ fn advice(problem: &Problem, gap: &Gap) -> &'static str {
         (Problem::Marked { .. }, _) => {
             "nothing is changed: if you can bring the damaged file back, delete the mark and run `node check`. Otherwise `node reindex --from-scratch` sets the old data aside, and the node downloads the chain again"
         }
+        (_, Gap::DamagedBlock { .. } | Gap::EndsEarly { .. }) => {
+            "nothing is changed: bring the file back, by mounting its disk or from a backup, and try again. If it is lost, `node reindex --from-scratch` sets the old data aside. Or delete the files in `index` and run `node reindex`, which keeps the blocks below the damage"
+        }
         _ => BRING_BACK,
     }
 }
@@ -210,7 +213,8 @@ impl From<OpenError> for CommandError {
             | OpenError::Flat(FlatError::Io { .. }) => failure.with_hint(REFUSED),
             OpenError::Store(error) => error.into(),
             OpenError::Irreplaceable { problem, gap } => failure.with_hint(advice(&problem, &gap)),
-            OpenError::DeadLink { .. } => failure.with_hint(BRING_BACK),
+            OpenError::DeadLink { .. } | OpenError::AbsentDisk { .. } => failure.with_hint(BRING_BACK),
+            OpenError::HalfSetAside { .. } => failure.with_hint("make room, or check the permissions. The next command finishes the move, and the node begins at genesis"),
             OpenError::NoWorkingDirectory { .. } => failure.with_hint("nothing is lost: change to a directory that exists, and try again"),
             OpenError::Migration { .. } => failure.with_hint(REFUSED),
             OpenError::NewerIndex { .. } => failure.with_hint("nothing is lost: use the newer program that wrote it, or give another --data-dir"),

@@ -11,7 +11,7 @@ use super::config::StoreConfig;
 use super::directory::{BLOCKS_DIRECTORY, SECOND_DIRECTORY, flat_files, has_blocks, has_run, is_pruned};
 use super::flat::{FlatError, FlatFiles, Found, Kind};
 use super::problem::{Gap, Problem};
-use super::{Result, Store};
+use super::{Result, Store, filters};
 
 /// A quick test that is false for pruned stores, and for those that began with a snapshot.
 pub fn has_first_block(config: &StoreConfig) -> Result<bool, FlatError> {
@@ -128,12 +128,13 @@ impl StoredBlocks {
         }))
     }
 
-    /// The files of a snapshot that has no later block yet are those of a node at height 0. But until its first start it
-    /// has never run, and afterwards it has a second store.
+    /// The block files of a snapshot without later blocks are those of a node at height 0. But only a node that has run
+    /// with all blocks has filters, and only a snapshot has a second store.
     fn may_be_from_snapshot(&self, config: &StoreConfig, problem: &Problem) -> bool {
-        let is_just_loaded = !has_run(config) && !matches!(problem, Problem::Unfinished(_));
+        let was_full_node = has_run(config) && config.directory.join(filters::DIRECTORY).exists();
+        let has_no_other_coins = was_full_node || matches!(problem, Problem::Unfinished(_));
         let has_second_store = config.directory.join(SECOND_DIRECTORY).exists();
-        !config.is_second && (is_just_loaded || has_second_store || !self.orphans.is_empty())
+        !config.is_second && (!has_no_other_coins || has_second_store || !self.orphans.is_empty())
     }
 }
 

@@ -242,8 +242,15 @@ pub fn share_lock(directory: &Path) -> Result<Option<FileLock>, LockError> {
 /// Root stays root if the owner could not use the store anyway.
 pub fn act_as_owner(data_dir: &Path) -> Option<OtherUser> {
     let owner = OtherUser::owner_of(data_dir)?;
-    let parts = [LOCK_FILE, GENESIS_FILE, TOKEN_KEY_FILE, INDEX_DIRECTORY, BLOCKS_DIRECTORY, SECOND_DIRECTORY];
-    parts.iter().all(|name| tree::can_write_all(&data_dir.join(name))).then_some(owner)
+
+    let is_of_store = |name: &str| Engine::any_owns(name) || Kind::any_owns(name);
+    let can_use_part = |name: &str| match tree::entries(&data_dir.join(name), &is_of_store) {
+        Ok(entries) => entries.iter().all(|entry| tree::can_write_all(&entry.path())),
+        Err(error) => error.kind() != ErrorKind::PermissionDenied,
+    };
+    let can_use_files = [LOCK_FILE, GENESIS_FILE].iter().all(|name| tree::can_write_all(&data_dir.join(name)));
+
+    (can_use_files && can_use_part(INDEX_DIRECTORY) && can_use_part(BLOCKS_DIRECTORY)).then_some(owner)
 }
 
 /// The permissions of the group and all others to read a file, and to enter a directory.

@@ -36,6 +36,11 @@ pub enum OpenError {
     Irreplaceable { problem: Problem, gap: Box<Gap> },
     #[error("{} is a link to {}, which does not exist", link.display(), target.display())]
     DeadLink { link: PathBuf, target: PathBuf },
+    #[error("cannot finish the change to the verified store: the empty file {} is missing", mark.display())]
+    AbsentDisk { mark: PathBuf },
+    /// The operator has given the store up, and a part of it has moved.
+    #[error("cannot move the rest of the store to {}: {source}", path.display())]
+    HalfSetAside { path: PathBuf, source: io::Error },
     #[error("the index in {} has version {version}, but this program reads only versions up to {INDEX_VERSION}", directory.display())]
     NewerIndex { directory: PathBuf, version: u32 },
     #[error("cannot convert the index in {} to its new format: {reason}", directory.display())]
@@ -54,7 +59,7 @@ impl OpenError {
 
     /// Whether the store has lost a file that it cannot do without.
     pub fn needs_file_back(&self) -> bool {
-        matches!(self, Self::Irreplaceable { .. } | Self::DeadLink { .. })
+        matches!(self, Self::Irreplaceable { .. } | Self::DeadLink { .. } | Self::AbsentDisk { .. })
     }
 }
 

@@ -125,7 +125,7 @@ fn find_problem(
 
     let mark = config.directory.join(REBUILD_FILE);
     if let Some(reason) = read_if_there(&mark)? {
-        return Ok(Some(Problem::Marked { mark, reason: reason.trim().to_owned() }));
+        return Ok(Some(Problem::Marked { mark, reason: reason.lines().next().unwrap_or_default().to_owned() }));
     }
     if let Some(asked) = config.engine.filter(|asked| *asked != found) {
         return Ok(Some(Problem::OtherEngine { found, asked }));

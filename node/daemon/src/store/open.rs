@@ -12,7 +12,9 @@ use tally_process::files::{FileLock, Readers, replace};
 
 use super::config::StoreConfig;
 use super::coverage::find_gap;
-use super::directory::{self, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, flat_files, has_run, remove_if_there};
+use super::directory::{
+    self, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, flat_files, has_run, read_if_there, remove_if_there,
+};
 use super::error::OpenError;
 use super::examine::{Findings, Occasion, check_drive, describe, examine, twice_if_damaged};
 use super::flat::{Kind, ScanReport};
@@ -46,18 +48,26 @@ pub enum Decision {
 }
 
 /// Fails with [`OpenError::Irreplaceable`] if the node must stop.
-fn decide(config: &StoreConfig, findings: &Findings) -> Result<Decision> {
+fn decide(config: &StoreConfig, findings: &Findings, occasion: &Occasion) -> Result<Decision> {
     let Some(problem) = findings.problem.clone() else { return Ok(Decision::Open) };
     let Some(gap) = find_gap(config, findings.store.as_ref(), &problem)? else { return Ok(Decision::Rebuild(problem)) };
 
     let has_tip = findings.store.as_ref().is_some_and(|store| store.meta().tip.is_some());
+    let is_reindex = matches!(occasion, Occasion::Known(Problem::Reindex));
+    let has_content = |file: &Path| file.metadata().is_ok_and(|file| file.len() > 0);
+
     match (&problem, &gap) {
         // A first start, perhaps after an interrupted one.
         (_, Gap::NoBlocks(_)) if !has_tip && !has_run(config) => Ok(Decision::Begin),
         // The operator has deleted both directories. A disk that is not mounted leaves an empty one, or a link.
         (Problem::MissingIndex(_), Gap::NoBlocks(blocks)) if tree::is_absent(blocks) => Ok(Decision::Begin),
-        // There is no index to lose.
-        (Problem::MissingIndex(_) | Problem::EmptyIndex(_), Gap::EndsEarly { .. }) => Ok(Decision::Rebuild(problem)),
+        // There is no index to lose. Of an empty directory, only the operator knows that.
+        (Problem::MissingIndex(_), Gap::EndsEarly { .. }) => Ok(Decision::Rebuild(problem)),
+        (Problem::EmptyIndex(_), Gap::EndsEarly { .. }) if is_reindex => Ok(Decision::Rebuild(problem)),
+        // The index is sound, and peers have the blocks.
+        (Problem::ShortFile(file), Gap::Pruned | Gap::Snapshot(_)) if has_content(file) => {
+            Ok(Decision::Download(problem))
+        }
         (Problem::ShortFile(_), Gap::DamagedBlock { .. }) => Ok(Decision::Download(problem)),
         _ => Err(OpenError::Irreplaceable { problem, gap: Box::new(gap) }),
     }
@@ -82,7 +92,7 @@ impl<'a> LockedDirectory<'a> {
 
     /// What [`LockedDirectory::open`] would do.
     pub fn inspect(&self, occasion: &Occasion) -> Result<Decision> {
-        decide(self.config, &examine(self.config, &self.lock, occasion)?)
+        decide(self.config, &examine(self.config, &self.lock, occasion)?, occasion)
     }
 
     /// The description of the index, if it opens.
@@ -94,11 +104,9 @@ impl<'a> LockedDirectory<'a> {
     /// Opens the store. `progress` is that of converting an old index.
     pub fn open(&self, occasion: &Occasion, progress: Progress<'_>) -> Result<Opened> {
         let findings = examine(self.config, &self.lock, occasion)?;
-        let decision = decide(self.config, &findings)?;
+        let decision = decide(self.config, &findings, occasion)?;
 
-        let engine =
-            self.config.engine.or(findings.engine).unwrap_or_else(|| Engine::default_in(&self.config.directory));
-        check_drive(self.config, engine)?;
+        let engine = self.choose_engine(findings.engine)?;
         directory::complete(self.config)?;
 
         let keeps_index = matches!(decision, Decision::Open | Decision::Download(_));
@@ -125,6 +133,13 @@ impl<'a> LockedDirectory<'a> {
         }
     }
 
+    /// Begins a store in a directory that has none any more. `earlier` is the engine of the last one.
+    pub(super) fn open_new(&self, earlier: Option<Engine>) -> Result<Opened> {
+        let engine = self.choose_engine(earlier)?;
+        directory::complete(self.config)?;
+        self.begin(engine)
+    }
+
     /// Replaces the store by its second store, which must be sound.
     pub fn take_over(&self) -> Result<()> {
         takeover::take_over(self.config)
@@ -132,6 +147,16 @@ impl<'a> LockedDirectory<'a> {
 
     fn index(&self) -> PathBuf {
         self.config.directory.join(INDEX_DIRECTORY)
+    }
+
+    /// The configured engine, or else that of the old index.
+    fn choose_engine(&self, found: Option<Engine>) -> Result<Engine> {
+        let mark = read_if_there(&self.config.directory.join(REBUILD_FILE))?;
+        let marked = mark.and_then(|text| text.lines().nth(1)?.parse().ok());
+
+        let engine =
+            self.config.engine.or(marked).or(found).unwrap_or_else(|| Engine::default_in(&self.config.directory));
+        check_drive(self.config, engine).map(|()| engine)
     }
 
     /// Continues with the index that is there. `examined` has it open already.
@@ -148,6 +173,10 @@ impl<'a> LockedDirectory<'a> {
     }
 
     fn begin(&self, engine: Engine) -> Result<Opened> {
+        if has_run(self.config) {
+            tracing::warn!("the directories of the blocks and of the index are both gone; beginning at genesis");
+        }
+
         // Until a node has run, a kill leaves an unused directory.
         remove_if_there(&self.config.directory.join(RULES_FILE))?;
         self.delete_index()?;
@@ -158,7 +187,7 @@ impl<'a> LockedDirectory<'a> {
     fn rebuild(&self, engine: Engine, problem: &Problem) -> Result<Opened> {
         hit("rebuild.begin")?;
         let mark = self.config.directory.join(REBUILD_FILE);
-        write_mark(&mark).map_err(OpenError::io("write", &mark))?;
+        write_mark(&mark, engine).map_err(OpenError::io("write", &mark))?;
 
         self.delete_index()?;
         hit("rebuild.removed")?;
@@ -187,10 +216,10 @@ impl<'a> LockedDirectory<'a> {
     }
 }
 
-/// A half-deleted index may look sound. With the mark, the next start deletes the rest.
-fn write_mark(path: &Path) -> io::Result<()> {
+/// A half-deleted index may look sound. With the mark, the next start deletes the rest, and knows the engine.
+fn write_mark(path: &Path, engine: Engine) -> io::Result<()> {
     failpoint::hit("mark.before")?;
-    replace(path, b"a rebuild was interrupted\n", Readers::Owner)?;
+    replace(path, format!("a rebuild was interrupted\n{engine}\n").as_bytes(), Readers::Owner)?;
     failpoint::hit("mark.after")
 }
 
@@ -220,13 +249,10 @@ impl Store {
     /// the old store.
     pub fn start_from_scratch(config: &StoreConfig, second: SecondStore) -> Result<PathBuf> {
         let locked = LockedDirectory { config, lock: Arc::new(directory::lock_own(config)?) };
-        let found = Engine::of_files_in(&locked.index()).ok().flatten();
-        let engine = config.engine.or(found).unwrap_or_else(|| Engine::default_in(&config.directory));
-        check_drive(config, engine)?;
+        let engine = locked.choose_engine(Engine::of_files_in(&locked.index()).ok().flatten())?;
 
         let kept = set_aside::set_aside(&config.directory, second)?;
-        directory::complete(config)?;
-        locked.begin(engine)?;
+        locked.open_new(Some(engine))?;
         Ok(kept)
     }
 }

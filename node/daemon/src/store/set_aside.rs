@@ -9,7 +9,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use tally_process::files::{create_directory, sync_name};
-use tally_process::system::{free_bytes, mount_point};
+use tally_process::system::{can_write, free_bytes, mount_point};
 
 use super::directory::{
     BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, SECOND_DIRECTORY, SET_ASIDE_DIRECTORY,
@@ -21,6 +21,9 @@ use super::{migrate, tree};
 
 const MOVING: &str = "moving";
 
+/// Each may be a link or a mount point, so only its files move.
+const PARTS: [&str; 2] = [INDEX_DIRECTORY, BLOCKS_DIRECTORY];
+
 /// What happens to a second store that verifies a snapshot.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum SecondStore {
@@ -31,61 +34,78 @@ pub enum SecondStore {
 /// Returns the directory that has the store afterwards. The data directory must be locked.
 pub fn set_aside(data_dir: &Path, second: SecondStore) -> Result<PathBuf, OpenError> {
     let moving = data_dir.join(SET_ASIDE_DIRECTORY).join(MOVING);
-    let move_all = || {
-        require_room(data_dir, &moving)?;
+    let begin = || {
         create_directory(&moving)?;
         sync_name(&moving)?;
-        sync_name(&data_dir.join(SET_ASIDE_DIRECTORY))?;
-
-        if second == SecondStore::Moves {
-            tree::move_entries(data_dir, &moving, &|name| name == SECOND_DIRECTORY)?;
-        }
-        move_store(data_dir, &moving)
+        sync_name(&data_dir.join(SET_ASIDE_DIRECTORY))
     };
-    move_all().map_err(OpenError::io("move the store to", &moving))
+
+    // Once it has begun, there is no way back.
+    for part in PARTS.map(|name| data_dir.join(name)) {
+        if part.is_dir() && !can_write(&part) {
+            return Err(OpenError::Io { action: "empty", path: part, source: ErrorKind::PermissionDenied.into() });
+        }
+    }
+    begin().map_err(OpenError::io("make the directory", &moving))?;
+
+    move_store(data_dir, &moving, second).map_err(|source| OpenError::HalfSetAside { path: moving, source })
 }
 
 pub fn finish(data_dir: &Path) -> Result<(), OpenError> {
-    let moving = data_dir.join(SET_ASIDE_DIRECTORY).join(MOVING);
-    if moving.exists() {
-        move_store(data_dir, &moving).map_err(OpenError::io("move the store to", &moving))?;
+    if data_dir.join(SET_ASIDE_DIRECTORY).join(MOVING).exists() {
+        // If the second store was to move, it has moved first.
+        let kept = set_aside(data_dir, SecondStore::Stays)?;
+        tracing::warn!(path = %kept.display(), "finished setting the old store aside; the node begins at genesis");
     }
     Ok(())
 }
 
-/// Files on another disk are copied.
-fn require_room(data_dir: &Path, moving: &Path) -> io::Result<()> {
-    let disk = mount_point(moving)?;
-    let parts = [INDEX_DIRECTORY, BLOCKS_DIRECTORY].map(|name| data_dir.join(name));
-    let elsewhere = parts.iter().filter(|part| mount_point(part).is_ok_and(|other| other != disk));
-    let needed: u64 = elsewhere.map(|part| tree::directory_bytes(part)).sum();
-
-    if free_bytes(&disk).is_none_or(|free| free >= needed) {
-        return Ok(());
+fn move_store(data_dir: &Path, moving: &Path, second: SecondStore) -> io::Result<PathBuf> {
+    if second == SecondStore::Moves {
+        tree::move_entries(data_dir, moving, &|name| name == SECOND_DIRECTORY)?;
     }
-    Err(io::Error::new(ErrorKind::StorageFull, format!("that needs {} MB of free space", needed.div_ceil(1_000_000))))
-}
-
-fn move_store(data_dir: &Path, moving: &Path) -> io::Result<PathBuf> {
-    let is_of_store = |name: &str| Engine::any_owns(name) || migrate::owns(name) || Kind::any_owns(name);
-    for name in [INDEX_DIRECTORY, BLOCKS_DIRECTORY] {
-        let part = data_dir.join(name);
-        if part.is_dir() {
-            tree::move_entries(&part, &moving.join(name), &is_of_store)?;
-        } else if !tree::is_absent(&part) {
-            // A link to a disk that is gone.
-            fs::rename(&part, moving.join(name))?;
-        }
+    for name in PARTS {
+        move_part(&data_dir.join(name), &moving.join(name))?;
     }
 
     // Without its file of rules, the data directory counts as unused.
     tree::copy_file(&data_dir.join(GENESIS_FILE), &moving.join(GENESIS_FILE))?;
     tree::move_entries(data_dir, moving, &|name| [REBUILD_FILE, RULES_FILE].contains(&name))?;
+    give_number(moving)
+}
 
+/// Files on another disk are copied. If there is no room for that, they are set aside on their own disk.
+fn move_part(part: &Path, target: &Path) -> io::Result<()> {
+    if !part.is_dir() {
+        // It may be a link to a disk that is gone.
+        return if tree::is_absent(part) { Ok(()) } else { fs::rename(part, target) };
+    }
+
+    let on_own_disk = part.join(SET_ASIDE_DIRECTORY).join(MOVING);
+    let disk = mount_point(target)?;
+    let has_room =
+        disk == mount_point(part)? || free_bytes(&disk).is_none_or(|free| free > 2 * tree::directory_bytes(part));
+    if target.exists() || (has_room && !on_own_disk.exists()) {
+        return tree::move_entries(part, target, &is_of_store);
+    }
+
+    tree::move_entries(part, &on_own_disk, &is_of_store)?;
+    let kept = give_number(&on_own_disk)?;
+    tracing::warn!(path = %kept.display(), "the data directory has no room, so these old files stay on their own disk");
+    Ok(())
+}
+
+fn is_of_store(name: &str) -> bool {
+    Engine::any_owns(name) || migrate::owns(name) || Kind::any_owns(name)
+}
+
+/// Renames a directory to the first free number.
+fn give_number(moving: &Path) -> io::Result<PathBuf> {
     let mut number = 1;
     while !tree::is_absent(&moving.with_file_name(number.to_string())) {
         number += 1;
     }
+
     let kept = moving.with_file_name(number.to_string());
     fs::rename(moving, &kept)?;
     sync_name(&kept)?;

@@ -268,9 +268,10 @@ pub fn load(
     let _owner = act_as_owner(&config.directory);
     let locked = lock_if_without_chain(config)?;
     let locked = locked.ok_or_else(|| SnapshotError::NotEmpty { directory: config.directory.clone() })?;
+    let engine = Engine::found_in(&config.directory.join(INDEX_DIRECTORY));
     discard(config)?;
 
-    let store = locked.open(&Occasion::Start, &|_, _, _| ())?.store;
+    let store = locked.open_new(engine)?.store;
     let outcome = Loading { store, file, head: head.clone(), batch: IndexBatch::default() }.run(params, now, progress);
     if outcome.is_err() {
         discard(config)?;

@@ -8,9 +8,9 @@
 
 use std::fs;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use tally_process::files::{remove_if_there, sync_name};
+use tally_process::files::{Readers, create_directory, remove_if_there, replace, sync_name};
 
 use super::config::StoreConfig;
 use super::directory::{BLOCKS_DIRECTORY, INDEX_DIRECTORY, REBUILD_FILE, SECOND_DIRECTORY, flat_files};
@@ -24,6 +24,13 @@ pub const VERDICT_FILE: &str = "verdict";
 
 const CHECKED: &str = "index-checked";
 const MOVING: &str = "index-moving";
+
+/// An empty file in `index` and in `blocks` during the replacement. A mount point without its disk lacks it.
+const MARK: &str = "taking-over";
+
+fn marks(first: &Path) -> [PathBuf; 2] {
+    [INDEX_DIRECTORY, BLOCKS_DIRECTORY].map(|name| first.join(name).join(MARK))
+}
 
 /// The second store of a node. It is not pruned before it replaces the first.
 pub fn second_store(config: &StoreConfig) -> StoreConfig {
@@ -43,6 +50,12 @@ pub fn require_readable(config: &StoreConfig) -> Result<(), OpenError> {
 
 /// The data directory must be locked, both stores must be closed, and the second one must be sound.
 pub fn take_over(config: &StoreConfig) -> Result<(), OpenError> {
+    let index = config.directory.join(INDEX_DIRECTORY);
+    create_directory(&index).and_then(|()| sync_name(&index)).map_err(OpenError::io("make the directory", &index))?;
+    for mark in marks(&config.directory) {
+        replace(&mark, b"", Readers::Owner).map_err(OpenError::io("write", &mark))?;
+    }
+
     let second = second_store(config);
     let begun = advance(&second.directory, INDEX_DIRECTORY, CHECKED);
     begun.map_err(OpenError::io("replace the store by", &second.directory))?;
@@ -54,16 +67,20 @@ pub fn finish(config: &StoreConfig) -> Result<(), OpenError> {
     let second = &first.join(SECOND_DIRECTORY);
     let failed = || OpenError::io("replace the store by", second);
 
+    if !second.join(CHECKED).exists() && !second.join(MOVING).exists() {
+        return Ok(());
+    }
+    if let Some(mark) = marks(first).into_iter().find(|mark| tree::is_absent(mark)) {
+        return Err(OpenError::AbsentDisk { mark });
+    }
+
     if second.join(CHECKED).exists() {
         // Perhaps no peer has the newest blocks yet. Their undo data may come from wrong coins, and are made again.
         flat_files(&second_store(config), Kind::Block).adopt(&first.join(BLOCKS_DIRECTORY))?;
         flat_files(config, Kind::Undo).delete_all()?;
         delete_index(first).and_then(|()| advance(second, CHECKED, MOVING)).map_err(failed())?;
     }
-    if second.join(MOVING).exists() {
-        move_up(second, first).map_err(failed())?;
-    }
-    Ok(())
+    move_up(second, first).map_err(failed())
 }
 
 fn advance(second: &Path, from: &str, to: &str) -> io::Result<()> {
@@ -85,5 +102,7 @@ fn move_up(second: &Path, first: &Path) -> io::Result<()> {
     tree::move_entries(&second.join(MOVING), &first.join(INDEX_DIRECTORY), &Engine::any_owns)?;
 
     remove_if_there(&second.join(VERDICT_FILE))?;
-    fs::remove_dir_all(second)
+    fs::remove_dir_all(second)?;
+    sync_name(second)?;
+    marks(first).iter().try_for_each(|mark| remove_if_there(mark))
 }

@@ -56,6 +56,10 @@ fn a_reindex_keeps_the_disk_and_the_engine() {
         let disk = move_to_own_disk(&place.data_dir("node").join("index"));
         fs::write(disk.path().join("notes"), "mine").unwrap();
 
+        let mut killed = program();
+        killed.arg("reindex").args(place.location("node")).env(FAILPOINTS, "rebuild.removed=kill");
+        assert_eq!(killed.output().unwrap().status.code(), None);
+
         for (options, height) in [(["--json"].as_slice(), 5), (&["--json", "--from-scratch"], 0)] {
             let output = place.offline("reindex", "node", options);
             assert_success(&output);
@@ -166,4 +170,10 @@ fn root_leaves_all_files_to_their_owner() {
     }
     assert_success(&place.offline_of("snapshot", "load", "node", &[&file, "--trust-the-file"]));
     assert_owned("snapshot load");
+
+    fs::remove_dir_all(&data_dir).unwrap();
+    fs::create_dir(&data_dir).unwrap();
+    give_away(&data_dir).unwrap();
+    place.start("node", &[]).generate(1);
+    assert_owned("a first start");
 }

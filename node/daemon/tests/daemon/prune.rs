@@ -9,7 +9,7 @@ use super::disks::assert_stops_for;
 use super::repair::{FAILPOINTS, mine, spoil};
 
 /// The smallest target, with files of a few dozen blocks.
-const PRUNED: [&str; 4] = ["--prune-bytes", "1", "--block-file-size", "4096"];
+pub const PRUNED: [&str; 4] = ["--prune-bytes", "1", "--block-file-size", "4096"];
 
 fn info(node: &TestNode) -> Value {
     node.call("getblockchaininfo", &[])

@@ -14,6 +14,7 @@ use tally_primitives::units::{Amount, Height};
 use tally_testing::node::{Place, TestNode, another, program, somebody, stderr, wait_for, wait_for_tip};
 
 use super::disks::{assert_stops_for, move_to_own_disk};
+use super::prune::PRUNED;
 use super::repair::{DAMAGED, FAILPOINTS, mine, position, spoil};
 
 const BLOCKS: u32 = 60;
@@ -107,6 +108,10 @@ fn a_snapshot_is_loaded_with_the_chosen_engine() {
     command.args(["snapshot", "load", &file, "--trust-the-file"]).args(place.location("loaded"));
     let output = command.env("TALLY_INDEX_ENGINE", "redb").output().unwrap();
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
+    assert_eq!(Engine::found_in(&place.data_dir("loaded").join("index")), Some(Engine::Redb));
+
+    assert!(place.offline("reindex", "loaded", &["--from-scratch"]).status.success());
+    assert_eq!(load(&place, "loaded", &[&file, "--trust-the-file"]).0, Some(0));
     assert_eq!(Engine::found_in(&place.data_dir("loaded").join("index")), Some(Engine::Redb));
 }
 
@@ -217,6 +222,16 @@ fn a_takeover_keeps_new_blocks_and_disks() {
 
     let parts = ["blocks", "index"].map(|name| place.data_dir("loaded").join(name));
     let _disks = parts.each_ref().map(|part| move_to_own_disk(part));
+
+    assert_eq!(TestNode::spawn_with(&place, "loaded", &[], &[(FAILPOINTS, "flat.move=kill@2")]).wait(), None);
+    for part in &parts {
+        std::fs::rename(part, part.with_extension("away")).unwrap();
+        std::fs::create_dir(part).unwrap();
+        assert_stops_for(&place, "loaded", part);
+        std::fs::remove_dir(part).unwrap();
+        std::fs::rename(part.with_extension("away"), part).unwrap();
+    }
+
     // Each start is killed after it has moved a few more files.
     let loaded = (0..50).find_map(|_| {
         let mut node =
@@ -228,6 +243,37 @@ fn a_takeover_keeps_new_blocks_and_disks() {
     wait_for_tip(&[&loaded], tip);
     assert_is_complete(&loaded);
     assert!(parts.iter().all(|part| part.is_symlink()));
+}
+
+#[test]
+fn a_takeover_waits_for_blocks_that_were_pruned() {
+    let place = Place::new(&params());
+    let file = stopped_full_node(&place);
+    write(&place, &file);
+    assert_eq!(load(&place, "loaded", &[&file, "--trust-the-file"]).0, Some(0));
+    let full = place.start("full", &[]);
+    let info = |node: &TestNode| node.call("getblockchaininfo", &[]);
+    let verify = |node: &TestNode| {
+        node.call("addnode", &[json!(full.listen()), json!("add")]);
+        wait_for("the verdict", || (info(node)["snapshot"]["verified"] == true).then_some(()));
+    };
+
+    let loaded = place.start("loaded", &PRUNED);
+    verify(&loaded);
+    let tip = *full.generate(380).last().unwrap();
+    wait_for_tip(&[&loaded], tip);
+    wait_for("pruning", || (info(&loaded)["pruneheight"].as_u64()? > 100).then_some(()));
+    assert_eq!(loaded.stop(), Some(0));
+
+    // Without further pruning, the second store can catch up for good.
+    let loaded = place.start("loaded", &[]);
+    assert_eq!(info(&loaded)["headers"], BLOCKS + 380);
+    verify(&loaded);
+    assert_eq!(loaded.stop(), Some(0));
+
+    let loaded = place.start("loaded", &[]);
+    wait_for_tip(&[&loaded], tip);
+    assert_is_complete(&loaded);
 }
 
 /// No peer may have the later blocks.

@@ -324,6 +324,11 @@ impl OtherUser {
     pub fn owner_of(_: &Path) -> Option<Self> {
         None
     }
+
+    /// Does the step.
+    pub fn as_root<T>(&self, step: impl FnOnce() -> T) -> io::Result<T> {
+        Ok(step())
+    }
 }
 
 /// Fails: there are no network namespaces.

@@ -37,7 +37,8 @@ use crate::machine::{CommandError, Result, clock};
 use crate::network::connection::open_key;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
 use crate::store::directory::{
-    BLOCKS_DIRECTORY as BLOCKS, SECOND_DIRECTORY as DIRECTORY, lock_directory, read_if_there, remove_if_there,
+    BLOCKS_DIRECTORY as BLOCKS, SECOND_DIRECTORY as DIRECTORY, is_pruned, lock_directory, read_if_there,
+    remove_if_there,
 };
 use crate::store::error::LockError;
 use crate::store::failure::Failure;
@@ -85,7 +86,7 @@ async fn verify_and_report(
     store: Store,
     stop: watch::Sender<bool>,
 ) {
-    match verify(&config, base, &main, stop.subscribe()).await {
+    match verify(&config, base, &main, &store, stop.subscribe()).await {
         Ok(Some(Verdict::Right)) => {
             store.note_snapshot_verified();
             tracing::info!(
@@ -133,6 +134,7 @@ async fn verify(
     config: &Config,
     base: SnapshotBase,
     main: &NodeHandle,
+    first: &Store,
     mut stop: watch::Receiver<bool>,
 ) -> Result<Option<Verdict>, VerifyError> {
     let work = main.call(move |core, _| core.node.chain().index().entry(&base.block).map(|entry| entry.work));
@@ -164,13 +166,17 @@ async fn verify(
         .map_err(|error| CommandError::failure(format!("cannot start a thread: {}", threads::explain(error))))?;
 
     let mut called = BTreeSet::new();
+    let mut found = None;
     let verdict = loop {
         // It ends when one of the two nodes stops. The next start continues with what is stored.
         if call_peers(main, &handle, &mut called).await.is_err() {
             break None;
         }
-        if let Some(verdict) = check(&store, &handle, base, work).await? {
-            break Some(verdict);
+        if found.is_none() {
+            found = check(&store, &handle, base, work).await?;
+        }
+        if found == Some(Verdict::Wrong) || (found.is_some() && reaches_kept_blocks(&handle, first).await) {
+            break found;
         }
         tokio::select! {
             () = sleep(PAUSE) => {}
@@ -216,6 +222,11 @@ async fn call_peers(main: &NodeHandle, own: &NodeHandle, called: &mut BTreeSet<T
         }
     }
     Ok(())
+}
+
+/// Whether the blocks of both stores together have no gap. A pruned first store deletes blocks above its snapshot.
+async fn reaches_kept_blocks(second: &NodeHandle, first: &Store) -> bool {
+    second.call(|core, _| core.node.chain().tip().height).await.is_ok_and(|height| height.next() >= first.blocks_from())
 }
 
 /// The verdict, once the second node has reached the snapshot's block. `work` is the work of the chain up to that
@@ -303,38 +314,43 @@ pub fn take_over_if_due(
     let verdict_file = second.data_dir().join(VERDICT_FILE);
     let Some(verdict) = read_if_there(&verdict_file)? else { return Ok(false) };
     let verdict = verdict.trim();
-    require_disks(first)?;
+    let has_its_blocks = inspect_first(first)?;
     require_readable(&location.store)?;
 
-    // The chain that refutes a snapshot may be shorter.
+    // After a right snapshot, the blocks of both stores must add up to the whole chain.
     let is_wrong = verdict.ends_with(WRONG);
-    let base = first.meta()?.and_then(|meta| meta.snapshot);
-    let needed = base.filter(|_| !is_wrong).map_or(Height::GENESIS, |base| base.height);
+    let meta = first.meta()?;
+    let is_pruned = is_pruned(&location.store).map_err(OpenError::from)?;
+    let is_enough = |height: Height| meta.as_ref().map_or(!is_pruned, |meta| height.next() >= meta.blocks_from);
 
-    if height_of_second(&second, bar, go_on)?.is_some_and(|height| height >= needed) {
+    if height_of_second(&second, bar, go_on)?.is_some_and(|height| is_wrong || (has_its_blocks && is_enough(height))) {
         first.take_over()?;
         tracing::info!(reason = verdict, "the node now uses the store that it verified in the background");
         return Ok(true);
     }
 
     let path = second.data_dir().display();
-    if is_wrong && base.is_some() {
+    if is_wrong && meta.is_some_and(|meta| meta.snapshot.is_some()) {
         return Err(CommandError::failure(format!("{verdict}, and {path} has lost files")).with_hint(BRING_BACK));
     }
+
     // The verdict stays if the node has to stop.
     first.inspect(&Occasion::Start)?;
-    tracing::warn!("{path} has lost files, so the node keeps its first store");
+    tracing::warn!("{path} would lack blocks, so it replaces nothing yet; restart the node after the next verdict");
     remove_if_there(&verdict_file)?;
     Ok(false)
 }
 
-/// Fails if a disk of the first store may be absent, or its newest blocks are. A damaged index does not matter.
-fn require_disks(first: &LockedDirectory<'_>) -> Result<(), OpenError> {
-    let Err(error) = first.inspect(&Occasion::Start) else { return Ok(()) };
-    match &error {
-        OpenError::Irreplaceable { problem: Problem::EmptyIndex(_) | Problem::ShortFile(_), .. } => Err(error),
-        OpenError::Irreplaceable { gap, .. } if !matches!(**gap, Gap::NoBlocks(_)) => Ok(()),
-        _ => Err(error),
+/// Whether the first store has its newest blocks. Fails if one of its disks may be absent. A damaged index does not
+/// matter.
+fn inspect_first(first: &LockedDirectory<'_>) -> Result<bool, OpenError> {
+    match first.inspect(&Occasion::Start) {
+        Ok(decision) => Ok(!matches!(decision, Decision::Download(_))),
+        Err(error @ OpenError::Irreplaceable { problem: Problem::EmptyIndex(_) | Problem::ShortFile(_), .. }) => {
+            Err(error)
+        }
+        Err(OpenError::Irreplaceable { gap, .. }) if !matches!(*gap, Gap::NoBlocks(_)) => Ok(true),
+        Err(error) => Err(error),
     }
 }
 

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 use tally_primitives::sync::lock;
 use tally_process::signals;
-use tally_process::system::{close_new_files, survive_file_limit};
+use tally_process::system::{OtherUser, close_new_files, survive_file_limit};
 use tally_process::system_manager::{self, READY, STOPPING};
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::node_file::NodeFile;
@@ -32,7 +32,7 @@ use tokio::time::sleep;
 
 use super::{certificate, local_testnet, run_node, second_store};
 use crate::commands::Bar;
-use crate::commands::config::Config;
+use crate::commands::config::{Config, TlsConfig};
 use crate::commands::store::{occasion_after, open_store_to_run, refused};
 use crate::driver::VolatileState;
 use crate::machine::task::{ThreadEnded, blocking, boxed, start_checking_threads, start_runtime};
@@ -41,7 +41,7 @@ use crate::network::connection::open_key;
 use crate::network::quic::UseQuic;
 use crate::network::{Pins, bind};
 use crate::rpc::{Guard, refuse_during_repair};
-use crate::store::directory::{act_as_owner, check_password_file, genesis_in, protect, refuse_foreign_files};
+use crate::store::directory::{act_as_owner, check_password_file, protect, refuse_foreign_files};
 use crate::store::failure::{Cause, Failure};
 use crate::store::{LockedDirectory, Occasion, Store, StoreWatch};
 
@@ -122,47 +122,48 @@ pub(super) fn supervise(mut config: Config, bar: Bar) -> Result<()> {
     machine::raise_file_limit(config.node.max_inbound);
     config.node.max_inbound = machine::share_descriptors(config.node.max_inbound);
 
-    // Before the threads start. In a new directory root stays root, as in a container with a volume.
-    let data_dir = config.location.data_dir();
-    let owner = genesis_in(data_dir).and_then(|_| act_as_owner(data_dir));
-    if owner.is_some() {
-        tracing::info!("running as the owner of the data directory, not as root");
-    }
-
+    // Before the threads start, which inherit the rights.
+    let owner = become_owner(&config);
     start_checking_threads();
     let runtime = start_runtime(&mut Builder::new_current_thread()).map_err(cannot_start)?;
-    let outcome = runtime.block_on(run_until_stopped(config, bar));
+    let outcome = runtime.block_on(run_until_stopped(config, bar, owner.as_ref()));
     // Does not wait: only interrupted work on the store can still be running.
     runtime.shutdown_background();
     outcome
 }
 
-async fn run_until_stopped(config: Config, bar: Bar) -> Result<()> {
+/// Root runs the node as the owner of its directory, unless that user cannot read the key for TLS.
+fn become_owner(config: &Config) -> Option<OtherUser> {
+    let owner = act_as_owner(config.location.data_dir())?;
+    if let Some(TlsConfig::Files(files)) = &config.rpc.tls
+        && ServerCertificate::open(files.clone()).is_err()
+    {
+        tracing::warn!("the owner of the data directory cannot use the TLS certificate, so new files belong to root");
+        return None;
+    }
+
+    tracing::info!("running as the owner of the data directory, not as root");
+    Some(owner)
+}
+
+async fn run_until_stopped(config: Config, bar: Bar, owner: Option<&OtherUser>) -> Result<()> {
     let started = Instant::now();
     let (stop, stop_seen) = watch::channel(false);
     watch_signals(stop.clone())?;
     survive_file_limit();
     let mut store = until_stopped(open(&config, Occasion::Start, &bar, &stop_seen), &stop_seen).await?;
     let directory = local_testnet::watch_directory(&config, &bar);
-    let sockets = Arc::new(Sockets::bind(&config)?);
+    let sockets = Arc::new(match owner {
+        Some(owner) => owner.as_root(|| Sockets::bind(&config)).map_err(cannot_start)??,
+        None => Sockets::bind(&config)?,
+    });
     let key = open_key(config.location.data_dir())?;
     let certificate = certificate::open(
         &config,
         [Some(&sockets.rpc), sockets.web.as_ref()].into_iter().flatten().map(|socket| socket.1),
     )?;
     let mut files = Vec::new();
-    let secret = match &config.rpc.user_password {
-        Some(user_password) => {
-            // One that a killed node has left would mislead clients.
-            let _ = std::fs::remove_file(config.location.data_dir().join(COOKIE_FILE));
-            user_password.clone()
-        }
-        None => {
-            let (file, cookie) = PrivateFile::write_cookie(config.location.data_dir())?;
-            files.push(file);
-            cookie
-        }
-    };
+    let secret = rpc_secret(&config, &mut files)?;
     let (files, survivors, nothing_to_lose) = (Mutex::new(files), Mutex::default(), Notify::new());
     let (pins, guard) = (Pins::default(), guard(&config, &secret));
     let process =
@@ -199,6 +200,19 @@ async fn run_until_stopped(config: Config, bar: Bar) -> Result<()> {
             () = refusing => return Err(CommandError::failure("RPC has ended")),
         };
     }
+}
+
+/// What the owner's clients send. A cookie is added to `files`.
+fn rpc_secret(config: &Config, files: &mut Vec<PrivateFile>) -> Result<String> {
+    if let Some(user_password) = &config.rpc.user_password {
+        // One that a killed node has left would mislead clients.
+        let _ = std::fs::remove_file(config.location.data_dir().join(COOKIE_FILE));
+        return Ok(user_password.clone());
+    }
+
+    let (file, cookie) = PrivateFile::write_cookie(config.location.data_dir())?;
+    files.push(file);
+    Ok(cookie)
 }
 
 fn damaged_too_often(repairs: u32, reason: &str) -> CommandError {

@@ -133,3 +133,18 @@ fn only_the_operator_gives_up_a_pruned_store() {
     std::fs::remove_file(kept.join("rebuild-index")).unwrap();
     assert_eq!(open(&kept).store.meta().tip, Some(tip));
 }
+
+#[test]
+fn a_shortened_file_costs_only_its_last_block() {
+    let directory = TempDir::new().unwrap();
+    let disk = pruned_chain(directory.path());
+    let tip = disk.chain.tip().hash;
+    let end = disk.store.inner.blocks.end();
+    let path = disk.store.inner.blocks.path(end.file);
+    drop(disk);
+    std::fs::File::options().write(true).open(path).unwrap().set_len(end.offset - 1).unwrap();
+
+    let store = open(directory.path()).store;
+    assert_eq!(store.meta().tip, Some(tip));
+    assert_eq!(store.take_damaged(), [(Kind::Block, tip)]);
+}

@@ -156,6 +156,9 @@ fn an_unreadable_snapshot_index_is_kept() {
     let version = std::fs::read(bench.path("loaded/index/version")).unwrap();
     std::fs::write(bench.path("loaded/index/version"), "spoiled").unwrap();
     assert_eq!(gap_of(Store::open(&bench.config("loaded"))), Gap::NoFirstBlock);
+    // A node has run, and its second store is deleted.
+    std::fs::write(bench.path("loaded/rules.json"), "[]").unwrap();
+    assert_eq!(gap_of(Store::open(&bench.config("loaded"))), Gap::NoFirstBlock);
 
     std::fs::write(bench.path("loaded/index/version"), version).unwrap();
     let rescued = Store::open(&bench.config("loaded")).unwrap();

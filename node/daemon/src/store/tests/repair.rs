@@ -135,8 +135,11 @@ fn a_damaged_block_only_costs_its_descendants() {
     let gap = gap_of(Store::open_for_reindex(&config(directory.path())));
     assert_eq!(gap, Gap::DamagedBlock { height: Height::new(6), hash, path });
 
+    // An empty directory may be a disk that is not mounted.
     std::fs::remove_dir_all(directory.path().join("index")).unwrap();
-    let mut disk = DiskChain::on(rebuilt(open(directory.path())));
+    std::fs::create_dir(directory.path().join("index")).unwrap();
+    assert!(matches!(gap_of(Store::open(&config(directory.path()))), Gap::EndsEarly { .. }));
+    let mut disk = DiskChain::on(rebuilt(Store::open_for_reindex(&config(directory.path())).unwrap()));
     assert_eq!(disk.chain.tip().height, Height::new(5));
     disk.offer(&block);
     assert_eq!(disk.chain.tip().height, Height::new(6));

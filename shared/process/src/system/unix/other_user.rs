@@ -11,6 +11,8 @@ use rustix::process::{Gid, Uid, getegid, geteuid};
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct OtherUser {
+    user: Uid,
+    group: Gid,
     own_group: Gid,
 }
 
@@ -18,8 +20,15 @@ impl OtherUser {
     /// Becomes the owner of a file. `None` unless root calls this on Linux, and the file belongs to somebody else.
     pub fn owner_of(path: &Path) -> Option<Self> {
         let file = path.metadata().ok().filter(|file| geteuid().is_root() && file.uid() != 0)?;
-        let other = Self { own_group: getegid() };
-        switch(Uid::from_raw(file.uid()), Gid::from_raw(file.gid())).ok().map(|()| other)
+        let other = Self { user: Uid::from_raw(file.uid()), group: Gid::from_raw(file.gid()), own_group: getegid() };
+        switch(other.user, other.group).ok().map(|()| other)
+    }
+
+    /// Does one step as root, such as listening on a port below 1024.
+    pub fn as_root<T>(&self, step: impl FnOnce() -> T) -> io::Result<T> {
+        switch(Uid::ROOT, self.own_group)?;
+        let outcome = step();
+        switch(self.user, self.group).map(|()| outcome)
     }
 }
 
