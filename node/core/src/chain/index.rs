@@ -29,6 +29,7 @@ pub struct BlockIndex {
     by_hash: BTreeSet<(u64, EntryId)>,
     best_header: EntryId,
     unlinked: usize,
+    bodies_lost: u64,
     /// The entries without children, sorted.
     leaves: Vec<EntryId>,
 }
@@ -112,6 +113,7 @@ impl BlockIndex {
             by_hash: BTreeSet::from([(beginning(&hash), EntryId::GENESIS)]),
             best_header: EntryId::GENESIS,
             unlinked: 0,
+            bodies_lost: 0,
             leaves: vec![EntryId::GENESIS],
         }
     }
@@ -130,7 +132,14 @@ impl BlockIndex {
         self.unlinked
     }
 
+    /// How often a stored block has become a missing one.
+    pub(crate) fn bodies_lost(&self) -> u64 {
+        self.bodies_lost
+    }
+
     pub fn get(&self, id: EntryId) -> &Entry {
+        #[cfg(test)]
+        READS.set(READS.get() + 1);
         &self.entries[id.position()]
     }
 
@@ -260,6 +269,7 @@ impl BlockIndex {
     /// Notes that the body is lost: the block and its descendants cannot be the tip until it is there again.
     pub fn set_body_lost(&mut self, id: EntryId) {
         self.get_mut(id).status = BlockStatus::HeaderOnly;
+        self.bodies_lost += 1;
         for id in self.subtree(id) {
             let was_linked = std::mem::replace(&mut self.get_mut(id).linked, false);
             self.unlinked += usize::from(was_linked);
@@ -505,6 +515,12 @@ fn find_twice(places: &[(u64, EntryId)], hash_at: impl Fn(EntryId) -> BlockHash)
         let mut seen = BTreeSet::new();
         similar.iter().map(|(_, id)| hash_at(*id)).find(|hash| !seen.insert(*hash))
     })
+}
+
+#[cfg(test)]
+thread_local! {
+    /// How many entries this thread has read. Tests count them to measure work on any machine.
+    pub(crate) static READS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
 #[cfg(test)]

@@ -1,13 +1,13 @@
 //! What a node does when time has passed, when it wants to be called again, and what it warns of.
 
 use tally_consensus::header::MAX_SECONDS_AHEAD;
-use tally_primitives::units::{Height, Timestamp};
+use tally_primitives::units::Timestamp;
 use tally_rpc::events::Event;
 
 use crate::node::discovery::outbound::Wanted;
 use crate::node::limits::{HOUSEKEEPING_MS, SYNC_PATIENCE_MS};
 use crate::node::output::Warning;
-use crate::node::sync::download::first_unlinked;
+use crate::node::sync::window::first_missing;
 use crate::node::{BlockWait, Node};
 
 impl Node {
@@ -162,7 +162,7 @@ impl Node {
         }
         let index = self.chain.index();
         let best = index.best_header();
-        let first = index.ancestor(best, Height::new(first_unlinked(index, best)?))?;
+        let first = first_missing(index, best)?;
         Some(Warning::BlocksMissing { best: index.get(best).height, first: index.get(first).hash, is_alone })
     }
 

@@ -352,3 +352,19 @@ fn a_pruned_peer_is_asked_for_recent_blocks() {
     assert!(bench.node.warnings(bench.now).is_empty());
     assert_eq!((bench.reason(pruned), bench.reason(full)), (None, None));
 }
+
+#[test]
+fn a_block_lost_during_a_sync_comes_again() {
+    let mut bench = Bench::new();
+    let blocks = chain(100, 0);
+    let peer = bench.peer();
+    bench.receive(peer, headers(&blocks));
+    bench.receive(peer, block(&blocks[5]));
+    bench.node.flush(bench.now);
+    bench.pump();
+    bench.sent_to(peer);
+
+    bench.node.body_lost(bench.now, &blocks[5].hash());
+    bench.receive(peer, block(&blocks[0]));
+    assert_eq!(bench.blocks_asked_of(peer), [blocks[5].hash()]);
+}

@@ -260,3 +260,6 @@ impl Node {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -11,20 +11,21 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use tally_primitives::hash::BlockHash;
-use tally_primitives::units::{Height, Timestamp};
+use tally_primitives::units::Timestamp;
 use tally_wire::{InventoryItem, Message};
 
 use crate::chain::Chain;
-use crate::chain::index::{BlockIndex, EntryId};
+use crate::chain::index::{BlockIndex, Entry, EntryId};
 use crate::chain::store::BlockStatus;
 use crate::node::limits::{
-    DOWNLOAD_WINDOW_BLOCKS, MAX_BLOCKS_IN_FLIGHT, MAX_STALL_TIMEOUT_MS, MAX_STALLS, MIN_STALL_TIMEOUT_MS,
-    RECENT_BLOCKS_SERVED,
+    MAX_BLOCKS_IN_FLIGHT, MAX_STALL_TIMEOUT_MS, MAX_STALLS, MIN_STALL_TIMEOUT_MS, RECENT_BLOCKS_SERVED,
 };
 use crate::node::output::{Asks, Output};
 use crate::node::peers::peer::PeerId;
+use crate::node::sync::window::{DownloadWindow, first_missing};
 use crate::node::sync::{ChainSync, SyncPeer};
 
 /// Choosing what to request.
@@ -40,32 +41,63 @@ impl ChainSync {
         let mut asks = Vec::new();
         // Each block that is asked for is one that the chain waits for, or one that was lost.
         if index.unlinked() + chain.lost_bodies().len() <= self.in_flight.len() {
+            self.windows = Vec::new();
             return asks;
         }
 
-        for target in self.download_targets(chain) {
-            for block in missing_toward(index, target) {
-                if !self.ready_peers().any(|(_, peer)| peer.download.has_slot()) {
-                    break;
-                }
-                let hash = index.get(block).hash;
-                if self.in_flight.contains_key(&hash) || self.compact.is_fetching(&hash) {
-                    continue;
-                }
+        let mut earlier = std::mem::take(&mut self.windows);
+        let mut targets = self.download_targets(chain);
+        while let Some(&target) = targets.first() {
+            let offers = self.offers_toward(index, target);
+            // A peer that only lags behind on this branch needs no window of its own.
+            targets.retain(|other| *other != target && offers.iter().all(|offer| offer.last != *other));
 
-                match self.source_of(index, block) {
-                    Some(BlockSource::Ask(id)) => {
-                        self.assign(id, hash, now);
-                        let is_compact = supports_compact(id) && self.prefers_compact(id, block, chain);
-                        let item = if is_compact { InventoryItem::CompactBlock } else { InventoryItem::Block };
-                        asks.push((id, item(hash)));
-                    }
-                    Some(BlockSource::KeepWaiting(id)) => self.assign(id, hash, now),
-                    None => {}
-                }
+            if let Some(mut window) = DownloadWindow::toward(index, target, &mut earlier) {
+                asks.extend(self.request_from_window(&mut window, &offers, chain, &supports_compact, now));
+                self.windows.push(window);
             }
         }
         asks
+    }
+
+    /// Asks for the blocks of one branch, lowest first.
+    fn request_from_window(
+        &mut self,
+        window: &mut DownloadWindow,
+        offers: &[Offer],
+        chain: &Chain,
+        supports_compact: impl Fn(PeerId) -> bool,
+        now: Timestamp,
+    ) -> Asks {
+        let index = chain.index();
+        let mut asks = Vec::new();
+        let mut next_height = 0;
+        while let Some(block) = window.next_from(next_height, index, |entry| self.needs_request(entry))
+            && self.peers_of(offers.iter()).any(|(_, peer)| peer.download.has_slot())
+        {
+            let entry = index.get(block);
+            next_height = entry.height.get() + 1;
+            if self.compact.is_fetching(&entry.hash) {
+                continue;
+            }
+
+            match self.source_of(entry, offers) {
+                BlockSource::Ask(id) => {
+                    self.assign(id, entry.hash, now);
+                    let is_compact = supports_compact(id) && self.prefers_compact(id, block, chain);
+                    let item = if is_compact { InventoryItem::CompactBlock } else { InventoryItem::Block };
+                    asks.push((id, item(entry.hash)));
+                }
+                BlockSource::KeepWaiting(id) => self.assign(id, entry.hash, now),
+                BlockSource::None => {}
+                BlockSource::AllBusy => next_height = next_change(offers, entry.height.get()).unwrap_or(u32::MAX),
+            }
+        }
+        asks
+    }
+
+    fn needs_request(&self, block: &Entry) -> bool {
+        block.status < BlockStatus::Stored && !self.in_flight.contains_key(&block.hash)
     }
 
     /// The ends of the chains that peers have and that are worth having, best first.
@@ -83,20 +115,36 @@ impl ChainSync {
         targets
     }
 
+    /// What each peer has on the way to `target`. Peers that have nothing new are left out.
+    fn offers_toward(&self, index: &BlockIndex, target: EntryId) -> Vec<Offer> {
+        let offers = self.ready_peers().filter_map(|(id, peer)| {
+            let best = peer.headers.best().filter(|best| !index.get(*best).linked)?;
+            let last = if best == target { best } else { index.fork(best, target) };
+            let heights = peer.first_kept_height(index)..index.get(last).height.get() + 1;
+            Some(Offer { peer: id, heights, last })
+        });
+        offers.collect()
+    }
+
+    fn peers_of<'a>(&self, offers: impl Iterator<Item = &'a Offer>) -> impl Iterator<Item = (PeerId, &SyncPeer)> {
+        offers.filter_map(|offer| Some((offer.peer, self.peers.get(offer.peer)?)))
+    }
+
     /// Which peer to ask: of those that have the block, first those that are late with nothing, then the least busy.
-    fn source_of(&self, index: &BlockIndex, block: EntryId) -> Option<BlockSource> {
-        let has_it = |peer: &SyncPeer| peer.headers.has_shown(index, block) && !peer.has_pruned(index, block);
-        let mut owners: Vec<(PeerId, &SyncPeer)> = self.ready_peers().filter(|(_, peer)| has_it(peer)).collect();
-        if owners.iter().any(|(_, peer)| peer.download.late.is_empty()) {
-            owners.retain(|(_, peer)| peer.download.late.is_empty());
+    fn source_of(&self, block: &Entry, offers: &[Offer]) -> BlockSource {
+        let owners = || self.peers_of(offers.iter().filter(|offer| offer.heights.contains(&block.height.get())));
+        let has_slot = |(_, peer): &(PeerId, &SyncPeer)| peer.download.has_slot();
+
+        let mut punctual = owners().filter(|(_, peer)| peer.download.late.is_empty()).peekable();
+        if punctual.peek().is_some() {
+            return least_busy(punctual.filter(has_slot)).map_or(BlockSource::AllBusy, BlockSource::Ask);
         }
 
-        let hash = &index.get(block).hash;
-        let mut unasked = owners.iter().copied().filter(|(_, peer)| !peer.download.late.contains(hash)).peekable();
+        let mut unasked = owners().filter(|(_, peer)| !peer.download.late.contains(&block.hash)).peekable();
         if unasked.peek().is_some() {
-            return least_busy(unasked.filter(|(_, peer)| peer.download.has_slot())).map(BlockSource::Ask);
+            return least_busy(unasked.filter(has_slot)).map_or(BlockSource::None, BlockSource::Ask);
         }
-        least_busy(owners.iter().copied()).map(BlockSource::KeepWaiting)
+        least_busy(owners()).map_or(BlockSource::AllBusy, BlockSource::KeepWaiting)
     }
 
     /// The compact form is worth asking for if the block is new, because we are likely to have its transactions.
@@ -160,6 +208,13 @@ impl ChainSync {
         self.count_stalls(hash)
     }
 
+    /// No peer is responsible for this block any more, although it may still be missing.
+    pub(super) fn cancel_request(&mut self, hash: &BlockHash) {
+        if self.in_flight.remove(hash).is_some() {
+            self.windows.clear();
+        }
+    }
+
     /// The peers that are late with this block have stalled once more.
     fn count_stalls(&mut self, hash: &BlockHash) -> Vec<Staller> {
         let late = self.peers.iter().filter(|(_, peer)| peer.download.late.contains(hash));
@@ -177,7 +232,7 @@ impl ChainSync {
     /// A peer sent something else than the block, so others may be asked.
     pub fn block_not_delivered(&mut self, id: PeerId, hash: &BlockHash) {
         if self.in_flight.get(hash) == Some(&id) {
-            self.in_flight.remove(hash);
+            self.cancel_request(hash);
         }
         if let Some(peer) = self.peers.get_mut(id) {
             peer.download.release(hash);
@@ -199,7 +254,7 @@ impl ChainSync {
     /// Nobody needs to send this block any more, because it is invalid, for example. No peer is blamed.
     pub fn block_not_wanted(&mut self, hash: &BlockHash) {
         self.compact.forget_block(hash);
-        self.in_flight.remove(hash);
+        self.cancel_request(hash);
         for peer in self.peers.values_mut() {
             peer.download.release(hash);
         }
@@ -227,7 +282,7 @@ impl ChainSync {
         let in_flight = peer.download.in_flight().copied();
         let elsewhere: Vec<BlockHash> = in_flight.filter(|hash| self.is_available_elsewhere(id, hash, chain)).collect();
         for hash in &elsewhere {
-            self.in_flight.remove(hash);
+            self.cancel_request(hash);
         }
 
         if let Some(peer) = self.peers.get_mut(id) {
@@ -271,20 +326,20 @@ impl ChainSync {
         }
 
         let best = self.download_targets(chain).first().copied();
-        let Some(next) = best.and_then(|target| missing_toward(index, target).first().copied()) else {
+        let Some(next) = best.and_then(|target| first_missing(index, target)) else {
             return false;
         };
 
         let mut owners = self.ready_peers().filter(|(_, peer)| peer.headers.has_shown(index, next)).peekable();
-        owners.peek().is_some() && owners.all(|(_, peer)| peer.has_pruned(index, next))
+        owners.peek().is_some() && owners.all(|(_, peer)| index.get(next).height.get() < peer.first_kept_height(index))
     }
 }
 
 impl SyncPeer {
-    /// Whether the peer may have deleted a block that it has shown.
-    fn has_pruned(&self, index: &BlockIndex, block: EntryId) -> bool {
-        let top = || self.headers.best().map_or(0, |best| index.get(best).height.get());
-        self.is_pruned && index.get(block).height.get().saturating_add(RECENT_BLOCKS_SERVED) <= top()
+    /// The peer may have deleted the blocks below this height.
+    fn first_kept_height(&self, index: &BlockIndex) -> u32 {
+        let best = self.headers.best().filter(|_| self.is_pruned);
+        best.map_or(0, |best| index.get(best).height.get().saturating_sub(RECENT_BLOCKS_SERVED - 1))
     }
 }
 
@@ -292,42 +347,28 @@ fn least_busy<'a>(peers: impl Iterator<Item = (PeerId, &'a SyncPeer)>) -> Option
     peers.min_by_key(|(id, peer)| (peer.download.in_flight.len(), *id)).map(|(id, _)| id)
 }
 
-/// The missing blocks of the window on the way to `target`, lowest first.
-fn missing_toward(index: &BlockIndex, target: EntryId) -> Vec<EntryId> {
-    let Some(first) = first_unlinked(index, target) else {
-        return Vec::new();
-    };
-    let last = index.get(target).height.get().min(first.saturating_add(DOWNLOAD_WINDOW_BLOCKS - 1));
-    let Some(end) = index.ancestor(target, Height::new(last)) else {
-        return Vec::new();
-    };
-
-    let window = index.ancestry(end).take_while(|id| index.get(*id).height.get() >= first);
-    let mut missing: Vec<EntryId> = window.filter(|id| index.get(*id).status < BlockStatus::Stored).collect();
-    missing.reverse();
-    missing
+/// The blocks of one branch that a peer can deliver.
+struct Offer {
+    peer: PeerId,
+    heights: Range<u32>,
+    /// The highest of them.
+    last: EntryId,
 }
 
-/// The lowest height on the way to `target` at which a block is missing, found by binary search.
-pub(crate) fn first_unlinked(index: &BlockIndex, target: EntryId) -> Option<u32> {
-    let mut linked = 0;
-    let mut unlinked = index.get(target).height.get();
-    while unlinked - linked > 1 {
-        let middle = linked + (unlinked - linked) / 2;
-        let id = index.ancestor(target, Height::new(middle))?;
-        if index.get(id).linked {
-            linked = middle;
-        } else {
-            unlinked = middle;
-        }
-    }
-    (!index.get(target).linked).then_some(unlinked)
+/// The next height at which an offer begins or ends.
+fn next_change(offers: &[Offer], height: u32) -> Option<u32> {
+    let edges = offers.iter().flat_map(|offer| [offer.heights.start, offer.heights.end]);
+    edges.filter(|edge| *edge > height).min()
 }
 
 enum BlockSource {
     Ask(PeerId),
     /// Only this peer has it, and it is late: go on waiting.
     KeepWaiting(PeerId),
+    /// No peer can be asked for this block.
+    None,
+    /// No peer can be asked for any block that the same peers offer.
+    AllBusy,
 }
 
 /// A peer in whose place others had to deliver too many blocks in a row.

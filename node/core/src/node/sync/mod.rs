@@ -17,6 +17,7 @@ pub(crate) mod download;
 pub(crate) mod gate;
 pub(crate) mod headers;
 pub(crate) mod low_work;
+pub(crate) mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,6 +37,7 @@ use crate::node::sync::compact::CompactFetches;
 use crate::node::sync::download::PeerDownload;
 use crate::node::sync::headers::PeerHeaders;
 use crate::node::sync::low_work::LowWorkChain;
+use crate::node::sync::window::DownloadWindow;
 
 #[derive(Debug)]
 pub(crate) struct ChainSync {
@@ -47,6 +49,8 @@ pub(crate) struct ChainSync {
     highest_claim: Work,
     /// Which peer is responsible for which block that was asked for.
     in_flight: BTreeMap<BlockHash, PeerId>,
+    /// One for each branch that is being downloaded.
+    windows: Vec<DownloadWindow>,
     /// Which peers were asked for which block that our store has lost. Forgotten once a minute.
     lost_asked: BTreeMap<BlockHash, BTreeSet<PeerId>>,
     compact: CompactFetches,
@@ -90,6 +94,7 @@ impl ChainSync {
             peers: PeerMap::default(),
             highest_claim: Work::ZERO,
             in_flight: BTreeMap::new(),
+            windows: Vec::new(),
             lost_asked: BTreeMap::new(),
             compact: CompactFetches::default(),
             senders: Recent::default(),
@@ -119,7 +124,7 @@ impl ChainSync {
             return Vec::new();
         };
         for hash in peer.download.in_flight() {
-            self.in_flight.remove(hash);
+            self.cancel_request(hash);
         }
 
         let unfinished = self.compact.peer_gone(id);
