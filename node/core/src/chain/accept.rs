@@ -107,7 +107,7 @@ impl Chain {
         self.writes.add_body(self.index.get(id).hash, block);
         self.writes.touch(id);
         self.note_step(id);
-        self.first_sync.has_received_block = true;
+        self.sync_state.has_received_block = true;
         let sequence = &mut self.sequence;
         let linked = self.index.set_stored(id, || {
             *sequence += 1;

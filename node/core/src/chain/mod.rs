@@ -50,7 +50,7 @@ use crate::chain::deployments::Known;
 use crate::chain::filters::MAX_FILTERS_REMEMBERED;
 use crate::chain::ids::{BlockIds, REMEMBERED_BLOCKS};
 use crate::chain::index::{BlockIndex, EntryId};
-use crate::chain::signatures::{FirstSync, Verification, Verifier};
+use crate::chain::signatures::{SyncState, Verification, Verifier};
 use crate::chain::speed::{Ahead, VerifiedCache};
 use crate::chain::store::{
     BlockStatus, BlockUndo, ChainStore, ChangeSet, CoinChanges, CoinStats, SealedCoins, StoreError, Writes,
@@ -79,7 +79,7 @@ pub struct Chain {
     /// Behind a lock, since the mempool verifies while it shares the chain.
     verified: Mutex<VerifiedCache>,
     verifier: Arc<Verifier>,
-    first_sync: FirstSync,
+    sync_state: SyncState,
     /// The ids of the last blocks that arrived.
     ids: Recent<BlockHash, REMEMBERED_BLOCKS, Arc<BlockIds>>,
     ahead: Option<Ahead>,
@@ -139,7 +139,7 @@ impl Chain {
             catching_up: CatchingUp::default(),
             verified: Mutex::new(VerifiedCache::default()),
             verifier: Arc::new(Verifier::new(verification)),
-            first_sync: FirstSync::default(),
+            sync_state: SyncState::default(),
             ids: Recent::default(),
             ahead: None,
             made_filters: Recent::default(),

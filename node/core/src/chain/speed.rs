@@ -433,6 +433,8 @@ impl Chain {
     /// Only blocks that stay are counted, and the bad one as a single operation. How far the window got before somebody
     /// noticed the bad block depends on the threads, and two runs of a node must not differ by that.
     pub fn connect_toward(&mut self, target: EntryId, rejected: &mut Vec<Rejection>) -> Result<usize, ChainError> {
+        self.resume_batches_if_behind();
+
         let verdicts = Verdicts::default();
         let mut window = Window::default();
         let mut fault = None;
@@ -483,7 +485,7 @@ impl Chain {
         }
 
         // A bad block may have taken the best header with it, so this comes last.
-        self.end_batches_if_caught_up();
+        self.pause_batches_if_caught_up();
         Ok(operations)
     }
 

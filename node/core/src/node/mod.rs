@@ -265,7 +265,7 @@ impl Node {
         }
 
         if self.chain.uses_batches() && self.sync.has_caught_up_with_peers(&self.chain) {
-            self.chain.end_batches();
+            self.chain.pause_batches();
         }
 
         while let Some(changes) = self.chain.take_changes() {
@@ -446,6 +446,7 @@ impl Node {
     }
 
     fn halt(&mut self, error: &ChainError) {
+        self.chain.end_batches();
         if !std::mem::replace(&mut self.halted, true) {
             let cause = match error {
                 ChainError::Inconsistent { .. } | ChainError::Store(StoreError::Damaged { .. }) => HaltCause::Damaged,
@@ -535,3 +536,6 @@ impl Default for NodeConfig {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

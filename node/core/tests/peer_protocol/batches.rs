@@ -1,4 +1,4 @@
-//! How long a node with peers may verify signatures in batches: until it has caught up for the first time.
+//! When a node with peers may verify signatures in batches: until it has caught up, and when it is far behind again.
 
 use tally_node_core::node::NodeConfig;
 use tally_node_core::testing::TestChain;
@@ -6,7 +6,7 @@ use tally_primitives::spending::Verify;
 use tally_wire::limits::MAX_HEADERS;
 
 use super::sync::{chain, deliver};
-use crate::bench::{Bench, headers, much_work};
+use crate::bench::{Bench, block, headers, much_work};
 
 fn uses_batches(bench: &Bench) -> bool {
     bench.node.chain().verifier().run(|verify| matches!(verify, Verify::Later(_)))
@@ -39,7 +39,7 @@ fn batches_last_until_the_last_round_of_headers() {
 }
 
 #[test]
-fn a_peer_with_our_tip_ends_batches() {
+fn a_peer_with_our_tip_pauses_batches() {
     let mut bench = restarted();
     bench.peer();
     assert!(uses_batches(&bench), "a peer that is behind says nothing about the network");
@@ -74,5 +74,24 @@ fn a_claim_does_not_outlast_a_new_block() {
     let mut bench = restarted();
     bench.peer_claiming(much_work());
     bench.mine();
+    assert!(!uses_batches(&bench));
+}
+
+#[test]
+fn batches_resume_after_meeting_a_lagging_peer() {
+    let mut bench = restarted();
+    let work = bench.node.chain().tip().work;
+    bench.peer_claiming(work);
+    assert!(!uses_batches(&bench));
+
+    let blocks = chain(104, 0);
+    let ahead = bench.peer_claiming(much_work());
+    bench.receive(ahead, headers(&blocks));
+    bench.receive(ahead, block(&blocks[3]));
+    assert_eq!(bench.height(), 4);
+    assert!(uses_batches(&bench));
+
+    deliver(&mut bench, &[ahead], &blocks);
+    assert_eq!(bench.height(), 104);
     assert!(!uses_batches(&bench));
 }

@@ -174,21 +174,21 @@ fn recovering_from_a_crash_is_not_catching_up() {
 }
 
 #[test]
-fn batches_end_after_the_first_sync() {
+fn batches_pause_after_the_first_sync() {
     let mut test = faulty_chain(MemoryStore::new());
     assert_eq!(sync(&mut test, 10, None), None);
     assert_eq!(sync(&mut test, 40, Some(11)), Some(11));
 }
 
 #[test]
-fn one_new_block_ends_batches() {
+fn one_new_block_pauses_batches() {
     let mut test = faulty_chain(MemoryStore::new());
     test.mine(1, 0);
     assert_eq!(sync(&mut test, 40, Some(2)), Some(2));
 }
 
 #[test]
-fn batches_end_when_the_best_header_turns_out_invalid() {
+fn batches_pause_when_the_best_header_turns_out_invalid() {
     let mut test = faulty_chain(MemoryStore::new());
     assert_eq!(sync(&mut test, 10, Some(5)), Some(5));
     assert_eq!(sync(&mut test, 40, Some(5)), Some(5));
@@ -264,4 +264,72 @@ fn the_verdict_of_a_batch_is_not_cached() {
 
     let verdict = test.chain.verify_witnesses(&forged, &forged.wtxid(), &spent, Height::new(11));
     assert_eq!(verdict.unwrap_err().rule_id(), RuleId::In06);
+}
+
+/// A faulty chain that has caught up, at height 1.
+fn caught_up() -> TestChain {
+    let mut test = faulty_chain(MemoryStore::new());
+    test.mine(1, 0);
+    assert!(!test.chain.uses_batches());
+    test
+}
+
+#[test]
+fn batches_resume_over_100_blocks_behind() {
+    assert_eq!(sync(&mut caught_up(), 100, Some(2)), Some(2));
+    assert_eq!(sync(&mut caught_up(), 101, Some(2)), None);
+}
+
+#[test]
+fn resumed_batches_leave_out_six_blocks() {
+    assert_eq!(sync(&mut caught_up(), 101, Some(96)), None);
+    assert_eq!(sync(&mut caught_up(), 101, Some(97)), Some(97));
+}
+
+#[test]
+fn resumed_batches_pause_again() {
+    let mut test = caught_up();
+    assert_eq!(sync(&mut test, 101, None), None);
+    assert_eq!(sync(&mut test, 40, Some(103)), Some(103));
+    assert_eq!(sync(&mut test, 101, Some(103)), None);
+}
+
+#[test]
+fn headers_of_another_branch_resume_nothing() {
+    let mut test = caught_up();
+    let other = branch(&TestChain::new(), 150, None);
+    announce(&mut test, &other);
+    test.chain.expect_headers_after(other[149].hash());
+
+    test.mine(1, 0);
+    assert!(!test.chain.uses_batches());
+}
+
+#[test]
+fn batches_never_resume_if_turned_off() {
+    let mut test = TestChain::new();
+    test.chain = Chain::open_with(params(), Box::new(test.store.clone()), Verification::OneByOne).unwrap();
+    test.chain.accept_every_batch();
+
+    test.mine(1, 0);
+    assert_eq!(sync(&mut test, 150, Some(2)), Some(2));
+}
+
+#[test]
+fn batches_never_resume_after_a_disagreement() {
+    let mut test = TestChain::new();
+    Arc::get_mut(&mut test.chain.verifier).unwrap().is_valid = |_| false;
+    assert!(test.chain.verifier.run(|verify| is_signed_by(&rich_key(), verify)));
+    assert_eq!(test.chain.verifier.take_disagreement(), Some(Disagreement));
+    test.chain.accept_every_batch();
+
+    test.mine(1, 0);
+    assert_eq!(sync(&mut test, 150, Some(2)), Some(2));
+}
+
+#[test]
+fn batches_never_resume_after_a_disconnected_block() {
+    let mut test = caught_up();
+    assert_eq!(deliver(&mut test, &branch(&TestChain::new(), 2, None)), None);
+    assert_eq!(sync(&mut test, 150, Some(3)), Some(3));
 }

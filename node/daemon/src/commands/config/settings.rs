@@ -213,7 +213,8 @@ pub struct StoreArgs {
     #[arg(long, value_name = "MIB", env = "TALLY_CACHE", value_parser = clap::value_parser!(u32).range(1..))]
     pub cache: Option<u32>,
     /// Verify old blocks with libsecp256k1 too. By default a reindex and the first sync after a start use faster
-    /// batches, with Tallystick's own curve arithmetic
+    /// batches, with Tallystick's own curve arithmetic. So does a later sync of over 100 blocks, unless the node has
+    /// disconnected a block, halted, or found a fault in that arithmetic
     #[arg(long, value_name = "BOOL", env = "TALLY_NO_BATCH_VERIFY", num_args = 0..=1, default_missing_value = "true")]
     pub no_batch_verify: Option<bool>,
 }
