@@ -76,6 +76,12 @@ impl KeptTransaction {
     }
 }
 
+/// Departed transactions may keep this much memory until new ones arrive: a little more than those of a full block.
+const MAX_DEPARTED_BYTES: usize = 8_000_000;
+
+/// The memory that one step frees beyond that: a few hundred ordinary transactions.
+const CLEANING_STEP_BYTES: usize = 250_000;
+
 /// The rules for the transactions of a [`Pool`]. Anybody may read the pool through it; nobody else changes it.
 #[derive(Debug)]
 pub struct Mempool {
@@ -134,6 +140,15 @@ impl Mempool {
     /// Whether nothing changes here as time passes: no transaction can expire, and no minimum falls.
     pub(crate) fn is_at_rest(&self) -> bool {
         self.pool.is_empty() && !self.floor_moves()
+    }
+
+    /// Whether transactions that have left keep too much memory.
+    pub(crate) fn needs_cleaning(&self) -> bool {
+        self.pool.departed_memory() > MAX_DEPARTED_BYTES
+    }
+
+    pub(crate) fn clean_one_step(&mut self) {
+        self.pool.clean_up(CLEANING_STEP_BYTES);
     }
 
     /// The lowest fee rate with which transactions were confirmed in time; `None` if there are too few to tell. A

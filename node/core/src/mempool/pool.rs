@@ -97,9 +97,10 @@ pub struct Pool {
     by_wtxid: BTreeMap<Wtxid, u64>,
     pub(super) spenders: BTreeMap<OutPoint, u64>,
     by_lock: BTreeSet<(LockPrefix, u64)>,
-    /// Transactions that have left but are still in `by_lock`, with their numbers. The next insertion removes them there,
-    /// so that the relay of a block does not wait for it.
-    departed: Vec<(Arc<Transaction>, u64)>,
+    /// Transactions that have left but are still in `by_lock`, so that the relay of a block does not wait for their
+    /// removal. [`Pool::clean_up`] removes a few at a time.
+    departed: Vec<Departed>,
+    departed_memory: usize,
     by_time: BTreeSet<(Timestamp, u64)>,
     /// Clusters with at least two members, by the lowest number in each.
     pub(crate) clusters: BTreeMap<u64, Cluster>,
@@ -111,6 +112,14 @@ pub struct Pool {
     sequence: u64,
     /// Counts entries that came or left.
     pub(crate) changes: u64,
+}
+
+#[derive(Debug)]
+struct Departed {
+    transaction: Arc<Transaction>,
+    sequence: u64,
+    /// The [`Entry::memory`] that it had.
+    memory: usize,
 }
 
 /// A chunk's place: the best rate first, of equal ones the oldest cluster, and in it the better chunk.
@@ -270,11 +279,9 @@ impl Pool {
 
     /// Adds an entry. Nothing here may spend its coins or its outputs. An entry that was here before keeps its number.
     pub fn insert(&mut self, mut entry: Entry) {
-        for (transaction, number) in std::mem::take(&mut self.departed) {
-            for lock in locks_of(&transaction) {
-                self.by_lock.remove(&(prefix_of(&lock), number));
-            }
-        }
+        // Freeing more than it adds keeps the entries and the departed ones together within the pool's limit.
+        let memory = entry.memory();
+        self.clean_up(2 * memory);
 
         if entry.sequence == 0 {
             self.sequence += 1;
@@ -289,7 +296,7 @@ impl Pool {
         self.by_lock.extend(entry.locks().map(|lock| (prefix_of(&lock), number)));
         self.by_time.insert((entry.time, number));
         self.changes += 1;
-        self.memory += entry.memory();
+        self.memory += memory;
         self.bytes += entry.size;
         self.fees = self.fees.saturating_add(entry.fee.to_notches());
         let member = entry.as_member();
@@ -355,11 +362,38 @@ impl Pool {
         for input in &entry.transaction.inputs {
             self.spenders.remove(&input.outpoint);
         }
-        self.departed.push((Arc::clone(&entry.transaction), entry.sequence));
         self.by_time.remove(&(entry.time, entry.sequence));
-        self.memory = self.memory.saturating_sub(entry.memory());
         self.bytes = self.bytes.saturating_sub(entry.size);
         self.fees = self.fees.saturating_sub(entry.fee.to_notches());
+
+        let memory = entry.memory();
+        self.memory = self.memory.saturating_sub(memory);
+        self.departed_memory += memory;
+        self.departed.push(Departed { transaction: Arc::clone(&entry.transaction), sequence: entry.sequence, memory });
+    }
+
+    pub(super) fn departed_memory(&self) -> usize {
+        self.departed_memory
+    }
+
+    /// Frees departed transactions until their memory adds up to `bytes`, or none is left.
+    pub(super) fn clean_up(&mut self, bytes: usize) {
+        let goal = self.departed_memory.saturating_sub(bytes);
+        while self.departed_memory > goal
+            && let Some(Departed { transaction, sequence, memory }) = self.departed.pop()
+        {
+            self.departed_memory -= memory;
+            // An entry that has returned has its old number, and needs its locks.
+            if !self.entries.contains_key(&sequence) {
+                for lock in locks_of(&transaction) {
+                    self.by_lock.remove(&(prefix_of(&lock), sequence));
+                }
+            }
+        }
+
+        if self.departed.is_empty() {
+            self.departed.shrink_to_fit();
+        }
     }
 
     /// Removes a cluster, and returns its members. Parents come first.
@@ -558,3 +592,6 @@ fn policy_memory(policy: &SpendingPolicy) -> usize {
         _ => 0,
     }
 }
+
+#[cfg(test)]
+mod tests;

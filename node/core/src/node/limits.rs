@@ -24,6 +24,8 @@ pub const MAX_UNKNOWN_FRAMES_PER_MINUTE: u64 = 20;
 pub const MAX_SEND_QUEUE_BYTES: usize = 8_000_000;
 /// Time between two looks for what has expired (mempool, orphans, bans).
 pub const HOUSEKEEPING_MS: u64 = 60_000;
+/// Expired transactions that one tick removes from the mempool.
+pub(crate) const EXPIRY_STEP_TRANSACTIONS: usize = 1_000;
 /// Clocks of outbound peers that are compared with ours.
 pub const MAX_CLOCK_SAMPLES: usize = 50;
 /// With fewer there is no warning.

@@ -124,6 +124,8 @@ pub struct Node {
     /// `None` unless the driver wants them.
     deliveries: Option<Vec<Delivery>>,
     housekeeping_at: Timestamp,
+    /// More transactions may have expired than one tick removes.
+    is_expiry_unfinished: bool,
     block_wait: Option<BlockWait>,
     /// Only on a local testnet, from block 1 on.
     network_clock: Option<NetworkClock>,
@@ -209,6 +211,7 @@ impl Node {
             outbox: Outbox::default(),
             deliveries: None,
             housekeeping_at: now.saturating_add_millis(HOUSEKEEPING_MS),
+            is_expiry_unfinished: false,
             block_wait: None,
             network_clock: None,
             reorg_from: None,

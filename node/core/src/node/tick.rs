@@ -5,7 +5,7 @@ use tally_primitives::units::Timestamp;
 use tally_rpc::events::Event;
 
 use crate::node::discovery::outbound::Wanted;
-use crate::node::limits::{HOUSEKEEPING_MS, SYNC_PATIENCE_MS};
+use crate::node::limits::{EXPIRY_STEP_TRANSACTIONS, HOUSEKEEPING_MS, SYNC_PATIENCE_MS};
 use crate::node::output::Warning;
 use crate::node::sync::window::first_missing;
 use crate::node::{BlockWait, Node};
@@ -13,6 +13,7 @@ use crate::node::{BlockWait, Node};
 impl Node {
     pub fn tick(&mut self, now: Timestamp) {
         self.turn(now, |node| {
+            node.clean_mempool();
             node.continue_activation();
             node.tick_connections();
             node.tick_sync();
@@ -98,7 +99,8 @@ impl Node {
         }
 
         let is_moving = self.chain.activation_pending() || !self.mempool.is_in_step(&self.chain);
-        if is_moving || self.transaction_relay.has_ready_orphans() {
+        let is_cleaning = self.is_expiry_unfinished || self.mempool.needs_cleaning();
+        if is_moving || is_cleaning || self.transaction_relay.has_ready_orphans() {
             return Some(self.now);
         }
         due.into_iter().flatten().min()
@@ -130,10 +132,26 @@ impl Node {
         self.block_wait.is_some_and(|wait| now.millis_since(wait.since) >= SYNC_PATIENCE_MS)
     }
 
-    fn forget_what_expired(&mut self) {
-        for (txid, reason) in self.mempool.expire(&self.chain) {
+    /// Does one step of the work that a backlog leaves behind, so that the node answers in between.
+    fn clean_mempool(&mut self) {
+        if self.is_expiry_unfinished {
+            self.expire_transactions();
+        }
+        if self.mempool.needs_cleaning() && !self.chain.activation_pending() {
+            self.mempool.clean_one_step();
+        }
+    }
+
+    fn expire_transactions(&mut self) {
+        let expired = self.mempool.expire_up_to(EXPIRY_STEP_TRANSACTIONS, &self.chain);
+        self.is_expiry_unfinished = expired.len() >= EXPIRY_STEP_TRANSACTIONS;
+        for (txid, reason) in expired {
             self.emit(Event::TransactionRemoved { txid, reason });
         }
+    }
+
+    fn forget_what_expired(&mut self) {
+        self.expire_transactions();
         self.transaction_relay.hurry_fee_filters(&self.mempool, self.now, &mut self.random);
         self.transaction_relay.expire_orphans(self.now);
         self.bans.expire(self.now);
@@ -180,3 +198,6 @@ impl Node {
         (2 * peers > of).then_some(Warning::HeadersAhead { peers, of })
     }
 }
+
+#[cfg(test)]
+mod tests;
