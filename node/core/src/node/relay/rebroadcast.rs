@@ -19,6 +19,12 @@ use crate::node::relay::TransactionRelay;
 /// A round lasts at least as long as a transaction may take for this many hops.
 const HOPS_PER_ROUND: u64 = 3;
 
+/// New transactions that one round adds to the schedule, so that a backlog does not stop the node.
+const MAX_PLANNED: usize = 5_000;
+
+/// Due entries that one round examines. An entry is *stale* if its transaction has left the mempool.
+const MAX_EXAMINED: usize = 10_000;
+
 impl TransactionRelay {
     /// Begins a round if a new block of this size had room, and the last round is over.
     pub fn rebroadcast(&mut self, block_bytes: usize, mempool: &Mempool, now: Timestamp, random: &mut Random) {
@@ -65,21 +71,26 @@ impl Schedule {
     /// Returns what to announce again, parents before children.
     fn next_round(&mut self, mempool: &Mempool) -> Vec<Wtxid> {
         self.round += 1;
-        self.waiting.retain(|due, waiting| {
-            mempool.get_by_wtxid(&waiting.wtxid).is_some_and(|entry| entry.sequence == due.sequence)
-        });
-        for entry in mempool.entries_after(self.seen) {
+
+        // Stale entries leave only when they are due, so this bounds their memory.
+        let room = (mempool.len() + MAX_EXAMINED).saturating_sub(self.waiting.len());
+        for entry in mempool.entries_after(self.seen).take(room.min(MAX_PLANNED)) {
             self.plan(entry.sequence, Waiting { wtxid: entry.wtxid, gap: 1 });
             self.seen = entry.sequence;
         }
 
         let mut overdue = BTreeMap::new();
+        let mut examined = 0;
         while overdue.len() < MAX_REBROADCASTS
+            && examined < MAX_EXAMINED
             && let Some(first) = self.waiting.first_entry().filter(|first| first.key().round <= self.round)
         {
+            examined += 1;
             let (due, Waiting { wtxid, gap }) = first.remove_entry();
-            overdue.insert(due.sequence, wtxid);
-            self.plan(due.sequence, Waiting { wtxid, gap: (2 * gap).min(MAX_REBROADCAST_GAP) });
+            if mempool.get_by_wtxid(&wtxid).is_some_and(|entry| entry.sequence == due.sequence) {
+                overdue.insert(due.sequence, wtxid);
+                self.plan(due.sequence, Waiting { wtxid, gap: (2 * gap).min(MAX_REBROADCAST_GAP) });
+            }
         }
         overdue.into_values().collect()
     }
@@ -88,3 +99,6 @@ impl Schedule {
         self.waiting.insert(Due { round: self.round + waiting.gap, sequence }, waiting);
     }
 }
+
+#[cfg(test)]
+mod tests;
