@@ -55,6 +55,7 @@ impl Node {
         // Peers ask for the newest block's transactions, not for those below: these are connected at once.
         let is_newest = self.chain.tip().height.next() == self.chain.best_header().height;
         if !(is_newest && self.chain.verify_ahead(VERIFY_AHEAD_INPUTS)) {
+            self.sync.note_busy(self.now);
             self.move_to_best_chain();
             self.schedule_downloads();
         }

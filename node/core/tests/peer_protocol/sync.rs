@@ -1,7 +1,10 @@
 //! Fetching blocks from several peers, of which some are silent, late or pruned.
 
+use std::sync::Arc;
+
 use tally_node_core::node::limits::{
-    MAX_BLOCKS_IN_FLIGHT, MAX_STALL_TIMEOUT_MS, MAX_STALLS, RECENT_BLOCKS_SERVED, SYNC_PATIENCE_MS,
+    MAX_BLOCKS_IN_FLIGHT, MAX_STALL_TIMEOUT_MS, MAX_STALLS, MIN_STALL_TIMEOUT_MS, RECENT_BLOCKS_SERVED,
+    SYNC_PATIENCE_MS,
 };
 use tally_node_core::node::output::Warning;
 use tally_node_core::node::peers::connection::DisconnectReason;
@@ -367,4 +370,40 @@ fn a_block_lost_during_a_sync_comes_again() {
     bench.node.body_lost(bench.now, &blocks[5].hash());
     bench.receive(peer, block(&blocks[0]));
     assert_eq!(bench.blocks_asked_of(peer), [blocks[5].hash()]);
+}
+
+/// Has the node connect a stored block in a tick that lasts as long as a peer may take.
+fn connect_slowly(bench: &mut Bench, block: &Block) {
+    bench.node.stage_block(bench.now, Arc::new(block.clone())).expect("an honest block");
+    bench.pump();
+    bench.advance(MIN_STALL_TIMEOUT_MS);
+}
+
+#[test]
+fn a_busy_node_does_not_blame_its_peers() {
+    let mut bench = Bench::new();
+    let blocks = chain(3, 0);
+    let asked = bench.peer();
+    let other = bench.peer();
+    bench.receive(asked, headers(&blocks));
+    bench.receive(other, headers(&blocks));
+
+    connect_slowly(&mut bench, &blocks[0]);
+    assert_eq!(bench.blocks_asked_of(other), []);
+
+    bench.advance(MIN_STALL_TIMEOUT_MS);
+    assert_eq!(bench.blocks_asked_of(other), [blocks[1].hash(), blocks[2].hash()]);
+}
+
+#[test]
+fn blocks_of_another_branch_excuse_no_peer() {
+    let mut bench = Bench::new();
+    let blocks = chain(2, 0);
+    let asked = bench.peer();
+    let other = bench.peer();
+    bench.receive(asked, headers(&blocks));
+    bench.receive(other, headers(&blocks));
+
+    connect_slowly(&mut bench, &chain(1, 1)[0]);
+    assert_eq!(bench.blocks_asked_of(other), [blocks[0].hash(), blocks[1].hash()]);
 }

@@ -7,6 +7,8 @@
 //! again with every block that it delivers. Each peer has its own time, so that nobody can buy time for others by being
 //! late. A peer that stalls is dropped only when others have delivered in its place.
 //!
+//! While the node connects large blocks, it does not read what its peers have sent. So their time starts again.
+//!
 //! Blocks that our own store has lost (a damaged disk) are fetched again, from one peer after the other.
 
 use std::cmp::Reverse;
@@ -279,8 +281,9 @@ impl ChainSync {
             return false;
         };
 
-        let in_flight = peer.download.in_flight().copied();
-        let elsewhere: Vec<BlockHash> = in_flight.filter(|hash| self.is_available_elsewhere(id, hash, chain)).collect();
+        let is_excused = self.is_excused(peer, chain);
+        let overdue = peer.download.in_flight().copied().filter(|hash| !is_excused || chain.is_lost(hash));
+        let elsewhere: Vec<BlockHash> = overdue.filter(|hash| self.is_available_elsewhere(id, hash, chain)).collect();
         for hash in &elsewhere {
             self.cancel_request(hash);
         }
@@ -289,6 +292,18 @@ impl ChainSync {
             peer.download.time_over(elsewhere, now);
         }
         true
+    }
+
+    /// The node begins to connect stored blocks, which can take seconds.
+    pub fn note_busy(&mut self, now: Timestamp) {
+        self.busy_at = Some(now);
+    }
+
+    /// Whether the node has spent some of the peer's time on connecting blocks. Only those of the peer's own chain
+    /// count: they end below the block that it owes, so it cannot hold that back for long.
+    fn is_excused(&self, peer: &SyncPeer, chain: &Chain) -> bool {
+        let was_busy = self.busy_at.is_some_and(|at| peer.download.deadline <= Some(peer.download.next_deadline(at)));
+        was_busy && peer.headers.has_shown(chain.index(), chain.tip_id())
     }
 
     /// Whether another peer has this block, and is not itself late with it.

@@ -51,6 +51,8 @@ pub(crate) struct ChainSync {
     in_flight: BTreeMap<BlockHash, PeerId>,
     /// One for each branch that is being downloaded.
     windows: Vec<DownloadWindow>,
+    /// When the node last began to connect stored blocks.
+    busy_at: Option<Timestamp>,
     /// Which peers were asked for which block that our store has lost. Forgotten once a minute.
     lost_asked: BTreeMap<BlockHash, BTreeSet<PeerId>>,
     compact: CompactFetches,
@@ -95,6 +97,7 @@ impl ChainSync {
             highest_claim: Work::ZERO,
             in_flight: BTreeMap::new(),
             windows: Vec::new(),
+            busy_at: None,
             lost_asked: BTreeMap::new(),
             compact: CompactFetches::default(),
             senders: Recent::default(),
