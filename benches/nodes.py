@@ -11,7 +11,7 @@ import re
 import socket
 import subprocess
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -41,7 +41,7 @@ class Program:
     # Its chain, in the directory that `twins` made.
     chain: Path
 
-    def run(self, data: Path, port: int, rpc_port: int, processors: int, peer: int | None, is_first_sync: bool) -> list[str]:
+    def run(self, data: Path, port: int, rpc_port: int, processors: int, peers: Sequence[int], is_first_sync: bool) -> list[str]:
         raise NotImplementedError
 
     def reindex(self, data: Path, processors: int) -> list[str]:
@@ -65,9 +65,9 @@ class Tallystick(Program):
         self.path, self.chain = path, twins / "tallystick"
         self.options = ["--network", str(twins / "network.toml"), *(["--index-engine", engine] if engine else [])]
 
-    def run(self, data: Path, port: int, rpc_port: int, processors: int, peer: int | None, is_first_sync: bool) -> list[str]:
+    def run(self, data: Path, port: int, rpc_port: int, processors: int, peers: Sequence[int], is_first_sync: bool) -> list[str]:
         addresses = ["--listen", f"127.0.0.1:{port}", "--rpc-listen", f"127.0.0.1:{rpc_port}", "--max-outbound", "0"]
-        connect = ["--connect", f"127.0.0.1:{peer}"] if peer else []
+        connect = [word for peer in peers for word in ("--connect", f"127.0.0.1:{peer}")]
         return [str(self.path), "run", *self.options, "--data-dir", str(data), *addresses, *connect]
 
     def reindex(self, data: Path, processors: int) -> list[str]:
@@ -91,6 +91,9 @@ class Core(Program):
     alone = ("-discover=0", "-dns=0", "-dnsseed=0", "-fixedseeds=0", "-listenonion=0", "-natpmp=0")
     # The blocks are from 2023. Without this, Core believes that it is in its first synchronisation, and relays nothing.
     synchronised = "-maxtipage=1000000000"
+    # Core asks only one peer for headers, and so for blocks, until its best header is less than a day old. So its clock is set to 20 hours
+    # after the first block. The second option keeps it in its first synchronisation.
+    asks_all_peers = ("-mocktime=1700072000", "-maxtipage=0")
 
     def __init__(self, path: Path, twins: Path) -> None:
         self.path, self.chain = path, twins / "bitcoin"
@@ -98,11 +101,13 @@ class Core(Program):
     def command(self, data: Path, processors: int, *more: str) -> list[str]:
         return [str(self.path), f"-datadir={data}", f"-par={processors}", *self.options, *self.alone, *more]
 
-    def run(self, data: Path, port: int, rpc_port: int, processors: int, peer: int | None, is_first_sync: bool) -> list[str]:
+    def run(self, data: Path, port: int, rpc_port: int, processors: int, peers: Sequence[int], is_first_sync: bool) -> list[str]:
         rpc = ["-server", "-rpcbind=127.0.0.1", "-rpcallowip=127.0.0.1", f"-rpcport={rpc_port}"]
-        connect = f"-connect=127.0.0.1:{peer}" if peer else "-connect=0"
+        connect = [f"-connect=127.0.0.1:{peer}" for peer in peers] or ["-connect=0"]
         state = [] if is_first_sync else [self.synchronised]
-        return self.command(data, processors, *rpc, *state, "-listen", f"-bind=127.0.0.1:{port}", connect)
+        if len(peers) > 1:
+            state += self.asks_all_peers
+        return self.command(data, processors, *rpc, *state, "-listen", f"-bind=127.0.0.1:{port}", *connect)
 
     def reindex(self, data: Path, processors: int) -> list[str]:
         return self.command(data, processors, "-reindex", "-stopafterblockimport", "-server=0", "-listen=0", "-connect=0")
@@ -114,7 +119,7 @@ class Core(Program):
         """The version. Fails if this is not Bitcoin Core, or if it lacks an option that this script uses."""
         # Core reads all options before it prints its version, and names those that it does not know.
         version = ""
-        for command in self.run(scratch, 1, 1, 1, None, False), self.reindex(scratch, 1):
+        for command in self.run(scratch, 1, 1, 1, [], False), self.reindex(scratch, 1):
             try:
                 answer = subprocess.run([*command, "-version"], check=False, capture_output=True, text=True, errors="replace", timeout=30)
             except (OSError, subprocess.TimeoutExpired) as error:
@@ -167,6 +172,12 @@ def peak_memory(process: subprocess.Popen[bytes]) -> float:
         found = re.search(r"^VmHWM:\s*(\d+) kB", Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8"), re.MULTILINE)
         return int(found[1]) * 1024 / 1e6 if found else 0.0
     return 0.0
+
+
+def processor_seconds(process: subprocess.Popen[bytes]) -> float:
+    """The processor time of all threads so far, in the program and in the kernel."""
+    # The clock that clock_getcpuclockid(3) returns on Linux. /proc counts only hundredths of a second.
+    return time.clock_gettime(~process.pid << 3 | 2)
 
 
 def free_port() -> int:
@@ -234,7 +245,7 @@ def wait_for(what: str, question: Callable[[], bool], pause: float = 0.001, limi
 class Node:
     """A running node on two free ports. See `run_node`."""
 
-    def __init__(self, program: Program, data: Path, processors: int, peer: int | None, is_first_sync: bool) -> None:
+    def __init__(self, program: Program, data: Path, processors: int, peers: Sequence[int], is_first_sync: bool) -> None:
         data.mkdir(exist_ok=True)
         self.program, self.data = program, data
         self.port, self.rpc_port = free_port(), free_port()
@@ -242,7 +253,7 @@ class Node:
         # An earlier node's. The new one writes its own before it answers.
         program.cookie(data).unlink(missing_ok=True)
         self.started = time.monotonic()
-        command = program.run(data, self.port, self.rpc_port, processors, peer, is_first_sync)
+        command = program.run(data, self.port, self.rpc_port, processors, peers, is_first_sync)
         self.process = spawn(command, self.log, processors)
         wait_for(f"an answer of {program.name}", self.answers)
         self.seconds_to_answer = time.monotonic() - self.started
@@ -318,10 +329,10 @@ class Node:
 
 @contextlib.contextmanager
 def run_node(
-    program: Program, data: Path, processors: int, peer: int | None = None, is_first_sync: bool = False
+    program: Program, data: Path, processors: int, peers: Sequence[int] = (), is_first_sync: bool = False
 ) -> Iterator[Node]:
     """Starts a node, and waits until it answers. Kills it at the end of the `with` block, unless it has been stopped."""
-    node = Node(program, data, processors, peer, is_first_sync)
+    node = Node(program, data, processors, peers, is_first_sync)
     try:
         yield node
     finally:

@@ -19,6 +19,7 @@ const SPLITS: usize = 10;
 const SUBSIDY: u64 = 5_000_000_000;
 
 /// What later coinbases claim. The subsidy halves every 150 blocks, and this is less for thousands of blocks.
+/// After that, the fee of one payment covers it.
 const LATER_CLAIM: u64 = 1_000;
 
 /// What the coinbase at this height claims, and the number of its coin if the plan spends it.

@@ -34,6 +34,8 @@ fn every_row_compares_both_programs() {
     for name in [
         "sync, inputs/s",
         "sync, peak MB",
+        "sync of small blocks, processor time with 8 peers / with 1",
+        "sync of full blocks, processor time with 8 peers / with 1",
         "reindex on 1 processor, inputs/s",
         "start of a new node, ms",
         "start with the chain, ms",
