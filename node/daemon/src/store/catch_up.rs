@@ -3,9 +3,11 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use tally_node_core::chain::signatures::Verification;
 use tally_node_core::chain::store::StoreError;
 use tally_node_core::chain::{Chain, ChainError, Tip};
 use tally_primitives::params::Params;
+use tally_primitives::sync::lock;
 
 use super::flat::Place;
 use super::index::Table;
@@ -43,7 +45,7 @@ impl Store {
         params: &Arc<Params>,
         mut progress: impl FnMut(u64, u64) -> ControlFlow<()>,
     ) -> Result<CaughtUp, CatchUpError> {
-        let mut chain = Chain::open_with(Arc::clone(params), Box::new(self.clone()), self.inner.verification)?;
+        let mut chain = Chain::open_with(Arc::clone(params), Box::new(self.clone()), self.verification())?;
         // Normal priority: without a running node, no peers have to wait.
         let (writer, mut failure) = StoreWriter::start(self.clone(), DELAY, 0)
             .map_err(|error| StoreError::Io { action: "start a thread".to_owned(), reason: error.to_string() })?;
@@ -61,6 +63,7 @@ impl Store {
         }
         if let Some(disagreement) = chain.verifier().take_disagreement() {
             tracing::error!("{disagreement}");
+            *lock(&self.inner.verification) = Verification::OneByOne;
         }
 
         chain.flush();

@@ -107,7 +107,8 @@ struct Inner {
     subtotals: Mutex<holdings::Subtotals>,
     /// Maximum size of the flat files in bytes. Above it, the oldest are deleted.
     prune_target: Option<u64>,
-    verification: Verification,
+    /// A disagreement while the store catches up ends the batches, also for the node that starts afterwards.
+    verification: Mutex<Verification>,
     file_heights: Mutex<prune::FileHeights>,
     filters: OnceLock<Filters>,
     /// Whether the blocks have confirmed the snapshot that the store began with.
@@ -142,7 +143,7 @@ impl Store {
             cache_bytes: usize::try_from(config.cache_bytes).unwrap_or(usize::MAX),
             subtotals: Default::default(),
             prune_target: config.prune_target,
-            verification: config.verification,
+            verification: Mutex::new(config.verification),
             file_heights: Default::default(),
             filters: Default::default(),
             snapshot_verified: Default::default(),
@@ -173,6 +174,10 @@ impl Store {
     /// A block that will not be asked for again soon, and so does not replace a recent one in memory.
     pub fn block_once(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>> {
         self.inner.block_once(hash)
+    }
+
+    pub fn verification(&self) -> Verification {
+        *lock(&self.inner.verification)
     }
 
     pub fn meta(&self) -> Meta {

@@ -150,7 +150,7 @@ async fn make_node(
             },
             lacks_history: store.lacks_history(),
             block_filters: store.filters().is_some(),
-            verification: if has_halted { Verification::OneByOne } else { usual.verification },
+            verification: if has_halted { Verification::OneByOne } else { store.verification() },
             ..usual
         };
         let seed = u64::from_le_bytes(random_bytes()?);

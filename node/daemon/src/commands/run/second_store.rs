@@ -148,8 +148,13 @@ async fn verify(
     let store = opening.await.map_err(CommandError::failure)??;
 
     let now = clock::now();
-    let node =
-        Node::new(second_node_config(config, work), Arc::clone(&params), Box::new(store.clone()), now.as_millis(), now);
+    let node = Node::new(
+        second_node_config(config, &store, work),
+        Arc::clone(&params),
+        Box::new(store.clone()),
+        now.as_millis(),
+        now,
+    );
     let network = TransportConfig {
         magic: params.magic,
         default_port: params.peer_port,
@@ -200,12 +205,12 @@ async fn verify(
 }
 
 /// `work` is the work of the chain up to the snapshot's block.
-fn second_node_config(config: &Config, work: Work) -> NodeConfig {
+fn second_node_config(config: &Config, store: &Store, work: Work) -> NodeConfig {
     NodeConfig {
         relay: RelayPolicy { max_bytes: MEMPOOL_BYTES, ..RelayPolicy::default() },
         max_inbound: 0,
         minimum_chain_work: config.node.minimum_chain_work.max(work),
-        verification: config.node.verification,
+        verification: store.verification(),
         finding: FindingConfig { behind_proxy: config.proxy.is_some(), ..FindingConfig::default() },
         ..NodeConfig::default()
     }

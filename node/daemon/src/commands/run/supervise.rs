@@ -67,7 +67,7 @@ pub(super) struct Process {
 pub(super) struct Survivors {
     pub(super) node: VolatileState,
     pub(super) miner_limit: Option<Option<f64>>,
-    /// An earlier node of this process has had its first sync, so the next one verifies no batches.
+    /// An earlier node of this process has halted, so the next one verifies no batches.
     pub(super) has_halted: bool,
 }
 
