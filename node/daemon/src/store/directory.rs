@@ -241,6 +241,8 @@ pub fn share_lock(directory: &Path) -> Result<Option<FileLock>, LockError> {
 ///
 /// Root stays root if the owner could not use the store anyway.
 pub fn act_as_owner(data_dir: &Path) -> Option<OtherUser> {
+    // fjall uses the whole path, which may lead through a directory that only root can enter.
+    let data_dir = &std::path::absolute(data_dir).ok()?;
     let owner = OtherUser::owner_of(data_dir)?;
 
     let is_of_store = |name: &str| Engine::any_owns(name) || Kind::any_owns(name);

@@ -47,7 +47,7 @@ pub fn examine(config: &StoreConfig, lock: &Arc<FileLock>, occasion: &Occasion) 
     };
     check_drive(config, engine)?;
 
-    let is_copy = engine.writes_when_opened() && !has_first_block(config)?;
+    let is_copy = engine.writes_when_opened() && (config.prune_target.is_some() || !has_first_block(config)?);
     let mut findings = Findings { engine: Some(engine), is_copy, ..Findings::default() };
     let outcome = twice_if_damaged(|| {
         findings.store = None;

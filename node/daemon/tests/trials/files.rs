@@ -359,6 +359,8 @@ impl Trial<'_> {
     fn check_refusal(&self, refusal: &str, before: &BTreeMap<PathBuf, Option<u64>>) -> Result<(), Wrong> {
         // Wrong content may show only as a contradiction between the index and the blocks.
         let named = match self.case.fault {
+            // Without its only file, an index does not show its engine.
+            Fault::Missing if self.case.path.ends_with("index.redb") => self.directory.join("index"),
             Fault::Missing | Fault::Unreadable if !self.case.path.ends_with(".lock") => self.file(),
             _ => self.directory.clone(),
         };
