@@ -132,7 +132,13 @@ fn find_problem(
     }
 
     let needs_check = match occasion {
-        Occasion::Known(problem) => return Ok(Some(problem.clone())),
+        Occasion::Known(problem) => {
+            // The engine's own check names the file, and a failed read does not.
+            if matches!(problem, Problem::Damaged { .. }) {
+                store.inner.index.verify()?;
+            }
+            return Ok(Some(problem.clone()));
+        }
         Occasion::Doubt => true,
         Occasion::Start => meta.stats.count <= CHECK_AT_START_COINS || store.inner.index.is_suspect(),
     };

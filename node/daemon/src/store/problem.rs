@@ -29,7 +29,7 @@ pub enum Problem {
     Marked { mark: PathBuf, reason: String },
     #[error("{found} made the index, and {asked} is asked for")]
     OtherEngine { found: Engine, asked: Engine },
-    #[error("a reindex is asked for")]
+    #[error("a reindex would delete the index")]
     Reindex,
 }
 

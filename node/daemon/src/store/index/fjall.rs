@@ -107,7 +107,7 @@ impl FjallIndex {
 
     fn open_on_disk(directory: &Path, cache_bytes: u64, limits: Limits, free_bytes: FreeBytes) -> Result<Self> {
         let tables = Tables::open(directory, cache_bytes, free_bytes)?;
-        let epoch = guarded(|| tables.keyspace.get(EPOCH_KEY))?;
+        let epoch = guarded(|| tables.keyspace.get(EPOCH_KEY)).map_err(|error| with_damaged_table(error, directory))?;
         let epoch = epoch.and_then(|bytes| bytes.as_ref().try_into().ok()).map_or(0, u64::from_le_bytes);
 
         let path = directory.join(JOURNAL);
@@ -318,11 +318,18 @@ impl Tables {
         internals::require_complete(directory)?;
         internals::restore_empty_files(directory)?;
         internals::move_all_strays(directory)?;
-        let (keyspace, database) = guarded_by(open, cause_of)?;
+        let (keyspace, database) = guarded_by(open, cause_of).map_err(|error| with_damaged_table(error, directory))?;
 
         let merger = Merger::start(keyspace.clone(), free_bytes);
         let merger = merger.map_err(|source| io_error("starting a thread for", directory, source))?;
         Ok(Self { merger, keyspace, _database: database })
+    }
+}
+
+fn with_damaged_table(error: IndexError, directory: &Path) -> IndexError {
+    match internals::find_damaged_table(directory) {
+        Some(table) => error.in_file(&table),
+        None => error,
     }
 }
 

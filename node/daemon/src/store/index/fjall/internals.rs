@@ -144,11 +144,28 @@ pub fn require_complete(directory: &Path) -> Result<()> {
 
 /// Fails if a table of the keyspace is missing or empty. fjall's own error would not name it.
 fn count_tables(keyspace: &Path) -> Result<usize> {
-    let numbers = table_numbers(&read_list(keyspace)?).ok_or_else(|| IndexError::DamagedFile(keyspace.to_owned()))?;
-    for number in &numbers {
-        require_content(&keyspace.join(TABLES).join(number.to_string()))?;
-    }
-    Ok(numbers.len())
+    let tables = listed_tables(keyspace)?;
+    tables.iter().try_for_each(|table| require_content(&table.path))?;
+    Ok(tables.len())
+}
+
+/// The first table whose file is not as it was written. This reads all of them, so it is only for naming the file after
+/// fjall has failed to open.
+pub fn find_damaged_table(directory: &Path) -> Option<PathBuf> {
+    let keyspaces = list_keyspaces(directory).ok()?;
+    let mut tables = keyspaces.iter().flat_map(|keyspace| listed_tables(keyspace).unwrap_or_default());
+    tables
+        .find(|table| !fs::read(&table.path).is_ok_and(|bytes| xxh3_128(&bytes) == table.checksum))
+        .map(|table| table.path)
+}
+
+struct ListedTable {
+    path: PathBuf,
+    checksum: u128,
+}
+
+fn listed_tables(keyspace: &Path) -> Result<Vec<ListedTable>> {
+    parse_list(keyspace, &read_list(keyspace)?).ok_or_else(|| IndexError::DamagedFile(keyspace.to_owned()))
 }
 
 /// The newest list of tables. The file `current` has its number and its checksum, but fjall does not compare the
@@ -168,20 +185,24 @@ fn read_list(keyspace: &Path) -> Result<Vec<u8>> {
 }
 
 /// A list begins with a byte, lsm-tree's version as text, and three more bytes. Levels of runs of tables follow.
-fn table_numbers(list: &[u8]) -> Option<Vec<u64>> {
+fn parse_list(keyspace: &Path, list: &[u8]) -> Option<Vec<ListedTable>> {
+    // The number, the kind of checksum, the checksum, and a sequence number.
     const ENTRY_BYTES: usize = 8 + 1 + 16 + 8;
 
     let version_length = list.iter().skip(1).take_while(|byte| byte.is_ascii_graphic()).count();
     let mut rest = list.get(1 + version_length + 3..)?;
-    let mut numbers = Vec::new();
+    let mut tables = Vec::new();
     for _level in 0..*rest.split_off_first()? {
         for _run in 0..*rest.split_off_first()? {
             for _table in 0..u32::from_le_bytes(*rest.split_off(..4)?.first_chunk()?) {
-                numbers.push(u64::from_le_bytes(*rest.split_off(..ENTRY_BYTES)?.first_chunk()?));
+                let entry = rest.split_off(..ENTRY_BYTES)?;
+                let number = u64::from_le_bytes(*entry.first_chunk()?);
+                let checksum = u128::from_le_bytes(*entry[9..].first_chunk()?);
+                tables.push(ListedTable { path: keyspace.join(TABLES).join(number.to_string()), checksum });
             }
         }
     }
-    Some(numbers)
+    Some(tables)
 }
 
 fn read(path: &Path) -> Result<Vec<u8>> {

@@ -7,8 +7,8 @@ use fjall::{Database, Keyspace};
 use tempfile::TempDir;
 
 use super::{
-    Levels, MAX_RUNS, delete_old_versions, has_lost_its_journal, is_table, merge_all, merge_if_due, read_all_tables,
-    read_list, require_complete, restore_empty_files, table_numbers,
+    Levels, MAX_RUNS, delete_old_versions, find_damaged_table, has_lost_its_journal, is_table, listed_tables,
+    merge_all, merge_if_due, read_all_tables, require_complete, restore_empty_files,
 };
 use crate::store::index::Engine;
 use crate::store::index::fjall::{KEYSPACE, open_database, options};
@@ -84,7 +84,7 @@ fn merged_tables_stay_until_old_versions_go() {
 #[test]
 fn a_list_names_at_most_255_runs() {
     let directory = TempDir::new().unwrap();
-    let listed = || table_numbers(&read_list(&directory.path().join("keyspaces/1")).unwrap()).unwrap_or_default();
+    let listed = || listed_tables(&directory.path().join("keyspaces/1")).unwrap_or_default();
     let bare = Bare::with_runs(directory.path(), MAX_RUNS);
     assert_eq!(listed().len(), MAX_RUNS);
     require_complete(directory.path()).unwrap();
@@ -105,6 +105,25 @@ fn damage_behind_the_cache_is_found() {
     assert_eq!(bare.value(), "1");
     let error = read_all_tables(&bare.keyspace).unwrap_err().to_string();
     assert!(error.contains(table.to_str().unwrap()), "{error}");
+}
+
+#[test]
+fn a_table_that_is_cut_short_is_named() {
+    let directory = TempDir::new().unwrap();
+    let bare = Bare::with_runs(directory.path(), 2);
+    merge_all(&bare.keyspace).unwrap();
+    delete_old_versions(&bare.keyspace);
+    bare.write("3");
+    drop(bare);
+    assert_eq!(find_damaged_table(directory.path()), None);
+
+    for table in tables(directory.path()) {
+        let whole = fs::read(&table).unwrap();
+        fs::write(&table, &whole[..whole.len() / 2]).unwrap();
+        let error = Engine::Fjall.open(directory.path()).err().unwrap().to_string();
+        assert!(error.contains(table.to_str().unwrap()), "{error}");
+        fs::write(&table, whole).unwrap();
+    }
 }
 
 #[test]
