@@ -148,13 +148,8 @@ async fn verify(
     let store = opening.await.map_err(CommandError::failure)??;
 
     let now = clock::now();
-    let node = Node::new(
-        second_node_config(config, &store, work),
-        Arc::clone(&params),
-        Box::new(store.clone()),
-        now.as_millis(),
-        now,
-    );
+    let node_config = second_node_config(config, &store, work);
+    let node = Node::new(node_config, Arc::clone(&params), Box::new(store.clone()), now.as_millis(), now);
     let network = TransportConfig {
         magic: params.magic,
         default_port: params.peer_port,
