@@ -49,7 +49,7 @@ fn save(dir: &Path, file: &Path) -> (i32, String, String) {
 
 fn refused(dir: &Path, file: &Path) -> String {
     let (code, _, stderr) = outcome(testnet(["up", "--for", "0", "--dir"]).arg(dir).arg("--from").arg(file));
-    assert_eq!(code, 1, "{stderr}");
+    assert_eq!(code, 1, "{}: {stderr}", file.display());
     stderr
 }
 
@@ -186,6 +186,16 @@ fn channels_and_other_wallets_go_on() {
     assert_eq!(continued.wallet("dave", &["balance"])["confirmed"].as_u64().map(|paid| paid > 70_000_000), Some(true));
 }
 
+/// Flips one bit. Not every flip is damage: a reference to earlier zeros may then point to other zeros.
+fn with_damaged_middle(archive: &[u8]) -> Vec<u8> {
+    let mut flips = (archive.len() / 2..archive.len()).map(|index| {
+        let mut flipped = archive.to_vec();
+        flipped[index] ^= 1;
+        flipped
+    });
+    flips.find(|flipped| GzDecoder::new(flipped.as_slice()).read_to_end(&mut Vec::new()).is_err()).expect("a checksum")
+}
+
 #[test]
 fn bad_files_and_places_are_refused() {
     let dir = tempfile::tempdir().expect("a directory");
@@ -196,8 +206,7 @@ fn bad_files_and_places_are_refused() {
     assert_eq!(save(&path("old"), &file).0, 0);
     let whole = fs::read(&file).expect("readable");
 
-    let mut flipped = whole.clone();
-    flipped[whole.len() / 2] ^= 1;
+    let flipped = with_damaged_middle(&whole);
     let cases: [(&str, &[u8], &str); 4] = [
         ("cut", &whole[..whole.len() / 2], "its end is missing"),
         ("end", &whole[..whole.len() - 4], "its end is missing"),
