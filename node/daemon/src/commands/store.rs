@@ -32,7 +32,7 @@ use crate::store::shadow::Shadow;
 use crate::store::snapshot::{self, Head, SnapshotError};
 use crate::store::validate::{ValidationError, block_that_breaks_a_rule};
 use crate::store::{
-    Decision, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig, temporary,
+    Decision, Inspection, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig, temporary,
 };
 
 /// Opens the store, and connects the blocks that it has not connected: the newest if a node was killed, or all if its
@@ -59,14 +59,14 @@ pub fn open_store_to_run(
     Ok(opened.store)
 }
 
-fn open_with_bar(locked: &LockedDirectory<'_>, occasion: &Occasion, bar: &Bar) -> Result<Opened> {
-    let opened = locked.open(occasion, &|step, done, total| bar.set(step, done, total));
+pub fn open_with_bar(inspection: Inspection<'_>, bar: &Bar) -> Result<Opened> {
+    let opened = inspection.open(&|step, done, total| bar.set(step, done, total));
     bar.clear();
     Ok(opened?)
 }
 
 fn open_logged(locked: &LockedDirectory<'_>, occasion: &Occasion, bar: &Bar) -> Result<Opened> {
-    let opened = open_with_bar(locked, occasion, bar)?;
+    let opened = open_with_bar(locked.inspect(occasion)?, bar)?;
     if let Some(problem) = &opened.rebuild {
         tracing::warn!(reason = problem.to_string(), "the index cannot be used; rebuilding it from the block files");
     }
@@ -89,7 +89,7 @@ pub fn occasion_after(config: &StoreConfig, failure: &Failure) -> Result<Occasio
         Cause::Refused => Err(refused(failure)),
         Cause::DamagedNewBlock | Cause::ReorgTooDeep => Ok(Occasion::Start),
         Cause::Damaged => Ok(Occasion::Known(Problem::Damaged { index, what: failure.reason.clone() })),
-        Cause::Unexplained => match LockedDirectory::lock(config)?.inspect(&Occasion::Doubt) {
+        Cause::Unexplained => match LockedDirectory::lock(config)?.inspect(&Occasion::Doubt)?.decide() {
             Ok(Decision::Rebuild(problem)) | Err(OpenError::Irreplaceable { problem, .. }) => {
                 Ok(Occasion::Known(problem))
             }
@@ -365,7 +365,9 @@ fn check_only(location: &Location, args: &CheckArgs, bar: &Bar) -> Result<Checke
 }
 
 fn has_old_index(config: &StoreConfig) -> Result<bool> {
-    Ok(LockedDirectory::lock(config)?.meta()?.is_some_and(|meta| meta.version == OLD_VERSION))
+    // With a known problem, the examination does not read the whole index.
+    let meta = LockedDirectory::lock(config)?.inspect(&Occasion::Known(Problem::Reindex))?.meta();
+    Ok(meta.is_some_and(|meta| meta.version == OLD_VERSION))
 }
 
 fn check(config: &StoreConfig, location: &Location, args: &CheckArgs, bar: &Bar) -> Result<Checked> {
@@ -379,12 +381,13 @@ fn check(config: &StoreConfig, location: &Location, args: &CheckArgs, bar: &Bar)
     let mut is_last_round = false;
     loop {
         let locked = LockedDirectory::lock(config)?;
+        let inspection = locked.inspect(&occasion)?;
         if !args.repair
-            && let Some(outcome) = problem_before_opening(&locked, &occasion)?
+            && let Some(outcome) = problem_before_opening(&inspection)?
         {
             return Ok(outcome);
         }
-        let Opened { store, rebuild, .. } = open_with_bar(&locked, &occasion, bar)?;
+        let Opened { store, rebuild, .. } = open_with_bar(inspection, bar)?;
         drop(locked);
         // Only the conversion finds the damage of an old index.
         if let Some(problem) = rebuild.as_ref().filter(|_| !args.repair) {
@@ -417,8 +420,8 @@ fn check(config: &StoreConfig, location: &Location, args: &CheckArgs, bar: &Bar)
 }
 
 /// The outcome of a check if opening the store would repair it, or would fail for damage.
-fn problem_before_opening(locked: &LockedDirectory<'_>, occasion: &Occasion) -> Result<Option<Checked>> {
-    match locked.inspect(occasion) {
+fn problem_before_opening(inspection: &Inspection<'_>) -> Result<Option<Checked>> {
+    match inspection.decide() {
         Ok(Decision::Begin | Decision::Open) => Ok(None),
         Ok(Decision::Download(problem) | Decision::Rebuild(problem)) => Ok(Some(failed(problem.to_string()))),
         Err(error) if error.needs_file_back() => {

@@ -34,12 +34,35 @@ pub fn find_gap(config: &StoreConfig, old: Option<&Store>, problem: &Problem) ->
         return Ok(Some(Gap::Pruned));
     }
 
-    let stored = StoredBlocks::read(config)?;
-    // A damaged index may fail at any read.
-    match old.filter(|old| old.meta().tip.is_some()).map(|old| stored.gap_below_tip(old)) {
-        Some(Ok(gap)) => Ok(gap),
-        _ => stored.gap_without_index(config, problem),
+    let stored = StoredBlocks::read(config, &[])?;
+    match stored.ask_index(old) {
+        IndexAnswer::Known(gap) => Ok(gap),
+        IndexAnswer::Unknown if stored.may_be_from_snapshot(config, problem) => Ok(Some(Gap::NoFirstBlock)),
+        IndexAnswer::Unknown => stored.gap_below_last_connected(config),
     }
+}
+
+/// As [`find_gap`], for an index that continues the chain of the `second` store.
+pub fn find_gap_after_takeover(config: &StoreConfig, old: Option<&Store>, second: &Store) -> Result<Option<Gap>> {
+    let mut connected = Vec::new();
+    let mut height = Height::GENESIS.next();
+    while let Some(hash) = second.inner.active(height)? {
+        connected.push(hash);
+        height = height.next();
+    }
+
+    let stored = StoredBlocks::read(config, &connected)?;
+    match stored.ask_index(old) {
+        IndexAnswer::Known(gap) => Ok(gap),
+        IndexAnswer::Unknown => stored.gap_below_last_connected(config),
+    }
+}
+
+/// What the old index says about the blocks that a new one needs.
+enum IndexAnswer {
+    Known(Option<Gap>),
+    /// It does not open, has no chain, or is damaged.
+    Unknown,
 }
 
 fn parent_of(found: &Found) -> Option<BlockHash> {
@@ -59,7 +82,8 @@ struct StoredBlocks {
 }
 
 impl StoredBlocks {
-    fn read(config: &StoreConfig) -> Result<Self, FlatError> {
+    /// `connected` is a chain from block 1 on, which the files need not have.
+    fn read(config: &StoreConfig, connected: &[BlockHash]) -> Result<Self, FlatError> {
         let mut stored = Self {
             files: flat_files(config, Kind::Block),
             linked: HashMap::from([(config.genesis, Height::GENESIS)]),
@@ -67,6 +91,10 @@ impl StoredBlocks {
             height: Height::GENESIS,
             last_file: 0,
         };
+        for hash in connected {
+            stored.height = stored.height.next();
+            stored.linked.insert(*hash, stored.height);
+        }
 
         let files = flat_files(config, Kind::Block);
         for number in files.numbers()? {
@@ -97,6 +125,14 @@ impl StoredBlocks {
         }
     }
 
+    fn ask_index(&self, old: Option<&Store>) -> IndexAnswer {
+        // A damaged index may fail at any read.
+        match old.filter(|old| old.meta().tip.is_some()).map(|old| self.gap_below_tip(old)) {
+            Some(Ok(gap)) => IndexAnswer::Known(gap),
+            Some(Err(_)) | None => IndexAnswer::Unknown,
+        }
+    }
+
     /// The first block of the old index's chain that the files lack. It is not needed if they have a longer chain.
     fn gap_below_tip(&self, old: &Store) -> Result<Option<Gap>> {
         let tip = old.view().height()?;
@@ -106,6 +142,9 @@ impl StoredBlocks {
 
         for height in (1..=tip.get()).map(Height::new) {
             if let Some(hash) = old.inner.active(height)?.filter(|hash| !self.linked.contains_key(hash)) {
+                if height < old.blocks_from() {
+                    return Ok(Some(Gap::Pruned));
+                }
                 let file = old.inner.place(Kind::Block, &hash)?.map_or(self.last_file, |place| place.file);
                 return Ok(Some(Gap::DamagedBlock { height, hash, path: self.files.path(file) }));
             }
@@ -113,10 +152,7 @@ impl StoredBlocks {
         Ok(None)
     }
 
-    fn gap_without_index(&self, config: &StoreConfig, problem: &Problem) -> Result<Option<Gap>> {
-        if self.height == Height::GENESIS && self.may_be_from_snapshot(config, problem) {
-            return Ok(Some(Gap::NoFirstBlock));
-        }
+    fn gap_below_last_connected(&self, config: &StoreConfig) -> Result<Option<Gap>> {
         if last_connected(config)?.is_none_or(|hash| self.linked.contains_key(&hash)) {
             return Ok(None);
         }
@@ -131,6 +167,10 @@ impl StoredBlocks {
     /// The block files of a snapshot without later blocks are those of a node at height 0. But only a node that has run
     /// with all blocks has filters, and only a snapshot has a second store.
     fn may_be_from_snapshot(&self, config: &StoreConfig, problem: &Problem) -> bool {
+        if self.height > Height::GENESIS {
+            return false;
+        }
+
         let was_full_node = has_run(config) && config.directory.join(filters::DIRECTORY).exists();
         let has_no_other_coins = was_full_node || matches!(problem, Problem::Unfinished(_));
         let has_second_store = config.directory.join(SECOND_DIRECTORY).exists();

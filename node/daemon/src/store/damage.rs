@@ -213,7 +213,7 @@ impl Store {
 
     /// Reads every record of the flat files, and reports the damaged ones to the driver. The index keeps their places, in
     /// case their file comes back.
-    pub(super) fn report_damaged(&self) -> Result<()> {
+    pub fn report_damaged(&self) -> Result<()> {
         let mut report = |kind, hash: &BlockHash, error| match error {
             FlatError::Damaged { .. } => {
                 self.inner.found_damaged(kind, hash);

@@ -72,7 +72,7 @@ pub use config::StoreConfig;
 pub use damage::StoreWatch;
 pub use error::OpenError;
 pub use examine::Occasion;
-pub use open::{Decision, LockedDirectory, Opened};
+pub use open::{Decision, Inspection, LockedDirectory, Opened};
 pub use set_aside::SecondStore;
 pub use writer::{DELAY, StoreWriter};
 

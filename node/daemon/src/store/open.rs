@@ -11,7 +11,7 @@ use tally_node_core::chain::store::StoreError;
 use tally_process::files::{FileLock, Readers, replace};
 
 use super::config::StoreConfig;
-use super::coverage::find_gap;
+use super::coverage::{find_gap, find_gap_after_takeover};
 use super::directory::{
     self, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, flat_files, has_run, read_if_there, remove_if_there,
 };
@@ -61,8 +61,9 @@ fn decide(config: &StoreConfig, findings: &Findings, occasion: &Occasion) -> Res
         (_, Gap::NoBlocks(_)) if !has_tip && !has_run(config) => Ok(Decision::Begin),
         // The operator has deleted both directories. A disk that is not mounted leaves an empty one, or a link.
         (Problem::MissingIndex(_), Gap::NoBlocks(blocks)) if tree::is_absent(blocks) => Ok(Decision::Begin),
-        // There is no index to lose. Of an empty directory, only the operator knows that.
+        // There is no index to lose.
         (Problem::MissingIndex(_), Gap::EndsEarly { .. }) => Ok(Decision::Rebuild(problem)),
+        // An empty directory may be a disk that is not mounted, so only the operator can ask for this rebuild.
         (Problem::EmptyIndex(_), Gap::EndsEarly { .. }) if is_reindex => Ok(Decision::Rebuild(problem)),
         // The index is sound, and peers have the blocks.
         (Problem::ShortFile(file), Gap::Pruned | Gap::Snapshot(_)) if has_content(file) => {
@@ -90,47 +91,14 @@ impl<'a> LockedDirectory<'a> {
         Ok(Self { config, lock })
     }
 
-    /// What [`LockedDirectory::open`] would do.
-    pub fn inspect(&self, occasion: &Occasion) -> Result<Decision> {
-        decide(self.config, &examine(self.config, &self.lock, occasion)?, occasion)
-    }
-
-    /// The description of the index, if it opens.
-    pub fn meta(&self) -> Result<Option<Meta>> {
-        let findings = examine(self.config, &self.lock, &Occasion::Known(Problem::Reindex))?;
-        Ok(findings.store.map(|store| store.meta()))
+    pub fn inspect(&self, occasion: &Occasion) -> Result<Inspection<'_>> {
+        let findings = examine(self.config, &self.lock, occasion)?;
+        Ok(Inspection { directory: self, occasion: occasion.clone(), findings })
     }
 
     /// Opens the store. `progress` is that of converting an old index.
     pub fn open(&self, occasion: &Occasion, progress: Progress<'_>) -> Result<Opened> {
-        let findings = examine(self.config, &self.lock, occasion)?;
-        let decision = decide(self.config, &findings, occasion)?;
-
-        let engine = self.choose_engine(findings.engine)?;
-        directory::complete(self.config)?;
-
-        let keeps_index = matches!(decision, Decision::Open | Decision::Download(_));
-        let mut examined = findings.store.filter(|_| keeps_index && !findings.is_copy);
-        let opened = match &decision {
-            Decision::Begin => return self.begin(engine),
-            Decision::Rebuild(problem) => return self.rebuild(engine, problem),
-            Decision::Open | Decision::Download(_) => {
-                twice_if_damaged(|| self.resume(engine, examined.take(), progress))
-            }
-        };
-
-        match (opened, decision) {
-            // The conversion and the recovery read more of the index than the examination.
-            (Err(OpenError::Store(StoreError::Damaged { what })), _) => {
-                self.open(&Occasion::Known(Problem::Damaged { index: self.index(), what }), progress)
-            }
-            (Ok(opened), Decision::Download(problem)) => {
-                tracing::warn!("{problem}; the node downloads the lost blocks again");
-                opened.store.report_damaged()?;
-                Ok(opened)
-            }
-            (opened, _) => opened,
-        }
+        self.inspect(occasion)?.open(progress)
     }
 
     /// Begins a store in a directory that has none any more. `earlier` is the engine of the last one.
@@ -213,6 +181,62 @@ impl<'a> LockedDirectory<'a> {
 
         let recovered = store.recover()?;
         Ok(Opened { store, rebuild: None, recovered })
+    }
+}
+
+/// A store that is examined, and not opened yet. Examining may copy or read the whole index, so a caller with several
+/// questions keeps this.
+pub struct Inspection<'a> {
+    directory: &'a LockedDirectory<'a>,
+    occasion: Occasion,
+    findings: Findings,
+}
+
+impl Inspection<'_> {
+    /// What [`Inspection::open`] would do.
+    pub fn decide(&self) -> Result<Decision> {
+        decide(self.directory.config, &self.findings, &self.occasion)
+    }
+
+    /// The description of the index, if it opens.
+    pub fn meta(&self) -> Option<Meta> {
+        self.findings.store.as_ref().map(Store::meta)
+    }
+
+    /// What the chain would lack if the second store replaced this one.
+    pub fn gap_after_takeover(&self, second: &Store) -> Result<Option<Gap>> {
+        Ok(find_gap_after_takeover(self.directory.config, self.findings.store.as_ref(), second)?)
+    }
+
+    pub fn open(self, progress: Progress<'_>) -> Result<Opened> {
+        let decision = self.decide()?;
+        let Self { directory, findings, .. } = self;
+
+        let engine = directory.choose_engine(findings.engine)?;
+        directory::complete(directory.config)?;
+
+        let keeps_index = matches!(decision, Decision::Open | Decision::Download(_));
+        let mut examined = findings.store.filter(|_| keeps_index && !findings.is_copy);
+        let opened = match &decision {
+            Decision::Begin => return directory.begin(engine),
+            Decision::Rebuild(problem) => return directory.rebuild(engine, problem),
+            Decision::Open | Decision::Download(_) => {
+                twice_if_damaged(|| directory.resume(engine, examined.take(), progress))
+            }
+        };
+
+        match (opened, decision) {
+            // The conversion and the recovery read more of the index than the examination.
+            (Err(OpenError::Store(StoreError::Damaged { what })), _) => {
+                directory.open(&Occasion::Known(Problem::Damaged { index: directory.index(), what }), progress)
+            }
+            (Ok(opened), Decision::Download(problem)) => {
+                tracing::warn!("{problem}; the node downloads the lost blocks again");
+                opened.store.report_damaged()?;
+                Ok(opened)
+            }
+            (opened, _) => opened,
+        }
     }
 }
 

@@ -289,10 +289,13 @@ fn lock_if_without_chain(config: &StoreConfig) -> Result<Option<LockedDirectory<
     }
 
     let locked = LockedDirectory::lock(config)?;
-    let has_no_coins = match locked.meta()? {
+    let inspection = locked.inspect(&Occasion::Start)?;
+    let has_no_coins = match inspection.meta() {
         Some(meta) => meta.tip.is_none_or(|tip| tip == config.genesis),
-        None => matches!(locked.inspect(&Occasion::Start)?, Decision::Begin | Decision::Rebuild(_)),
+        None => matches!(inspection.decide()?, Decision::Begin | Decision::Rebuild(_)),
     };
+
+    drop(inspection);
     Ok(has_no_coins.then_some(locked))
 }
 

@@ -87,7 +87,7 @@ pub fn open(directory: &Path) -> Opened {
 }
 
 pub fn inspect(config: &StoreConfig) -> Result<Decision, OpenError> {
-    LockedDirectory::lock(config)?.inspect(&Occasion::Start)
+    LockedDirectory::lock(config)?.inspect(&Occasion::Start)?.decide()
 }
 
 /// Why the store is neither opened nor rebuilt.

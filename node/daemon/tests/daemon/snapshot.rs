@@ -276,6 +276,37 @@ fn a_takeover_waits_for_blocks_that_were_pruned() {
     assert_is_complete(&loaded);
 }
 
+/// The second store ends at its verdict. Above that, only the first index has the coins of a damaged block.
+#[test]
+fn a_takeover_waits_for_a_damaged_block() {
+    let place = Place::new(&params());
+    let (full, loaded) = verified(&place, &[]);
+    let new_blocks = full.generate(10);
+    wait_for_tip(&[&loaded], full.tip());
+    loaded.call("getaddressutxos", &[json!({ "addresses": [somebody()] })]);
+    assert_eq!(loaded.stop(), Some(0));
+
+    let blocks = place.data_dir("loaded").join("blocks/blocks-00000.dat");
+    spoil(&blocks, position(&blocks, &full, &new_blocks[2]) + 100);
+    let length = || blocks.metadata().unwrap().len();
+    let damaged_length = length();
+
+    let loaded = place.start("loaded", &[]);
+    assert_eq!(loaded.call("getblockchaininfo", &[])["headers"], BLOCKS + 10);
+    assert_eq!(coins_of(&loaded), coins_of(&full));
+    assert!(loaded.log().contains(blocks.to_str().unwrap()), "{}", loaded.log());
+
+    // The node asks for the block by itself.
+    loaded.call("addnode", &[json!(full.listen()), json!("add")]);
+    wait_for("the block", || (length() > damaged_length).then_some(()));
+    wait_for("the verdict", || (loaded.call("getblockchaininfo", &[])["snapshot"]["verified"] == true).then_some(()));
+    assert_eq!(loaded.stop(), Some(0));
+
+    let loaded = place.start("loaded", &[]);
+    wait_for_tip(&[&loaded], full.tip());
+    assert_is_complete(&loaded);
+}
+
 /// No peer may have the later blocks.
 #[test]
 fn a_node_keeps_blocks_that_it_cannot_move() {

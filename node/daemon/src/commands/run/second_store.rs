@@ -19,7 +19,6 @@ use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::peers::peer::PeerInfo;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_primitives::pow::Work;
-use tally_primitives::units::Height;
 use tally_process::files::{Readers, replace};
 use tally_process::threads;
 use tally_wire::peer_address::Target;
@@ -30,15 +29,14 @@ use tokio::time::sleep;
 
 use crate::commands::Bar;
 use crate::commands::config::{Config, Location};
-use crate::commands::store::{BRING_BACK, connect_blocks, occasion_after, open_store};
+use crate::commands::store::{BRING_BACK, connect_blocks, occasion_after, open_store, open_with_bar};
 use crate::driver::{Driver, DriverError, NodeHandle, Stopped};
 use crate::machine::task::{blocking, boxed, until_set};
 use crate::machine::{CommandError, Result, clock};
 use crate::network::connection::open_key;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
 use crate::store::directory::{
-    BLOCKS_DIRECTORY as BLOCKS, SECOND_DIRECTORY as DIRECTORY, is_pruned, lock_directory, read_if_there,
-    remove_if_there,
+    BLOCKS_DIRECTORY as BLOCKS, SECOND_DIRECTORY as DIRECTORY, lock_directory, read_if_there, remove_if_there,
 };
 use crate::store::error::LockError;
 use crate::store::failure::Failure;
@@ -46,7 +44,7 @@ use crate::store::problem::{Gap, Problem};
 use crate::store::records::SnapshotBase;
 use crate::store::snapshot::{SnapshotError, coins_at};
 use crate::store::takeover::{VERDICT_FILE, require_readable, second_store};
-use crate::store::{Decision, LockedDirectory, Occasion, OpenError, SecondStore, Store, StoreConfig};
+use crate::store::{Decision, Inspection, LockedDirectory, Occasion, OpenError, SecondStore, Store, StoreConfig};
 
 /// Why there is no verdict.
 #[derive(Debug, thiserror::Error)]
@@ -303,69 +301,82 @@ pub fn give_up_first(first: &StoreConfig) -> Result<()> {
     Ok(())
 }
 
-/// Before a node starts: replaces the first store by the second, if there is a verdict. Returns whether it has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Takeover {
+    /// There is no verdict.
+    NotDue,
+    Done,
+    /// The chain would lose blocks. The first store stays, and the second one continues to a new verdict.
+    Postponed,
+}
+
+/// Before a node starts: replaces the first store by the second, if there is a verdict.
 pub fn take_over_if_due(
     first: &LockedDirectory<'_>,
     location: &Location,
     bar: &Bar,
     go_on: &dyn Fn() -> bool,
-) -> Result<bool> {
+) -> Result<Takeover> {
     let second = second(location);
     let verdict_file = second.data_dir().join(VERDICT_FILE);
-    let Some(verdict) = read_if_there(&verdict_file)? else { return Ok(false) };
+    let Some(verdict) = read_if_there(&verdict_file)? else { return Ok(Takeover::NotDue) };
     let verdict = verdict.trim();
-    let has_its_blocks = inspect_first(first)?;
+    let is_wrong = verdict.ends_with(WRONG);
+
+    let inspection = first.inspect(&Occasion::Start)?;
+    require_disks(&inspection)?;
     require_readable(&location.store)?;
 
-    // After a right snapshot, the blocks of both stores must add up to the whole chain.
-    let is_wrong = verdict.ends_with(WRONG);
-    let meta = first.meta()?;
-    let is_pruned = is_pruned(&location.store).map_err(OpenError::from)?;
-    let is_enough = |height: Height| meta.as_ref().map_or(!is_pruned, |meta| height.next() >= meta.blocks_from);
-
-    if height_of_second(&second, bar, go_on)?.is_some_and(|height| is_wrong || (has_its_blocks && is_enough(height))) {
+    // The first store's chain must survive, unless it was built on a wrong snapshot.
+    let obstacle = match open_second(&second, bar, go_on)? {
+        None => Some("it has lost files".to_owned()),
+        Some(_) if is_wrong => None,
+        Some(store) => inspection.gap_after_takeover(&store)?.map(|gap| gap.to_string()),
+    };
+    let Some(obstacle) = obstacle else {
+        drop(inspection);
         first.take_over()?;
         tracing::info!(reason = verdict, "the node now uses the store that it verified in the background");
-        return Ok(true);
-    }
+        return Ok(Takeover::Done);
+    };
 
     let path = second.data_dir().display();
-    if is_wrong && meta.is_some_and(|meta| meta.snapshot.is_some()) {
+    if is_wrong && inspection.meta().is_some_and(|meta| meta.snapshot.is_some()) {
         return Err(CommandError::failure(format!("{verdict}, and {path} has lost files")).with_hint(BRING_BACK));
     }
 
     // The verdict stays if the node has to stop.
-    first.inspect(&Occasion::Start)?;
-    tracing::warn!("{path} would lack blocks, so it replaces nothing yet; restart the node after the next verdict");
+    inspection.decide()?;
+    tracing::warn!("{path} replaces nothing yet: {obstacle}. Restart the node after the next verdict");
     remove_if_there(&verdict_file)?;
-    Ok(false)
+    Ok(Takeover::Postponed)
 }
 
-/// Whether the first store has its newest blocks. Fails if one of its disks may be absent. A damaged index does not
-/// matter.
-fn inspect_first(first: &LockedDirectory<'_>) -> Result<bool, OpenError> {
-    match first.inspect(&Occasion::Start) {
-        Ok(decision) => Ok(!matches!(decision, Decision::Download(_))),
+/// Fails if a disk of the first store may be absent. A damaged index does not matter.
+fn require_disks(first: &Inspection<'_>) -> Result<(), OpenError> {
+    match first.decide() {
         Err(error @ OpenError::Irreplaceable { problem: Problem::EmptyIndex(_) | Problem::ShortFile(_), .. }) => {
             Err(error)
         }
-        Err(OpenError::Irreplaceable { gap, .. }) if !matches!(*gap, Gap::NoBlocks(_)) => Ok(true),
-        Err(error) => Err(error),
+        Err(OpenError::Irreplaceable { gap, .. }) if !matches!(*gap, Gap::NoBlocks(_)) => Ok(()),
+        decision => decision.map(drop),
     }
 }
 
-/// Repairs the second store, and returns its height. `None` if it has lost blocks.
-fn height_of_second(second: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<Option<Height>> {
+/// Opens the second store, and connects its blocks. `None` if it has lost some.
+fn open_second(second: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<Option<Store>> {
     wait_until_released(second.data_dir())?;
     let locked = LockedDirectory::lock(&second.store)?;
-    match locked.inspect(&Occasion::Start) {
+    let inspection = locked.inspect(&Occasion::Start)?;
+    match inspection.decide() {
         Ok(Decision::Open | Decision::Rebuild(_)) => {}
         Err(error) if !error.needs_file_back() => return Err(error.into()),
         _ => return Ok(None),
     }
 
-    let opened = locked.open(&Occasion::Start, &|step, done, total| bar.set(step, done, total))?;
-    Ok(Some(connect_blocks(&opened.store, second, bar, go_on)?.tip.height))
+    let store = open_with_bar(inspection, bar)?.store;
+    connect_blocks(&store, second, bar, go_on)?;
+    Ok(Some(store))
 }
 
 /// How long the last threads of the second node may take to release its store.

@@ -30,7 +30,8 @@ use tokio::runtime::Builder;
 use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
-use super::{certificate, local_testnet, run_node, second_store};
+use super::second_store::{self, Takeover};
+use super::{certificate, local_testnet, run_node};
 use crate::commands::Bar;
 use crate::commands::config::{Config, TlsConfig};
 use crate::commands::store::{occasion_after, open_store_to_run, refused};
@@ -244,9 +245,15 @@ async fn open(config: &Config, occasion: Occasion, bar: &Bar, stop: &watch::Rece
             open_key(config.location.data_dir())?;
         }
 
-        let is_replaced = second_store::take_over_if_due(&locked, &config.location, &bar, &go_on)?;
-        let occasion = if is_replaced { Occasion::Start } else { occasion };
-        open_store_to_run(&locked, &occasion, &config.location, &bar, &go_on)
+        let takeover = second_store::take_over_if_due(&locked, &config.location, &bar, &go_on)?;
+        let occasion = if takeover == Takeover::Done { Occasion::Start } else { occasion };
+        let store = open_store_to_run(&locked, &occasion, &config.location, &bar, &go_on)?;
+
+        // The takeover may wait for a damaged block that nothing else reads.
+        if takeover == Takeover::Postponed {
+            store.report_damaged()?;
+        }
+        Ok(store)
     })
     .await?
 }
