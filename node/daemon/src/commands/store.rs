@@ -213,7 +213,7 @@ impl From<OpenError> for CommandError {
             | OpenError::Flat(FlatError::Io { .. }) => failure.with_hint(REFUSED),
             OpenError::Store(error) => error.into(),
             OpenError::Irreplaceable { problem, gap } => failure.with_hint(advice(&problem, &gap)),
-            OpenError::DeadLink { .. } | OpenError::AbsentDisk { .. } => failure.with_hint(BRING_BACK),
+            OpenError::DeadLink { .. } | OpenError::NotADirectory { .. } | OpenError::AbsentDisk { .. } => failure.with_hint(BRING_BACK),
             OpenError::HalfSetAside { .. } => failure.with_hint("make room, or check the permissions. The next command finishes the move, and the node begins at genesis"),
             OpenError::NoWorkingDirectory { .. } => failure.with_hint("nothing is lost: change to a directory that exists, and try again"),
             OpenError::Migration { .. } => failure.with_hint(REFUSED),

@@ -47,13 +47,16 @@ pub fn lock_own(config: &StoreConfig) -> Result<FileLock, OpenError> {
     Ok(lock)
 }
 
-/// Fails if a part of the store is a link to a disk that is not mounted.
-pub fn refuse_dead_links(directory: &Path) -> Result<(), OpenError> {
-    for link in [INDEX_DIRECTORY, BLOCKS_DIRECTORY].map(|name| directory.join(name)) {
-        if let Ok(target) = fs::read_link(&link)
-            && matches!(link.try_exists(), Ok(false))
+/// Fails if a part of the store is a file, or a link to a disk that is not mounted.
+pub fn require_directories(directory: &Path) -> Result<(), OpenError> {
+    for part in [INDEX_DIRECTORY, BLOCKS_DIRECTORY].map(|name| directory.join(name)) {
+        if let Ok(target) = fs::read_link(&part)
+            && matches!(part.try_exists(), Ok(false))
         {
-            return Err(OpenError::DeadLink { link, target });
+            return Err(OpenError::DeadLink { link: part, target });
+        }
+        if part.is_file() {
+            return Err(OpenError::NotADirectory { path: part });
         }
     }
     Ok(())

@@ -36,6 +36,8 @@ pub enum OpenError {
     Irreplaceable { problem: Problem, gap: Box<Gap> },
     #[error("{} is a link to {}, which does not exist", link.display(), target.display())]
     DeadLink { link: PathBuf, target: PathBuf },
+    #[error("{} is a file, but must be a directory", path.display())]
+    NotADirectory { path: PathBuf },
     #[error("cannot finish the change to the verified store: the empty file {} is missing", mark.display())]
     AbsentDisk { mark: PathBuf },
     /// The operator has given the store up, and a part of it has moved.
@@ -59,7 +61,10 @@ impl OpenError {
 
     /// Whether the store has lost a file that it cannot do without.
     pub fn needs_file_back(&self) -> bool {
-        matches!(self, Self::Irreplaceable { .. } | Self::DeadLink { .. } | Self::AbsentDisk { .. })
+        matches!(
+            self,
+            Self::Irreplaceable { .. } | Self::DeadLink { .. } | Self::NotADirectory { .. } | Self::AbsentDisk { .. }
+        )
     }
 }
 

@@ -85,7 +85,7 @@ impl<'a> LockedDirectory<'a> {
     pub fn lock(config: &'a StoreConfig) -> Result<Self> {
         let lock = Arc::new(directory::lock_own(config)?);
         set_aside::finish(&config.directory)?;
-        directory::refuse_dead_links(&config.directory)?;
+        directory::require_directories(&config.directory)?;
         takeover::finish(config)?;
         migrate::finish(&config.directory)?;
         Ok(Self { config, lock })

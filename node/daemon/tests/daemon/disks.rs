@@ -113,6 +113,27 @@ fn absent_disks_are_not_a_new_node() {
 }
 
 #[test]
+fn a_file_is_not_taken_for_a_directory() {
+    let place = Place::new(&params());
+    let tip = stopped_node(&place, Engine::Fjall);
+
+    for part in ["blocks", "index"].map(|name| place.data_dir("node").join(name)) {
+        fs::rename(&part, part.with_extension("away")).unwrap();
+        fs::write(&part, "../disk").unwrap();
+        assert_stops_for(&place, "node", &part);
+
+        fs::remove_file(&part).unwrap();
+        fs::rename(part.with_extension("away"), &part).unwrap();
+    }
+    assert_eq!(place.start("node", &[]).tip(), tip);
+
+    fs::remove_dir_all(place.data_dir("node").join("index")).unwrap();
+    fs::write(place.data_dir("node").join("index"), "../disk").unwrap();
+    assert_success(&place.offline("reindex", "node", &["--from-scratch"]));
+    assert_eq!(place.start("node", &[]).height().get(), 0);
+}
+
+#[test]
 fn unreadable_blocks_are_not_cut_off() {
     let place = Place::new(&params());
     let tip = stopped_node(&place, Engine::Fjall);
