@@ -29,7 +29,7 @@ const IS_ACTIVE: bool = cfg!(any(debug_assertions, feature = "failpoints"));
 pub const VARIABLE: &str = "TALLY_FAILPOINTS";
 
 /// All points, so that tests can choose from them.
-pub const NAMES: [&str; 32] = [
+pub const NAMES: [&str; 31] = [
     "blocks.append.before",
     "blocks.append.half",
     "blocks.append.after",
@@ -58,7 +58,6 @@ pub const NAMES: [&str; 32] = [
     "rebuild.connect",
     "migrate.advance",
     "index.delete",
-    "migrate.move",
     "file.write",
     "file.rename",
     "file.renamed",

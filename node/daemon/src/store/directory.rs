@@ -30,6 +30,17 @@ pub const GENESIS_FILE: &str = "genesis";
 /// Marks the index as unusable, with the reason. It exists while a rebuild deletes the old index.
 pub const REBUILD_FILE: &str = "rebuild-index";
 
+/// The converted index, inside `index`. Its name says how far the conversion has come.
+pub const MIGRATION_COPYING: &str = "migration-copying";
+pub const MIGRATION_COPIED: &str = "migration-copied";
+pub const MIGRATION_MOVING: &str = "migration-moving";
+
+/// Whether the node makes an entry of this name in `index` or `blocks`. The others are the operator's.
+pub fn is_of_store(name: &str) -> bool {
+    let is_of_migration = [MIGRATION_COPYING, MIGRATION_COPIED, MIGRATION_MOVING].contains(&name);
+    Engine::any_owns(name) || Kind::any_owns(name) || is_of_migration
+}
+
 /// Takes the lock of a directory that is new, or belongs to this chain.
 pub fn lock_own(config: &StoreConfig) -> Result<FileLock, OpenError> {
     let directory = &config.directory;
@@ -248,7 +259,6 @@ pub fn act_as_owner(data_dir: &Path) -> Option<OtherUser> {
     let data_dir = &std::path::absolute(data_dir).ok()?;
     let owner = OtherUser::owner_of(data_dir)?;
 
-    let is_of_store = |name: &str| Engine::any_owns(name) || Kind::any_owns(name);
     let can_use_part = |name: &str| match tree::entries(&data_dir.join(name), &is_of_store) {
         Ok(entries) => entries.iter().all(|entry| tree::can_write_all(&entry.path())),
         Err(error) => error.kind() != ErrorKind::PermissionDenied,

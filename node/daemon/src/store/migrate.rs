@@ -19,20 +19,17 @@ use serde::{Deserialize, Serialize};
 use tally_node_core::chain::store::StoreError;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::units::Amount;
-use tally_process::files::list_directory;
 use tally_process::system::{free_bytes, sync_directory};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use super::directory::INDEX_DIRECTORY;
+use super::directory::{
+    INDEX_DIRECTORY, MIGRATION_COPIED as COPIED, MIGRATION_COPYING as COPYING, MIGRATION_MOVING as MOVING,
+};
 use super::error::OpenError;
 use super::index::{Engine, IndexBatch, IndexError, IndexStore, Table, Writes};
 use super::records::{self, HistoryRow, INDEX_VERSION, META_KEY, Meta, OLD_VERSION, TAG_KEY_KEY, TagKey};
 use super::{Store, damaged, tree};
 use crate::machine::failpoint;
-
-const COPYING: &str = "migration-copying";
-const COPIED: &str = "migration-copied";
-const MOVING: &str = "migration-moving";
 
 /// Bytes of keys and values in one commit.
 const BATCH_BYTES: usize = 16 << 20;
@@ -42,11 +39,6 @@ const PROGRESS_STEP: u64 = 10_000;
 
 /// Receives the name of a step, the number of rows that are done, and that of all.
 pub type Progress<'a> = &'a dyn Fn(&'static str, u64, u64);
-
-/// Whether a conversion makes a directory of this name in the index.
-pub fn owns(name: &str) -> bool {
-    [COPYING, COPIED, MOVING].contains(&name)
-}
 
 #[derive(Serialize, Deserialize)]
 struct OldHistoryRow {
@@ -120,12 +112,7 @@ fn advance(index: &Path, from: &str, to: &str) -> io::Result<()> {
 
 fn move_new_files(index: &Path) -> io::Result<()> {
     let moving = index.join(MOVING);
-    for entry in list_directory(&moving)? {
-        failpoint::hit("migrate.move")?;
-        fs::rename(entry.path(), index.join(entry.file_name()))?;
-    }
-
-    sync_directory(index)?;
+    tree::move_entries(&moving, index, &|_| true)?;
     fs::remove_dir_all(moving)?;
     sync_directory(index)
 }
@@ -133,7 +120,7 @@ fn move_new_files(index: &Path) -> io::Result<()> {
 /// Step 1.
 fn copy(index: &Path, engine: Engine, old: &dyn IndexStore, progress: Progress<'_>) -> Result<(), Failure> {
     check_space(index)?;
-    let total = RowSum::of(old, &|_| ()).map_err(|error| Failure::Old(error.into()))?.rows;
+    let total = count_rows(old).map_err(|error| Failure::Old(error.into()))?;
 
     let open = || engine.open(&index.join(COPYING)).map_err(new_index_failed);
     let tag_key = TagKey::random().map_err(|error| Failure::New(error.to_string()))?;
@@ -154,6 +141,17 @@ fn copy(index: &Path, engine: Engine, old: &dyn IndexStore, progress: Progress<'
         return Err(Failure::New(reason));
     }
     Ok(())
+}
+
+fn count_rows(index: &dyn IndexStore) -> Result<u64, IndexError> {
+    let mut rows = 0;
+    for table in Table::ALL {
+        index.iter(table, &[], &mut |_, _| {
+            rows += 1;
+            ControlFlow::Continue(())
+        })?;
+    }
+    Ok(rows)
 }
 
 /// The new index is smaller than the old one, but an engine needs room to merge.

@@ -13,11 +13,10 @@ use tally_process::system::{can_write, free_bytes, mount_point};
 
 use super::directory::{
     BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, SECOND_DIRECTORY, SET_ASIDE_DIRECTORY,
+    is_of_store,
 };
 use super::error::OpenError;
-use super::flat::Kind;
-use super::index::Engine;
-use super::{migrate, tree};
+use super::tree;
 
 const MOVING: &str = "moving";
 
@@ -93,10 +92,6 @@ fn move_part(part: &Path, target: &Path) -> io::Result<()> {
     let kept = give_number(&on_own_disk)?;
     tracing::warn!(path = %kept.display(), "the data directory has no room, so these old files stay on their own disk");
     Ok(())
-}
-
-fn is_of_store(name: &str) -> bool {
-    Engine::any_owns(name) || migrate::owns(name) || Kind::any_owns(name)
 }
 
 /// Renames a directory to the first free number.

@@ -238,8 +238,8 @@ pub(super) struct Progress {
     synced: u64,
     stored: u64,
     uncounted: Uncounted,
-    /// When the threads started or the last flush ended, until the index is told that the store is at rest.
-    flushed: Option<Instant>,
+    /// The end of the last flush, or the start of the threads. `None` once [`Step::Tidy`] has followed.
+    idle_since: Option<Instant>,
     /// This many must be in the index without delay.
     wanted: u64,
     /// Replies to send when this many are synced, or in the index.
@@ -306,16 +306,16 @@ impl Progress {
 
     fn note_flush(&mut self, upto: u64) {
         self.stored = upto;
-        self.flushed = Some(Instant::now());
+        self.idle_since = Some(Instant::now());
     }
 
     fn next_at_rest(&mut self) -> Result<Step, Option<Duration>> {
-        let rest = self.delay.saturating_sub(self.flushed.ok_or(None)?.elapsed());
+        let rest = self.delay.saturating_sub(self.idle_since.ok_or(None)?.elapsed());
         if !rest.is_zero() {
             return Err(Some(rest));
         }
 
-        self.flushed = None;
+        self.idle_since = None;
         Ok(Step::Tidy)
     }
 
@@ -398,7 +398,7 @@ impl StoreWriter {
     ) -> std::io::Result<(Self, oneshot::Receiver<StoreError>)> {
         let (failed, failure) = oneshot::channel();
         let failed: FailureSender = Arc::new(Mutex::new(Some(failed)));
-        *lock(&store.inner.progress) = Progress { delay, flushed: Some(Instant::now()), ..Progress::default() };
+        *lock(&store.inner.progress) = Progress { delay, idle_since: Some(Instant::now()), ..Progress::default() };
         // From here, dropping the writer also ends threads that have started.
         let mut writer = Self { store, threads: Vec::new() };
         writer.spawn("sync", &failed, Progress::next_sync, None)?;

@@ -124,7 +124,7 @@ fn a_kill_or_a_full_disk_at_any_step_loses_nothing() {
             ("migrate.advance", 1),
             ("index.delete", visit),
             ("migrate.advance", 2),
-            ("migrate.move", visit),
+            ("flat.move", visit),
         ];
 
         for (point, visit) in points {

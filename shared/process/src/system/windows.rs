@@ -314,7 +314,7 @@ pub fn free_bytes(_: &Path) -> Option<u64> {
 /// Changes nothing: there is no such limit.
 pub fn limit_unsent<S>(_: &S, _: u32) {}
 
-/// Never exists: a new file gets the rights of its directory, whoever makes it.
+/// On Windows, no process needs to work as another user: a new file inherits the permissions of its directory.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct OtherUser {}
@@ -325,7 +325,7 @@ impl OtherUser {
         None
     }
 
-    /// Does the step.
+    /// Runs `step` with unchanged permissions.
     pub fn as_root<T>(&self, step: impl FnOnce() -> T) -> io::Result<T> {
         Ok(step())
     }

@@ -326,7 +326,11 @@ impl Tables {
     }
 }
 
+/// Names the table that has caused an error. A refusal is not about the tables, and finding one reads them all.
 fn with_damaged_table(error: IndexError, directory: &Path) -> IndexError {
+    if matches!(error, IndexError::Io { .. } | IndexError::Stopped { .. }) {
+        return error;
+    }
     match internals::find_damaged_table(directory) {
         Some(table) => error.in_file(&table),
         None => error,
