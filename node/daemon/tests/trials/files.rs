@@ -70,6 +70,11 @@ impl Setup {
         matches!(self.kind, Kind::Pruned | Kind::PrunedAndKilled)
     }
 
+    /// Such a node keeps its height even without some of its blocks.
+    fn has_tip_in_irreplaceable_index(self) -> bool {
+        matches!(self.kind, Kind::Pruned | Kind::Snapshot | Kind::VerifiedSnapshot)
+    }
+
     fn options(self) -> Vec<&'static str> {
         let mut options = vec!["--block-file-size", "40000", "--index-engine", self.engine.name()];
         if self.is_pruned() {
@@ -288,7 +293,7 @@ impl Trial<'_> {
         };
         let has_lost_blocks =
             word == "runs" && self.case.fault != Fault::Unreadable && self.case.path.starts_with("blocks");
-        if !has_lost_blocks {
+        if !has_lost_blocks || self.case.setup.has_tip_in_irreplaceable_index() {
             self.check_height(&node, TIP)?;
         }
 
