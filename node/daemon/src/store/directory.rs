@@ -58,7 +58,7 @@ pub fn lock_own(config: &StoreConfig) -> Result<FileLock, OpenError> {
     Ok(lock)
 }
 
-/// Fails if a part of the store is a file, or a link to a disk that is not mounted.
+/// Fails if a part of the store is not a directory, or is a link to a disk that is not mounted.
 pub fn require_directories(directory: &Path) -> Result<(), OpenError> {
     for part in [INDEX_DIRECTORY, BLOCKS_DIRECTORY].map(|name| directory.join(name)) {
         if let Ok(target) = fs::read_link(&part)
@@ -66,8 +66,14 @@ pub fn require_directories(directory: &Path) -> Result<(), OpenError> {
         {
             return Err(OpenError::DeadLink { link: part, target });
         }
-        if part.is_file() {
-            return Err(OpenError::NotADirectory { path: part });
+
+        match fs::metadata(&part) {
+            Ok(found) if !found.is_dir() => return Err(OpenError::NotADirectory { path: part }),
+            // For example, a link that leads to itself.
+            Err(source) if !matches!(source.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => {
+                return Err(OpenError::Io { action: "open", path: part, source });
+            }
+            _ => {}
         }
     }
     Ok(())

@@ -123,6 +123,15 @@ fn a_file_is_not_taken_for_a_directory() {
         assert_stops_for(&place, "node", &part);
 
         fs::remove_file(&part).unwrap();
+        symlink("/dev/null", &part).unwrap();
+        assert_stops_for(&place, "node", &part);
+
+        fs::remove_file(&part).unwrap();
+        symlink(&part, &part).unwrap();
+        let error = stderr(&place.offline("check", "node", &[]));
+        assert!(error.contains(part.to_str().unwrap()) && error.contains("hint: check the path"), "{error}");
+
+        fs::remove_file(&part).unwrap();
         fs::rename(part.with_extension("away"), &part).unwrap();
     }
     assert_eq!(place.start("node", &[]).tip(), tip);
