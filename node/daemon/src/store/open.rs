@@ -61,7 +61,7 @@ fn decide(config: &StoreConfig, findings: &Findings, occasion: &Occasion) -> Res
         (_, Gap::NoBlocks(_)) if !has_tip && !has_run(config) => Ok(Decision::Begin),
         // The operator has deleted both directories. A disk that is not mounted leaves an empty one, or a link.
         (Problem::MissingIndex(_), Gap::NoBlocks(blocks)) if tree::is_absent(blocks) => Ok(Decision::Begin),
-        // There is no index to lose.
+        // The index is already gone, so a rebuild loses nothing.
         (Problem::MissingIndex(_), Gap::EndsEarly { .. }) => Ok(Decision::Rebuild(problem)),
         // An empty directory may be a disk that is not mounted, so only the operator can ask for this rebuild.
         (Problem::EmptyIndex(_), Gap::EndsEarly { .. }) if is_reindex => Ok(Decision::Rebuild(problem)),
@@ -193,7 +193,7 @@ pub struct Inspection<'a> {
 }
 
 impl Inspection<'_> {
-    /// What [`Inspection::open`] would do.
+    /// Returns the decision that [`Inspection::open`] follows, and changes nothing.
     pub fn decide(&self) -> Result<Decision> {
         decide(self.directory.config, &self.findings, &self.occasion)
     }

@@ -303,7 +303,7 @@ pub fn give_up_first(first: &StoreConfig) -> Result<()> {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Takeover {
-    /// There is no verdict.
+    /// The second store has not reached a verdict, or does not exist.
     NotDue,
     Done,
     /// The chain would lose blocks. The first store stays, and the second one continues to a new verdict.
