@@ -1,6 +1,7 @@
 //! A lecture, with the keys that clickers send.
 
-use serde_json::json;
+use serde_json::{Value, json};
+use tally_system::network::{outcome, testnet};
 
 use super::room::RoomPage;
 
@@ -29,6 +30,20 @@ fn result(room: &RoomPage) -> Option<String> {
 
 fn is_visible(room: &RoomPage, selector: &str) -> bool {
     room.browser.eval(&format!("document.querySelector({}).getClientRects().length > 0", json!(selector))) == true
+}
+
+/// Runs a command of `testnet` on the room's network, and returns its output.
+fn run(room: &RoomPage, arguments: &[&str]) -> String {
+    let (code, stdout, stderr) = outcome(testnet(arguments).arg("--dir").arg(room.dir()));
+    assert_eq!(code, 0, "{stderr}");
+    stdout
+}
+
+/// The names of the missions that are done, as `testnet mission` lists them.
+fn solved_missions(room: &RoomPage) -> Vec<String> {
+    let missions: Vec<Value> = serde_json::from_str(&run(room, &["mission", "--json"])).expect("a list");
+    let solved = missions.iter().filter(|mission| mission["done"] == true);
+    solved.map(|mission| mission["name"].as_str().expect("a name").to_owned()).collect()
 }
 
 /// Presses the key as soon as the scene waits for it with this text on its button.
@@ -76,13 +91,32 @@ fn a_clicker_is_enough_for_a_whole_plan() {
     room.confirm_twice();
     press_until(&room, "5 / 5");
     assert_eq!(room.browser.texts("#question-asked"), ["✓ Usually"]);
-    room.sees("the lecture has solved no mission", || {
-        let done = "fetch('/api/state').then((answer) => answer.json()).then(({ missions }) => missions.filter((one) => one.done_ms))";
-        room.browser.eval(done).as_array().expect("missions").iter().all(|mission| mission["name"] == "fork")
-    });
+    // The miners may have forked before the lecture began.
+    room.sees("the lecture has solved no mission", || solved_missions(&room).iter().all(|name| name == "fork"));
     room.browser.press(FORWARD);
     room.browser.press(BACK);
     waits_for(&room, "4 / 5");
+    room.browser.no_complaints();
+}
+
+#[test]
+fn a_lecture_solves_no_mission_during_a_reload() {
+    let room = RoomPage::open(&NO_MINERS);
+    room.show("missions");
+    room.mine(0);
+    room.sees("the audience's own mission", || room.browser.count("[data-mission='empty_block'].done") == 1);
+    go_to(&room, "lecture=15&step=1");
+    waits_for(&room, "1 / 5");
+    // The page looks at the missions when it draws.
+    room.browser.eval("new Promise(requestAnimationFrame)");
+
+    // A reload, with a gap between the old page and the new one that is long enough for a payment.
+    room.browser.open("about:blank");
+    run(&room, &["pay", "2.5"]);
+    room.sees("the payment's missions", || solved_missions(&room) == ["pay", "standstill", "empty_block"]);
+    room.browser.open(&format!("{}/#lecture=15&step=1", room.web));
+
+    room.sees("only the audience's own mission", || solved_missions(&room) == ["empty_block"]);
     room.browser.no_complaints();
 }
 

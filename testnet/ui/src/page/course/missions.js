@@ -2,10 +2,11 @@
 // of all, and the chosen one, which stays on the stage until it is done.
 
 import { byId, setAttribute, setText } from "../common/dom.js";
-import { memory } from "../common/memory.js";
+import { keep, kept, memory } from "../common/memory.js";
 import { say, told } from "../common/words.js";
 
 const MEMORY = "missions";
+const BEFORE_LECTURE = "missions-before-lecture";
 
 /** @typedef {{ name: string, done_ms?: number, text: string, text_said: import("../common/words.js").Said }} Mission */
 
@@ -28,11 +29,11 @@ export class Missions {
         this.done = done;
         this.isHinted = false;
         /**
-         * The moments at which missions were done, as far as this page has seen them. @type {Map<string, number |
-         * undefined> | null}
+         * When missions were done, by their names, as the page last saw it outside a lecture. During a lecture the tab
+         * keeps this, because the network goes on while the page reloads. @type {Record<string, number> | null}
          */
-        this.seen = null;
-        /** The same for those that a lecture has done. @type {Map<string, number>} */
+        this.beforeLecture = JSON.parse(kept(BEFORE_LECTURE) ?? "null");
+        /** When a lecture has done missions, by their names. @type {Map<string, number>} */
         this.lectured = new Map();
         for (const item of this.items)
             item.querySelector("button").addEventListener("click", () => this.start(item.dataset.mission));
@@ -97,11 +98,15 @@ export class Missions {
     /** What the scenes of a lecture do is not the work of its audience. */
     reopen() {
         const { missions, source } = this.room;
-        const fresh = [...missions.values()].filter(
-            ({ name, done_ms: ms }) => this.seen && ms !== undefined && ms !== this.seen.get(name),
-        );
-        this.seen = new Map([...missions.values()].map(({ name, done_ms: ms }) => [name, ms]));
-        if (fresh.length === 0 || !source.allowed || !document.body.hasAttribute("data-lecture")) return;
+        const isLecture = document.body.hasAttribute("data-lecture");
+        const done = [...missions.values()].filter((mission) => this.counts(mission));
+
+        if (!isLecture || !this.beforeLecture)
+            this.beforeLecture = Object.fromEntries(done.map(({ name, done_ms: ms }) => [name, ms]));
+        keep(BEFORE_LECTURE, JSON.stringify(isLecture ? this.beforeLecture : null));
+
+        const fresh = done.filter(({ name, done_ms: ms }) => ms !== this.beforeLecture[name]);
+        if (fresh.length === 0 || !source.allowed) return;
         for (const { name, done_ms: ms } of fresh) this.lectured.set(name, ms);
         source.control("reopen", { missions: fresh.map(({ name }) => name) });
     }
