@@ -3,6 +3,7 @@
 //! The attack asks for a pause by holding a file lock. The system frees that lock however the attack ends, so the
 //! miners never stay paused. The supervisor does the rest, because it also starts nodes and changes their speed.
 
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::thread::JoinHandle;
 
 use tally_process::threads;
@@ -15,6 +16,11 @@ pub(super) struct PausableMiner {
     state: MinerState,
     request: Option<JoinHandle<MinerState>>,
 }
+
+// The public `Supervisor` has these traits, and a `JoinHandle` lacks them. A panic cannot leave a request half changed:
+// its result is read only after its thread has ended.
+impl UnwindSafe for PausableMiner {}
+impl RefUnwindSafe for PausableMiner {}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 enum MinerState {

@@ -3,6 +3,7 @@
 use std::fs;
 use std::ops::{Deref, DerefMut};
 use std::os::unix::fs::symlink;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -342,4 +343,11 @@ fn logs_rotate_while_nodes_run() {
         let sizes = [logs::old_path(&path), path].map(|file| file.metadata().expect("it exists").len());
         assert_eq!(sizes, [9 << 20, 0]);
     }
+}
+
+/// A private field can take these traits away, and programs that use `catch_unwind` would no longer compile.
+#[test]
+fn a_supervisor_is_unwind_safe() {
+    fn require<T: UnwindSafe + RefUnwindSafe>() {}
+    require::<Supervisor>();
 }
