@@ -1,7 +1,6 @@
 //! A lecture, with the keys that clickers send.
 
-use serde_json::{Value, json};
-use tally_system::network::{outcome, testnet};
+use serde_json::json;
 
 use super::room::RoomPage;
 
@@ -32,17 +31,10 @@ fn is_visible(room: &RoomPage, selector: &str) -> bool {
     room.browser.eval(&format!("document.querySelector({}).getClientRects().length > 0", json!(selector))) == true
 }
 
-/// Runs a command of `testnet` on the room's network, and returns its output.
-fn run(room: &RoomPage, arguments: &[&str]) -> String {
-    let (code, stdout, stderr) = outcome(testnet(arguments).arg("--dir").arg(room.dir()));
-    assert_eq!(code, 0, "{stderr}");
-    stdout
-}
-
 /// The names of the missions that are done, as `testnet mission` lists them.
 fn solved_missions(room: &RoomPage) -> Vec<String> {
-    let missions: Vec<Value> = serde_json::from_str(&run(room, &["mission", "--json"])).expect("a list");
-    let solved = missions.iter().filter(|mission| mission["done"] == true);
+    let missions = room.net.control(&["mission"]);
+    let solved = missions.as_array().expect("a list").iter().filter(|mission| mission["done"] == true);
     solved.map(|mission| mission["name"].as_str().expect("a name").to_owned()).collect()
 }
 
@@ -112,7 +104,7 @@ fn a_lecture_solves_no_mission_during_a_reload() {
 
     // A reload, with a gap between the old page and the new one that is long enough for a payment.
     room.browser.open("about:blank");
-    run(&room, &["pay", "2.5"]);
+    room.net.control(&["pay", "2.5"]);
     room.sees("the payment's missions", || solved_missions(&room) == ["pay", "standstill", "empty_block"]);
     room.browser.open(&format!("{}/#lecture=15&step=1", room.web));
 
