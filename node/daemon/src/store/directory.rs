@@ -50,12 +50,20 @@ pub fn lock_own(config: &StoreConfig) -> Result<FileLock, OpenError> {
 
     // The first block of the block files decides: the genesis file may be damaged or deleted.
     if !has_right_genesis_file(config)?
-        && let Some(found) = flat_files(config, Kind::Block).first()?.or_else(|| genesis_in(directory))
+        && let Some(found) = first_block(config)?.or_else(|| genesis_in(directory))
         && found != config.genesis
     {
         return Err(OpenError::OtherChain { directory: directory.clone(), found, expected: config.genesis });
     }
     Ok(lock)
+}
+
+/// The hash of the first stored block. If a bad directory keeps it from being read, the error names that directory.
+fn first_block(config: &StoreConfig) -> Result<Option<BlockHash>, OpenError> {
+    flat_files(config, Kind::Block).first().or_else(|error| {
+        require_directories(&config.directory)?;
+        Err(error.into())
+    })
 }
 
 /// Fails if a part of the store is not a directory, or is a link to a disk that is not mounted.

@@ -143,6 +143,19 @@ fn a_file_is_not_taken_for_a_directory() {
 }
 
 #[test]
+fn a_new_directory_names_its_circular_link() {
+    let place = Place::new(&params());
+    let blocks = place.data_dir("new").join("blocks");
+    fs::create_dir_all(place.data_dir("new")).unwrap();
+    symlink(&blocks, &blocks).unwrap();
+
+    let mut node = TestNode::spawn_with(&place, "new", &[], &[]);
+    assert_eq!(node.wait(), Some(1));
+    let log = node.log();
+    assert!(log.contains(&format!("{}:", blocks.display())) && log.contains("hint: check the path"), "{log}");
+}
+
+#[test]
 fn unreadable_blocks_are_not_cut_off() {
     let place = Place::new(&params());
     let tip = stopped_node(&place, Engine::Fjall);
