@@ -235,7 +235,7 @@ impl Shared {
         };
         let was_accepted = submission.refusal.is_none();
         // An accepted block is a new tip, which ends the long poll. After a refused one the engine would have no work.
-        events.send(Event::Submitted(submission)) && (was_accepted || self.fetch(events))
+        events.send(Event::Answered(submission)) && (was_accepted || self.fetch(events))
     }
 
     /// Fetches a template now. If that fails, the poller notices it too. Returns false if the session has ended.

@@ -15,7 +15,7 @@
 //! | [`getblocktemplate`] | work from nodes over JSON-RPC |
 //! | [`stratum`] | work from pools over Stratum |
 //! | [`report`] | the output for people and programs, and how lucky the miner is |
-//! | [`session`] | the loop between engine and source |
+//! | [`session`] | the loop: get work, search, submit |
 //! | [`program`] | the command line, its commands, and the exit code |
 
 pub mod error;

@@ -28,7 +28,7 @@ pub trait WorkSource: Send {
     fn submit(&self, found: Found) -> bool;
 }
 
-/// What the session hears. All but the last two events come from the source.
+/// What the session reacts to. All but the last three events come from the source.
 #[derive(Debug)]
 pub enum Event {
     /// There is a server, or the user wants to wait for one.
@@ -43,7 +43,8 @@ pub enum Event {
         url: String,
         reason: String,
     },
-    Submitted(Submission),
+    /// The server's answer to a result.
+    Answered(Submission),
     /// A result belonged to old work, and was not handed in.
     Stale,
     /// A result was dropped, because too many wait for an answer.
@@ -53,8 +54,11 @@ pub enum Event {
     Notice(String),
     /// There will never be any work.
     Failed(MinerError),
+    /// The engine has found a hash that meets the target.
     Found(Found),
-    /// Check whether the session should stop.
+    /// The user asks the session to stop, as with Ctrl-C.
+    Stop,
+    /// Nothing has happened, but something may be due.
     Wake,
 }
 

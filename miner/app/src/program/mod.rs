@@ -16,7 +16,7 @@ use serde_json::json;
 use tally_kernels::{EngineConfig, kernel};
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::params::Params;
-use tally_process::lines::{Lossy, is_capable};
+use tally_process::lines::is_capable;
 use tally_process::{arguments, lines, signals, wrap};
 use tally_rpc::client::Auth;
 use terminal_size::{Width, terminal_size_of};
@@ -120,7 +120,7 @@ fn for_nodes(args: &RunArgs) -> Result<(), MinerError> {
     let engine = engine_config(args)?;
     let nodes = Nodes::new(&args.rpc, usual_port(&address), &auth(args))?;
     let mut source = RpcSource::new(nodes, address.clone(), args.wait)?;
-    mine(args, engine, Payee::Address(address.to_string()), &mut source)
+    run_session(args, engine, Payee::Address(address.to_string()), &mut source)
 }
 
 fn built_in_networks() -> [Params; 3] {
@@ -154,18 +154,25 @@ fn for_pools(args: &RunArgs) -> Result<(), MinerError> {
     let engine = engine_config(args)?;
     let credentials = stratum::Credentials { user: user.clone(), password: args.password.clone() };
     let mut source = StratumSource::new(&args.stratum, credentials, args.wait)?;
-    mine(args, engine, Payee::User(user), &mut source)
+    run_session(args, engine, Payee::User(user), &mut source)
 }
 
-fn mine(args: &RunArgs, engine: EngineConfig, payee: Payee, source: &mut dyn WorkSource) -> Result<(), MinerError> {
-    let (results, blocks) = match payee {
-        Payee::Address(_) => (args.blocks, None),
-        Payee::User(_) => (args.shares, args.blocks),
+fn run_session(
+    args: &RunArgs,
+    engine: EngineConfig,
+    payee: Payee,
+    source: &mut dyn WorkSource,
+) -> Result<(), MinerError> {
+    let results = match payee {
+        Payee::Address(_) => args.blocks,
+        Payee::User(_) => args.shares,
     };
     let refresh = Duration::from_secs(args.refresh);
-    let session = Session::new(Settings { engine, payee, results, blocks, refresh });
+    let session = Session::new(Settings { engine, payee, results, blocks: args.blocks, refresh });
+
     let stopper = session.stopper();
     signals::on_stop(move || stopper.stop()).map_err(MinerError::system("wait for Ctrl-C"))?;
+
     session.run(source, &mut report(args.json))?;
     Ok(())
 }
@@ -189,13 +196,12 @@ fn auth(args: &RunArgs) -> Vec<Auth> {
     }
 }
 
-/// The miner continues if nobody can read its report, so lines may be lost.
 fn report(json: bool) -> Report {
-    let out = Box::new(Lossy(io::stdout()));
+    let out = Box::new(io::stdout());
     if json {
         return Report::json(out);
     }
-    let terminal = is_capable(&io::stderr()).then(|| Box::new(Lossy(io::stderr())) as Box<dyn io::Write + Send>);
+    let terminal = is_capable(&io::stderr()).then(|| Box::new(io::stderr()) as Box<dyn io::Write + Send>);
     Report::text(out, terminal)
         .with_columns(|| terminal_size_of(io::stderr()).map_or(0, |(Width(columns), _)| columns.into()))
 }

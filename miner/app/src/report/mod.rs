@@ -4,7 +4,7 @@
 mod output;
 
 use std::collections::VecDeque;
-use std::io::{self, Write};
+use std::io::Write;
 use std::time::Duration;
 
 use output::Printer;
@@ -102,7 +102,7 @@ pub const LAST_WORDS: Duration = Duration::from_secs(2);
 /// The width of a terminal that does not report its own.
 const USUAL_COLUMNS: usize = 80;
 
-/// Writes events and status lines. It never waits for its reader.
+/// Writes events and status lines. It never waits for its reader, and it cannot fail.
 pub struct Report {
     output: Printer,
     has_terminal: bool,
@@ -154,7 +154,7 @@ impl Report {
         (self.last_status + every).saturating_sub(now)
     }
 
-    pub fn status(&mut self, numbers: &Numbers, now: Duration) -> io::Result<()> {
+    pub fn status(&mut self, numbers: &Numbers, now: Duration) {
         self.last_status = now;
         self.last_refusal = None;
         if self.json {
@@ -176,7 +176,7 @@ impl Report {
         }
     }
 
-    pub fn say(&mut self, event: &ReportEvent) -> io::Result<()> {
+    pub fn say(&mut self, event: &ReportEvent) {
         match event {
             ReportEvent::Work { purpose: Purpose::Block { height, .. }, .. } => self.height = Some(*height),
             ReportEvent::Started { payee, .. } => self.shares = matches!(payee, Payee::User(_)),
@@ -186,13 +186,12 @@ impl Report {
             return self.line(&printable::json(event_json(event).to_string()));
         }
         if self.is_repetition(event) {
-            return Ok(());
+            return;
         }
-        let Some(text) = event_text(event, self.shares) else {
-            return Ok(());
-        };
-        // The text may quote a server.
-        self.line(&one_line(&text))
+        if let Some(text) = event_text(event, self.shares) {
+            // The text may quote a server.
+            self.line(&one_line(&text));
+        }
     }
 
     /// Whether this is one more share refused for the same reason.
@@ -214,15 +213,14 @@ impl Report {
         self.output.finish(patience)
     }
 
-    fn line(&mut self, text: &str) -> io::Result<()> {
-        if self.lost > 0 && self.output.line(&self.gap())? {
+    fn line(&mut self, text: &str) {
+        if self.lost > 0 && self.output.line(&self.gap()) {
             self.lost = 0;
         }
         // No line may come after a gap before the gap is reported.
-        if self.lost > 0 || !self.output.line(text)? {
+        if self.lost > 0 || !self.output.line(text) {
             self.lost += 1;
         }
-        Ok(())
     }
 
     fn gap(&self) -> String {

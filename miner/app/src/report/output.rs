@@ -1,7 +1,8 @@
 //! The thread that writes the report. If the terminal is paused (Ctrl-S) or a reader stalls, a write can take forever,
 //! and mining must not wait for it. So lines wait in a queue with a limit. Only the latest status line is kept.
+//! Mining also continues when the output is closed, so a failed write only loses its lines.
 
-use std::io::{self, Write};
+use std::io::Write;
 use std::mem;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -36,8 +37,6 @@ struct Queue {
     /// Whether the thread is writing something that is no longer in the queue.
     is_writing: bool,
     pieces_written: u64,
-    /// Why the thread has ended early.
-    failure: Option<io::ErrorKind>,
     is_closed: bool,
 }
 
@@ -47,7 +46,7 @@ impl Queue {
     }
 
     fn is_done(&self) -> bool {
-        self.failure.is_some() || (self.is_empty() && !self.is_writing)
+        self.is_empty() && !self.is_writing
     }
 }
 
@@ -60,10 +59,10 @@ impl Printer {
     }
 
     /// Adds a line, without waiting. Returns false if there is no room, because nobody reads.
-    pub(super) fn line(&self, text: &str) -> io::Result<bool> {
-        let mut queue = self.shared.open()?;
+    pub(super) fn line(&self, text: &str) -> bool {
+        let mut queue = self.shared.lock();
         if queue.lines.len() + text.len() >= WAITING_MAX_BYTES {
-            return Ok(false);
+            return false;
         }
         queue.lines.push_str(text);
         queue.lines.push('\n');
@@ -71,13 +70,11 @@ impl Printer {
         queue.status = None;
         drop(queue);
         self.shared.changed.notify_all();
-        Ok(true)
+        true
     }
 
-    pub(super) fn status(&self, text: String) -> io::Result<()> {
-        self.shared.open()?.status = Some(text);
-        self.shared.changed.notify_all();
-        Ok(())
+    pub(super) fn status(&self, text: String) {
+        self.shared.change(|queue| queue.status = Some(text));
     }
 
     /// Waits until everything is written. False if nobody has read anything for this long.
@@ -108,13 +105,6 @@ impl Channel {
         lock(&self.queue)
     }
 
-    /// The queue, unless the thread has ended early.
-    fn open(&self) -> io::Result<MutexGuard<'_, Queue>> {
-        let queue = self.lock();
-        let failure = queue.failure;
-        failure.map_or(Ok(queue), |kind| Err(kind.into()))
-    }
-
     /// Waits for something to write: lines, and the status line below them. `None` at the end.
     fn next(&self) -> Option<(String, Option<String>)> {
         let waited = self.changed.wait_while(self.lock(), |queue| queue.is_empty() && !queue.is_closed);
@@ -141,35 +131,33 @@ struct Writer {
 impl Writer {
     fn run(mut self, shared: &Channel) {
         while let Some((lines, status)) = shared.next() {
-            let failure = self.write(&lines, status.as_deref(), shared).err().map(|error| error.kind());
-            shared.change(|queue| {
-                queue.is_writing = false;
-                queue.failure = failure;
-            });
-            if failure.is_some() {
-                return;
+            if !lines.is_empty() {
+                self.draw_status("");
             }
-        }
-    }
 
-    fn write(&mut self, lines: &str, status: Option<&str>, shared: &Channel) -> io::Result<()> {
-        if !lines.is_empty() {
-            self.draw("")?;
+            for piece in lines.as_bytes().chunks(PIECE_BYTES) {
+                write_or_lose(&mut self.out, piece);
+                shared.change(|queue| queue.pieces_written += 1);
+            }
+
+            if let Some(status) = status {
+                self.draw_status(&status);
+            }
+            shared.change(|queue| queue.is_writing = false);
         }
-        for piece in lines.as_bytes().chunks(PIECE_BYTES) {
-            self.out.write_all(piece)?;
-            self.out.flush()?;
-            shared.change(|queue| queue.pieces_written += 1);
-        }
-        status.map_or(Ok(()), |status| self.draw(status))
     }
 
     /// Replaces the terminal's last line, which is the status line.
-    fn draw(&mut self, status: &str) -> io::Result<()> {
-        let Some(terminal) = &mut self.terminal else { return Ok(()) };
-        write!(terminal, "\r\x1b[2K{status}")?;
-        terminal.flush()
+    fn draw_status(&mut self, status: &str) {
+        if let Some(terminal) = &mut self.terminal {
+            write_or_lose(terminal, format!("\r\x1b[2K{status}").as_bytes());
+        }
     }
+}
+
+fn write_or_lose(sink: &mut Sink, bytes: &[u8]) {
+    let _ = sink.write_all(bytes);
+    let _ = sink.flush();
 }
 
 /// Writes something that may have to wait for a reader. Returns when it is written, or after `patience`.

@@ -69,7 +69,7 @@ fn share(is_block: bool, reason: Option<&str>) -> ReportEvent {
 fn reasons_of_servers_cannot_forge_a_line() {
     let out = Kept::default();
     let mut report = Report::text(Box::new(out.clone()), None);
-    report.say(&block(Some("no\r\nerror: \u{1b}[31mpay me"))).unwrap();
+    report.say(&block(Some("no\r\nerror: \u{1b}[31mpay me")));
     assert!(
         out.text(&report).ends_with(": no error: pay me\n") && out.text(&report).lines().count() == 1,
         "{}",
@@ -89,9 +89,9 @@ fn share_numbers() -> Numbers {
 fn the_status_line_stays_below_the_others() {
     let (out, terminal) = (Kept::default(), Kept::default());
     let mut report = Report::text(Box::new(out.clone()), Some(Box::new(terminal.clone())));
-    report.status(&numbers(), Duration::from_secs(75)).unwrap();
+    report.status(&numbers(), Duration::from_secs(75));
     assert!(!terminal.text(&report).is_empty());
-    report.say(&block(None)).unwrap();
+    report.say(&block(None));
     let line = "2.00 kH/s · no work yet · found 2 (expected 2.2) · rejected 1 · 75 s";
     assert_eq!(terminal.text(&report), format!("\r\x1b[2K{line}\r\x1b[2K"), "written, then cleared for the block");
     assert_eq!(out.text(&report), format!("block 7 accepted: {} pays 1.00000000 TALLY\n", BlockHash::ZERO));
@@ -102,8 +102,8 @@ fn json_is_one_object_a_line_without_escapes() {
     let out = Kept::default();
     let mut report = Report::json(Box::new(out.clone()));
     let reason = "HDR-05 too early \u{9b}2J\u{202e}";
-    report.say(&block(Some(reason))).unwrap();
-    report.status(&numbers(), Duration::ZERO).unwrap();
+    report.say(&block(Some(reason)));
+    report.status(&numbers(), Duration::ZERO);
     let lines: Vec<serde_json::Value> =
         out.text(&report).lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!(lines[0]["reason"], reason);
@@ -116,7 +116,7 @@ fn json_is_one_object_a_line_without_escapes() {
 fn a_status_is_due_in_its_time() {
     let mut report = Report::json(Box::new(io::sink()));
     assert_eq!(report.next_status(Duration::from_secs(4)), Duration::from_secs(6));
-    report.status(&numbers(), Duration::from_secs(12)).unwrap();
+    report.status(&numbers(), Duration::from_secs(12));
     assert_eq!(report.next_status(Duration::from_secs(12)), Duration::from_secs(10));
     assert_eq!(report.next_status(Duration::from_secs(40)), Duration::ZERO);
 }
@@ -131,15 +131,15 @@ fn difficulties_have_four_digits() {
 fn the_status_of_shares_has_difficulty_and_luck() {
     let (out, terminal) = (Kept::default(), Kept::default());
     let mut report = Report::text(Box::new(out.clone()), Some(Box::new(terminal.clone()))).with_columns(|| 200);
-    report.say(&started()).unwrap();
-    report.status(&share_numbers(), Duration::from_secs(75)).unwrap();
+    report.say(&started());
+    report.status(&share_numbers(), Duration::from_secs(75));
     let line =
         "2.00 kH/s · difficulty 0.001 · accepted 120 · rejected 1 · stale 1 · found 121 (expected 100.0: 121 %, hot)";
     assert_eq!(terminal.text(&report), format!("\r\x1b[2K\r\x1b[2K{line} · 75 s"));
-    report.say(&share(false, None)).unwrap();
+    report.say(&share(false, None));
     let begin = "mining as me: 2 threads, kernel sha2\n";
     assert_eq!(out.text(&report), begin, "an accepted share has no line");
-    report.say(&share(true, None)).unwrap();
+    report.say(&share(true, None));
     assert_eq!(out.text(&report), format!("{begin}share accepted that is a block: {}\n", BlockHash::ZERO));
 }
 
@@ -147,12 +147,12 @@ fn the_status_of_shares_has_difficulty_and_luck() {
 fn the_summary_counts_shares_without_any_work() {
     let out = Kept::default();
     let mut report = Report::text(Box::new(out.clone()), None);
-    report.say(&started()).unwrap();
+    report.say(&started());
     let (seconds, unanswered) = (2.0, 3);
-    report.say(&ReportEvent::Ended(Numbers { seconds, unanswered, ..Numbers::default() })).unwrap();
+    report.say(&ReportEvent::Ended(Numbers { seconds, unanswered, ..Numbers::default() }));
     let end = "stopped after 2 s: 0 shares accepted, 0 refused, 0 stale, 3 unanswered; found 0 (expected 0.0) for 0 hashes (0 H/s)";
     assert_eq!(out.text(&report).lines().nth(1), Some(end));
-    report.say(&ReportEvent::Ended(Numbers { blocks: 1, dropped: 2, ..share_numbers() })).unwrap();
+    report.say(&ReportEvent::Ended(Numbers { blocks: 1, dropped: 2, ..share_numbers() }));
     let luck = "found 121 (expected 100.0: 121 %, hot) for 150000 hashes (2.00 kH/s)";
     let end =
         format!("stopped after 75 s: 120 shares accepted (1 of them blocks), 1 refused, 1 stale, 2 dropped; {luck}");
@@ -164,12 +164,12 @@ fn repeated_refusals_are_reported_once() {
     let out = Kept::default();
     let mut report = Report::text(Box::new(out.clone()), None);
     for reason in ["low", "low", "stale", "stale"] {
-        report.say(&share(false, Some(reason))).unwrap();
+        report.say(&share(false, Some(reason)));
     }
     assert_eq!(out.text(&report), "share refused: low\nshare refused: stale\n");
-    report.status(&numbers(), Duration::from_secs(60)).unwrap();
-    report.say(&share(false, Some("stale"))).unwrap();
-    report.say(&share(true, Some("stale"))).unwrap();
+    report.status(&numbers(), Duration::from_secs(60));
+    report.say(&share(false, Some("stale")));
+    report.say(&share(true, Some("stale")));
     let lines: Vec<String> = out.text(&report).lines().skip(3).map(ToOwned::to_owned).collect();
     let block = format!("share refused that would be a block: {}: stale", BlockHash::ZERO);
     assert_eq!(lines, ["share refused: stale", block.as_str()]);
@@ -179,8 +179,8 @@ fn repeated_refusals_are_reported_once() {
 fn shares_in_json_name_their_job() {
     let out = Kept::default();
     let mut report = Report::json(Box::new(out.clone()));
-    report.say(&share(false, Some("low"))).unwrap();
-    report.status(&share_numbers(), Duration::ZERO).unwrap();
+    report.say(&share(false, Some("low")));
+    report.status(&share_numbers(), Duration::ZERO);
     let lines: Vec<serde_json::Value> =
         out.text(&report).lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!(
@@ -194,8 +194,8 @@ fn shares_in_json_name_their_job() {
 fn a_status_line_never_wraps() {
     let terminal = Kept::default();
     let mut report = Report::text(Box::new(io::sink()), Some(Box::new(terminal.clone())));
-    report.say(&started()).unwrap();
-    report.status(&share_numbers(), Duration::from_secs(75)).unwrap();
+    report.say(&started());
+    report.status(&share_numbers(), Duration::from_secs(75));
     let line = "2.00 kH/s · difficulty 0.001 · accepted 120 · rejected 1 · stale 1 · 75 s";
     assert_eq!(
         terminal.text(&report),
@@ -233,7 +233,7 @@ fn a_held_output_holds_up_nobody() {
     let (out, (hold, held)) = (Kept::default(), mpsc::channel());
     let mut report = Report::text(Box::new(Held { held, out: out.clone() }), None);
     for _ in 0..3 {
-        report.say(&block(None)).unwrap();
+        report.say(&block(None));
     }
     assert!(!report.finish(Duration::ZERO));
     drop(hold);
@@ -245,22 +245,45 @@ fn lines_without_room_leave_a_note() {
     let (out, (hold, held)) = (Kept::default(), mpsc::channel());
     let mut report = Report::text(Box::new(Held { held, out: out.clone() }), None);
     for _ in 0..10 {
-        report.say(&ReportEvent::Notice { text: "x".repeat(1 << 20) }).unwrap();
+        report.say(&ReportEvent::Notice { text: "x".repeat(1 << 20) });
     }
     drop(hold);
     let kept = out.text(&report).lines().count();
     assert!((3..10).contains(&kept), "{kept} lines");
-    report.say(&ReportEvent::Notice { text: "again".to_owned() }).unwrap();
+    report.say(&ReportEvent::Notice { text: "again".to_owned() });
     let note = format!("{} lines are missing here, because nobody read them in time", 10 - kept);
     assert_eq!(out.text(&report).lines().skip(kept).collect::<Vec<_>>(), [note.as_str(), "again"]);
 }
 
+/// An output whose first write fails.
+struct FailsOnce {
+    has_failed: bool,
+    later: Kept,
+}
+
+impl Write for FailsOnce {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if !std::mem::replace(&mut self.has_failed, true) {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
+        self.later.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 #[test]
-fn a_closed_output_is_an_error() {
-    let mut report = Report::json(Box::new(io::Cursor::new([0; 4])));
-    report.say(&started()).unwrap();
-    assert!(report.finish(Duration::from_secs(60)), "there is nothing to wait for");
-    assert!(report.say(&started()).is_err());
+fn a_failed_write_loses_only_its_lines() {
+    let out = Kept::default();
+    let mut report = Report::text(Box::new(FailsOnce { has_failed: false, later: out.clone() }), None);
+
+    report.say(&ReportEvent::Notice { text: "lost".to_owned() });
+    assert_eq!(out.text(&report), "");
+
+    report.say(&ReportEvent::Notice { text: "written".to_owned() });
+    assert_eq!(out.text(&report), "written\n");
 }
 
 #[test]

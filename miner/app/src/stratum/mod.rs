@@ -305,7 +305,7 @@ impl Worker {
                     }
                     self.tell(Event::Work(offer))?;
                 }
-                Output::Answered(submission) => self.tell(Event::Submitted(submission))?,
+                Output::Answered(submission) => self.tell(Event::Answered(submission))?,
                 Output::Notice(text) => self.tell(Event::Notice(text))?,
                 Output::Over(ending) => return Ok(Some(ending)),
             }
