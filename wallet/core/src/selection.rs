@@ -1,11 +1,18 @@
-//! Coin selection. What counts is the total cost of a payment: its fee now, and later the fee for spending its change, at a long-term rate. Two
-//! answers compete: coins that fit without change ([`search`]), and as few coins as possible with change ([`few`]). When fees are low, several small
-//! coins cost less than the change that they save, so they are used up. When fees are high, they are left alone.
+//! Coin selection: the function [`select`] chooses the coins that a payment spends.
+//!
+//! What counts is the total cost of a payment: its fee today, and later the fee for spending its change, at a long-term rate. Two answers compete:
+//! as few coins as possible with change ([`fewest_coins`]), and coins that fit without change ([`branch_and_bound`]). When fees are low, many
+//! small coins that fit cost less than the change that they save, so they win. When fees are high, they are left alone.
 
-use tally_primitives::random::Random;
+mod branch_and_bound;
+mod fewest_coins;
+
+use std::cmp::Reverse;
+
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate};
 
+use self::branch_and_bound::{Goal, Tolerance};
 use crate::ledger::saturating_sum;
 
 pub use tally_primitives::transaction::{DUST_LIMIT as DUST, MAX_RELAYED_SIZE as MAX_TRANSACTION_SIZE};
@@ -51,9 +58,14 @@ impl Target {
         MAX_EXCESS_RATE.fee_for(size).min(worthless.unwrap_or(Amount::ZERO))
     }
 
-    /// The value that selected coins must have, in thousandths of a notch. Below zero if `given` is enough.
-    fn wanted(&self) -> i128 {
+    /// The effective value that the selected coins must have without change. Below zero if `given` is enough.
+    fn needed(&self) -> Millinotches {
         millinotches(self.amount) + fee_millinotches(self.rate, self.fixed_size) - millinotches(self.given)
+    }
+
+    /// The fee for the change output.
+    fn change_fee(&self) -> Millinotches {
+        fee_millinotches(self.rate, self.change_size)
     }
 }
 
@@ -67,7 +79,7 @@ pub fn seed_of<'a>(amount: Amount, coins: impl Iterator<Item = &'a OutPoint>) ->
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Selection {
-    /// Positions in the list of candidates, ascending.
+    /// Indices in the list of candidates, ascending.
     pub chosen: Vec<usize>,
     /// Without change the fee may exceed the requested rate by one notch per byte, and by more only if the coins allow nothing else.
     pub fee: Amount,
@@ -112,108 +124,147 @@ fn unused(too_small: Amount, frozen: Amount) -> String {
     text
 }
 
-/// A candidate with its value after its own fee, in thousandths of a notch, so that nothing is rounded before the end.
-#[derive(Clone, Copy, Debug)]
-struct Worth {
-    position: usize,
-    millinotches: i128,
-    fee: i128,
+/// Thousandths of a notch. Fee rates are per 1,000 bytes, so in this unit nothing is rounded before the end.
+type Millinotches = i128;
+
+const ONE_NOTCH: Millinotches = 1000;
+
+/// A candidate at the payment's fee rate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Coin {
+    /// In the list of candidates.
+    index: usize,
+    /// What it adds to a payment: its value minus `fee`.
+    effective_value: Millinotches,
+    /// The fee for its input.
+    fee: Millinotches,
+    /// The size of its input.
     size: usize,
 }
 
 /// Selects coins for `target`. The result depends only on the arguments.
+///
+/// # Errors
+/// If the coins are not enough, or the transaction would be too large for nodes to relay.
 pub fn select(candidates: &[Candidate], target: &Target) -> Result<Selection, SelectionError> {
-    let coins = worths(candidates, target.rate);
-    let wanted = target.wanted();
-    if coins.iter().map(|coin| coin.millinotches).sum::<i128>() < wanted {
+    // 1. Compute each coin's effective value: its value minus the fee for its own input. Leave out coins that add nothing.
+    let coins = useful_coins(candidates, target.rate);
+    if coins.iter().map(|coin| coin.effective_value).sum::<Millinotches>() < target.needed() {
         return Err(not_enough(candidates, target));
     }
-    let change_fee = fee_millinotches(target.rate, target.change_size);
-    let with_change = [target.good_change(), DUST]
-        .into_iter()
-        .find_map(|change| few(&coins, wanted + change_fee + millinotches(change), target.seed));
-    let later = fee_millinotches(target.long_term_rate, target.change_input_size);
-    let cost = |places: &Vec<usize>| places.iter().map(|place| coins[*place].fee).sum::<i128>() + change_fee + later;
-    let exactly = Wanted {
-        wanted,
-        tolerance: Tolerance {
-            base: fee_millinotches(MAX_EXCESS_RATE, target.fixed_size),
-            per_byte: fee_millinotches(MAX_EXCESS_RATE, 1),
-            most: change_fee + millinotches(target.good_change()) - 1000,
-        },
-        cheaper_than: with_change.as_ref().map_or(i128::MAX, cost),
-    };
-    // If neither is possible, the rest is too small for a change output, and there is no coin to add to it.
-    let nearly = || {
-        let most = change_fee + millinotches(DUST);
-        let tolerance = Tolerance { base: most, per_byte: 0, most };
-        search(&coins, &Wanted { tolerance, cheaper_than: i128::MAX, ..exactly })
-    };
-    // An exact match may need more coins than fit into a transaction, while fewer coins with change would fit.
-    let has_room = |places: &Vec<usize>| {
-        target.fixed_size + places.iter().map(|place| coins[*place].size).sum::<usize>() <= MAX_TRANSACTION_SIZE
-    };
-    let places = search(&coins, &exactly)
-        .filter(has_room)
-        .or(with_change)
-        .or_else(nearly)
-        .unwrap_or_else(|| (0..coins.len()).collect());
-    finish(candidates, target, places.into_iter().map(|place| coins[place].position).collect())
+
+    // 2. Select as few coins as possible that also leave change. Among equally few, a seeded draw decides. This answer costs
+    // the fees for its inputs and for the change output, and the later fee for spending the change.
+    let with_change = select_with_change(&coins, target);
+    let cost_to_beat = with_change.as_ref().map_or(Millinotches::MAX, |chosen| cost_with_change(chosen, target));
+
+    // 3. Search for coins that need no change (branch and bound). Their excess goes to the miner, so it may be at most one notch
+    // per byte, and less than useful change. This answer costs its inputs' fees and the excess, and wins if it is cheaper.
+    let without_change = select_without_change(&coins, target, cost_to_beat);
+
+    // 4. If neither step has an answer, even all coins would leave only dust as change. Then the miner gets a larger excess.
+    let chosen = without_change.or(with_change).unwrap_or_else(|| select_with_larger_excess(&coins, target));
+
+    // 5. Compute the exact fee of the chosen coins. What is left becomes change, unless it is so little that the miner gets it.
+    let selection = split_fee_and_change(candidates, target, &chosen)?;
+    check_size(candidates, target, selection.size)?;
+    Ok(selection)
 }
 
 /// Selects every coin that is worth more than its own fee, for a payment of everything that is left after `target.amount` and the fee. Returns this
 /// rest too.
 pub fn select_all(candidates: &[Candidate], target: &Target) -> Result<(Selection, Amount), SelectionError> {
-    let mut chosen: Vec<usize> = worths(candidates, target.rate).into_iter().map(|coin| coin.position).collect();
-    chosen.sort_unstable();
+    let chosen = sorted_indices(&useful_coins(candidates, target.rate));
     let size = size_of(candidates, target, &chosen);
     let fee = target.rate.fee_for(size);
+
     let rest = sum_of(candidates, target, &chosen).checked_sub(fee).and_then(|rest| rest.checked_sub(target.amount));
-    match rest {
-        Some(rest) if rest >= DUST => {
-            check_size(candidates, target, size)?;
-            Ok((Selection { chosen, fee, change: None, size }, rest))
-        }
-        _ => {
-            let amount = target.amount.checked_add(DUST).unwrap_or(target.amount);
-            Err(not_enough(candidates, &Target { amount, ..*target }))
-        }
-    }
+    let Some(rest) = rest.filter(|rest| *rest >= DUST) else {
+        let amount = target.amount.checked_add(DUST).unwrap_or(target.amount);
+        return Err(not_enough(candidates, &Target { amount, ..*target }));
+    };
+
+    check_size(candidates, target, size)?;
+    Ok((Selection { chosen, fee, change: None, size }, rest))
 }
 
 /// The candidates that are worth more than their fee, most valuable first.
-fn worths(candidates: &[Candidate], rate: FeeRate) -> Vec<Worth> {
-    let worth = |(position, candidate): (usize, &Candidate)| {
+fn useful_coins(candidates: &[Candidate], rate: FeeRate) -> Vec<Coin> {
+    let mut coins = Vec::with_capacity(candidates.len());
+    for (index, candidate) in candidates.iter().enumerate() {
         let fee = fee_millinotches(rate, candidate.input_size);
-        let millinotches = millinotches(candidate.value) - fee;
-        (millinotches > 0).then_some(Worth { position, millinotches, fee, size: candidate.input_size })
-    };
-    let mut coins: Vec<Worth> = candidates.iter().enumerate().filter_map(worth).collect();
+        let effective_value = millinotches(candidate.value) - fee;
+        if effective_value > 0 {
+            coins.push(Coin { index, effective_value, fee, size: candidate.input_size });
+        }
+    }
+
     // Of equal coins the smaller input first, then the earlier one, so that the order is always the same.
-    coins.sort_by(|a, b| {
-        b.millinotches.cmp(&a.millinotches).then(a.size.cmp(&b.size)).then(a.position.cmp(&b.position))
-    });
+    coins.sort_by_key(|coin| (Reverse(coin.effective_value), coin.size, coin.index));
     coins
 }
 
-/// Computes fee and change of selected coins.
-fn finish(candidates: &[Candidate], target: &Target, mut chosen: Vec<usize>) -> Result<Selection, SelectionError> {
-    chosen.sort_unstable();
-    let size = size_of(candidates, target, &chosen);
-    let left_over = sum_of(candidates, target, &chosen)
-        .checked_sub(target.amount)
-        .filter(|left_over| *left_over >= target.rate.fee_for(size))
-        .ok_or_else(|| not_enough(candidates, target))?;
-    let excess = left_over.checked_sub(target.rate.fee_for(size)).unwrap_or_default();
-    let fee_with_change = target.rate.fee_for(size + target.change_size);
-    let change =
-        left_over.checked_sub(fee_with_change).filter(|change| *change >= DUST && excess > target.most_excess(size));
-    let selection = match change {
-        Some(_) => Selection { chosen, fee: fee_with_change, change, size: size + target.change_size },
-        None => Selection { chosen, fee: left_over, change: None, size },
+/// Prefers change that is worth spending later. If the coins are not enough for that, any change that is not dust will do.
+fn select_with_change(coins: &[Coin], target: &Target) -> Option<Vec<Coin>> {
+    let leaving = |change: Amount| {
+        let needed = target.needed() + target.change_fee() + millinotches(change);
+        fewest_coins::draw(coins, needed, target.seed)
     };
-    check_size(candidates, target, selection.size)?;
-    Ok(selection)
+
+    leaving(target.good_change()).or_else(|| leaving(DUST))
+}
+
+fn cost_with_change(chosen: &[Coin], target: &Target) -> Millinotches {
+    let input_fees: Millinotches = chosen.iter().map(|coin| coin.fee).sum();
+    let later_fee = fee_millinotches(target.long_term_rate, target.change_input_size);
+    input_fees + target.change_fee() + later_fee
+}
+
+fn select_without_change(coins: &[Coin], target: &Target, cost_to_beat: Millinotches) -> Option<Vec<Coin>> {
+    // The excess may raise the fee rate only a little, and it must be too small for a good change output.
+    let tolerance = Tolerance {
+        base: fee_millinotches(MAX_EXCESS_RATE, target.fixed_size),
+        per_byte: fee_millinotches(MAX_EXCESS_RATE, 1),
+        most: target.change_fee() + millinotches(target.good_change()) - ONE_NOTCH,
+    };
+    let chosen = branch_and_bound::search(coins, &Goal { needed: target.needed(), tolerance, cost_to_beat })?;
+
+    // A close fit may need more coins than a transaction has room for, while fewer coins with change would fit.
+    let size = target.fixed_size + chosen.iter().map(|coin| coin.size).sum::<usize>();
+    (size <= MAX_TRANSACTION_SIZE).then_some(chosen)
+}
+
+/// Accepts every excess that is too small for a change output. If the search ends without an answer, all coins are spent.
+fn select_with_larger_excess(coins: &[Coin], target: &Target) -> Vec<Coin> {
+    let most = target.change_fee() + millinotches(DUST);
+    let tolerance = Tolerance { base: most, per_byte: 0, most };
+    let goal = Goal { needed: target.needed(), tolerance, cost_to_beat: Millinotches::MAX };
+
+    branch_and_bound::search(coins, &goal).unwrap_or_else(|| coins.to_vec())
+}
+
+/// The payment gets change if the excess is too large to leave to the miner, and the change is not dust.
+fn split_fee_and_change(
+    candidates: &[Candidate],
+    target: &Target,
+    coins: &[Coin],
+) -> Result<Selection, SelectionError> {
+    let chosen = sorted_indices(coins);
+    let size = size_of(candidates, target, &chosen);
+
+    let too_little = || not_enough(candidates, target);
+    let left_over = sum_of(candidates, target, &chosen).checked_sub(target.amount).ok_or_else(too_little)?;
+    let excess = left_over.checked_sub(target.rate.fee_for(size)).ok_or_else(too_little)?;
+
+    let size_with_change = size + target.change_size;
+    let fee_with_change = target.rate.fee_for(size_with_change);
+    let change = left_over.checked_sub(fee_with_change).unwrap_or_default();
+
+    if excess > target.most_excess(size) && change >= DUST {
+        Ok(Selection { chosen, fee: fee_with_change, change: Some(change), size: size_with_change })
+    } else {
+        Ok(Selection { chosen, fee: left_over, change: None, size })
+    }
 }
 
 fn check_size(candidates: &[Candidate], target: &Target, size: usize) -> Result<(), SelectionError> {
@@ -224,25 +275,29 @@ fn check_size(candidates: &[Candidate], target: &Target, size: usize) -> Result<
     Ok(())
 }
 
-/// The largest amount that one transaction can pay, with the most valuable coins and change. So every smaller amount fits too.
+/// The largest amount that one transaction can pay, with the most valuable coins. It leaves room for a change output, which a smaller amount needs.
 fn most_that_fits(candidates: &[Candidate], target: &Target) -> Amount {
     let Some(mut room) = MAX_TRANSACTION_SIZE.checked_sub(target.fixed_size + target.change_size) else {
         return Amount::ZERO;
     };
-    let mut worth = millinotches(target.given) - fee_millinotches(target.rate, target.fixed_size);
-    for coin in worths(candidates, target.rate) {
+
+    let mut most = millinotches(target.given) - fee_millinotches(target.rate, target.fixed_size);
+    for coin in useful_coins(candidates, target.rate) {
         let Some(left) = room.checked_sub(coin.size) else { break };
         room = left;
-        worth += coin.millinotches;
+        most += coin.effective_value;
     }
-    u64::try_from(worth / 1000).map_or(Amount::ZERO, Amount::from_notches)
+
+    u64::try_from(most / ONE_NOTCH).map_or(Amount::ZERO, Amount::from_notches)
 }
 
 fn not_enough(candidates: &[Candidate], target: &Target) -> SelectionError {
-    let useful: Vec<usize> = worths(candidates, target.rate).into_iter().map(|coin| coin.position).collect();
+    let useful = sorted_indices(&useful_coins(candidates, target.rate));
     let fee = target.rate.fee_for(size_of(candidates, target, &useful));
+
     let everything: Vec<usize> = (0..candidates.len()).collect();
     let available = sum_of(candidates, target, &everything);
+
     SelectionError::NotEnough {
         needed: saturating_sum([target.amount, fee]),
         available,
@@ -251,145 +306,28 @@ fn not_enough(candidates: &[Candidate], target: &Target) -> SelectionError {
     }
 }
 
+fn sorted_indices(coins: &[Coin]) -> Vec<usize> {
+    let mut indices: Vec<usize> = coins.iter().map(|coin| coin.index).collect();
+    indices.sort_unstable();
+    indices
+}
+
 fn size_of(candidates: &[Candidate], target: &Target, chosen: &[usize]) -> usize {
-    target.fixed_size + chosen.iter().map(|position| candidates[*position].input_size).sum::<usize>()
+    target.fixed_size + chosen.iter().map(|index| candidates[*index].input_size).sum::<usize>()
 }
 
 /// Saturates. Coins of an honest node never overflow, and a sum that is too small only leads to an error.
 fn sum_of(candidates: &[Candidate], target: &Target, chosen: &[usize]) -> Amount {
-    let values = chosen.iter().map(|position| candidates[*position].value);
+    let values = chosen.iter().map(|index| candidates[*index].value);
     saturating_sum(values.chain([target.given]))
 }
 
-fn millinotches(amount: Amount) -> i128 {
-    i128::from(amount.to_notches()) * 1000
+fn millinotches(amount: Amount) -> Millinotches {
+    Millinotches::from(amount.to_notches()) * ONE_NOTCH
 }
 
-/// The rate is per 1,000 bytes and the result in thousandths, so this needs no division.
-fn fee_millinotches(rate: FeeRate, size: usize) -> i128 {
-    i128::from(rate.to_notches_per_kilobyte()) * size as i128
-}
-
-/// The search ends after this many nodes of the tree, with the best answer so far.
-const MAX_VISITS: u32 = 100_000;
-
-/// All numbers are thousandths of a notch.
-#[derive(Clone, Copy, Debug)]
-struct Wanted {
-    /// The minimum value of the coins.
-    wanted: i128,
-    /// How much more they may be worth.
-    tolerance: Tolerance,
-    /// The answer must cost less than this: the fees of the inputs and the excess.
-    cheaper_than: i128,
-}
-
-/// How much may be left to the fee: more in a larger transaction, up to a maximum.
-#[derive(Clone, Copy, Debug)]
-struct Tolerance {
-    base: i128,
-    /// For each byte of the inputs.
-    per_byte: i128,
-    most: i128,
-}
-
-impl Tolerance {
-    fn for_inputs(&self, size: usize) -> i128 {
-        self.most.min(self.base + self.per_byte * size as i128)
-    }
-}
-
-#[derive(Clone, Copy, Debug, Default)]
-struct Sum {
-    worth: i128,
-    fee: i128,
-    size: usize,
-}
-
-/// Finds coins that fit without change: the positions in `coins` (sorted, most valuable first) of the cheapest match.
-///
-/// Branch and bound (Murch 2016, as in Bitcoin Core) walks the tree of "with this coin" and "without it" depth first, the largest coins first. It cuts
-/// off every branch that cannot become cheaper than the best answer so far, and skips coins that are larger than what is missing.
-fn search(coins: &[Worth], question: &Wanted) -> Option<Vec<usize>> {
-    let rest_from = suffix_sums(coins);
-    let least_fee = coins.iter().map(|coin| coin.fee).min().unwrap_or(0);
-    let largest = coins.iter().map(|coin| coin.size).max().unwrap_or(0);
-    let mut price_to_beat = question.cheaper_than;
-    let mut best = None;
-    let mut taken: Vec<(usize, Sum)> = Vec::new();
-    let (mut place, mut sum) = (0, Sum::default());
-    for _ in 0..MAX_VISITS {
-        let missing = question.wanted - sum.worth;
-        if missing <= 0 {
-            let price = sum.fee - missing;
-            if price < price_to_beat && -missing <= question.tolerance.for_inputs(sum.size) {
-                price_to_beat = price;
-                best = Some(taken.iter().map(|(place, _)| *place).collect());
-            }
-        } else {
-            let most = missing + question.tolerance.for_inputs(sum.size + largest);
-            place += coins[place..].partition_point(|coin| coin.millinotches > most);
-            // The next coins are smaller. If this one cannot help, neither can they.
-            if let Some(coin) = coins.get(place)
-                && rest_from[place] >= missing
-                && sum.fee + least_fee * ((missing + coin.millinotches - 1) / coin.millinotches) < price_to_beat
-            {
-                taken.push((place, sum));
-                sum = Sum { worth: sum.worth + coin.millinotches, fee: sum.fee + coin.fee, size: sum.size + coin.size };
-                place += 1;
-                continue;
-            }
-        }
-        // Go back to the last coin taken, and continue without it. Skip equal coins: they would only repeat the same search.
-        let Some((last, before)) = taken.pop() else { break };
-        sum = before;
-        let is_twin = |coin: &Worth| coin.millinotches == coins[last].millinotches && coin.fee == coins[last].fee;
-        place = last + coins[last..].partition_point(is_twin);
-    }
-    best
-}
-
-/// For each position the value from there to the end, and a zero at the end.
-fn suffix_sums(coins: &[Worth]) -> Vec<i128> {
-    let mut sums = vec![0; coins.len() + 1];
-    for place in (0..coins.len()).rev() {
-        sums[place] = sums[place + 1] + coins[place].millinotches;
-    }
-    sums
-}
-
-/// Positions in `coins` (sorted, most valuable first) that are worth `wanted` together: as few as possible. `None` if all coins are not enough.
-///
-/// They are chosen at random, so the recipient learns nothing about the other coins, and large coins are not always broken first. It costs nothing,
-/// because the number of inputs is the same as with the largest coins.
-fn few(coins: &[Worth], wanted: i128, seed: u64) -> Option<Vec<usize>> {
-    let mut places = Vec::new();
-    let mut missing = wanted;
-    for (place, coin) in coins.iter().enumerate() {
-        if missing <= 0 {
-            break;
-        }
-        missing -= coin.millinotches;
-        places.push(place);
-    }
-    if missing > 0 {
-        return None;
-    }
-    let mut chance = Random::new(seed);
-    let mut to_spare = -missing;
-    let mut is_taken: Vec<bool> = (0..coins.len()).map(|index| index < places.len()).collect();
-    // The smallest of them first, because it can be replaced by the most other coins.
-    for number in (0..places.len()).rev() {
-        let (place, coin) = (places[number], coins[places[number]]);
-        let enough = coins.partition_point(|other| other.millinotches >= coin.millinotches - to_spare);
-        let other = chance.index(enough);
-        if coins[other].fee <= coin.fee && !is_taken[other] {
-            to_spare += coins[other].millinotches - coins[place].millinotches;
-            places[number] = other;
-            is_taken.swap(place, other);
-        }
-    }
-    Some(places)
+fn fee_millinotches(rate: FeeRate, size: usize) -> Millinotches {
+    Millinotches::from(rate.to_notches_per_kilobyte()) * size as Millinotches
 }
 
 #[cfg(test)]
