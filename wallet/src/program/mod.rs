@@ -63,8 +63,8 @@ use crate::payments::partial::PartialError;
 use crate::payments::plan::PaymentError;
 use crate::payments::selection::SelectionError;
 use crate::policies::PolicyUseError;
+use crate::sources::NodesError;
 use crate::sources::light::LightError;
-use crate::sources::{NodesError, TOO_CONNECTED};
 use args::{Arguments, Global};
 use commands::{Printed, SweepError};
 use prompt::PromptError;
@@ -597,9 +597,7 @@ fn for_nodes(error: &NodesError) -> Option<&'static str> {
         NodesError::WrongNetwork { .. } => {
             "name the node's network with --network NAME|FILE, or another node with --rpc URL"
         }
-        NodesError::Refused { source, .. } if source.message.contains(TOO_CONNECTED) => {
-            "wait for the next block, and try again"
-        }
+        NodesError::Refused { source, .. } if source.is_cluster_limit() => "wait for the next block, and try again",
         NodesError::Light(LightError::NoPeer { is_clock_doubtful: true, .. }) => "check this machine's date and time",
         NodesError::Light(LightError::NoPeer { .. }) => {
             "name other peers with --light HOST:PORT: nodes that keep all blocks"

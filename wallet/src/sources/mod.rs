@@ -1,6 +1,7 @@
 //! Where the wallet learns about the chain and hands over its payments: nodes that its owner trusts, or in light mode peers whose answers it checks as far as it can.
 
 pub mod light;
+mod package;
 mod scan;
 
 use std::cell::RefCell;
@@ -20,19 +21,15 @@ use tally_primitives::units::{Amount, Height};
 use tally_process::testnet::LocalTestnet;
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
-use tally_rpc::error::{
-    IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN, VERIFY_REJECTED,
-};
-use tally_rpc::transaction::{InputInfo, OutputInfo, PackageResult, SpendInfo, TransactionInfo};
+use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN};
+use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo};
 
+use self::package::PackageAnswer;
 use crate::events::{Disagreement, EventSink, SourceEvent};
 use crate::keys::KeysError;
 
 pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain};
 pub use tally_wallet_core::plan::Parents;
-
-/// A node says this if too many unconfirmed transactions would depend on each other, or if they would be too large. Its error code does not.
-pub const TOO_CONNECTED: &str = "unconfirmed transactions that depend on each other";
 
 pub type Result<T, E = NodesError> = core::result::Result<T, E>;
 
@@ -167,13 +164,8 @@ impl Nodes {
         let package = [parent, child].map(|member| hex::encode(encode::encode(member)));
 
         nodes.hand_over(child.txid(), &|node| {
-            let result: PackageResult = node.call("submitpackage", vec![json!(package), json!(0)])?;
-            if result.tx_results.get(&child.wtxid()).is_some_and(|verdict| verdict.error.is_none()) {
-                return Ok(());
-            }
-            let error_of = |member: &Transaction| result.tx_results.get(&member.wtxid())?.error.clone();
-            let errors: Vec<String> = [parent, child].into_iter().filter_map(error_of).collect();
-            Err(RpcError::new(VERIFY_REJECTED, format!("{}: {}", result.package_msg, errors.join("; "))).into())
+            let answer: PackageAnswer = node.call("submitpackage", vec![json!(package), json!(0)])?;
+            Ok(answer.check(parent, child)?)
         })
     }
 

@@ -364,12 +364,30 @@ fn merged_coins_may_wait_for_a_block() {
     let (small, large) = (merge("bob"), merge("alice"));
     assert!(small.code == 0 && !small.stdout.contains(advice), "{small:?}");
     assert!(large.code == 0 && large.stdout.ends_with(advice), "{large:?}");
-    let reason = "with the unconfirmed transactions that depend on each other it has 200276 bytes; at most 101000 \
-                  are allowed";
-    node.ledger().refuses = Some(RpcError::new(VERIFY_REJECTED, reason));
-    let refused = home.run(&["--wallet", "alice", "send", &bob, "max", "--yes"]);
-    refused.fails_with(4, "depend on each other");
-    assert!(refused.stderr.ends_with("hint: wait for the next block, and try again\n"), "{refused:?}");
+}
+
+#[test]
+fn advice_follows_the_cause_of_a_refusal() {
+    let advice = "hint: wait for the next block, and try again\n";
+    let of_released_node = "with the unconfirmed transactions that depend on each other it has 200276 bytes; at most \
+                            101000 are allowed";
+    let cases = [
+        ("the family is too large", Some("cluster-limit"), true),
+        (of_released_node, None, true),
+        (of_released_node, Some("min-fee"), false),
+        ("the family is too large", None, false),
+    ];
+
+    for (reason, relay_rule, is_advised) in cases {
+        let (home, node, alice, bob) = home();
+        node.pay(&alice, TALLY, Some(40), false);
+        let data = relay_rule.map(|rule| serde_json::json!({ "relay_rule": rule }));
+        node.ledger().refuses = Some(RpcError { data, ..RpcError::new(VERIFY_REJECTED, reason) });
+
+        let refused = home.run(&["--wallet", "alice", "send", &bob, "max", "--yes"]);
+        refused.fails_with(4, reason);
+        assert_eq!(refused.stderr.ends_with(advice), is_advised, "{relay_rule:?} {refused:?}");
+    }
 }
 
 #[test]

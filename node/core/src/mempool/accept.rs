@@ -11,6 +11,7 @@ use tally_primitives::spending::SpendError;
 use tally_primitives::transaction::{CURRENT_VERSION, Coin, DUST_LIMIT, MAX_RELAYED_SIZE, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tally_rpc::events::RemovalReason;
+use tally_rpc::rules::CLUSTER_LIMIT;
 
 use crate::chain::{Chain, ChainError};
 use crate::mempool::cluster::MAX_PLACES;
@@ -426,7 +427,7 @@ impl MempoolError {
             Self::TooLarge { .. } => "max-size",
             Self::Dust { .. } => "dust",
             Self::FeeTooLow { .. } | Self::Full { .. } => "min-fee",
-            Self::ClusterTooMany { .. } | Self::ClusterTooLarge { .. } => "cluster-limit",
+            Self::ClusterTooMany { .. } | Self::ClusterTooLarge { .. } => CLUSTER_LIMIT,
             Self::ReplacementTooCheap { .. }
             | Self::ReplacementNotBetter { .. }
             | Self::ReplacesTooMany { .. }
