@@ -145,7 +145,15 @@ impl ClientError {
     pub fn is_connection_failure(&self) -> bool {
         !matches!(self, ClientError::Rpc(_))
     }
+
+    /// Whether a time limit has passed. A node that is too busy fails in this way, but one that is down refuses at once.
+    pub fn is_timeout(&self) -> bool {
+        matches!(self, ClientError::Unreachable { reason, .. } if reason.starts_with(TIMEOUT))
+    }
 }
+
+/// The beginning of the reason if a time limit has passed. [`ClientError`] is stable, so it cannot get a variant for that.
+const TIMEOUT: &str = "timeout: ";
 
 /// A client of one node. It may be shared between threads.
 #[derive(Debug)]
@@ -332,13 +340,13 @@ impl Client {
                 Some(Failure::OwnCertificate(_)) => self.unauthorized(error.to_string()),
                 Some(Failure::Other(_)) | None => self.unreachable(error),
             },
-            error => self.unreachable(error),
+            error => self.transport_error(error),
         })?;
         let status = response.status().as_u16();
         let answer =
             response.body_mut().with_config().limit(MAX_ANSWER_BYTES).read_to_vec().map_err(|error| match error {
                 ureq::Error::BodyExceedsLimit(_) => self.bad_answer(method, error),
-                error => self.unreachable(error),
+                error => self.transport_error(error),
             })?;
         if let Some(reason) = proxy::explain(status, &answer, body.len()) {
             return Err(self.unreachable(reason));
@@ -375,6 +383,13 @@ impl Client {
         match token::find(token) {
             Ok(token) => Ok(Some(format!("Bearer {token}"))),
             Err(error) => Err(self.unauthorized(error.to_string())),
+        }
+    }
+
+    fn transport_error(&self, error: ureq::Error) -> ClientError {
+        match error {
+            ureq::Error::Timeout(limit) => self.unreachable(format!("{TIMEOUT}{limit}")),
+            error => self.unreachable(error),
         }
     }
 

@@ -201,6 +201,7 @@ fn nobody_there() {
     let error = Client::new(format!("http://{address}"), Auth::None).block_count().expect_err("nobody");
     assert!(matches!(error, ClientError::Unreachable { .. }), "{error}");
     assert!(error.to_string().starts_with("cannot reach the node at http://127.0.0.1:"), "{error}");
+    assert!(!error.is_timeout(), "{error}");
 }
 
 #[test]
@@ -212,6 +213,7 @@ fn silence_ends_at_the_time_limit() {
     let client = Client::with_timeouts(format!("http://{address}"), Auth::None, timeouts);
     let error = client.block_count().expect_err("silence");
     assert!(matches!(error, ClientError::Unreachable { .. }), "{error}");
+    assert!(error.is_timeout(), "{error}");
 }
 
 #[test]

@@ -314,7 +314,7 @@ impl Node {
         self.is_running = match error {
             ClientError::Rpc(_) => true,
             ClientError::BadAnswer { .. } => self.is_checked,
-            ClientError::Unreachable { reason, .. } => self.is_checked && reason.starts_with("timeout"),
+            ClientError::Unreachable { .. } => self.is_checked && error.is_timeout(),
             ClientError::Unauthorized { .. } | ClientError::Untrusted { .. } => false,
         };
     }
