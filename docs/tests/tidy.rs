@@ -60,7 +60,15 @@ const EDGES: [(&str, &[&str], &[&str]); 37] = [
     ("tally-testnet-core", &["tally-primitives"], &[]),
     (
         "tally-net",
-        &["tally-primitives", "tally-process", "tally-rpc", "tally-launch", "tally-tls", "tally-testnet-core"],
+        &[
+            "tally-primitives",
+            "tally-process",
+            "tally-rpc",
+            "tally-launch",
+            "tally-meet",
+            "tally-tls",
+            "tally-testnet-core",
+        ],
         &[],
     ),
     ("tally-sim", &["tally-primitives", "tally-consensus", "tally-wire", "tally-node-core", "tally-testnet-core"], &[]),

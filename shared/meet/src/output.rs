@@ -40,6 +40,9 @@ pub struct Way {
     pub meeting_point: Option<SocketAddr>,
 }
 
+/// The words by which [`NoWay::is_routers_message`] knows [`NoWay::Routers`]. Released nodes have them too.
+const ROUTERS_BLOCK: &str = "the routers let no packet through";
+
 /// Why a node cannot be called by its identity. A message names a cause only if the finder has seen evidence of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[allow(missing_docs, reason = "each message names its fields")]
@@ -53,7 +56,7 @@ pub enum NoWay {
     )]
     NotAgreed { meeting_point: SocketAddr },
     #[error(
-        "it waits at the rendezvous node {meeting_point} and has agreed, but the routers let no packet through to {address}{}. Forwarding a UDP port on one of them helps, if --external-address names it",
+        "it waits at the rendezvous node {meeting_point} and has agreed, but {ROUTERS_BLOCK} to {address}{}. Forwarding a UDP port on one of them helps, if --external-address names it",
         if *is_own_symmetric { ": the router here gives each destination another port (symmetric NAT)" } else { "" }
     )]
     Routers { meeting_point: SocketAddr, address: SocketAddr, is_own_symmetric: bool },
@@ -83,5 +86,10 @@ impl NoWay {
     /// Whether no public node has answered, so that naming others may help.
     pub fn is_nobody_asked(self) -> bool {
         matches!(self, NoWay::NobodyToAsk | NoWay::NoPublicNode | NoWay::NoRoute { .. })
+    }
+
+    /// Whether a text has the message of [`NoWay::Routers`]. It is for programs that can only read a node's log.
+    pub fn is_routers_message(text: &str) -> bool {
+        text.contains(ROUTERS_BLOCK)
     }
 }

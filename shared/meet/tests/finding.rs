@@ -219,3 +219,18 @@ fn a_failed_meeting_names_its_evidence() {
     net.add(Contact { address: inside, ..contact(100) }, false, Some(address(0)));
     assert_eq!(net.find(inside, target), Err(NoWay::RendezvousInLan { meeting_point: address(0), is_own: true }));
 }
+
+#[test]
+fn blocking_routers_are_recognised_in_a_log() {
+    let meeting_point = address(0);
+    let address = address(101);
+
+    for is_own_symmetric in [false, true] {
+        let reason = NoWay::Routers { meeting_point, address, is_own_symmetric };
+        assert!(NoWay::is_routers_message(&format!("{reason}. The node keeps trying")));
+    }
+
+    for reason in [NoWay::NotAgreed { meeting_point }, NoWay::SameRouter { address }, NoWay::NobodyToAsk] {
+        assert!(!NoWay::is_routers_message(&reason.to_string()), "{reason}");
+    }
+}

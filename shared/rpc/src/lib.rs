@@ -20,6 +20,7 @@
 //! | [`auth`] | the cookie, and the header of HTTP Basic |
 //! | [`rights`] | which methods a user or a token may call |
 //! | [`node_file`] | `node.json`: the addresses of a running node |
+//! | [`node_log`] | the lines of a node's log that a local testnet reads |
 //! | [`token`] | tokens that expire, and the key for them |
 //! | [`transaction`] | results about transactions |
 //! | [`fate`] | what a search finds, and what has become of a transaction |
@@ -53,6 +54,7 @@ pub mod methods;
 pub mod mining;
 pub mod network;
 pub mod node_file;
+pub mod node_log;
 pub mod outbid;
 pub mod rights;
 pub mod rules;

@@ -9,6 +9,7 @@ use std::time::Duration;
 use tally_primitives::sync::lock;
 use tally_process::{lookup, threads};
 use tally_quic::{NoWay, QuicError};
+use tally_rpc::node_log;
 use tally_wire::groups::canonical;
 use tally_wire::peer_address::{Target, with_default_port};
 use tokio::net::TcpStream;
@@ -212,7 +213,8 @@ impl Attempts {
         let kind = Some((discriminant(error), no_way.map(discriminant)));
         let is_news = || std::mem::replace(&mut lock(&self.0).entry(target.clone()).or_default().logged, kind) != kind;
         if (hints.is_added || target.ip().is_none()) && !matches!(error, DialError::Proxy(_)) && is_news() {
-            tracing::warn!("cannot reach {target}: {error}. The node keeps trying, and uses its other peers");
+            let message = node_log::unreachable_message(target, error);
+            tracing::warn!("{message}. The node keeps trying, and uses its other peers");
         } else {
             tracing::debug!(address = %target, reason = %error, "cannot connect");
         }

@@ -11,8 +11,10 @@ use std::sync::{Arc, Mutex};
 
 use serde::Serialize;
 use serde_json::Value;
+use tally_meet::output::NoWay;
 use tally_primitives::sync::lock;
 use tally_rpc::client::ClientError;
+use tally_rpc::node_log;
 use tally_testnet_core::topology::{self, Link};
 
 use super::links::{client, patient_client};
@@ -97,7 +99,7 @@ impl Traversal {
     }
 
     fn is_blocked(&self) -> bool {
-        self.problem.as_ref().is_some_and(|problem| problem.contains("the routers let no packet through"))
+        self.problem.as_deref().is_some_and(NoWay::is_routers_message)
     }
 }
 
@@ -148,8 +150,6 @@ pub fn calls(layout: &Layout, state: &State) -> Vec<Traversal> {
 
 /// The last reason that a node has logged since its start for not reaching this identity.
 fn problem_with(layout: &Layout, node: &NodeState, id: &str) -> Option<String> {
-    let (log, start) = (files::read(&layout.node_log(&node.name)).ok()?, format!("cannot reach {id}: "));
-    let log = String::from_utf8_lossy(&log);
-    let mut since_start = log.lines().rev().take_while(|line| !line.contains(" INFO joining "));
-    since_start.find_map(|line| Some(line.split_once(&start)?.1.to_owned()))
+    let log = files::read(&layout.node_log(&node.name)).ok()?;
+    node_log::last_unreachable_reason(&String::from_utf8_lossy(&log), id).map(str::to_owned)
 }

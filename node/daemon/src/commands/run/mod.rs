@@ -20,6 +20,7 @@ use tally_primitives::sync::lock;
 use tally_process::threads;
 use tally_quic::QuicConfig;
 use tally_rpc::node_file::NodeFile;
+use tally_rpc::node_log;
 use tally_wire::Services;
 use tally_wire::identity::NodeKey;
 use tokio::net::TcpListener;
@@ -63,12 +64,8 @@ fn log_plan(config: &Config) {
         (true, false) => format!("{address} (all IPv4 addresses)"),
         (false, _) => address.to_string(),
     };
-    let mut text = format!(
-        "joining {}, listening on {} for peers, {} for RPC",
-        config.location.params.name,
-        place(&config.listen),
-        place(&config.rpc.listen)
-    );
+    let listeners = format!("{} for peers, {} for RPC", place(&config.listen), place(&config.rpc.listen));
+    let mut text = node_log::start_message(&config.location.params.name, &listeners);
     for (address, clients) in [(&config.web_listen, "the explorer"), (&config.stratum_listen, "miners")] {
         if let Some(address) = address {
             text.push_str(&format!(", {} for {clients}", place(address)));
