@@ -516,7 +516,23 @@ impl ChainError {
             Self::WrongGenesis { .. } | Self::ReorgTooDeep { .. } | Self::Inconsistent { .. } | Self::Store(_)
         )
     }
+
+    pub(crate) fn no_longer_valid(hash: BlockHash, error: &RuleError) -> ChainError {
+        ChainError::Inconsistent { what: format!("block {hash}{NO_LONGER_VALID}{error}") }
+    }
+
+    /// The block that was valid once and breaks a rule today, if that is the error.
+    ///
+    /// The chain blames its store for that. But in a sound store, the rules have changed or the first verdict was wrong.
+    pub fn block_no_longer_valid(&self) -> Option<BlockHash> {
+        let Self::Inconsistent { what } = self else { return None };
+        let (start, _) = what.split_once(NO_LONGER_VALID)?;
+        start.rsplit(' ').next()?.parse().ok()
+    }
 }
+
+/// Follows the block's hash in [`ChainError::no_longer_valid`]. The enum is stable, so it cannot get a variant for that.
+const NO_LONGER_VALID: &str = " was connected before, and now: ";
 
 #[cfg(test)]
 mod tests;

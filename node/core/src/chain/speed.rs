@@ -524,8 +524,7 @@ impl Chain {
                 return ConnectError::Rule(error);
             }
             // The block was valid once, so the store is wrong.
-            let what = format!("block {hash} was connected before, and now: {error}");
-            ConnectError::Chain(ChainError::Inconsistent { what })
+            ConnectError::Chain(ChainError::no_longer_valid(hash, &error))
         })?;
         self.coins.apply(&changes);
         let places = if is_checked { Vec::new() } else { self.unchecked_places(&ids, &undo, height) };

@@ -30,7 +30,7 @@ use crate::store::problem::{Gap, Problem};
 use crate::store::records::OLD_VERSION;
 use crate::store::shadow::Shadow;
 use crate::store::snapshot::{self, Head, SnapshotError};
-use crate::store::validate::{ValidationError, block_that_breaks_a_rule};
+use crate::store::validate::ValidationError;
 use crate::store::{
     Decision, Inspection, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig, temporary,
 };
@@ -59,10 +59,10 @@ pub fn open_store_to_run(
     Ok(opened.store)
 }
 
-pub fn open_with_bar(inspection: Inspection<'_>, bar: &Bar) -> Result<Opened> {
+pub fn open_with_bar(inspection: Inspection<'_>, bar: &Bar) -> Result<Opened, OpenError> {
     let opened = inspection.open(&|step, done, total| bar.set(step, done, total));
     bar.clear();
-    Ok(opened?)
+    opened
 }
 
 fn open_logged(locked: &LockedDirectory<'_>, occasion: &Occasion, bar: &Bar) -> Result<Opened> {
@@ -356,11 +356,8 @@ fn check_only(location: &Location, args: &CheckArgs, bar: &Bar) -> Result<Checke
     };
 
     let config = shadow.config(&location.store);
-    let outcome = check(&config, location, args, bar).map_err(|error| {
-        let message = shadow.translate(&error.message);
-        let error = CommandError { message, ..error };
-        if error.message.starts_with("cannot convert") { error.with_hint(ONLY_A_COPY) } else { error }
-    })?;
+    let outcome = check(&config, location, args, bar)
+        .map_err(|error| CommandError { message: shadow.translate(&error.message), ..error })?;
     Ok(Checked { problem: outcome.problem.map(|problem| shadow.translate(&problem)), ..outcome })
 }
 
@@ -387,7 +384,7 @@ fn check(config: &StoreConfig, location: &Location, args: &CheckArgs, bar: &Bar)
         {
             return Ok(outcome);
         }
-        let Opened { store, rebuild, .. } = open_with_bar(inspection, bar)?;
+        let Opened { store, rebuild, .. } = open_to_check(inspection, config, location, bar)?;
         drop(locked);
         // Only the conversion finds the damage of an old index.
         if let Some(problem) = rebuild.as_ref().filter(|_| !args.repair) {
@@ -417,6 +414,15 @@ fn check(config: &StoreConfig, location: &Location, args: &CheckArgs, bar: &Bar)
             }
         }
     }
+}
+
+fn open_to_check(inspection: Inspection<'_>, config: &StoreConfig, location: &Location, bar: &Bar) -> Result<Opened> {
+    let is_copy = config.directory != location.store.directory;
+
+    open_with_bar(inspection, bar).map_err(|error| match error {
+        OpenError::Migration { .. } if is_copy => CommandError::from(error).with_hint(ONLY_A_COPY),
+        error => error.into(),
+    })
 }
 
 /// The outcome of a check if opening the store would repair it, or would fail for damage.
@@ -494,12 +500,10 @@ fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<SoundInd
     });
 
     // A broken rule is not damage, whether the node was stopped or killed.
-    let refused_block = caught_up.as_ref().err().and_then(|error| block_that_breaks_a_rule(&error.to_string()));
-    if let Err(CatchUpError::Chain(error)) = caught_up
-        && refused_block.is_none()
-    {
-        return Err(store.explain(error));
-    }
+    let refused_block = match caught_up {
+        Err(CatchUpError::Chain(error)) => Some(error.block_no_longer_valid().ok_or_else(|| store.explain(error))?),
+        Ok(_) | Err(CatchUpError::Stopped) => None,
+    };
 
     let report = store.check_index().map_err(|error| store.explain(error))?;
     Ok(SoundIndex { report, refused_block })

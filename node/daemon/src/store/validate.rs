@@ -25,14 +25,6 @@ pub enum ValidationError {
     Store(#[from] StoreError),
 }
 
-/// The block that an error of the chain is about, if the error says that it was valid once and breaks a rule today.
-///
-/// The chain blames its store for that. But in a sound store, the rules have changed or the first verdict was wrong.
-pub fn block_that_breaks_a_rule(failure: &str) -> Option<BlockHash> {
-    let (start, _) = failure.split_once(" was connected before")?;
-    start.rsplit(' ').next()?.parse().ok()
-}
-
 impl Store {
     /// Gives the active chain to a [`Validator`], and compares the two UTXO sets. Returns the height of the tip.
     pub fn validate(&self, params: &Params, progress: impl FnMut(u64, u64)) -> Result<Height, ValidationError> {

@@ -169,6 +169,22 @@ fn a_check_leaves_an_old_index_as_it_is() {
     assert!(assert_has_everything(&place, "old", Engine::Fjall, &expected).contains(CONVERTING));
 }
 
+#[test]
+fn a_failed_conversion_says_if_it_was_a_copy() {
+    let place = Place::new(&params());
+    old_directory(&place, Engine::Fjall);
+
+    for (options, is_copy) in [(&[][..], true), (&["--repair"], false)] {
+        let mut check = program();
+        check.arg("check").args(place.location("old")).args(options);
+        let output = check.env(FAILPOINTS, "index.commit.inside=full@1").output().unwrap();
+
+        let error = stderr(&output);
+        assert!(!output.status.success() && error.contains("no storage space"), "{error}");
+        assert_eq!(error.contains("TMPDIR"), is_copy, "{error}");
+    }
+}
+
 /// The copy must not give a damaged row a new checksum.
 #[test]
 fn damage_in_an_old_index_is_found() {

@@ -64,7 +64,7 @@ pub enum Verdict {
     Wrong,
 }
 
-/// The last word of the verdict on a wrong snapshot.
+/// The last word of the verdict on a wrong snapshot. It is part of the data directory's format, so it must stay.
 pub const WRONG: &str = "wrong";
 
 pub fn start(config: &Config, store: &Store, node: &NodeHandle, stop: &watch::Sender<bool>, tasks: &mut JoinSet<()>) {
@@ -264,9 +264,13 @@ fn write_verdict(first: &StoreConfig, verdict: &str) -> Result<()> {
         .map_err(|source| OpenError::Io { action: "write", path, source }.into())
 }
 
+fn says_wrong(verdict: &str) -> bool {
+    verdict.trim_end().ends_with(WRONG)
+}
+
 pub fn fail_if_snapshot_was_wrong(data_dir: &Path) -> Result<()> {
     let verdict = std::fs::read_to_string(data_dir.join(DIRECTORY).join(VERDICT_FILE)).unwrap_or_default();
-    if verdict.trim_end().ends_with(WRONG) {
+    if says_wrong(&verdict) {
         return Err(CommandError::failure(verdict.trim_end())
             .with_hint("start the node again: it continues with the chain that it has verified"));
     }
@@ -321,7 +325,7 @@ pub fn take_over_if_due(
     let verdict_file = second.data_dir().join(VERDICT_FILE);
     let Some(verdict) = read_if_there(&verdict_file)? else { return Ok(Takeover::NotDue) };
     let verdict = verdict.trim();
-    let is_wrong = verdict.ends_with(WRONG);
+    let is_wrong = says_wrong(verdict);
 
     let inspection = first.inspect(&Occasion::Start)?;
     require_disks(&inspection)?;
