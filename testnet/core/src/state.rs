@@ -189,18 +189,23 @@ impl NetworkState {
         self.sentences().iter().map(Sentence::to_string).collect()
     }
 
+    /// The same for a reader who knows a later height: while the chain grows, `{height}` stands for it in the headline.
+    pub fn lines_without_height(&self) -> Vec<String> {
+        let mut lines = self.lines();
+        if let Agreement::InSync(group) = &self.agreement
+            && self.can_mine()
+        {
+            lines[0] = self.in_sync(group, json!("{height}")).to_string();
+        }
+        lines
+    }
+
     pub fn headline(&self) -> Sentence {
         let no_answer = || Sentence::new("condition.no-answer", Value::Null);
         match &self.agreement {
             Agreement::NoAnswer => no_answer(),
             Agreement::Refused { branches } => branches.first().map_or_else(no_answer, RefusedBranch::verdict),
-            Agreement::InSync(Group { nodes, height }) => match self.mining {
-                Mining::Running { spacing_seconds } => Sentence::new(
-                    "condition.mining",
-                    json!({ "count": nodes.len(), "height": height, "seconds": spacing_seconds }),
-                ),
-                _ => Sentence::new("condition.in-sync", json!({ "count": nodes.len(), "height": height })),
-            },
+            Agreement::InSync(group) => self.in_sync(group, json!(group.height)),
             Agreement::Split { sides } => {
                 let split = Sentence::new("condition.split", json!({ "sides": describe_groups(sides) }));
                 // Without a cut link, the cause is a ban, or a node that is down.
@@ -214,6 +219,18 @@ impl NetworkState {
             Agreement::CatchingUp { behind, height } => {
                 Sentence::new("condition.catching-up", listed_at(behind, *height))
             }
+        }
+    }
+
+    fn in_sync(&self, group: &Group, height: Value) -> Sentence {
+        let count = group.nodes.len();
+
+        match self.mining {
+            Mining::Running { spacing_seconds } => Sentence::new(
+                "condition.mining",
+                json!({ "count": count, "height": height, "seconds": spacing_seconds }),
+            ),
+            _ => Sentence::new("condition.in-sync", json!({ "count": count, "height": height })),
         }
     }
 

@@ -63,3 +63,11 @@ fn a_refusal_names_nodes_block_and_rule() {
     let german = state.headline().said.in_language(Language::find("de").expect("German"));
     assert_eq!(german, "Knoten 1 bis 3 lehnen Block 48 von node-4 ab: BLK-06, too much.");
 }
+
+#[test]
+fn only_a_growing_chain_leaves_its_height_open() {
+    let lines = |mining| NetworkState::new(&[at(7, 0); 4], &links(4), 0, mining).lines_without_height();
+
+    assert_eq!(lines(RUNNING), ["4 nodes are in sync at block {height}, and mine a block every 3 s."]);
+    assert_eq!(lines(Mining::Paused)[0], "4 nodes are in sync at block 7.");
+}

@@ -20,7 +20,7 @@ use tally_primitives::sync::lock;
 use tally_process::tally::typed;
 use tally_rpc::chain::ChainTipStatus;
 use tally_testnet_core::languages::Said;
-use tally_testnet_core::state::{Agreement, Mining, NetworkState};
+use tally_testnet_core::state::{Mining, NetworkState};
 use tally_testnet_core::topology::{self, Link};
 use tally_testnet_core::words::{counted, whole};
 
@@ -249,15 +249,8 @@ impl Testnet {
 
     /// Saves the network's state for programs that do not import this crate, unless the file says the same already.
     pub fn save_condition(&self, state: &NetworkState) {
-        let mut lines = state.lines();
-        if let Agreement::InSync(group) = &state.agreement
-            && state.can_mine()
-        {
-            // The reader fills in the height, which would change the file with each block.
-            lines[0] = lines[0].replace(&format!("block {}", group.height), "block {height}");
-        }
-
-        let condition = json!({ "lines": lines, "can_mine": state.can_mine() });
+        // The reader fills in the height, which would change the file with each block.
+        let condition = json!({ "lines": state.lines_without_height(), "can_mine": state.can_mine() });
         let mut saved = lock(&self.saved_condition);
         if saved.as_ref() != Some(&condition) && !self.is_stopping() {
             // The file only explains a wait, so a full disk must not end the network.
