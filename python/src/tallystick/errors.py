@@ -87,12 +87,14 @@ UNREACHABLE = 5
 class Refused(TallyError):
     """The network, a node or a wallet refused a request."""
 
-    def __init__(self, message: str, hint: str | None = None, code: int = 1, rule: str | None = None) -> None:
+    def __init__(self, message: str, hint: str | None = None, code: int = 1, rule: str | None = None, relay_rule: str | None = None) -> None:
         super().__init__(message, hint)
         self.code = code
         """A node's error code for JSON-RPC (negative), or the exit code that the command would have."""
         self.rule = rule or rule_in(message)
         """The ID of the broken rule of consensus, such as `HDR-01`."""
+        self.relay_rule = relay_rule or relay_rule_in(message)
+        """The broken rule of a node's relay policy, such as `min-fee`. If a wallet passes the refusal on, only `replace-by-fee` is known."""
 
 
 class MaybeSent(Refused):
@@ -117,9 +119,32 @@ class TallyWarning(UserWarning):
     """What a wallet, or another program of Tallystick, warns of."""
 
 
+# Commands and released nodes give their reasons only in words. The functions below read them, and tests/test_errors.py tries each on the real programs.
+
+
 def rule_in(message: str) -> str | None:
     """For answers that are only text, from a command or a released node: `high-hash: HDR-01: …`."""
     if "missing or spent" in message:
         return "IN-01"
     found = re.search(r"\b([A-Z]{2,}-\d+): ", message)
+    return found.group(1) if found else None
+
+
+def relay_rule_in(message: str) -> str | None:
+    return "replace-by-fee" if "to replace" in message else None
+
+
+def lacks_funds(refusal: Refused) -> bool:
+    """Whether a wallet cannot pay that much."""
+    return "funds" in refusal.message
+
+
+def lacks_coin(refusal: Refused) -> bool:
+    """Whether a wallet was told to spend a coin that it does not have, or has spent."""
+    return "has no coin" in refusal.message
+
+
+def unknown_key(refusal: Refused) -> str | None:
+    """The name in a policy for which a wallet has no key."""
+    found = re.search(r"there is no key called '(.+?)'", refusal.message)
     return found.group(1) if found else None

@@ -805,8 +805,8 @@ class Rpc:
             raise Refused(f"{name} answers with status {status}: {what}")
         if "error" in answer:
             refusal = answer["error"]
-            rule = (refusal.get("data") or {}).get("rule")
-            raise Refused(f"{name}: {refusal['message']}", code=refusal["code"], rule=rule)
+            cause = refusal.get("data") or {}
+            raise Refused(f"{name}: {refusal['message']}", code=refusal["code"], rule=cause.get("rule"), relay_rule=cause.get("relay_rule"))
         return answer["result"]
 
     def getbestblockhash(self) -> str:

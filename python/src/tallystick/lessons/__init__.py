@@ -68,6 +68,24 @@ class Verdict:
         return f'<div style="{style}"><b style="color: {colour}">{MARKS[self.state]}</b> {text}</div>'
 
 
+@dataclass(frozen=True, repr=False)
+class WasRefused(Verdict):
+    """A network, a node or a wallet has refused what the student's function asked for."""
+
+    refusal: Refused
+
+
+@dataclass(frozen=True, repr=False)
+class Crashed(Verdict):
+    """The student's function has raised an error."""
+
+    error_type: type[Exception]
+
+
+class Unexplained(Verdict):
+    """The student's function returns a wrong result, and none of the typical mistakes explains it."""
+
+
 def check(answer: object, right: object, why: str, mistakes: Mapping[Any, str], hint: str, tolerance: float = 0) -> Verdict:
     """Compares an answer with the right one. `mistakes` has the reason for each typical wrong answer, and `hint` is for all others.
 
@@ -140,7 +158,8 @@ def check_function(
             reasons = [f" {reason}" for mistake, reason in mistakes.items() if plain([mistake(*case) for case in cases]) == plain(results)]
             if kind(plain(result)) != kind(plain(good)):
                 reasons.append(f" The result should be {kind(plain(good))}, and this is {kind(plain(result))}.")
-            return Verdict("wrong", f"{call(answer, case)} returns `{short(result)}`, but `{short(good)}` is right.{''.join(reasons[:1])}")
+            text = f"{call(answer, case)} returns `{short(result)}`, but `{short(good)}` is right."
+            return Verdict("wrong", text + reasons[0]) if reasons else Unexplained("wrong", text)
     return Verdict("right", why)
 
 
@@ -156,6 +175,8 @@ class Example:
     """The reason for each typical wrong result. `hint` is for all others."""
     after: object = None
     """What the function must make of its first argument, if it has to change that."""
+    errors: Mapping[type[Exception], str] = field(default_factory=dict)
+    """The reason for each typical error that the function raises."""
 
 
 def try_examples(answer: Any, examples: Sequence[Example]) -> Verdict | None:
@@ -168,6 +189,8 @@ def try_examples(answer: Any, examples: Sequence[Example]) -> Verdict | None:
         result = attempt(answer, *arguments, shown=start)
         if result is None:
             return Verdict("wrong", f"{start} returns nothing. Each way through it must end with a `return`.")
+        if isinstance(result, Crashed) and result.error_type in example.errors:
+            return Verdict("wrong", f"{result.text} {example.errors[result.error_type]}")
         if (verdict := check_result(result)) is not None:
             return verdict
         if plain(result) != plain(example.right):
@@ -232,10 +255,11 @@ def attempt(answer: Any, *arguments: object, shown: str = "Your function") -> An
     except Endless:
         return Verdict("wrong", f"{shown} does not end. Which of its loops goes on forever, and when should it stop?")
     except Refused as refusal:
-        return Verdict("wrong", f"This was refused: {refusal.message}.{advice(refusal.message)}")
+        # The copy has no traceback, whose frames would keep a network running.
+        return WasRefused("wrong", f"This was refused: {refusal.message}.{advice(refusal.message)}", copy.copy(refusal))
     except Exception as error:
         name = f"{type(error).__name__}: {error}"
-        return Verdict("wrong", f"{shown} ends with an error: `{name}`.{advice(name)}")
+        return Crashed("wrong", f"{shown} ends with an error: `{name}`.{advice(name)}", type(error))
     finally:
         sys.settrace(before)
 

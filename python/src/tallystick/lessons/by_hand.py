@@ -8,7 +8,7 @@ from typing import Any
 from ..errors import Refused, TallyError
 from ..network import Network
 from ..transaction import Output, Transaction, sha256d
-from . import Verdict, check, check_function, short
+from . import Unexplained, Verdict, check, check_function, short
 
 # What Bob gets, and the fee, in notches.
 PRICE, FEE = 400_000_000, 260
@@ -186,7 +186,7 @@ def witness(answer: object) -> Verdict:
             ): "The key is not reversed. Only txids and hashes of blocks are.",
         },
     )
-    if callable(answer) and verdict.text.endswith(" is right.") and isinstance(found := answer(key, signature), bytes):
+    if callable(answer) and isinstance(verdict, Unexplained) and isinstance(found := answer(key, signature), bytes):
         return Verdict("wrong", first_mistake(found, expected))
     return verdict
 

@@ -11,7 +11,7 @@ from ..errors import Refused, expect
 from ..keys import address, lock, new_secret, public_key, sign, tagged_hash, verify
 from ..network import Network
 from ..transaction import Transaction, sha256d
-from . import Example, Purse, Verdict, attempt, check, check_examples, check_function, no_function
+from . import Example, Purse, Verdict, WasRefused, attempt, check, check_examples, check_function, no_function
 from .fees import ROOM
 from .signers import ways
 
@@ -290,7 +290,7 @@ def cheat(net: Network, answer: Any) -> Verdict:
         return Verdict("open", "Write the steps in place of the dots. Bob is away, and his cheque is in the till.")
     if isinstance(result, Verdict):
         early = f" The next block is {channel.height + blocks + 1}, and the time lock opens in block {channel.height + WAIT}."
-        return Verdict("wrong", result.text + early) if "refused" in result.text and blocks < WAIT - 1 else result
+        return Verdict("wrong", result.text + early) if isinstance(result, WasRefused) and blocks < WAIT - 1 else result
     is_waiting = bool(net.nodes[0].mempool)
     try:
         net.mine(payments=[channel.signed_by_both(cheque)])

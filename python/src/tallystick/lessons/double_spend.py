@@ -5,10 +5,10 @@ from __future__ import annotations
 from math import comb, sqrt
 from typing import Any
 
-from ..errors import Refused
+from ..errors import Refused, lacks_coin
 from ..network import Network
 from ..transaction import Transaction
-from . import Purse, Verdict, attempt, check, check_result, no_function
+from . import Purse, Verdict, WasRefused, attempt, check, check_result, no_function
 
 
 def who_is_paid(net: Network, to_bob: Transaction, answer: object) -> Verdict:
@@ -45,7 +45,7 @@ def free_coffee(net: Network, answer: Any) -> Verdict:
     if result is ...:
         return Verdict("open", "Write the function. Alice has paid and got her coffee, and the clock is ticking.")
     if isinstance(result, Verdict):
-        if "has no coin" in result.text:
+        if isinstance(result, WasRefused) and lacks_coin(result.refusal):
             return Verdict("wrong", "Alice's wallet has spent this coin already. Each coffee is a new `payment`. Which method of her wallet takes it back?")
         return result
     net.mine()
@@ -99,7 +99,7 @@ def attack(answer: Any) -> Verdict:
         shop, bob = Shop(net, to_bob), Purse(net.bob)
         result = attempt(answer, net, shop, to_bob, to_alice)
         if isinstance(result, Verdict):
-            if "to replace" in result.text or "missing or spent" in result.text:
+            if isinstance(result, WasRefused) and (result.refusal.relay_rule == "replace-by-fee" or result.refusal.rule == "IN-01"):
                 return Verdict("wrong", "This node has the other payment with the same coin already, and keeps that. Split the network before Alice pays Bob.")
             return result
         blocks = [node.height for node in net.nodes]

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from itertools import combinations, product
 from typing import Any
 
 from ..contracts import Policy
-from ..errors import Refused
+from ..errors import Refused, unknown_key
 from ..keys import lock, tagged_hash
 from ..network import Network
 from ..wallet import Wallet
@@ -78,8 +77,8 @@ def ways(net: Network, words: str, keys: dict[str, str]) -> set[Way]:
         shown = net.alice.run("policy", "show", *options, "--", f"({words.lower()})")["ways"]
     except Refused as refusal:
         # The wallet's advice is about its command line.
-        if unknown := re.search(r"there is no key called '.+?'", refusal.message):
-            raise Refused(f"{unknown[0]}, only {', '.join(f'`{name}`' for name in keys)}") from None
+        if unknown := unknown_key(refusal):
+            raise Refused(f"there is no key called '{unknown}', only {', '.join(f'`{name}`' for name in keys)}") from None
         raise
     names = {key: name.capitalize() for name, key in keys.items()}
     found = {frozenset().union(*parts) for way in shown for parts in product(*(choices(need, names) for need in way["needs"]))}

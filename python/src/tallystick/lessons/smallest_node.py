@@ -258,6 +258,7 @@ def undo(node: MyNode, answer: Any) -> Verdict:
             ({"c": 40}, [one, two]),
             {"a": 50},
             "`b` did not exist before this block. Take the last payment back first.",
+            errors={KeyError: "The second payment has spent `b`. Take the last payment back first."},
         ),
         Example(
             "a payment that made `c` and `d` of `a` and `b`",
@@ -267,10 +268,7 @@ def undo(node: MyNode, answer: Any) -> Verdict:
         ),
     ]
     hints = {"restores spent coins": "The other branch spends the same coin in another way, and your node does not find it. Put `payment.spent` back."}
-    verdict = examine(node, 5, "undo", answer, "Your node can change its mind, and forgets no coin.", hints, first, last)
-    if "KeyError" in verdict.text and "then `c`" in verdict.text:
-        return Verdict("wrong", f"{verdict.text} The second payment has spent `b`. Take the last payment back first.")
-    return verdict
+    return examine(node, 5, "undo", answer, "Your node can change its mind, and forgets no coin.", hints, first, last)
 
 
 def headers_after(node: MyNode, answer: Any) -> Verdict:
