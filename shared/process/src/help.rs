@@ -17,6 +17,7 @@ use tally_primitives::printable::one_line;
 use terminal_size::{Width, terminal_size};
 
 use crate::tally::{PROGRAMS, TALLY};
+use crate::wrap::fill_lines;
 
 /// Headings, each with the names of its commands or long options. Help lists them in this order.
 pub type Groups = [(&'static str, &'static [&'static str])];
@@ -331,16 +332,9 @@ fn length(text: &str) -> usize {
     text.chars().count()
 }
 
-/// Fills lines. Only a word that is longer than `width` exceeds it.
+/// Only a word that is longer than `width` exceeds it.
 fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for unit in units(text, width) {
-        match lines.last_mut().filter(|line| length(line) + 1 + length(&unit) <= width) {
-            Some(line) => line.extend([" ", &unit]),
-            None => lines.push(unit),
-        }
-    }
-    lines
+    fill_lines(units(text, width), width)
 }
 
 /// The words of a text. Those between quotes stay together if a line has room, as do `[default: 1]` and `--for 8h`.

@@ -150,5 +150,20 @@ fn through_word(text: &str, index: usize) -> &str {
     &text[..text.len() - rest.len()]
 }
 
+/// Joins words with spaces into lines of at most `columns`. A longer word stays whole, on a line of its own.
+///
+/// This is for plain text that the caller lays out: it has no rules for commands, tables or escape sequences.
+pub fn fill_lines(words: impl IntoIterator<Item = impl AsRef<str>>, columns: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in words {
+        let word: &str = word.as_ref();
+        match lines.last_mut().filter(|line| table::width(line) + table::width(word) < columns) {
+            Some(line) => line.extend([" ", word]),
+            None => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}
+
 #[cfg(test)]
 mod tests;

@@ -2,7 +2,8 @@
 
 use std::io;
 
-use tally_process::table::{self, Table};
+use tally_process::table::Table;
+use tally_process::wrap::fill_lines;
 use terminal_size::{Width, terminal_size_of};
 
 use super::ids;
@@ -101,14 +102,8 @@ impl Column {
 
 /// Breaks lines only at spaces, so that a key or an address can be copied.
 fn wrap_indented(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace() {
-        match lines.last_mut().filter(|line| table::width(line) + table::width(word) < width) {
-            Some(line) => line.extend([" ", word]),
-            None => lines.push(format!("{INDENT}{word}")),
-        }
-    }
-    lines
+    let lines = fill_lines(text.split_whitespace(), width.saturating_sub(INDENT.len()));
+    lines.iter().map(|line| format!("{INDENT}{line}")).collect()
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-use super::to_width;
+use super::{fill_lines, to_width};
 
 #[track_caller]
 fn assert_lines(text: &str, columns: usize, expected: &[&str]) {
@@ -66,4 +66,12 @@ fn data_and_drawings_stay_as_they_are() {
     ] {
         assert_eq!(to_width(text, 25), text);
     }
+}
+
+#[test]
+fn filled_lines_count_columns_and_keep_words_whole() {
+    assert_eq!(fill_lines(["one", "two", "three"], 7), ["one two", "three"]);
+    assert_eq!(fill_lines(["a", "0123456789", "b"], 7), ["a", "0123456789", "b"]);
+    assert_eq!(fill_lines(["五月", "房租"], 8), ["五月", "房租"]);
+    assert!(fill_lines("".split_whitespace(), 7).is_empty());
 }
