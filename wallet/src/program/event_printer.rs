@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, Height};
 
+use super::for_wallet;
 use super::notices::{Notices, Progress, draw_progress};
 use crate::events::{
     Absence, Advice, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome, PaymentEvent,
@@ -72,7 +73,7 @@ impl EventPrinter {
                 "your payment {txid} may have been sent: do not pay it again. The wallet sends it again until a node \
                  has it"
             )),
-            PaymentEvent::Incoming { line } => self.notices.say(with_command(&line, &self.command)),
+            PaymentEvent::Incoming { line } => self.notices.say(for_wallet(&line, &self.command)),
         }
     }
 
@@ -303,11 +304,6 @@ pub(super) fn advice_text(advice: Advice, wallet: &str) -> String {
             format!("It funds a contract: `wallet {command}` decides how that goes on")
         }
     }
-}
-
-/// Names the wallet in the commands of a text.
-fn with_command(text: &str, command: &str) -> String {
-    text.replace("`wallet ", &format!("`{command} "))
 }
 
 #[cfg(test)]
