@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use tally_node_core::chain::coins::CoinFigures;
 use tally_node_core::chain::ids::IdMap;
-use tally_node_core::chain::store::{ChangeSet, CoinChange, IndexRecord};
+use tally_node_core::chain::store::{ChangeSet, CoinChange, IndexRecord, MAX_COIN_OPERATIONS};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint};
 
@@ -19,9 +19,6 @@ const COIN_BYTES: usize = 107;
 const TRANSACTION_BYTES: usize = 300;
 /// Memory of a header, of a block's move, or of a record's place, with its rows.
 const RECORD_BYTES: usize = 400;
-
-/// A change set with several blocks changes at most this many coins.
-const CHANGE_SET_COINS: usize = 14_000;
 
 pub(super) type Appended = ((Kind, BlockHash), Place);
 
@@ -115,7 +112,7 @@ impl Buffer {
 
         // A map that has no room doubles. One block with very many outputs may have made it do so.
         let capacity = self.coins.capacity();
-        let has_room = self.coins.len() + CHANGE_SET_COINS.min(capacity / 4) <= capacity;
+        let has_room = self.coins.len() + MAX_COIN_OPERATIONS.min(capacity / 4) <= capacity;
         let takes_more_coins = (has_room || 2 * capacity <= max_coins) && self.coins.len() <= max_coins;
 
         self.since.is_some() && (!takes_more_coins || self.log_bytes() > cache_bytes / 2)

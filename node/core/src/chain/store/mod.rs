@@ -235,7 +235,7 @@ const MAX_BODY_BYTES: usize = 8 << 20;
 const MAX_INDEX_RECORDS: usize = 4_000;
 /// Most coin operations of a change set with several blocks: this bounds the store's memory and time. With a few more,
 /// their map would double.
-pub(crate) const MAX_COIN_OPERATIONS: usize = 14_000;
+pub const MAX_COIN_OPERATIONS: usize = 14_000;
 
 pub(crate) struct SealedCoins {
     pub coins: Arc<CoinChanges>,

@@ -1,11 +1,11 @@
 use std::sync::Arc;
 
-use tally_node_core::chain::store::{ChangeSet, CoinChange, CoinChanges};
+use tally_node_core::chain::store::{ChangeSet, CoinChange, CoinChanges, MAX_COIN_OPERATIONS};
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 
-use super::{Buffers, CHANGE_SET_COINS};
+use super::Buffers;
 use crate::store::StoreConfig;
 
 fn default_cache_bytes() -> usize {
@@ -16,7 +16,7 @@ fn default_cache_bytes() -> usize {
 fn change_set(step: u32) -> ChangeSet {
     let coin =
         Coin { output: Output { value: Amount::ZERO, lock: LockHash::ZERO }, height: Height::GENESIS, coinbase: false };
-    let quarter = u32::try_from(CHANGE_SET_COINS / 4).unwrap();
+    let quarter = u32::try_from(MAX_COIN_OPERATIONS / 4).unwrap();
     let outpoint = |step: u32, number: u32| OutPoint { txid: Txid::ZERO, index: step * 3 * quarter + number };
 
     let mut coins = CoinChanges::default();
