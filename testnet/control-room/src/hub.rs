@@ -106,11 +106,23 @@ impl Hub {
 
     /// The names of the nodes that run, each with a client.
     pub fn clients(&self) -> Vec<(String, Client)> {
-        let client = |node: NodeState| {
-            let client = client_with(&node.reachable()?, (self.auth)(&node.name));
-            Some((node.name, client))
-        };
-        self.nodes().into_iter().filter_map(client).collect()
+        self.clients_where(|_| true)
+    }
+
+    /// As [`Hub::clients`], without the nodes that the room knows to hang: each call would wait for them.
+    pub fn answering_clients(&self) -> Vec<(String, Client)> {
+        self.clients_where(|index| self.with(|room, _| room.node(index).is_some_and(|view| view.answers)))
+    }
+
+    fn clients_where(&self, is_wanted: impl Fn(usize) -> bool) -> Vec<(String, Client)> {
+        let mut clients = Vec::new();
+        for (index, node) in self.nodes().into_iter().enumerate() {
+            if let Some(addresses) = node.reachable().filter(|_| is_wanted(index)) {
+                let client = client_with(&addresses, (self.auth)(&node.name));
+                clients.push((node.name, client));
+            }
+        }
+        clients
     }
 
     pub fn set_warnings(&self, node: usize, warnings: Vec<String>) {

@@ -12,7 +12,6 @@ use std::time::Duration;
 use serde_json::json;
 use tally_net::files::{Error, MINER};
 use tally_net::network::rules;
-use tally_net::nodes::client_with;
 use tally_net::testnet::Testnet;
 use tally_primitives::address::Address;
 use tally_primitives::encode;
@@ -315,17 +314,8 @@ impl RushHour {
         self.hub.clients().into_iter().map(|(name, client)| Node { name, client }).collect()
     }
 
-    /// Without those that the room knows to hang: each call would wait for them.
     fn answering_nodes(&self) -> Vec<Node> {
-        let mut nodes = Vec::new();
-        for (index, node) in self.hub.nodes().into_iter().enumerate() {
-            let answers = self.hub.with(|room, _| room.node(index).is_some_and(|view| view.answers));
-            if let Some(addresses) = node.reachable().filter(|_| answers) {
-                let client = client_with(&addresses, (self.hub.auth)(&node.name));
-                nodes.push(Node { name: node.name, client });
-            }
-        }
-        nodes
+        self.hub.answering_clients().into_iter().map(|(name, client)| Node { name, client }).collect()
     }
 }
 
