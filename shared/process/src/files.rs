@@ -172,6 +172,13 @@ pub fn sync_name(path: &Path) -> io::Result<()> {
     sync_directory(directory_of(path))
 }
 
+/// Whether a file certainly does not exist. Behind a broken link it may be on a disk that is not mounted.
+pub fn is_missing(path: &Path) -> bool {
+    let is_broken_link = |part: &Path| part.is_symlink() && !part.exists();
+    path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound)
+        && !path.ancestors().any(is_broken_link)
+}
+
 /// Removes a file, unless it is gone already.
 pub fn remove_if_there(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {

@@ -1,13 +1,13 @@
 //! The wallet beside a local testnet: whose wallet a command means, and hints that name the testnet's people.
 
 use std::ffi::OsString;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use clap::error::ContextKind;
 use tally_primitives::names::Name;
 use tally_primitives::printable::one_line;
 use tally_process::arguments;
+use tally_process::files::is_missing;
 use tally_process::shell::{self, take_option};
 use tally_process::system::is_own;
 use tally_process::testnet::{self, LocalTestnet, elsewhere};
@@ -104,13 +104,6 @@ fn names_a_node(global: &Global) -> bool {
     let has_address = !global.rpc.is_empty() || !global.light.is_empty() || !global.seed.is_empty();
     let has_file = !global.cookie.is_empty() || global.token_file.is_some() || global.certificate.is_some();
     has_address || has_file || global.rpc_user.is_some() || global.proxy.is_some()
-}
-
-/// Whether a file certainly does not exist. Behind a broken link it may be on a disk that is not mounted.
-fn is_missing(path: &Path) -> bool {
-    let is_broken_link = |part: &Path| part.is_symlink() && !part.exists();
-    path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound)
-        && !path.ancestors().any(is_broken_link)
 }
 
 /// A hint that knows the local testnet, if that helps with this error. `words` is the command line.

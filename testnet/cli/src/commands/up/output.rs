@@ -2,7 +2,7 @@
 //! output does not stop the network.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::io::{self, ErrorKind};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -19,6 +19,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::human::ShortId;
 use tally_primitives::units::Height;
 use tally_process::arguments::variable;
+use tally_process::files::is_missing;
 use tally_process::home::usual_testnet;
 use tally_process::lines::{self, is_capable};
 use tally_process::log::{Log, dropped_lines};
@@ -394,10 +395,8 @@ fn may_have_own_wallet() -> bool {
     let Some(home) = variable("HOME") else { return true };
     let folder = PathBuf::from(home).join(".tallystick");
 
-    let is_missing =
-        |name| folder.join(name).symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
-    let is_unmounted = folder.ancestors().any(|part| part.is_symlink() && !part.exists());
-    variable("TALLY_WALLET").is_some() || is_unmounted || !is_missing("wallet") || !is_missing("wallet.toml")
+    let has_no_files = is_missing(&folder.join("wallet")) && is_missing(&folder.join("wallet.toml"));
+    variable("TALLY_WALLET").is_some() || !has_no_files
 }
 
 /// The README's commands, as far as they work on this network. The programs are named as the user must type them.
