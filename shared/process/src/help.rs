@@ -334,7 +334,7 @@ fn length(text: &str) -> usize {
 
 /// Only a word that is longer than `width` exceeds it.
 fn wrap(text: &str, width: usize) -> Vec<String> {
-    fill_lines(units(text, width), width)
+    fill_lines(units(text, width), width, "")
 }
 
 /// The words of a text. Those between quotes stay together if a line has room, as do `[default: 1]` and `--for 8h`.

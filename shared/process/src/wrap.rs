@@ -150,18 +150,24 @@ fn through_word(text: &str, index: usize) -> &str {
     &text[..text.len() - rest.len()]
 }
 
-/// Joins words with spaces into lines of at most `columns`. A longer word stays whole, on a line of its own.
+/// Joins words with spaces into lines of at most `columns`. All lines after the first begin with `indent`. A longer word
+/// stays whole, on a line of its own.
 ///
 /// This is for plain text that the caller lays out: it has no rules for commands, tables or escape sequences.
-pub fn fill_lines(words: impl IntoIterator<Item = impl AsRef<str>>, columns: usize) -> Vec<String> {
+pub fn fill_lines(words: impl IntoIterator<Item = impl AsRef<str>>, columns: usize, indent: &str) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
+
     for word in words {
-        let word: &str = word.as_ref();
-        match lines.last_mut().filter(|line| table::width(line) + table::width(word) < columns) {
-            Some(line) => line.extend([" ", word]),
+        let word = word.as_ref();
+        let has_room = |line: &str| line.trim().is_empty() || table::width(line) + table::width(word) < columns;
+
+        match lines.last_mut() {
             None => lines.push(word.to_owned()),
+            Some(line) if has_room(line) => line.extend([" ", word]),
+            Some(_) => lines.push(format!("{indent}{word}")),
         }
     }
+
     lines
 }
 

@@ -102,7 +102,7 @@ impl Column {
 
 /// Breaks lines only at spaces, so that a key or an address can be copied.
 fn wrap_indented(text: &str, width: usize) -> Vec<String> {
-    let lines = fill_lines(text.split_whitespace(), width.saturating_sub(INDENT.len()));
+    let lines = fill_lines(text.split_whitespace(), width.saturating_sub(INDENT.len()), "");
     lines.iter().map(|line| format!("{INDENT}{line}")).collect()
 }
 

@@ -70,8 +70,9 @@ fn data_and_drawings_stay_as_they_are() {
 
 #[test]
 fn filled_lines_count_columns_and_keep_words_whole() {
-    assert_eq!(fill_lines(["one", "two", "three"], 7), ["one two", "three"]);
-    assert_eq!(fill_lines(["a", "0123456789", "b"], 7), ["a", "0123456789", "b"]);
-    assert_eq!(fill_lines(["五月", "房租"], 8), ["五月", "房租"]);
-    assert!(fill_lines("".split_whitespace(), 7).is_empty());
+    assert_eq!(fill_lines(["one", "two", "three"], 7, ""), ["one two", "three"]);
+    assert_eq!(fill_lines(["a", "0123456789", "b"], 7, ""), ["a", "0123456789", "b"]);
+    assert_eq!(fill_lines(["五月", "房租"], 8, ""), ["五月", "房租"]);
+    assert_eq!(fill_lines(["one", "two", "a", "b", "c"], 7, "    "), ["one two", "    a b", "    c"]);
+    assert!(fill_lines("".split_whitespace(), 7, "").is_empty());
 }

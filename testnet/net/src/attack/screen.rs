@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use tally_process::lines::{is_capable, say};
 use tally_process::signs;
+use tally_process::wrap::fill_lines;
 use tally_testnet_core::attack::{AttackState, Verdict};
 use tally_testnet_core::languages::Said;
 
@@ -188,20 +189,7 @@ impl AttackScreen {
 
 /// Breaks a line between words into pieces that fit. The later pieces are indented.
 fn folded(line: &str, columns: usize) -> Vec<String> {
-    let indent = " ".repeat(6);
-    let mut pieces = vec![String::new()];
-    for word in line.split(' ') {
-        let last = pieces.len() - 1;
-        let is_new = pieces[last].trim().is_empty();
-        if !is_new && pieces[last].chars().count() + 1 + word.chars().count() > columns {
-            pieces.push(format!("{indent}{word}"));
-            continue;
-        }
-        let gap = if pieces[last].is_empty() { "" } else { " " };
-        pieces[last].push_str(gap);
-        pieces[last].push_str(word);
-    }
-    pieces
+    fill_lines(line.trim_start().split(' '), columns, "      ")
 }
 
 fn listen() -> Receiver<()> {
