@@ -1,4 +1,5 @@
-# Runs the README's commands on the systems that its readers have. `.ci/run` has the other checks.
+# Runs the README's commands on the systems that its readers have, and checks formatting, lints and the stable libraries.
+# `.ci/run` has the other checks.
 name: Test
 
 on:
@@ -42,3 +43,17 @@ jobs:
       # The tests use Unix signals and file modes.
       - if: runner.os != 'Windows'
         run: cargo test --workspace
+
+  lints:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # `semver` reads the releases from the history.
+          fetch-depth: 0
+          persist-credentials: false
+
+      - run: rustup toolchain install stable --no-self-update --profile minimal --component rustfmt,clippy
+
+      - run: .ci/run fmt clippy semver

@@ -90,7 +90,7 @@ fn stable_libraries_are_offered_and_compared() {
     for name in STABLE {
         assert!(promise.contains(&format!("`{name}`")), "rust.md does not promise {name}");
     }
-    assert!(workspace::read(".ci/run").contains(&STABLE.join(" ")), "the step `semver` compares other crates");
+    assert!(workspace::read(".ci/semver").contains(&STABLE.join(" ")), "the step `semver` compares other crates");
 }
 
 #[test]
