@@ -8,7 +8,7 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
-use tally_testing::unix::{failing_output, in_new_session};
+use tally_testing::unix::{Signal, failing_output, in_new_session};
 
 /// Transactions that look like payments.
 fn payments(count: u32) -> Vec<Transaction> {
@@ -195,18 +195,18 @@ fn without_a_terminal_it_survives_a_hangup() {
     let command = in_new_session(env!("CARGO_BIN_EXE_miner"));
     let miner = Miner::run_by(command, &["--rpc", &node.url(), "--address", &address]);
     miner.wait_for("work");
-    miner.signal("HUP");
+    miner.signal(Signal::HUP);
     for _ in 0..3 {
         let tip = node.advance().to_string();
         miner.wait_until("work", |work| work["prev_block"] == tip);
     }
-    miner.signal("TERM");
+    miner.signal(Signal::TERM);
     assert_eq!(miner.end().0.code(), Some(0));
 }
 
 #[test]
 fn signals_stop_it_cleanly() {
-    for signal in ["INT", "TERM"] {
+    for signal in [Signal::INT, Signal::TERM] {
         let (node, (_, address)) = (FakeNode::start(HARD), payout());
         let miner = Miner::run(&["--rpc", &node.url(), "--address", &address]);
         miner.wait_for("work");
@@ -222,7 +222,7 @@ fn signals_stop_it_despite_a_silent_node() {
     let url = format!("http://{}", silent.local_addr().expect("an address"));
     let miner = Miner::run(&["--rpc", &url, "--address", &address]);
     let _unanswered = silent.accept().expect("the miner connects");
-    miner.signal("INT");
+    miner.signal(Signal::INT);
     let (status, stderr) = miner.end();
     assert_eq!((status.code(), stderr.as_str()), (Some(0), ""));
 }
@@ -245,7 +245,7 @@ fn stopping_waits_for_the_answer_to_a_block() {
     while node.state().blocks.is_empty() {
         std::thread::yield_now();
     }
-    miner.signal("INT");
+    miner.signal(Signal::INT);
     assert!(miner.wait_for("stopping")["handed_in"].as_u64() >= Some(1));
     node.change(|state| state.hold_answers = false);
     assert_eq!(miner.wait_for("block")["accepted"], true);

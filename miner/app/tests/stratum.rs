@@ -5,6 +5,7 @@ use crate::support::pool::{Configure, FakePool, NONE, SOME, Submit};
 use serde_json::{Value, json};
 use std::net::{SocketAddr, TcpListener};
 use std::time::{Duration, Instant};
+use tally_testing::unix::Signal;
 
 fn run(pool: &FakePool, more: &[&str]) -> Miner {
     Miner::run(&[&["--stratum", &pool.url(), "--user", "me"], more].concat())
@@ -341,7 +342,7 @@ fn shares_whose_answer_is_lost_are_counted() {
     pool.wait_for_shares(2);
     pool.kill();
     miner.wait_for("lost");
-    miner.signal("TERM");
+    miner.signal(Signal::TERM);
     let ended = miner.wait_for("ended");
     assert!(ended["unanswered"].as_u64() >= Some(2) && ended["accepted"] == 0, "{ended}");
 }
@@ -387,7 +388,7 @@ fn signals_stop_it_cleanly() {
     let pool = FakePool::start(NONE);
     let miner = run(&pool, &[]);
     miner.wait_for("work");
-    miner.signal("INT");
+    miner.signal(Signal::INT);
     assert_eq!(miner.wait_for("ended")["found"], 0);
     assert_eq!(miner.end().0.code(), Some(0));
 }

@@ -9,7 +9,7 @@
 //! | [`programs`] | the workspace's programs, built from today's source |
 //! | [`node`] | nodes as processes |
 //! | [`saved`] | one text in the encodings of editors and shells |
-//! | `unix` | sessions and full disks |
+//! | `unix` | signals, sessions and full disks |
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests stop a test as the tests themselves do")]
 

@@ -1,11 +1,21 @@
-//! Sessions and full disks, made in ways that Linux and macOS both have.
+//! Signals, sessions and full disks, made in ways that Linux and macOS both have.
 
 use std::ffi::OsStr;
+use std::io;
 use std::net::UdpSocket;
 use std::os::fd::OwnedFd;
 use std::process::{Command, Stdio};
 
+pub use rustix::process::Signal;
+use rustix::process::{Pid, kill_process};
+
 use crate::programs::path_of;
+
+/// Sends a signal to a process. A minimal Linux does not have the program `kill`.
+pub fn send_signal(pid: u32, signal: Signal) -> io::Result<()> {
+    let pid = Pid::from_raw(pid.cast_signed()).unwrap();
+    Ok(kill_process(pid, signal)?)
+}
 
 /// Runs a program in a session of its own. It has a controlling terminal only if its standard input is a terminal.
 pub fn in_new_session(program: impl AsRef<OsStr>) -> Command {

@@ -6,6 +6,7 @@ use std::process::{Child, ChildStderr, Command, ExitStatus, Output, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use tally_process::home::TESTNET_VARIABLE;
+use tally_testing::unix::{Signal, send_signal};
 
 /// Far more than anything takes. A test that waits this long has failed.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -28,11 +29,11 @@ pub fn command(args: &[&str]) -> Command {
 /// What a miner prints that should end by itself; one that does not is killed at last.
 pub fn output(command: &mut Command) -> Output {
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the miner starts");
-    let id = child.id().to_string();
+    let pid = child.id();
     let (is_done, watch) = mpsc::channel::<()>();
     std::thread::spawn(move || {
         if watch.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout) {
-            let _ = Command::new("kill").args(["-KILL", &id]).status();
+            let _ = send_signal(pid, Signal::KILL);
         }
     });
     let output = child.wait_with_output().expect("an output");
@@ -81,10 +82,8 @@ impl Miner {
         panic!("no such event {kind:?} after {passed:#?}");
     }
 
-    /// Sends a signal by name.
-    pub fn signal(&self, name: &str) {
-        let status = Command::new("kill").arg(format!("-{name}")).arg(self.child.id().to_string()).status();
-        assert!(status.expect("kill runs").success());
+    pub fn signal(&self, signal: Signal) {
+        send_signal(self.child.id(), signal).expect("the miner runs");
     }
 
     /// Waits for the end.

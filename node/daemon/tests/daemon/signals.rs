@@ -14,6 +14,7 @@ use tally_process::shell;
 use tally_process::system::open_output;
 use tally_testing::node::{DEADLINE, Place, in_shell, start};
 use tally_testing::programs::path_of;
+use tally_testing::unix::{Signal, send_signal};
 
 use super::kept::{payment, send, wait_until_loaded, waiting};
 
@@ -38,12 +39,11 @@ fn make_pipe(place: &Place) -> PathBuf {
 
 /// A hang-up must not stop it: a second signal would end it with code 1.
 fn assert_survives_a_hangup(place: &Place, mut node: NodeProcess) {
-    let pid = node.pid().to_string();
-    let signal = |name: &str| Command::new("kill").args([name, &pid]).status().unwrap().success();
-    assert!(signal("-HUP"));
+    send_signal(node.pid(), Signal::HUP).unwrap();
     let answer = place.offline("rpc", "node", &["getblockcount"]);
     assert_eq!(String::from_utf8(answer.stdout).unwrap(), "0\n");
-    assert!(signal("-TERM"));
+
+    send_signal(node.pid(), Signal::TERM).unwrap();
     assert_eq!(node.wait(DEADLINE).expect("the node ends").code(), Some(0));
 }
 
@@ -51,15 +51,14 @@ fn assert_survives_a_hangup(place: &Place, mut node: NodeProcess) {
 fn signals_stop_it_cleanly() {
     let place = Place::new(&params());
     let mut sent = BTreeSet::new();
-    for (coin, name) in ["INT", "TERM"].into_iter().enumerate() {
+    for (coin, signal) in [Signal::INT, Signal::TERM].into_iter().enumerate() {
         let mut node = place.start("node", &[]);
         wait_until_loaded(&node);
-        assert_eq!(waiting(&node), sent, "the signal before {name} lost the mempool");
+        assert_eq!(waiting(&node), sent, "the signal before {signal:?} lost the mempool");
         node.generate(1);
         sent = BTreeSet::from([send(&node, &payment(coin, 5_000))]);
-        let pid = node.pid().to_string();
-        let status = Command::new("kill").args([format!("-{name}"), pid]).status().unwrap();
-        assert!(status.success());
+
+        send_signal(node.pid(), signal).unwrap();
         assert_eq!(node.wait(), Some(0), "{}", node.log());
         assert!(!node.data_dir.join("node.json").exists() && !node.data_dir.join(".cookie").exists());
     }
