@@ -1,5 +1,7 @@
 //! Style as a test: what CONTRIBUTING asks for and neither rustfmt nor clippy can see.
 
+use std::io::ErrorKind;
+
 use tally_docs::manifest::Manifest;
 use tally_docs::rust;
 use tally_docs::workspace::{self, SourceFile};
@@ -588,7 +590,11 @@ fn the_repository_has_no_symbolic_links() {
     let mut git = std::process::Command::new("git");
     // With an explicit directory, git also reads a clone that belongs to another user.
     git.args(["--git-dir=.git", "ls-files", "--stage"]).current_dir(workspace::root());
-    let output = git.output().expect("git starts");
+    let output = match git.output() {
+        // The quick tier must pass without git, for example in a container with a mounted clone.
+        Err(error) if error.kind() == ErrorKind::NotFound => return eprintln!("skipped: this test needs git"),
+        result => result.expect("git starts"),
+    };
     assert!(output.status.success(), "{output:?}");
 
     let index = String::from_utf8_lossy(&output.stdout);
