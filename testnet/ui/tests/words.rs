@@ -13,14 +13,18 @@ const EXTENSIONS: [&str; 7] = ["js", "json", "css", "html", "log", "md", "toml"]
 
 /// The scripts of all pages, and the programs that print texts: their files below `testnet`, without tests.
 fn sources() -> Vec<(String, String)> {
+    let testnet = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    // A network may be running there, and its files may belong to another user.
+    let data = testnet.join("data");
+
     let mut found = Vec::new();
-    let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("..")];
+    let mut folders = vec![testnet];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).expect("a folder") {
             let path = entry.expect("a file").path();
             let name = path.file_name().expect("a name").to_string_lossy().into_owned();
             let is_source = !name.starts_with('.') && [".js", ".rs"].iter().any(|extension| name.ends_with(extension));
-            if path.is_dir() && !["tests", "target", "student"].contains(&&*name) {
+            if path != data && path.is_dir() && !["tests", "target", "student"].contains(&&*name) {
                 folders.push(path);
             } else if is_source && !["en.js", "de.js", "tests.rs"].contains(&&*name) {
                 found.push((name, fs::read_to_string(path).expect("text")));
