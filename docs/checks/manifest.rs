@@ -65,13 +65,6 @@ impl Manifest {
         self.table["package"].get("publish").and_then(Value::as_bool) != Some(false)
     }
 
-    /// The file that has the library's front page, from the repository's root. `None` if the crate has no library.
-    pub fn library(&self) -> Option<String> {
-        let path = self.table.get("lib").and_then(|library| library.get("path")?.as_str());
-        let path = format!("{}/{}", self.folder, path.unwrap_or("src/lib.rs"));
-        workspace::root().join(&path).exists().then_some(path)
-    }
-
     /// This crate's name, and those of the workspace's crates that it imports directly or through others.
     pub fn closure(&self, all: &[Manifest]) -> BTreeSet<String> {
         let mut found = BTreeSet::new();

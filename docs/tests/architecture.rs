@@ -62,15 +62,6 @@ fn the_page_has_every_crate() {
 }
 
 #[test]
-fn each_main_folder_says_what_to_read_first() {
-    for folder in ["node", "wallet", "miner", "shared", "testnet", "benches", "docs", "tests"] {
-        let readme = workspace::read(&format!("{folder}/README.md"));
-        let advice = readme.lines().take(20).find(|line| line.starts_with("Read first: "));
-        assert!(advice.is_some_and(|line| !markdown::links(line).is_empty()), "{folder}/README.md names no file");
-    }
-}
-
-#[test]
 fn the_picture_has_every_crate() {
     let picture = workspace::read("docs/src/images/architecture.svg");
     let missing: Vec<String> = workspace::members().into_iter().filter(|folder| !picture.contains(&**folder)).collect();

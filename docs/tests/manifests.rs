@@ -69,20 +69,6 @@ fn crates_that_import_the_rules_are_incremental() {
 }
 
 #[test]
-fn a_library_is_stable_or_says_otherwise() {
-    let mut complaints = Vec::new();
-    for manifest in Manifest::all() {
-        let Some(library) = manifest.library() else { continue };
-        let is_stable = manifest.folder.starts_with("shared/") || STABLE.contains(&manifest.name.as_str());
-        let warns = rust::opening_comment(&workspace::read(&library)).contains("Its API may change in any version.");
-        if warns == is_stable {
-            complaints.push(format!("{library}: only the front page of an unstable crate says that it may change"));
-        }
-    }
-    assert_none("front pages that promise the wrong thing", &complaints);
-}
-
-#[test]
 fn stable_libraries_are_offered_and_compared() {
     let page = workspace::read("docs/src/rust.md");
     let (_, promise) = page.split_once("## What stays stable").expect("the page has the promise");

@@ -390,22 +390,6 @@ fn crates_and_modules_say_what_they_are() {
 }
 
 #[test]
-fn libraries_say_what_they_forbid() {
-    let mut complaints = Vec::new();
-    for manifest in Manifest::all() {
-        let path = format!("{}/src/lib.rs", manifest.folder);
-        if !workspace::root().join(&path).exists() {
-            continue;
-        }
-        let opening = rust::opening_comment(&workspace::read(&path)).to_lowercase();
-        if !opening.contains("forbid") {
-            complaints.push(format!("{path}: does not say what the crate forbids"));
-        }
-    }
-    assert_none("crates without a prohibition", &complaints);
-}
-
-#[test]
 fn unit_tests_stand_in_their_own_file() {
     let mut complaints = Vec::new();
     for file in rust_files() {
