@@ -52,7 +52,7 @@ fn crates_can_be_packaged() {
     assert_none("crates that cannot be packaged", &complaints);
 }
 
-/// One crate that is missing is compiled whole after each edit of a rule. One too many lengthens the first build.
+/// A missing crate is compiled whole after each edit of a rule. Developers may add the crate that they work on.
 #[test]
 fn crates_that_import_the_rules_are_incremental() {
     let all = Manifest::all();
@@ -65,7 +65,8 @@ fn crates_that_import_the_rules_are_incremental() {
     let is_incremental = |name: &&String| profiles[*name].get("incremental") == Some(&true.into());
     let incremental: BTreeSet<&String> = profiles.keys().filter(is_incremental).collect();
 
-    assert_eq!(incremental, importers, "the list under [profile.dev.package], and the dependency graph");
+    let missing: Vec<_> = importers.difference(&incremental).collect();
+    assert!(missing.is_empty(), "the incremental crates under [profile.dev.package] lack {missing:?}");
 }
 
 #[test]
