@@ -8,6 +8,7 @@ use tally_primitives::units::Height;
 use tally_sim::network::{Latency, Network, Topology, all_linked};
 use tally_sim::scenario::settle;
 use tally_sim::world::{Event, Miner, World, WorldConfig};
+use tally_testing::rounds;
 
 const WINDOW: u32 = 8;
 
@@ -39,7 +40,7 @@ fn state(world: &World, host: usize) -> Option<DeploymentState> {
 
 #[test]
 fn worlds_with_random_upgrades_agree() {
-    for seed in 0..40 {
+    for seed in 0..u64::from(rounds(40)) {
         let mut random = Random::new(seed ^ 0x7570_6772);
         let hosts = 3 + random.index(5);
         let old: BTreeSet<usize> = (0..hosts).filter(|_| random.chance(2, 3)).collect();

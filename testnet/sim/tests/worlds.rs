@@ -61,14 +61,18 @@ fn worlds_that_failed_once_stay_good() {
 
 #[test]
 fn the_same_seed_gives_the_same_world() {
-    (1..=8).into_par_iter().for_each(|seed| {
-        let (first, second) = (Scenario::random(seed).run(), Scenario::random(seed).run());
-        assert_eq!(first, second);
+    let repeat = |seed| {
+        let first = Scenario::random(seed).run();
+        assert_eq!(first, Scenario::random(seed).run());
+
         let mut traced = Scenario::random(seed);
         traced.world.traced = true;
         assert_eq!(traced.run().log_hash, first.log_hash, "looking on changes nothing");
-    });
-    assert_ne!(Scenario::random(1).run().log_hash, Scenario::random(2).run().log_hash);
+        first.log_hash
+    };
+
+    let hashes: Vec<_> = (1..=8_u64).into_par_iter().map(repeat).collect();
+    assert_ne!(hashes[0], hashes[1]);
 }
 
 #[test]
