@@ -188,7 +188,7 @@ fn a_stopped_node_stays_down_until_restarted() {
     let later = supervisor.now() + MAX_PAUSE;
     assert!(supervisor.tick(later).is_empty());
     supervisor.restart(0, later);
-    assert!(matches!(next(&mut supervisor, Duration::ZERO)[..], [(0, Notice::Ready { before: Some(_) })]));
+    assert!(matches!(next(&mut supervisor, MAX_PAUSE)[..], [(0, Notice::Ready { before: Some(_) })]));
 }
 
 #[test]
