@@ -104,9 +104,8 @@ impl Miner {
     }
 
     pub fn write(&mut self, line: &str) {
-        let stream = self.stream.get_mut();
-        stream.write_all(line.as_bytes()).unwrap();
-        stream.write_all(b"\n").unwrap();
+        // In one write: Nagle's algorithm would hold a second one back for 40 ms.
+        self.stream.get_mut().write_all(format!("{line}\n").as_bytes()).unwrap();
     }
 
     /// Writes as much as the server accepts.
