@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::OnceLock;
 
+use rayon::iter::{IntoParallelIterator, ParallelIterator};
+
 /// The programs of the workspace.
 pub const NAMES: [&str; 4] = ["miner", "node", "testnet", "wallet"];
 
@@ -28,17 +30,18 @@ const UNWRAPPED: usize = 10_000;
 pub fn help_texts(program: &str) -> HelpTexts {
     static TEXTS: [OnceLock<HelpTexts>; NAMES.len()] = [const { OnceLock::new() }; NAMES.len()];
     let index = NAMES.iter().position(|name| *name == program).expect("one of our programs");
-    TEXTS[index].get_or_init(|| read_help_texts(program)).clone()
+    TEXTS[index].get_or_init(|| read_help_texts(program, Vec::new())).clone()
 }
 
-fn read_help_texts(program: &str) -> HelpTexts {
-    let mut found = Vec::new();
-    let mut open = vec![vec![]];
-    while let Some(subcommand) = open.pop() {
-        let help = help(program, &subcommand, "--help", UNWRAPPED);
-        open.extend(commands(&help).into_iter().rev().map(|name| [&subcommand[..], &[name]].concat()));
-        found.push((subcommand, help));
-    }
+/// Reads on all cores, because several tests wait for the result.
+fn read_help_texts(program: &str, words: Vec<String>) -> HelpTexts {
+    let text = help(program, &words, "--help", UNWRAPPED);
+
+    let read_subcommand = |name: String| read_help_texts(program, [&words[..], &[name]].concat());
+    let below: Vec<HelpTexts> = commands(&text).into_par_iter().map(read_subcommand).collect();
+
+    let mut found = vec![(words, text)];
+    found.extend(below.into_iter().flatten());
     found
 }
 

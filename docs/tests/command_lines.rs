@@ -35,18 +35,31 @@ fn nothing_is_left_out_of_a_group() {
     assert_eq!(options, ["--config", "--data-dir", "--help", "--network"], "add the option to HEADINGS");
 }
 
+#[track_caller]
+fn assert_fits(text: &str, columns: usize) {
+    // A long word, such as a header in hex, is not divided.
+    let fits = |line: &str| line.chars().count() <= columns || !line.trim().contains(' ');
+    assert!(text.lines().all(fits), "wider than {columns} columns:\n{text}");
+}
+
 #[test]
 fn help_fits_the_terminal() {
     for program in NAMES {
+        assert_fits(&help(program, &[], "--help", 100), 100);
+
         for (words, _) in help_texts(program) {
-            let wide = words.is_empty().then_some(("--help", 100));
-            for (flag, columns) in [("-h", 80), ("--help", 80)].into_iter().chain(wide) {
-                let text = help(program, &words, flag, columns);
-                // A long word, such as a header in hex, is not divided.
-                let fits = |line: &str| line.chars().count() <= columns || !line.trim().contains(' ');
-                assert!(text.lines().all(fits), "wider than {columns} columns:\n{text}");
-                assert!(flag != "-h" || text.lines().count() <= 40, "longer than a screen:\n{text}");
-            }
+            assert_fits(&help(program, &words, "--help", 80), 80);
+        }
+    }
+}
+
+#[test]
+fn short_help_fits_one_screen() {
+    for program in NAMES {
+        for (words, _) in help_texts(program) {
+            let text = help(program, &words, "-h", 80);
+            assert_fits(&text, 80);
+            assert!(text.lines().count() <= 40, "longer than a screen:\n{text}");
         }
     }
 }
