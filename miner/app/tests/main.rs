@@ -1,5 +1,6 @@
 //! The miner as a program, against an imitated node and an imitated pool.
 
+mod backups;
 mod bench;
 mod commands;
 mod run;

@@ -122,25 +122,6 @@ fn an_unanswered_block_is_handed_in_again() {
 }
 
 #[test]
-fn the_next_node_replaces_a_lost_one() {
-    let (first, second, (_, address)) = (FakeNode::start(HARD), FakeNode::start(HARD), payout());
-    let miner = Miner::run(&["--rpc", &first.url(), "--rpc", &second.url(), "--address", &address]);
-    assert_eq!(miner.wait_for("connected")["url"], first.url());
-    miner.wait_for("work");
-    first.kill();
-    assert_eq!(miner.wait_for("lost")["url"], first.url());
-    assert_eq!(miner.wait_for("connected")["url"], second.url());
-    miner.wait_for("work");
-    // Work from the second node, handed in there.
-    second.change(|state| state.bits = EASY);
-    assert_eq!(miner.wait_for("block")["accepted"], true);
-    assert!(!second.state().blocks.is_empty());
-
-    let first = restart(&first);
-    assert_eq!(miner.wait_for("connected")["url"], first.url());
-}
-
-#[test]
 fn a_restarted_node_with_a_new_cookie_works() {
     let directory = tempfile::tempdir().expect("a directory");
     let cookie = directory.path().join(".cookie");
@@ -161,7 +142,7 @@ fn a_restarted_node_with_a_new_cookie_works() {
 }
 
 /// The same node again, with easier blocks. The old listener may need a moment to release the port.
-fn restart(node: &FakeNode) -> FakeNode {
+pub fn restart(node: &FakeNode) -> FakeNode {
     let address = node.address();
     while TcpListener::bind(address).is_err() {
         std::thread::yield_now();

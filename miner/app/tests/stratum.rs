@@ -7,17 +7,17 @@ use std::net::{SocketAddr, TcpListener};
 use std::time::{Duration, Instant};
 use tally_testing::unix::Signal;
 
-fn run(pool: &FakePool, more: &[&str]) -> Miner {
+pub fn run(pool: &FakePool, more: &[&str]) -> Miner {
     Miner::run(&[&["--stratum", &pool.url(), "--user", "me"], more].concat())
 }
 
-fn assert_all_right(submits: &[Submit]) {
+pub fn assert_all_right(submits: &[Submit]) {
     let wrong: Vec<&Submit> = submits.iter().filter(|submit| submit.error.is_some()).collect();
     assert!(!submits.is_empty() && wrong.is_empty(), "{wrong:?} of {}", submits.len());
 }
 
 /// A pool at the address of one that was stopped. The old listener may need a moment to release the port.
-fn restart(address: SocketAddr, ease: u32) -> FakePool {
+pub fn restart(address: SocketAddr, ease: u32) -> FakePool {
     let deadline = Instant::now() + Duration::from_secs(60);
     while let Err(error) = TcpListener::bind(address) {
         assert!(Instant::now() < deadline, "{address} is not free again: {error}");
@@ -149,23 +149,6 @@ fn a_pool_that_comes_back_is_used_again() {
         let number = format!("{outage:02x}");
         assert!(state.submits.iter().all(|submit| submit.params[2].ends_with(&number)), "{:?}", state.submits);
     }
-}
-
-#[test]
-fn the_next_pool_replaces_a_lost_one() {
-    let (first, second) = (FakePool::start(SOME), FakePool::start(SOME));
-    let miner = run(&first, &["--stratum", &second.url()]);
-    miner.wait_for("share");
-    first.kill();
-    assert_eq!(miner.wait_for("lost")["url"], first.url());
-    assert_eq!(miner.wait_for("connected")["url"], second.url());
-    second.wait_for_shares(3);
-    assert_all_right(&second.state().submits);
-
-    let first = restart(first.address(), SOME);
-    assert_eq!(miner.wait_for("connected")["url"], first.url());
-    first.wait_for_shares(3);
-    assert_all_right(&first.state().submits);
 }
 
 #[test]
