@@ -4,6 +4,7 @@ use proptest::collection::vec;
 use proptest::prelude::{Just, ProptestConfig, Strategy, any};
 use proptest::{prop_assert, prop_oneof, proptest};
 use serde_json::{Value, json};
+use tally_testing::rounds;
 
 use crate::stratum::limits::{MAX_JOBS, MAX_SHARES_PER_JOB};
 use crate::stratum::session::Output;
@@ -73,7 +74,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: rounds(200), ..ProptestConfig::default() })]
 
     #[test]
     fn nothing_panics_or_grows(ready in any::<bool>(), steps in vec(step(), 0..120)) {
