@@ -34,6 +34,9 @@ const ROUNDS: usize = 7;
 /// Blocks to measure at most, if the machine is busy with other work.
 const MAX_ROUNDS: usize = 100;
 
+/// The time between two blocks in the simulator.
+const BLOCK_MILLIS: u32 = 20_000;
+
 /// Namespaces, connections and nodes. Dropping this removes all of them.
 struct Net {
     nodes: Vec<NodeProcess>,
@@ -135,11 +138,16 @@ fn simulated(loss: u64, blocks: usize) -> Vec<Vec<f64>> {
         world.mine_on(0);
         let wanted = height(&world, 0);
         let mut arrivals = vec![None; HOSTS];
-        for millis in 0..20_000_u32 {
+        for millis in 0..BLOCK_MILLIS {
             for (host, arrival) in arrivals.iter_mut().enumerate() {
                 if arrival.is_none() && height(&world, host) >= wanted {
                     *arrival = Some(f64::from(millis));
                 }
+            }
+
+            if !arrivals.contains(&None) {
+                world.run(u64::from(BLOCK_MILLIS - millis));
+                break;
             }
             world.run(1);
         }
