@@ -43,7 +43,7 @@ pub enum Event {
         url: String,
         reason: String,
     },
-    /// The server's answer to a result.
+    /// The server's answer to a result. A block that no node has answered for a minute counts as refused.
     Answered(Submission),
     /// A result belonged to old work, and was not handed in.
     Stale,

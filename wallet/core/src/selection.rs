@@ -153,8 +153,8 @@ pub fn select(candidates: &[Candidate], target: &Target) -> Result<Selection, Se
         return Err(not_enough(candidates, target));
     }
 
-    // 2. Select as few coins as possible that also leave change. Among equally few, a seeded draw decides. This answer costs
-    // the fees for its inputs and for the change output, and the later fee for spending the change.
+    // 2. Select as few coins as possible that also leave change, preferably enough to be worth spending. Among equally few, a seeded
+    // draw decides. This answer costs the fees for its inputs and for the change output, and the later fee for spending the change.
     let with_change = select_with_change(&coins, target);
     let cost_to_beat = with_change.as_ref().map_or(Millinotches::MAX, |chosen| cost_with_change(chosen, target));
 
@@ -162,7 +162,7 @@ pub fn select(candidates: &[Candidate], target: &Target) -> Result<Selection, Se
     // per byte, and less than useful change. This answer costs its inputs' fees and the excess, and wins if it is cheaper.
     let without_change = select_without_change(&coins, target, cost_to_beat);
 
-    // 4. If neither step has an answer, even all coins would leave only dust as change. Then the miner gets a larger excess.
+    // 4. If neither step has an answer, the coins are too few for any change. Search again, and let the miner get a larger excess.
     let chosen = without_change.or(with_change).unwrap_or_else(|| select_with_larger_excess(&coins, target));
 
     // 5. Compute the exact fee of the chosen coins. What is left becomes change, unless it is so little that the miner gets it.

@@ -52,7 +52,8 @@ enum State {
 }
 
 impl Miner<'_> {
-    /// Gets work, searches and submits, until the user stops it or the goal (`--blocks`, `--shares`) is reached.
+    /// Gets work, searches and submits, until the goal (`--blocks`, `--shares`) is reached, the user stops it, or the
+    /// source fails for good.
     ///
     /// The engine's threads hash, and the source's threads talk to the server. This thread only passes jobs and results
     /// between them, so it can react at once.
@@ -66,7 +67,7 @@ impl Miner<'_> {
                 Event::Work(offer) => {
                     let hashes_before = self.engine.hashes();
 
-                    // 2. Search. The engine's threads drop the earlier job, and try nonces on this one. After a share they
+                    // 2. Search. The engine's threads change to this job, and try nonces on it. After a share they
                     // continue. After a block for a node they sleep, until the source brings the next job.
                     if state == State::Mining {
                         self.engine.set_job(Some(offer.job.clone()));
@@ -76,12 +77,12 @@ impl Miner<'_> {
                     self.progress.new_work(offer, hashes_before);
                 }
 
-                // 3. Submit, without waiting for the answer. If a node has got all the blocks of `--blocks` already, or a
-                // pool all of `--shares`, the result is only kept as a spare.
+                // 3. Submit, without waiting for the answer, also if a newer job has come. If accepted and pending results
+                // would reach the goal, this one is kept instead, and is submitted only if one of those fails.
                 Event::Found(found) => self.results.submit(found),
 
-                // 4. Count what became of it. The server accepted or refused it, the source did not send it, or the
-                // connection ended before the answer.
+                // 4. Count what became of it. The server accepted or refused it, the source did not send it, or a
+                // pool's connection ended before the answer.
                 Event::Answered(submission) => {
                     self.results.count_answer(&submission);
                     self.progress.answer(submission);

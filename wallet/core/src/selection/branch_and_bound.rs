@@ -1,7 +1,7 @@
 //! Finds coins that fit a payment without change: branch and bound (Murch 2016), as in Bitcoin Core.
 //!
 //! The search walks the tree of "with this coin" and "without it" depth first, the largest coins first. It cuts off every branch that cannot become
-//! cheaper than the best answer so far, and skips coins that are larger than what is missing.
+//! cheaper than the best answer so far, and skips coins that would leave too much excess.
 
 use super::{Coin, Millinotches};
 
