@@ -104,10 +104,7 @@ impl WorkSource for RpcSource {
         spawn("miner-poll", move || {
             let mut skipped = Vec::new();
             let found = if wait { Ok(()) } else { shared.find_node(&mut skipped) };
-            if to_session.begin(found).is_some() {
-                for event in skipped {
-                    to_session.send(event);
-                }
+            if to_session.begin(found, skipped).is_some() {
                 let (following, next_pause) = (None, FIRST_PAUSE);
                 let events = &to_session;
                 Poller { shared: &shared, events, following, was_connected: false, next_pause }.run();

@@ -115,9 +115,14 @@ impl SourceEvents {
     }
 
     /// Sends the first event: whether the source can begin. Returns `ready` if the source should continue.
-    pub fn begin<T>(&self, ready: Result<T, MinerError>) -> Option<T> {
+    ///
+    /// `skipped` has an event for each server that did not answer. The session reports nothing before it has started.
+    pub fn begin<T>(&self, ready: Result<T, MinerError>, skipped: Vec<Event>) -> Option<T> {
         match ready {
-            Ok(ready) => self.send(Event::Started).then_some(ready),
+            Ok(ready) => {
+                let mut events = [Event::Started].into_iter().chain(skipped);
+                events.all(|event| self.send(event)).then_some(ready)
+            }
             Err(error) => {
                 self.send(Event::Failed(error));
                 None

@@ -20,7 +20,7 @@ const RECONNECT_WAIT_MAX: Duration = Duration::from_secs(300);
 pub(super) struct Worker {
     /// The preferred one first.
     servers: Vec<Server>,
-    /// Which of them is the current one.
+    /// Chooses the current server.
     rotation: Rotation,
     /// The port that the current server has named, for the next attempt only.
     redirect_port: Option<u16>,
@@ -48,7 +48,7 @@ struct OpenConnection<'a> {
     first_work_at: Option<Duration>,
 }
 
-/// How the use of a server ended.
+/// Why the worker left a server, and after how much work.
 struct Outcome {
     reason: Reason,
     /// For how long the server gave work.
@@ -101,12 +101,9 @@ impl Worker {
     }
 
     fn use_servers(&mut self, wait: bool) -> Result<Infallible, SessionEnded> {
-        let mut first_connection = None;
-        if wait {
-            self.send(Event::Started)?;
-        } else {
-            first_connection = Some(self.connect_first()?);
-        }
+        let mut skipped = Vec::new();
+        let first = if wait { Ok(None) } else { self.connect_first(&mut skipped).map(Some) };
+        let mut first_connection = self.session.begin(first, skipped).ok_or(SessionEnded)?;
 
         loop {
             let endpoint = self.next_endpoint();
@@ -126,19 +123,14 @@ impl Worker {
         }
     }
 
-    /// Connects to the first server that can be reached, and makes it the current one. If none can, the session fails.
-    fn connect_first(&mut self) -> Result<Connection, SessionEnded> {
-        let mut skipped = Vec::new();
+    /// Connects to the first server that can be reached, and makes it the current one. Adds an event to `skipped` for
+    /// each server before it.
+    fn connect_first(&mut self, skipped: &mut Vec<Event>) -> Result<Connection, MinerError> {
         let mut first_error = None;
 
         for Server { endpoint, .. } in &self.servers {
             match Connection::open(endpoint) {
-                Ok(connection) => {
-                    // The session reports nothing before it has started.
-                    self.send(Event::Started)?;
-                    skipped.into_iter().try_for_each(|lost| self.send(lost))?;
-                    return Ok(connection);
-                }
+                Ok(connection) => return Ok(connection),
                 Err(error) => {
                     let reason = error.to_string();
                     skipped.push(lost(endpoint, &reason));
@@ -149,7 +141,7 @@ impl Worker {
         }
 
         let no_server = || MinerError::System { action: "mine for a pool", reason: "no server was named".to_owned() };
-        Err(self.fail_session(first_error.unwrap_or_else(no_server)))
+        Err(first_error.unwrap_or_else(no_server))
     }
 
     fn next_endpoint(&mut self) -> Endpoint {
