@@ -11,7 +11,10 @@ use crate::{run, stratum};
 
 #[test]
 fn the_next_node_replaces_a_lost_one() {
-    let (first, second, (_, address)) = (FakeNode::start(HARD), FakeNode::start(HARD), payout());
+    let first = FakeNode::start(HARD);
+    let second = FakeNode::start(HARD);
+    let (_, address) = payout();
+
     let miner = Miner::run(&["--rpc", &first.url(), "--rpc", &second.url(), "--address", &address]);
     assert_eq!(miner.wait_for("connected")["url"], first.url());
     miner.wait_for("work");
@@ -30,7 +33,9 @@ fn the_next_node_replaces_a_lost_one() {
 
 #[test]
 fn the_next_pool_replaces_a_lost_one() {
-    let (first, second) = (FakePool::start(SOME), FakePool::start(SOME));
+    let first = FakePool::start(SOME);
+    let second = FakePool::start(SOME);
+
     let miner = stratum::run(&first, &["--stratum", &second.url()]);
     miner.wait_for("share");
     first.kill();

@@ -115,7 +115,7 @@ pub(super) struct SessionSender {
 }
 
 impl SessionSender {
-    /// Returns false if there is no room, and the share is dropped.
+    /// Drops the share and returns false if the inbox is full.
     pub(super) fn send_share(&self, share: Found) -> bool {
         if !self.share_gate.enter() {
             return false;

@@ -21,7 +21,7 @@ pub(super) struct Watcher {
 }
 
 impl Watcher {
-    /// Returns `None` if there is no preferred server, or the system refuses a thread. Then the miner stays where it is.
+    /// Returns `None` if there is no preferred server, or the system refuses a thread. Then the miner keeps its server.
     pub(super) fn start(servers: Vec<PreferredServer>, worker: ConnectionSender) -> Option<Watcher> {
         if servers.is_empty() {
             return None;

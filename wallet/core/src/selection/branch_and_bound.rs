@@ -12,7 +12,7 @@ const MAX_VISITS: u32 = 100_000;
 pub(super) struct Goal {
     /// The minimum effective value of the coins.
     pub(super) needed: Millinotches,
-    /// How much more they may have.
+    /// The excess that is allowed above `needed`.
     pub(super) tolerance: Tolerance,
     /// The answer must cost less. Its cost is the fees of its inputs and the excess.
     pub(super) cost_to_beat: Millinotches,

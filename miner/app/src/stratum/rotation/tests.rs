@@ -37,7 +37,8 @@ fn good_service_makes_pauses_short_again() {
 
 #[test]
 fn a_server_that_only_redirects_has_failed() {
-    let (none, short) = (Duration::ZERO, Duration::from_secs(1));
+    let none = Duration::ZERO;
+    let short = Duration::from_secs(1);
     let mut rotation = Rotation::new(2, 7);
     assert!(!rotation.follow(none, false), "the same again would give no work again");
     assert!(rotation.follow(none, true), "another port");
