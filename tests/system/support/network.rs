@@ -1,6 +1,7 @@
 //! Starts networks for tests.
 
 use std::ffi::OsStr;
+use std::fs;
 use std::io::{BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
@@ -10,6 +11,7 @@ use std::time::Duration;
 use serde_json::Value;
 use tally_launch::relay::RelayProcess;
 use tally_net::files::Layout;
+use tally_net::network::State;
 use tally_net::nodes::processes::{End, signal};
 use tally_rpc::client::{Auth, Client};
 
@@ -102,9 +104,20 @@ impl Net {
         serde_json::from_str(&stdout).expect("JSON")
     }
 
-    /// A client of a node, by its place in the report.
+    /// A client of a node, by its place in the report. After a restart, the node may have other ports than the report says.
+    #[track_caller]
     pub fn client(&self, node: usize) -> Client {
-        client(&self.report["nodes"][node])
+        let state = State::of_running(&self.layout).expect("the network runs");
+        let node = &state.nodes[node];
+        let addresses = node.addresses.expect("the node has started");
+        Client::new(addresses.rpc_url(), Auth::CookieFile(self.layout.cookie(&node.name)))
+    }
+
+    /// Whether a start of this node failed because of a port. While a node is down, another test may get one of its ports.
+    #[track_caller]
+    pub fn has_lost_a_port(&self, name: &str) -> bool {
+        let log = fs::read_to_string(self.layout.node_log(name)).expect("a log");
+        log.contains("another program may be using it")
     }
 
     /// Runs a wallet's command with `--json`.

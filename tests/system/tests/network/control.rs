@@ -210,7 +210,8 @@ fn a_cut_link_stays_cut(net: &Net, way: Way) {
     }
     until("the other links are back", || (connections(net, 0) == 2 && connections(net, 1) == 1).then_some(()));
     let peers = net.client(1).peer_info().expect("an answer");
-    let first = nodes(&net.report)[0]["listen"].as_str().expect("an address");
+    let status = net.status();
+    let first = nodes(&status)[0]["listen"].as_str().expect("an address");
     assert!(peers.iter().all(|peer| peer.addr != first), "node-2 dials over the cut");
     assert_eq!(state(net)["links"][0], json!({ "a": 0, "b": 1, "state": "cut" }));
     let healed = way.done(net, &["heal", "node-1", "node-2"], with("heal"));

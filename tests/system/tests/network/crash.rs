@@ -1,5 +1,6 @@
 //! Nodes that crash, hang, or are stopped.
 
+use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 
@@ -59,12 +60,32 @@ fn restart_stops_a_node_and_starts_it_again() {
     assert_eq!(answer["node"], "node-2");
     assert_ne!(pid(&answer), Some(before));
     let status = is_back(&net, 1, before, 0);
-    assert_eq!(nodes(&status)[1]["rpc"], nodes(&net.report)[1]["rpc"], "it keeps its ports");
+    if !net.has_lost_a_port("node-2") {
+        assert_eq!(nodes(&status)[1]["rpc"], nodes(&net.report)[1]["rpc"], "it keeps its ports");
+    }
     until("the node has its peer again", || (nodes(&net.status())[1]["peers"] == 1).then_some(()));
 
     let (code, _, stderr) = restart("node-7");
     assert_eq!(code, 2);
     assert_eq!(stderr, "error: there is no node \"node-7\"; there are node-1, node-2\n");
+}
+
+#[test]
+fn a_node_moves_if_its_port_is_taken() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "2", "--hashrate", "0"]);
+    let old_url = nodes(&net.report)[0]["rpc"].as_str().expect("a URL");
+
+    net.control(&["kill", "node-1"]);
+    // If this fails, another test has taken the port.
+    let taken = TcpListener::bind(old_url.trim_start_matches("http://"));
+    net.control(&["start", "node-1"]);
+    assert!(taken.is_err() || net.has_lost_a_port("node-1"));
+    drop(taken);
+
+    net.control(&["mine", "node-2"]);
+    net.in_sync();
+    assert_eq!(net.client(0).block_count().expect("an answer").get(), 1);
 }
 
 #[test]

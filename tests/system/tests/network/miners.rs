@@ -47,7 +47,9 @@ fn the_first_node_gives_jobs_to_miners() {
         let node = nodes(&status)[0].clone();
         (node["pid"] != pid && node["height"].is_u64()).then_some(node)
     });
-    assert_eq!(again["stratum"], url.as_str());
-    first_job(&url);
+    if !net.has_lost_a_port("node-1") {
+        assert_eq!(again["stratum"], url.as_str());
+    }
+    first_job(again["stratum"].as_str().expect("a URL"));
     assert_eq!(net.end().0, 0);
 }
