@@ -3,15 +3,28 @@
 A file has the lines that a student writes in place of the dots, and below them a part of the reply.
 """
 
+import importlib
+import random
 import re
+from functools import partial
 from pathlib import Path
 
 import pytest
 from notebooks import LESSONS, ask, open_kernel, read_questions
 
 from tallystick import lessons
+from tallystick.lessons import keys
 
 ANSWERS = Path(__file__).with_name("answers")
+SEED = 1
+
+
+@pytest.fixture(autouse=True, scope="module")
+def fixed_keys() -> None:
+    """Lesson 1 draws small keys. With one draw in fifty, two different mistakes give the same number, and get the same reply."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(random, "Random", partial(random.Random, SEED))
+        importlib.reload(keys)
 
 
 @pytest.mark.parametrize("lesson", LESSONS, ids=lambda path: path.stem)
