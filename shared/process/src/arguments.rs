@@ -65,12 +65,16 @@ fn advice(error: &Error) -> String {
 /// Reads a command line that begins with the program's name.
 pub fn try_parse<C: Parser>(arguments: impl IntoIterator<Item = OsString>) -> Result<C, Error> {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    checked(C::command(), &arguments, |arguments| read::<C>(arguments))
+    checked(C::command, &arguments, |arguments| read::<C>(arguments))
 }
 
 /// Reads a command line whose description is built at run time.
 pub fn matches(command: &Command, arguments: &[OsString]) -> Result<ArgMatches, Error> {
-    checked(command.clone(), arguments, |arguments| prepared(command.clone()).try_get_matches_from(arguments))
+    checked(
+        || command.clone(),
+        arguments,
+        |arguments| with_value_rules(command.clone()).try_get_matches_from(arguments),
+    )
 }
 
 /// A variable of the environment, unless it is empty.
@@ -78,18 +82,19 @@ pub fn variable(name: &str) -> Option<OsString> {
     env::var_os(name).filter(|value| !value.is_empty())
 }
 
+/// Building a description takes milliseconds, so `describe` is called only for help and errors.
 fn checked<T>(
-    mut command: Command,
+    describe: impl Fn() -> Command,
     arguments: &[OsString],
     read: impl Fn(&[OsString]) -> Result<T, Error>,
 ) -> Result<T, Error> {
-    if let Some(error) = find_dash(&mut command, arguments) {
+    if let Some(error) = find_dash(&describe, arguments) {
         return Err(error);
     }
     match read(arguments) {
-        Err(error) if is_help(&error) => Err(help_for(command, arguments).unwrap_or(error)),
+        Err(error) if is_help(&error) => Err(help_for(describe(), arguments).unwrap_or(error)),
         result => result.map_err(|error| {
-            explain_hyphen(&mut command, arguments, harmless(arguments, error, |clean| read(clean).err()))
+            explain_hyphen(&mut describe(), arguments, harmless(arguments, error, |clean| read(clean).err()))
         }),
     }
 }
@@ -104,15 +109,20 @@ fn help_for(command: Command, arguments: &[OsString]) -> Option<Error> {
 }
 
 fn read<C: Parser>(arguments: &[OsString]) -> Result<C, Error> {
-    let mut command = prepared(<C as CommandFactory>::command());
+    let mut command = with_value_rules(<C as CommandFactory>::command());
     let mut matches = command.try_get_matches_from_mut(arguments)?;
     <C as FromArgMatches>::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
 }
 
 /// Adapts a description: empty variables count as unset, `~` works in paths, and help texts name typed commands.
 pub fn prepared(command: Command) -> Command {
-    let command = if tally::is_this_process() { with_typed_commands(command) } else { command };
-    command.mut_args(prepared_argument).mut_subcommands(prepared)
+    let command = with_value_rules(command);
+    if tally::is_this_process() { with_typed_commands(command) } else { command }
+}
+
+/// The part of [`prepared`] that reading a command line needs. The help texts would take longer than all else.
+fn with_value_rules(command: Command) -> Command {
+    command.mut_args(prepared_argument).mut_subcommands(with_value_rules)
 }
 
 /// The script that completes a program's commands in this shell.
@@ -129,10 +139,13 @@ fn with_typed_commands(command: Command) -> Command {
     let after_help = typed(command.get_after_help());
     let after_long_help = typed(command.get_after_long_help());
     let command = command.about(about).long_about(long_about).after_help(after_help).after_long_help(after_long_help);
-    command.mut_args(|argument| {
-        let (help, long_help) = (typed(argument.get_help()), typed(argument.get_long_help()));
+
+    let command = command.mut_args(|argument| {
+        let help = typed(argument.get_help());
+        let long_help = typed(argument.get_long_help());
         argument.help(help).long_help(long_help)
-    })
+    });
+    command.mut_subcommands(with_typed_commands)
 }
 
 fn typed(text: Option<&StyledStr>) -> Resettable<StyledStr> {
@@ -169,15 +182,15 @@ fn harmless(arguments: &[OsString], error: Error, read_again: impl Fn(&[OsString
 }
 
 /// The error for an option that begins with a dash. Without it, the option could pass for a text or a file name.
-fn find_dash(command: &mut Command, arguments: &[OsString]) -> Option<Error> {
+fn find_dash(describe: impl Fn() -> Command, arguments: &[OsString]) -> Option<Error> {
     let message = before_end(arguments).skip(1).find_map(|option| {
         let typed = option.split('=').next().unwrap_or_default();
         let name = typed.chars().map(plain_hyphen).collect::<String>();
         let name = format!("--{}", name.strip_prefix('-')?.trim_start_matches('-'));
-        let is_changed = !typed.starts_with("--") && !typed.is_ascii() && find_option(command, &name).is_some();
+        let is_changed = !typed.starts_with("--") && !typed.is_ascii() && find_option(&describe(), &name).is_some();
         is_changed.then(|| format!("'{typed}' begins with a dash: type {name} with two hyphens"))
     })?;
-    Some(command.error(ErrorKind::UnknownArgument, message))
+    Some(describe().error(ErrorKind::UnknownArgument, message))
 }
 
 /// A better error for a text that begins with a hyphen, if there is one.
