@@ -13,11 +13,17 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests stop a test as the tests themselves do")]
 
+use std::thread;
+use std::time::{Duration, Instant};
+
 pub mod node;
 pub mod programs;
 pub mod saved;
 #[cfg(unix)]
 pub mod unix;
+
+const SHORTEST_PAUSE: Duration = Duration::from_millis(20);
+const LONGEST_PAUSE: Duration = Duration::from_millis(60);
 
 /// How many rounds a random test runs: all where `CI` is set, as in `.ci/run`, and otherwise a quarter.
 pub fn rounds(full: u32) -> u32 {
@@ -26,8 +32,16 @@ pub fn rounds(full: u32) -> u32 {
 
 /// Calls `ask` until it returns something.
 #[track_caller]
-pub fn until<T>(what: &str, ask: impl FnMut() -> Option<T>) -> T {
-    // With pauses, so that there is processor time for the programs that should answer.
-    let answer = tally_launch::until(node::DEADLINE, std::time::Duration::from_millis(20), ask);
-    answer.unwrap_or_else(|| panic!("{what}: not after {:?}", node::DEADLINE))
+pub fn until<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
+    let start = Instant::now();
+    loop {
+        if let Some(answer) = ask() {
+            return answer;
+        }
+
+        let waited = start.elapsed();
+        assert!(waited < node::DEADLINE, "{what}: not after {:?}", node::DEADLINE);
+        // Each question takes processor time from the programs that should answer, so a long wait asks less often.
+        thread::sleep((waited / 10).clamp(SHORTEST_PAUSE, LONGEST_PAUSE));
+    }
 }

@@ -11,7 +11,7 @@ use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
-use std::{env, iter};
+use std::{env, iter, thread};
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use tally_docs::console::{self, ANYTHING, Step};
@@ -26,6 +26,8 @@ use crate::{require, without_slow_build_notes};
 /// Only a command that hangs takes longer. Labs and attacks need minutes on a busy machine.
 const LONGEST_COMMAND: Duration = Duration::from_secs(900);
 const PAUSE: Duration = Duration::from_millis(20);
+/// Before a command is repeated. Without it, waiting for a block would keep a core busy.
+const REPEAT_PAUSE: Duration = Duration::from_millis(250);
 
 /// The end of a question. The page shows the answer behind it.
 const QUESTION: &str = "[y/N]";
@@ -79,6 +81,7 @@ impl Terminal {
             if result.is_ok() || !has_time {
                 return result;
             }
+            thread::sleep(REPEAT_PAUSE);
         }
     }
 
