@@ -12,7 +12,9 @@
 //! | [`terminal`] | runs the commands of the book as a reader would |
 
 use std::env;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::OnceLock;
 
 pub mod network;
 pub mod sight;
@@ -25,6 +27,17 @@ pub fn require(names: &[&str], packages: &str) -> PathBuf {
     let dirs: Vec<PathBuf> = env::split_paths(&env::var_os("PATH").unwrap_or_default()).collect();
     let found = names.iter().flat_map(|name| dirs.iter().map(move |dir| dir.join(name))).find(|file| file.is_file());
     found.unwrap_or_else(|| panic!("this test needs {}, which is not on the PATH (Debian: {packages})", names[0]))
+}
+
+/// Python's interpreter. `python3` may be the script of a version manager, which takes longer to start than Python.
+pub fn python() -> &'static Path {
+    static INTERPRETER: OnceLock<PathBuf> = OnceLock::new();
+    INTERPRETER.get_or_init(|| {
+        let mut command = Command::new(require(&["python3"], "python3"));
+        let (code, stdout, stderr) = network::outcome(command.args(["-c", "import sys; print(sys.executable)"]));
+        assert_eq!(code, 0, "{stderr}");
+        PathBuf::from(stdout.trim_end())
+    })
 }
 
 /// What a program would have printed in the fast build.

@@ -56,7 +56,7 @@ struct Judge {
 impl Judge {
     fn start(network: &Path) -> Judge {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../testnet/examiner/student/judge.py");
-        let mut command = Command::new("python3");
+        let mut command = Command::new(tally_system::python());
         command.arg("-B").arg(script).arg(network).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn().expect("Python 3.11 is installed");
         let (questions, answers) = (child.stdin.take().expect("piped"), child.stdout.take().expect("piped"));
@@ -284,7 +284,6 @@ fn ask_both(seed: u64, core: &mut chain::Chain, judge: &mut Judge, block: &Block
 
 #[test]
 fn two_implementations_agree_about_random_histories() {
-    tally_system::require(&["python3"], "python3");
     let number = |name: &str, usual: u64| std::env::var(name).map_or(usual, |text| text.parse().expect("a number"));
     // CI has more time than somebody who tries the tests once.
     let usual = if std::env::var_os("CI").is_some() { 200 } else { 20 };

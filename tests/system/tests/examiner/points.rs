@@ -20,7 +20,7 @@ fn examined(node: &str, patience: u64, is_wanted: impl Fn(usize, &Question) -> b
     let path = directory.path().join("node.py");
     fs::write(&path, node).expect("it is written");
     let words = ["--network", "{network}", "--listen", "127.0.0.1:{port}", "--peer={peers}", "--mine={mine}"];
-    let program = ["python3".into(), "-B".into(), path.into_os_string()];
+    let program = [tally_system::python().into(), "-B".into(), path.into_os_string()];
     examine_program(program.into_iter().chain(words.map(OsString::from)), patience, is_wanted)
 }
 
@@ -78,7 +78,6 @@ fn our_own_node_has_full_points() {
 
 #[test]
 fn the_smallest_node_has_full_points() {
-    tally_system::require(&["python3"], "python3");
     assert_full_points(|wanted| examined(NODE, 60, |stage, _| stage == wanted));
 }
 
@@ -103,7 +102,6 @@ const OTHERS: [(usize, &str, &str); 6] = [
 /// A mistake is found if a question about its rule, or one of its stage, has no right answer.
 #[test]
 fn mistakes_are_found() {
-    tally_system::require(&["python3"], "python3");
     // The exam's network has no new rules.
     let has_check = |rule: &&RuleId| !COVERED.contains(rule) && !matches!(**rule, RuleId::Hdr06 | RuleId::Blk07);
     let without = |rule: &RuleId| {
