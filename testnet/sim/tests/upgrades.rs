@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use tally_node_core::input::Random;
 use tally_primitives::deployment::{Deployment, DeploymentState, RuleChange};
 use tally_primitives::units::Height;
@@ -38,28 +39,30 @@ fn state(world: &World, host: usize) -> Option<DeploymentState> {
     world.node(host)?.chain().deployments().first().map(|(_, status)| status.state)
 }
 
+fn upgrade_at_random(seed: u64) {
+    let mut random = Random::new(seed ^ 0x7570_6772);
+    let hosts = 3 + random.index(5);
+    let old: BTreeSet<usize> = (0..hosts).filter(|_| random.chance(2, 3)).collect();
+    let network = Network { latency: Latency::Constant { millis: random.between(1, 800) }, ..Network::constant(1) };
+    let mut world = world(seed, hosts, old.clone(), network);
+    world.start_mining(Miner::equal(hosts, 4_000));
+    world.start_payments(3_000);
+    for host in old {
+        world.schedule(random.between(0, 300_000), Event::Upgrade { host });
+    }
+    world.run(600_000);
+    world.calm();
+    settle(&mut world);
+    assert_eq!(world.violations(), [""; 0], "seed {seed}");
+    assert!(world.agrees(), "seed {seed}: the nodes have different tips");
+    for host in 0..hosts {
+        assert_eq!(state(&world, host), Some(DeploymentState::Active), "seed {seed}, host {host}");
+    }
+}
+
 #[test]
 fn worlds_with_random_upgrades_agree() {
-    for seed in 0..u64::from(rounds(40)) {
-        let mut random = Random::new(seed ^ 0x7570_6772);
-        let hosts = 3 + random.index(5);
-        let old: BTreeSet<usize> = (0..hosts).filter(|_| random.chance(2, 3)).collect();
-        let network = Network { latency: Latency::Constant { millis: random.between(1, 800) }, ..Network::constant(1) };
-        let mut world = world(seed, hosts, old.clone(), network);
-        world.start_mining(Miner::equal(hosts, 4_000));
-        world.start_payments(3_000);
-        for host in old {
-            world.schedule(random.between(0, 300_000), Event::Upgrade { host });
-        }
-        world.run(600_000);
-        world.calm();
-        settle(&mut world);
-        assert_eq!(world.violations(), [""; 0], "seed {seed}");
-        assert!(world.agrees(), "seed {seed}: the nodes have different tips");
-        for host in 0..hosts {
-            assert_eq!(state(&world, host), Some(DeploymentState::Active), "seed {seed}, host {host}");
-        }
-    }
+    (0..u64::from(rounds(40))).into_par_iter().for_each(upgrade_at_random);
 }
 
 #[test]
