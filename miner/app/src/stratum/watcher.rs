@@ -21,7 +21,8 @@ pub(super) struct Watcher {
 }
 
 impl Watcher {
-    /// Returns `None` if there is no preferred server, or the system refuses a thread. Then the miner keeps its server.
+    /// Returns `None` if there is no preferred server, or if the thread cannot be started. The miner then stays on its
+    /// current server.
     pub(super) fn start(servers: Vec<PreferredServer>, worker: ConnectionSender) -> Option<Watcher> {
         if servers.is_empty() {
             return None;
