@@ -174,9 +174,13 @@ impl Net {
 
 impl Drop for Net {
     fn drop(&mut self) {
-        if self.said.is_some() {
-            signal(self.up.id(), End::Ask);
-            let _ = self.up.wait();
+        let Some(said) = self.said.take() else { return };
+        signal(self.up.id(), End::Ask);
+        let status = self.up.wait();
+
+        // If `up` has failed, the test sees only what follows from that, such as a refused connection.
+        if let Some(failure) = status.ok().filter(|status| !status.success()) {
+            eprintln!("up: {failure}: {}", said.join().unwrap_or_default());
         }
     }
 }
