@@ -8,7 +8,7 @@ use std::{env, path};
 
 use tally_primitives::text;
 
-use crate::files::{Readers, create_directory, replace};
+use crate::files::{Readers, create_directory, replace_among_others};
 use crate::system::{OpenOptionsExt, mount_point};
 
 /// Far more than the directories that somebody has on other disks.
@@ -77,7 +77,7 @@ pub fn remember(directory: &Path) -> io::Result<()> {
     create_directory(disks.file.parent().unwrap_or(Path::new(".")))?;
     if fs::read(&disks.file).is_ok_and(|bytes| bytes != disks.text.as_bytes()) {
         // An editor has saved it in another form, which the new line would not fit.
-        return replace(&disks.file, (disks.text + &line).as_bytes(), Readers::Owner);
+        return replace_among_others(&disks.file, (disks.text + &line).as_bytes(), Readers::Owner);
     }
     // One write, so that the lines of two programs cannot mix.
     OpenOptions::new().append(true).create(true).mode(0o600).open(&disks.file)?.write_all(line.as_bytes())

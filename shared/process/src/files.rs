@@ -60,10 +60,14 @@ impl NewFile {
 
     /// For a private file in a directory where others write too. Removes the temporary files that crashes have left.
     pub fn create_among_others(path: &Path) -> io::Result<Self> {
+        Self::open_under_random_name(path, Readers::Owner)
+    }
+
+    fn open_under_random_name(path: &Path, readers: Readers) -> io::Result<Self> {
         remove_leftovers(path);
         loop {
             let random = RandomState::new().hash_one(());
-            let new = Self::open(path, beside(path, &format!(".{random:0RANDOM_DIGITS$x}.tmp")), Readers::Owner)?;
+            let new = Self::open(path, beside(path, &format!(".{random:0RANDOM_DIGITS$x}.tmp")), readers)?;
             // Other processes remove temporary files that are not locked. Without locks on this drive, they remove none.
             let _ = new.file.lock();
             // One may have removed the file before it was locked.
@@ -140,9 +144,17 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
     })
 }
 
-/// Replaces a small file in one step, as [`NewFile::create`] and [`NewFile::finish`] do.
+/// Replaces a small file in one step, as [`NewFile::create`] and [`NewFile::finish`] do. Only one writer at a time may do
+/// that; for several, there is [`replace_among_others`].
 pub fn replace(path: &Path, content: &[u8], readers: Readers) -> io::Result<()> {
     let mut new = NewFile::create(path, readers)?;
+    new.write_all(content)?;
+    new.finish()
+}
+
+/// Replaces a small file that other processes or threads may replace at the same time. The last one's content stays.
+pub fn replace_among_others(path: &Path, content: &[u8], readers: Readers) -> io::Result<()> {
+    let mut new = NewFile::open_under_random_name(path, readers)?;
     new.write_all(content)?;
     new.finish()
 }
@@ -216,7 +228,8 @@ fn directory_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-/// If this is the name of a temporary file of [`NewFile::create_among_others`], the name that it would have got.
+/// If this is the name of a temporary file of [`NewFile::create_among_others`] or [`replace_among_others`], the name
+/// that it would have got.
 pub fn final_name(temporary: &str) -> Option<&str> {
     let (name, random) = temporary.strip_suffix(".tmp")?.rsplit_once('.')?;
     let is_digit = |byte: u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');

@@ -89,7 +89,8 @@ impl KnownServers {
         let line = format!("{gap}{server} {fingerprint}\n");
         if str::from_utf8(&old).is_err() || old.contains(&0) {
             // Windows has saved it in UTF-16.
-            return files::replace(&self.path, (text::decode(&old)? + "\n" + &line).as_bytes(), Readers::Owner);
+            let text = text::decode(&old)? + "\n" + &line;
+            return files::replace_among_others(&self.path, text.as_bytes(), Readers::Owner);
         }
         let mut file = OpenOptions::new().append(true).create(true).open(&self.path)?;
         // One write, so that the lines of two programs cannot mix.

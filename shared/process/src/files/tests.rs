@@ -16,9 +16,7 @@ fn names_in(directory: &TempDir) -> Vec<String> {
 }
 
 fn replace_among_others(path: &Path, text: &str) {
-    let mut new = NewFile::create_among_others(path).unwrap();
-    new.write_all(text.as_bytes()).unwrap();
-    new.finish().unwrap();
+    super::replace_among_others(path, text.as_bytes(), Readers::Owner).unwrap();
 }
 
 fn lock(path: &Path) -> Result<FileLock, LockError> {
@@ -52,12 +50,15 @@ fn a_private_file_is_closed_to_others() {
     let mode = || fs::metadata(&path).unwrap().permissions().mode() & 0o777;
     // What a crash has left may be open to everybody.
     fs::write(directory.path().join("w.new"), "half").unwrap();
-    replace(&path, b"secret", Readers::Owner).unwrap();
-    assert_eq!(mode(), 0o600);
     let usual = directory.path().join("usual");
     File::create(&usual).unwrap();
-    replace(&path, b"known", Readers::Everybody).unwrap();
-    assert_eq!(mode(), fs::metadata(&usual).unwrap().permissions().mode() & 0o777);
+
+    for replace in [replace, super::replace_among_others] {
+        replace(&path, b"secret", Readers::Owner).unwrap();
+        assert_eq!(mode(), 0o600);
+        replace(&path, b"known", Readers::Everybody).unwrap();
+        assert_eq!(mode(), fs::metadata(&usual).unwrap().permissions().mode() & 0o777);
+    }
 }
 
 #[test]

@@ -444,13 +444,14 @@ const TAIL_BYTES: u64 = 16 * 1024;
 /// could fill the memory.
 const MAX_FILE_BYTES: u64 = 64 << 20;
 
+/// Replaces a file in one step. `up` and other commands may do that at the same time.
 pub fn replace(path: &Path, content: &str) -> Result<(), Error> {
-    files::replace(path, content.as_bytes(), Readers::Everybody).map_err(Error::file("write", path))
+    files::replace_among_others(path, content.as_bytes(), Readers::Everybody).map_err(Error::file("write", path))
 }
 
 /// Replaces a file that holds a secret. Only its owner can read it, from the first byte on.
 pub fn replace_private(path: &Path, content: &str) -> Result<(), Error> {
-    files::replace(path, content.as_bytes(), Readers::Owner).map_err(Error::file("write", path))
+    files::replace_among_others(path, content.as_bytes(), Readers::Owner).map_err(Error::file("write", path))
 }
 
 /// Makes a directory for its owner alone, unless it exists.

@@ -127,3 +127,23 @@ fn a_directory_with_clutter_counts_as_empty() {
     assert_eq!(layout.names().expect("readable"), ["thesis.tex"]);
     assert_eq!(layout.find_other_file(|_| false).expect("readable").as_deref(), Some("thesis.tex"));
 }
+
+/// `testnet person` and `testnet up` both write the names, for example.
+#[test]
+fn two_writers_of_a_file_both_succeed() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("names.toml");
+
+    std::thread::scope(|scope| {
+        for text in ["one", "another"] {
+            let path = &path;
+            scope.spawn(move || {
+                for _ in 0..50 {
+                    replace(path, text).expect("written");
+                    let read = read_if_there(path).expect("readable").expect("there");
+                    assert!(read == "one" || read == "another", "{read}");
+                }
+            });
+        }
+    });
+}

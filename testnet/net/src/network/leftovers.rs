@@ -27,7 +27,7 @@ pub(crate) fn is_unmistakable(layout: &Layout, name: &str) -> bool {
         return [UNPACKING, DELETING].contains(&name);
     }
     if let Some(name) = final_name(name) {
-        return wallets::owner_of(name).is_some() || layout.dir().join(name) == layout.saved();
+        return wallets::owner_of(name).is_some() || BESIDE_LOCK.contains(&name) || is_own_file(layout, name);
     }
 
     let awaited = name.split_once(".wallet.wait-").and_then(|(_, rest)| rest.strip_suffix(".lock"));
@@ -37,10 +37,9 @@ pub(crate) fn is_unmistakable(layout: &Layout, name: &str) -> bool {
 fn is_named_after_own_file(layout: &Layout, name: &str) -> bool {
     let is_person = |owner: &str| FIRST_OWNERS.contains(&owner) || people::file_of(layout, owner).exists();
 
-    // A file is written under another name first.
+    // Released versions write a file under this name first.
     if let Some(name) = name.strip_suffix(".new") {
-        let is_of_person = people::name_in(name).is_some() || name.strip_suffix(".wallet.toml").is_some_and(is_person);
-        return is_of_person || layout.own_files().contains(&layout.dir().join(name));
+        return is_own_file(layout, name) || name.strip_suffix(".wallet.toml").is_some_and(is_person);
     }
     // The wallet of the first release had no random digits there.
     if let Some(name) = name.strip_suffix(".tmp") {
@@ -52,6 +51,10 @@ fn is_named_after_own_file(layout: &Layout, name: &str) -> bool {
     let is_made_again = FIRST_OWNERS.contains(&owner) && (name.ends_with(".lock") || name.ends_with(".cache"));
     let is_address_list = is_person(owner) && name.ends_with(address_list::ENDING);
     is_made_again || is_address_list || owner.strip_suffix(wallets::FRESH).is_some_and(is_person)
+}
+
+fn is_own_file(layout: &Layout, name: &str) -> bool {
+    people::name_in(name).is_some() || layout.own_files().contains(&layout.dir().join(name))
 }
 
 /// `7-3fa9`, or `7` up to wallet format 6.

@@ -708,7 +708,7 @@ pub fn save_date(layout: &Layout, ahead_seconds: u32) -> Result<(), Error> {
 
 /// Changes the settings for the next `up`.
 pub fn change_settings(layout: &Layout, change: impl FnOnce(&mut Settings)) -> Result<(), Error> {
-    /// Prevents two controls from writing the same temporary file at the same time.
+    /// Without it, one of two controls could save the settings as they were before the other one's change.
     static SAVING: Mutex<()> = Mutex::new(());
     let _saving = lock(&SAVING);
     layout.require_in_place()?;

@@ -8,6 +8,9 @@ fn only_our_own_temporary_files_are_leftovers() {
     for name in [
         "alice.wallet.toml.00c0785c4c069a10.tmp",
         "saved.tar.gz.00c0785c4c069a10.tmp",
+        "names.toml.00c0785c4c069a10.tmp",
+        "carol.person.json.00c0785c4c069a10.tmp",
+        "up.lock.stop.00c0785c4c069a10.tmp",
         "bob.wallet.tmp",
         "state.json.new",
         "network.toml.new",
