@@ -8,7 +8,7 @@ use tally_net::cleanup::{clean_up, delete_nodes, take_over_to};
 use tally_net::files::holder::{Holder, StopRequest};
 use tally_net::files::{self, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
 use tally_net::network::people::{self, Added, parse_name};
-use tally_net::network::{self, Programs, Settings, State, Wallet, rules, wallets};
+use tally_net::network::{self, Person, Programs, Settings, State, Wallet, rules, wallets};
 use tally_net::terminal::{print_done, print_json, print_line};
 use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
@@ -65,9 +65,9 @@ pub fn add_person(args: &PersonArgs) -> Result<(), Error> {
         None => introduce(&programs, &layout, &state, &args.name)?,
     };
     person.save(&layout, &args.name)?;
-    // `up` will do this too, but only at its next look, and the next command may need the name and the nodes.
-    people::publish_names(&layout, &people::all(&layout, &Settings::of_existing(&layout)?)?)?;
-    wallets::configure(&layout, &[&args.name], &wallets::endpoints(&layout, &state))?;
+    // `up` will do this too, but only in its next round, and the next command may need the name and the nodes.
+    let everybody = publish_everybody(&layout)?;
+    configure_wallet(&layout, &state, &everybody, &args.name)?;
     if is_new && wallets::has_own_settings(&layout, &args.name) {
         let settings = layout.wallet_config(&args.name);
         say(&format!(
@@ -99,6 +99,30 @@ fn introduce(programs: &Programs, layout: &Layout, state: &State, name: &str) ->
     let is_made_here = !layout.wallet(name).exists();
     let address = if is_made_here { wallet.create()? } else { wallet.by_way_of(&state.nodes, 0).address()? };
     Ok(Added { address, given: Amount::ZERO, is_made_here })
+}
+
+/// Tells the wallets everybody's name, and returns the people. If another command adds a person in the meantime, this
+/// one may overwrite the longer list, so it writes again until its list is complete.
+fn publish_everybody(layout: &Layout) -> Result<Vec<Person>, Error> {
+    let settings = Settings::of_existing(layout)?;
+    let mut published = Vec::new();
+    loop {
+        let everybody = people::all(layout, &settings)?;
+        if everybody == published {
+            return Ok(everybody);
+        }
+        people::publish_names(layout, &everybody)?;
+        published = everybody;
+    }
+}
+
+/// Points a person's wallet to the nodes, with the home node first that the control room shows.
+fn configure_wallet(layout: &Layout, state: &State, everybody: &[Person], name: &str) -> Result<(), Error> {
+    let index = everybody.iter().position(|person| person.name == name).unwrap_or_default();
+    let mut endpoints = wallets::endpoints(layout, state);
+    let home = topology::home(index, endpoints.len());
+    endpoints.rotate_left(home);
+    wallets::configure(layout, &[name], &endpoints)
 }
 
 /// Pays from the first wallet that has enough. Returns its owner and the payment's id.

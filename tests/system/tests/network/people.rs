@@ -1,5 +1,7 @@
 //! `testnet person`, many blocks on demand, and `testnet reset`.
 
+use std::fs;
+
 use serde_json::{Value, json};
 use tally_net::files::Layout;
 use tally_primitives::units::Height;
@@ -105,4 +107,44 @@ fn a_reset_keeps_addresses_policies_and_labels() {
     assert!(known.as_array().expect("a list").iter().any(|known| known["address"] == last && known["label"] == "rent"));
     assert_eq!(net.wallet("bob", &["policy", "show", "savings"])["address"], savings["address"]);
     assert_ne!(net.wallet("bob", &["policy", "key"]), key, "somebody may have that key");
+}
+
+#[test]
+fn people_can_be_added_at_once() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0"]);
+    let layout = &net.layout;
+
+    let added: Vec<Value> = std::thread::scope(|scope| {
+        let add = |seat| scope.spawn(move || answer(layout, &["person", &format!("student-{seat}"), "--with", "0"]));
+        let commands: Vec<_> = (1..=12).map(add).collect();
+        commands.into_iter().map(|command| command.join().expect("the person is added")).collect()
+    });
+
+    until("the wallets know everybody", || {
+        let names = fs::read_to_string(layout.people_names()).expect("a file");
+        let is_known = |person: &Value| names.contains(&format!("= {}", person["address"]));
+        added.iter().all(is_known).then_some(())
+    });
+    let (code, said) = net.end();
+    assert_eq!(code, 0, "{said}");
+}
+
+#[test]
+fn a_second_gift_keeps_the_home_node() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "3", "--hashrate", "0"]);
+    let web = net.report["web"].as_str().expect("a URL");
+
+    answer(&net.layout, &["person", "carol", "--with", "0"]);
+    let shown_home = until("the control room shows Carol", || {
+        let state: Value = ureq::get(format!("{web}/api/state")).call().ok()?.body_mut().read_json().ok()?;
+        state["wallets"].as_array()?.iter().find(|wallet| wallet["name"] == "carol")?["node"].as_u64()
+    });
+    assert_eq!(shown_home, 2);
+
+    answer(&net.layout, &["person", "carol", "--with", "5"]);
+    let settings = fs::read_to_string(net.layout.wallet_config("carol")).expect("a file");
+    let first_asked = settings.lines().find_map(|line| line.strip_prefix("url = "));
+    assert_eq!(first_asked, Some(net.report["nodes"][2]["rpc"].to_string().as_str()));
 }
