@@ -59,7 +59,6 @@ fn the_record_only_improves_errors() {
     shell.must("testnet status");
 
     shell.signal("--in-background", Signal::KILL);
-    eventually("only the nodes are left", || shell.processes("--in-background").is_empty());
     at_home("testnet down").expect(0, "nodes of a killed testnet still run");
 
     shell.signal("", Signal::KILL);

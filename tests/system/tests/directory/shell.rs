@@ -104,10 +104,16 @@ impl Shell {
         pids
     }
 
+    /// After [`Signal::KILL`], it returns when the processes have released their locks.
     pub fn signal(&self, part: &str, signal: Signal) {
-        for pid in self.processes(part) {
+        let pids = self.processes(part);
+        for pid in &pids {
             // It may have ended just now.
             let _ = kill_process(Pid::from_raw(pid.cast_signed()).unwrap(), signal);
+        }
+
+        if signal == Signal::KILL {
+            eventually("the killed processes have ended", || pids.iter().copied().all(has_ended));
         }
     }
 
@@ -175,6 +181,12 @@ impl Finished {
 pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     let held = tally_launch::until(LIMIT, Duration::from_millis(50), || holds().then_some(()));
     assert!(held.is_some(), "never true: {what}");
+}
+
+/// A killed process loses its command line first. Its files stay open until its last thread has ended.
+fn has_ended(pid: u32) -> bool {
+    let Ok(status) = fs::read_to_string(format!("/proc/{pid}/status")) else { return true };
+    status.contains("State:\tZ") && status.contains("Threads:\t1\n")
 }
 
 fn content(mut file: &fs::File) -> String {
