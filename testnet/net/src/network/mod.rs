@@ -9,7 +9,8 @@ pub mod saved;
 pub mod wallets;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::panic::resume_unwind;
 use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -284,6 +285,12 @@ impl Addresses {
 
     pub fn web_url(&self) -> Option<String> {
         self.web.map(|web| format!("http://{web}"))
+    }
+
+    /// Whether a program listens at one of them.
+    pub(crate) fn is_any_in_use(&self) -> bool {
+        let is_in_use = |address| TcpListener::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrInUse);
+        [self.listen, self.rpc].into_iter().chain(self.web).chain(self.stratum).any(is_in_use)
     }
 }
 

@@ -107,6 +107,11 @@ impl Node {
         NodeState { name: self.plan.name.clone(), pid, addresses: self.addresses }
     }
 
+    /// After a failed start: whether that was at the node's usual addresses, and another program has taken one.
+    fn has_lost_usual_port(&self) -> bool {
+        self.failed_starts == 0 && self.addresses.is_some_and(|usual| usual.is_any_in_use())
+    }
+
     /// Prepares the node's chain for its program, and returns the plan with that program.
     fn prepare(&mut self, layout: &Layout, speed: f64) -> Result<Plan, Error> {
         let mut plan = self.plan.at_speed(speed);
@@ -236,9 +241,12 @@ impl Supervisor {
                         self.nodes[index].phase = Phase::Waiting { until: now };
                         return None;
                     }
+                    let deserves_second_start = self.nodes[index].has_lost_usual_port();
                     let pause = self.pause_after_failure(index, now);
                     let notice = self.crashed(index, &how, pause);
-                    self.abandon_own_program(index, &notice);
+                    if !deserves_second_start {
+                        self.abandon_own_program(index, &notice);
+                    }
                     return Some(notice);
                 }
                 let file = NodeFile::read(&self.layout.node_dir(&name))?;

@@ -1,9 +1,11 @@
 //! Nodes that run a program of the user. A script with another subsidy stands for an edited build.
 
 use std::fs;
+use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 
-use tally_system::network::{Net, outcome, programs, testnet};
+use serde_json::json;
+use tally_system::network::{Net, nodes, outcome, programs, testnet, until};
 use tempfile::TempDir;
 
 /// A paused network. Its commands run in the directory of the scripts.
@@ -108,4 +110,25 @@ fn the_usual_program_replaces_a_broken_one() {
         lesson.prints("mine", "node-1 mined");
         assert!(lesson.net.status()["state"]["own_programs"].is_null());
     }
+}
+
+#[test]
+fn a_taken_port_is_not_the_programs_fault() {
+    let lesson = Lesson::start("1");
+    let old_url = nodes(&lesson.net.report)[0]["rpc"].as_str().expect("a URL");
+    let [started, go] = ["started", "go"].map(|name| lesson.dir.path().join(name));
+    let node = programs().join("node");
+    let wait = format!("touch {started:?}\nuntil [ -e {go:?} ]; do sleep 0.05; done");
+    lesson.write_script("late", &format!("[ \"$1\" = run ] || exit\n{wait}\nexec {node:?} \"$@\""));
+
+    std::thread::scope(|scope| {
+        let restart = scope.spawn(|| lesson.prints("restart 1 --program late", "node-1 runs your program"));
+        until("the old process has ended", || started.exists().then_some(()));
+
+        // If this fails, another test has taken the port.
+        let _taken = TcpListener::bind(old_url.trim_start_matches("http://"));
+        fs::write(&go, "").expect("written");
+        restart.join().expect("the program runs");
+    });
+    assert_eq!(lesson.net.status()["state"]["own_programs"], json!([0]));
 }
