@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
-use super::{FileLock, LockError, NewFile, Readers, is_lock_file, open_lock_file, replace};
+use super::{FileLock, LockError, NewFile, Readers, is_lock_file, open_lock_file, replace, replace_among_others};
 
 fn names_in(directory: &TempDir) -> Vec<String> {
     let entries = fs::read_dir(directory.path()).unwrap();
@@ -15,8 +15,8 @@ fn names_in(directory: &TempDir) -> Vec<String> {
     names
 }
 
-fn replace_among_others(path: &Path, text: &str) {
-    super::replace_among_others(path, text.as_bytes(), Readers::Owner).unwrap();
+fn write_among_others(path: &Path, text: &str) {
+    replace_among_others(path, text.as_bytes(), Readers::Owner).unwrap();
 }
 
 fn lock(path: &Path) -> Result<FileLock, LockError> {
@@ -53,7 +53,7 @@ fn a_private_file_is_closed_to_others() {
     let usual = directory.path().join("usual");
     File::create(&usual).unwrap();
 
-    for replace in [replace, super::replace_among_others] {
+    for replace in [replace, replace_among_others] {
         replace(&path, b"secret", Readers::Owner).unwrap();
         assert_eq!(mode(), 0o600);
         replace(&path, b"known", Readers::Everybody).unwrap();
@@ -73,10 +73,10 @@ fn only_leftovers_of_crashes_are_removed() {
     // Another process still writes this one.
     let busy = File::create(&leftover).unwrap();
     busy.lock().unwrap();
-    replace_among_others(&path, "new");
+    write_among_others(&path, "new");
     assert!(leftover.exists());
     drop(busy);
-    replace_among_others(&path, "newer");
+    write_among_others(&path, "newer");
     assert!(!leftover.exists());
     for name in others {
         assert_eq!(fs::read_to_string(directory.path().join(name)).unwrap(), name);
@@ -102,7 +102,7 @@ fn many_writers_do_not_disturb_each_other() {
     std::thread::scope(|scope| {
         for text in ["one", "two", "three", "four"] {
             let path = &path;
-            scope.spawn(move || (0..50).for_each(|_| replace_among_others(path, text)));
+            scope.spawn(move || (0..50).for_each(|_| write_among_others(path, text)));
         }
     });
     assert!(["one", "two", "three", "four"].contains(&fs::read_to_string(&path).unwrap().as_str()));

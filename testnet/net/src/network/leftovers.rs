@@ -37,7 +37,7 @@ pub(crate) fn is_unmistakable(layout: &Layout, name: &str) -> bool {
 fn is_named_after_own_file(layout: &Layout, name: &str) -> bool {
     let is_person = |owner: &str| FIRST_OWNERS.contains(&owner) || people::file_of(layout, owner).exists();
 
-    // Released versions write a file under this name first.
+    // Released versions write every file under this name first, and this version its certificate.
     if let Some(name) = name.strip_suffix(".new") {
         return is_own_file(layout, name) || name.strip_suffix(".wallet.toml").is_some_and(is_person);
     }
