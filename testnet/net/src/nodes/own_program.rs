@@ -76,7 +76,7 @@ fn is_tally(file: &Path) -> Result<bool, Error> {
     let program = Program::from(file.to_owned());
     let mut command = program.command();
     command.arg("--version").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut child = command.spawn().map_err(program.start_error())?;
+    let mut child = command.spawn().map_err(|error| explain(file, error)).map_err(program.start_error())?;
 
     if tally_launch::until(VERSION_LIMIT, Duration::from_millis(5), || child.try_wait().ok().flatten()).is_none() {
         super::end_child(&mut child, Duration::ZERO);
@@ -85,6 +85,19 @@ fn is_tally(file: &Path) -> Result<bool, Error> {
 
     let mut name = [0; TALLY.len()];
     Ok(child.stdout.is_some_and(|mut output| output.read_exact(&mut name).is_ok()) && name == TALLY.as_bytes())
+}
+
+/// Names the cause where the system's error misleads. The file exists, so "not found" means its interpreter.
+fn explain(file: &Path, error: io::Error) -> io::Error {
+    if file.is_dir() {
+        io::Error::other("it is a directory")
+    } else if error.kind() == io::ErrorKind::NotFound {
+        io::Error::other(
+            "its interpreter is missing; if it is a script, check its first line, also for Windows line ends",
+        )
+    } else {
+        error
+    }
 }
 
 /// The copy has the same [`Version`], by which nodes with the same program are recognised.

@@ -113,6 +113,18 @@ fn the_usual_program_replaces_a_broken_one() {
 }
 
 #[test]
+fn errors_say_why_a_file_cannot_start() {
+    let lesson = Lesson::start("1");
+    lesson.write_script("from-windows", "");
+    fs::write(lesson.dir.path().join("from-windows"), "#!/bin/sh\r\nexit\r\n").expect("written");
+
+    for (name, cause) in [("from-windows", "Windows line ends"), (".", "it is a directory")] {
+        let (code, _, stderr) = lesson.attempt(&format!("restart 1 --program {name}"));
+        assert!(code == 1 && stderr.contains(cause), "{stderr}");
+    }
+}
+
+#[test]
 fn a_taken_port_is_not_the_programs_fault() {
     let lesson = Lesson::start("1");
     let old_url = nodes(&lesson.net.report)[0]["rpc"].as_str().expect("a URL");
