@@ -2,8 +2,8 @@
 //! are asked to.
 //!
 //! **Forbids** that a program ends or stops because nobody reads its lines, and that it prints text from the network without
-//! making it safe. This crate knows nothing about chains, wallets and nodes except the names of their programs,
-//! and where a local testnet keeps its files.
+//! making it safe. This crate knows nothing about chains, wallets and nodes except the names of their programs and
+//! of a node's settings, and where a local testnet keeps its files.
 //!
 //! The modules, lowest first. Each imports only from those listed before it.
 //!
@@ -19,6 +19,8 @@
 //! | [`wrap`] | breaks long lines between words on a terminal |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
 //! | [`help`] | the layout of `-h` and `--help` |
+//! | `spelling` | which known word a mistyped one means |
+//! | [`node_settings`] | the keys of a node's configuration file, and its mistakes |
 //! | [`arguments`] | the command line and the environment |
 //! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`testnet`] | finds the local testnet, checks its directory, and lists its people and running nodes |
@@ -42,6 +44,7 @@ pub mod lines;
 pub mod listen;
 pub mod log;
 pub mod lookup;
+pub mod node_settings;
 #[cfg(feature = "proxy")]
 pub mod proxy;
 pub mod server;
@@ -49,6 +52,7 @@ pub mod shell;
 #[cfg(feature = "signals")]
 pub mod signals;
 pub mod signs;
+mod spelling;
 pub mod system;
 pub mod system_manager;
 pub mod table;

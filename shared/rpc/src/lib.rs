@@ -34,6 +34,7 @@
 //! | [`address`] | results about addresses, which wallets ask for |
 //! | [`events`] | chain events, and how to subscribe to them |
 //! | `client` | the blocking client (feature `client`) |
+//! | `own_node` | finds the node that the user runs on this machine (feature `client`) |
 //! | `testing` | blocks that tests mine themselves (feature `testing`) |
 
 #![warn(missing_docs)]
@@ -56,6 +57,8 @@ pub mod network;
 pub mod node_file;
 pub mod node_log;
 pub mod outbid;
+#[cfg(feature = "client")]
+pub mod own_node;
 pub mod rights;
 pub mod rules;
 pub mod stratum;

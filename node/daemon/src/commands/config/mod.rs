@@ -534,7 +534,7 @@ fn unread(data_dir: &Path, used: &ConfigFile) -> Option<String> {
         return None;
     }
     let text = crate::machine::read_text(&beside, MAX_CONFIG_BYTES).ok()?;
-    let keys: Vec<String> = file::lines(&text).into_keys().collect();
+    let keys: Vec<String> = tally_process::node_settings::lines(&text).into_keys().collect();
     let (beside, used, keys) = (beside.display(), used.display(), shortened(keys.join(", ")));
     (!keys.is_empty())
         .then(|| format!("{beside} is ignored, because {used} is the configuration file; unused settings: {keys}"))

@@ -2,22 +2,21 @@ use std::path::Path;
 
 use clap::{Args, Command};
 use tally_primitives::params::Params;
+use tally_process::node_settings::examples;
 use tempfile::TempDir;
 
-use super::{FORMS, MAX_FILE_BYTES, lines, parse, resolve_network};
+use super::{MAX_FILE_BYTES, lines, parse, resolve_network};
 use crate::commands::config::settings::Settings;
 
 #[test]
 fn every_setting_has_an_example_that_works() {
     let options = Settings::augment_args(Command::new("node"));
     let options = options.get_arguments().filter_map(|option| option.get_long()).filter(|name| *name != "config");
-    let mut keys = FORMS.map(|(key, ..)| key).to_vec();
-    keys.sort_unstable();
     let mut options: Vec<&str> = options.collect();
     options.sort_unstable();
-    assert_eq!(keys, options);
-    for (key, _, example) in FORMS {
-        let text = format!("{key} = {example}");
+    assert_eq!(Vec::from_iter(examples().into_keys()), options);
+
+    for text in examples().into_values() {
         assert!(parse(Path::new("node.toml"), &text).is_ok(), "{text}");
     }
 }

@@ -1,0 +1,173 @@
+//! The keys of a node's configuration file, and the mistakes that its text shows without a node. A local testnet uses
+//! this too, so that it can name a typo without starting the node.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use tally_primitives::params::changed_sign;
+
+use crate::spelling::nearest;
+
+/// A mistake in a configuration file.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+#[non_exhaustive]
+pub struct Mistake {
+    /// Names the file, and the line and the key if there are any.
+    pub message: String,
+    /// What to write instead.
+    pub hint: Option<String>,
+}
+
+/// Each key, what it takes, and an example.
+const FORMS: [(&str, &str, &str); 53] = [
+    ("network", "the name of a network, or a network file", "'testnet'"),
+    ("data-dir", "a directory", "'~/chain'"),
+    ("index-engine", "fjall, sled or redb", "'fjall'"),
+    ("cache", "a number of MiB", "48"),
+    ("no-batch-verify", "true or false", "true"),
+    ("log", "a log level, or levels by module", "'info,tally_node::rpc=debug'"),
+    ("log-json", "true or false", "true"),
+    ("listen", "an address, a port or both", "'127.0.0.1:9740'"),
+    ("rpc-listen", "an address, a port or both", "'127.0.0.1:9741'"),
+    ("web-listen", "an address, a port or both", "'127.0.0.1:9742'"),
+    ("web-closed", "true or false", "true"),
+    ("web-names", "a file", "'names.toml'"),
+    ("public-url", "the whole address that people open", "'https://node.example.org/tally/'"),
+    ("stratum-listen", "an address, a port or both", "'0.0.0.0:3333'"),
+    ("payout", "an address of this network", "'ADDRESS'"),
+    ("connect", "a list of peers", "['192.0.2.7:9740', 'node.example.org']"),
+    ("max-outbound", "a number of peers", "8"),
+    ("max-inbound", "a number of peers", "117"),
+    ("max-inbound-per-group", "a number of peers", "32"),
+    ("address-groups", "public, all or none", "'public'"),
+    ("seed", "a list of host names", "['seed.example.org']"),
+    ("external-address", "an address at which others reach this node", "'192.0.2.1:9740'"),
+    ("proxy", "the address of a SOCKS5 proxy", "'127.0.0.1:9050'"),
+    ("onion", "true or false", "true"),
+    ("onion-target", "the address at which Tor reaches this node", "'node:9740'"),
+    ("tor-control", "the address of Tor's control port", "'127.0.0.1:9051'"),
+    ("tor-password", "a password", "'correct horse'"),
+    ("discover-lan", "true or false", "true"),
+    ("quic", "accept, prefer or off", "'prefer'"),
+    ("meeting-point", "an IP address with a UDP port", "'192.0.2.1:8080'"),
+    ("max-upload", "a number of megabytes a day", "500"),
+    (
+        "minimum-chain-work",
+        "64 hexadecimal digits",
+        "'00000000000000000000000000000000000000000000000000000000000186a0'",
+    ),
+    ("assume-valid", "the hash of a block", "'4801c921e9024f4331b908080f8cf8c02106a967bbb7f54d5d2146c15aab6ccd'"),
+    ("plaintext-peers", "true or false", "false"),
+    ("accept-plaintext", "local, all or none", "'none'"),
+    ("rpc-user", "a name without a colon", "'me'"),
+    ("rpc-password", "a password", "'correct horse'"),
+    ("rpc-auth", "a list of lines that `node user` prints", "['me:SALT$HASH read']"),
+    ("tls", "true or false", "true"),
+    ("tls-certificate", "a PEM file", "'/etc/letsencrypt/live/node.example.org/fullchain.pem'"),
+    ("tls-key", "a PEM file", "'/etc/letsencrypt/live/node.example.org/privkey.pem'"),
+    ("rpc-allow-host", "a list of host names", "['node.example.org']"),
+    ("mempool", "a number of MB", "300"),
+    ("no-persist-mempool", "true or false", "false"),
+    ("prune", "0, or a number of MiB from 550", "10000"),
+    ("prune-bytes", "a number of bytes", "1000000"),
+    ("block-file-size", "a number of bytes", "1000000"),
+    ("trickle", "a number of milliseconds", "2000"),
+    ("mine", "an address of this network", "'ADDRESS'"),
+    ("mine-threads", "a number from 1", "2"),
+    ("mine-limit", "a hash rate in H/s", "'25k'"),
+    ("mine-name", "up to 64 bytes without a slash", "'cellar'"),
+    ("no-signal", "true or false", "true"),
+];
+
+/// What a key takes, with an example; `None` for an unknown key.
+pub fn hint(key: &str) -> Option<String> {
+    let (_, form, example) = FORMS.iter().find(|(known, ..)| *known == key)?;
+    Some(format!("{key} takes {form}, such as: {key} = {example}"))
+}
+
+/// All keys, each with a line that sets it.
+pub fn examples() -> BTreeMap<&'static str, String> {
+    FORMS.iter().map(|(key, _, example)| (*key, format!("{key} = {example}"))).collect()
+}
+
+/// Refuses a text that is not TOML, or that has an unknown key. Only the node can check the values.
+pub fn check(path: &Path, text: &str) -> Result<(), Mistake> {
+    let table: toml::Table = toml::from_str(text).map_err(|error| explain(path, text, &error))?;
+
+    let unknown = table.keys().filter(|key| hint(key).is_none());
+    match unknown.min_by_key(|key| line_of(text, key)) {
+        Some(key) => Err(unknown_key(path, line_of(text, key), key)),
+        None => Ok(()),
+    }
+}
+
+/// The line of each key, counted from 1.
+pub fn lines(text: &str) -> BTreeMap<String, usize> {
+    text.lines().zip(1..).filter_map(|(line, number)| Some((key_of(line)?.to_owned(), number))).collect()
+}
+
+/// The line of an unknown key, counted from 1. It may also be the name of a section (`[rpc]`), or the first part of a
+/// longer key (`rpc.user = 'me'`).
+fn line_of(text: &str, key: &str) -> Option<usize> {
+    let is_here =
+        |line: &str| line.split(['[', ']', '.', '=', '"', '\'', ' ', '\t']).find(|word| !word.is_empty()) == Some(key);
+    text.lines().zip(1..).find(|(line, _)| is_here(line)).map(|(_, number)| number)
+}
+
+fn unknown_key(path: &Path, line: Option<usize>, typed: &str) -> Mistake {
+    let line = line.map(|line| format!(", line {line}")).unwrap_or_default();
+    let message = format!("the configuration {}{line}: there is no setting {typed}", path.display());
+
+    match nearest(typed, FORMS.iter().map(|(key, ..)| *key)) {
+        Some(key) => Mistake { message: format!("{message}; did you mean {key}?"), hint: hint(key) },
+        None => {
+            let hint = "`node run --help` shows all settings: use their names without the dashes";
+            Mistake { message, hint: Some(hint.to_owned()) }
+        }
+    }
+}
+
+/// The mistake for a value that cannot be read, or for a text that is not TOML.
+pub fn explain(path: &Path, text: &str, error: &toml::de::Error) -> Mistake {
+    let message = format!("the configuration {}{}", path.display(), locate(text, error));
+    Mistake { message, hint: key_at(text, error).and_then(hint) }
+}
+
+/// Where a TOML text has a mistake and what the parser says, such as `, line 2: mempool: invalid type`.
+pub fn locate(text: &str, error: &toml::de::Error) -> String {
+    // Backquotes are for commands: see `crate::tally`.
+    let mut message = error.message().replace('`', "'");
+    message.extend(changed_sign(text, error).map(|sign| format!("; {sign}")));
+
+    let Some(line) = line_at(text, error) else { return format!(": {message}") };
+    match key_at(text, error) {
+        Some(key) => format!(", line {line}: {key}: {message}"),
+        None => format!(", line {line}: {message}"),
+    }
+}
+
+/// The line of an error, counted from 1. A missing field has none.
+fn line_at(text: &str, error: &toml::de::Error) -> Option<usize> {
+    let span = error.span().filter(|span| span.end > 0)?;
+    Some(1 + text.get(..span.start).unwrap_or_default().matches('\n').count())
+}
+
+fn key_at<'a>(text: &'a str, error: &toml::de::Error) -> Option<&'a str> {
+    // The value of a list may begin on a later line than its key, but that line is indented or begins with a quote.
+    let is_first =
+        |line: &&str| key_begun(line).is_some() || line.starts_with(|c: char| c == '[' || c.is_alphanumeric());
+    text.lines().take(line_at(text, error)?).filter(is_first).last().and_then(key_begun)
+}
+
+fn key_of(line: &str) -> Option<&str> {
+    let key = line.split_once('=')?.0.trim().trim_matches(['"', '\'']);
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
+    (!key.is_empty() && key.bytes().all(is_plain)).then_some(key)
+}
+
+/// Like [`key_of`], but also for a line with another sign instead of `=`, or none: `mempool: 300`.
+fn key_begun(line: &str) -> Option<&str> {
+    let word = line.trim().split([':', ' ']).next().filter(|word| hint(word).is_some());
+    key_of(line).or(word)
+}

@@ -1,0 +1,13 @@
+//! Which known word a mistyped one means. A wrong guess misleads, so these rules rather find none.
+
+/// A typed word means a known one if it has at most one typing mistake in this many letters of the known one.
+const LETTERS_PER_MISTAKE: usize = 3;
+
+/// The word that was meant by a mistyped one, such as `rpcuser`, `rpc_user` or `lissten`.
+pub fn nearest<'a>(typed: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let typed = typed.to_lowercase().replace('_', "-");
+    let mistakes = |word: &str| strsim::osa_distance(&typed, word);
+
+    let nearest = known.min_by_key(|word| (mistakes(word), *word))?;
+    (LETTERS_PER_MISTAKE * mistakes(nearest) <= nearest.len()).then_some(nearest)
+}

@@ -1,0 +1,66 @@
+//! The node that a user runs on this machine, as a wallet and a miner find it.
+
+use std::fs::File;
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use tally_primitives::text;
+use tally_process::home::expand;
+
+use crate::auth::COOKIE_FILE;
+use crate::client::Auth;
+use crate::node_file::NodeFile;
+
+/// A node of this machine accepts a connection at once.
+const CONNECT_LIMIT: Duration = Duration::from_millis(500);
+
+/// A node refuses a larger configuration file.
+const MAX_SETTINGS_BYTES: u64 = 1 << 20;
+
+/// This machine's own node, or where it would run: its default data directory says where it answers, and how to be let
+/// in.
+pub struct OwnNode {
+    directory: PathBuf,
+    /// Its configuration file; empty if there is none.
+    settings: toml::Table,
+}
+
+impl OwnNode {
+    /// The configuration in the default data directory `usual` may name another one.
+    pub fn below(usual: &Path) -> OwnNode {
+        let settings = read_text(&usual.join("node.toml"));
+        let settings: toml::Table = settings.and_then(|text| text.parse().ok()).unwrap_or_default();
+        let moved = settings.get("data-dir").and_then(|directory| directory.as_str());
+        let moved = moved.map(|directory| usual.join(expand(Path::new(directory))));
+        let runs_there =
+            |directory: &PathBuf| directory.join(COOKIE_FILE).exists() || NodeFile::read(directory).is_some();
+        OwnNode { directory: moved.filter(runs_there).unwrap_or_else(|| usual.to_owned()), settings }
+    }
+
+    /// Where it answers, if it runs. After a crash its file is still there, so this tries to connect. An address of
+    /// another machine is never used.
+    pub fn url(&self) -> Option<String> {
+        let node = NodeFile::read(&self.directory)?;
+        let address = &node.rpc_to_call();
+        let answers = address.ip().is_loopback() && TcpStream::connect_timeout(address, CONNECT_LIMIT).is_ok();
+        answers.then(|| node.rpc_url())
+    }
+
+    /// What a node of this machine at `url` wants. A password lasts longer than a cookie, so only the very node gets
+    /// it.
+    pub fn auth(&self, url: &str) -> Auth {
+        let setting = |key: &str| Some(self.settings.get(key)?.as_str()?.to_owned());
+        let account = setting("rpc-user").zip(setting("rpc-password"));
+        Auth::of_node_in(&self.directory, account.filter(|_| self.url().as_deref() == Some(url)))
+    }
+}
+
+fn read_text(path: &Path) -> Option<String> {
+    let mut bytes = Vec::new();
+    text::read_limited(File::open(path).ok()?, MAX_SETTINGS_BYTES, &mut bytes).ok()?;
+    text::decode(&bytes).ok()
+}
+
+#[cfg(test)]
+mod tests;
