@@ -191,6 +191,10 @@ impl Exam {
 
     /// Opens a connection on which nothing was said yet.
     pub fn dial(&mut self) -> Result<Peer, Problem> {
+        self.dial_with(&self.chain.clone())
+    }
+
+    fn dial_with(&mut self, chain: &Chain) -> Result<Peer, Problem> {
         let patience = self.setup.patience;
         let student = self.student.as_mut().expect("it was started");
         let Some(stream) = student.connect(patience) else {
@@ -198,12 +202,18 @@ impl Exam {
             let came = if student.has_ended() { "the program has ended" } else { &late };
             return Err(wrong(&format!("a call to {}", student.address), came, "a connection"));
         };
-        Peer::new(stream, &self.chain, patience).map_err(|error| wrong("a call", &error.to_string(), "a connection"))
+        Peer::new(stream, chain, patience).map_err(|error| wrong("a call", &error.to_string(), "a connection"))
     }
 
     /// Connects to the student's node, with a complete handshake.
     pub fn call(&mut self) -> Result<Peer, Problem> {
-        let mut peer = self.dial()?;
+        self.call_with(&self.chain.clone())
+    }
+
+    /// The same as a peer that has this chain from the start. A node may know headers from an earlier peer, and ask
+    /// for their blocks before this one has shown anything.
+    pub fn call_with(&mut self, chain: &Chain) -> Result<Peer, Problem> {
+        let mut peer = self.dial_with(chain)?;
         peer.shake_hands().after("Version, then VersionAck", "the same from your node")?;
         Ok(peer)
     }

@@ -50,6 +50,8 @@ pub struct Silence(pub String);
 #[derive(Debug)]
 pub struct Peer {
     stream: TcpStream,
+    /// The reading thread writes too. Without the lock, its answer could land inside a long message.
+    writer: Arc<Mutex<TcpStream>>,
     magic: u32,
     shelf: Arc<Mutex<Shelf>>,
     said: Receiver<Said>,
@@ -76,12 +78,16 @@ impl Peer {
         let shelf = Arc::new(Mutex::new(shelf));
         let magic = chain.params.magic;
         let (tell, said) = sync_channel(MESSAGES);
-        let (reader, shared) = (stream.try_clone()?, Arc::clone(&shelf));
+        let writer = Arc::new(Mutex::new(stream.try_clone()?));
+
+        let reader = stream.try_clone()?;
+        let shared_writer = Arc::clone(&writer);
+        let shared_shelf = Arc::clone(&shelf);
         thread::spawn(move || {
-            let why = read(reader, magic, &shared, &tell);
+            let why = read(reader, &shared_writer, magic, &shared_shelf, &tell);
             let _ = tell.send(Said::Hung(why));
         });
-        Ok(Peer { stream, magic, shelf, said, heard: Vec::new(), hung: None, patience })
+        Ok(Peer { stream, writer, magic, shelf, said, heard: Vec::new(), hung: None, patience })
     }
 
     /// Introduces the examiner, and waits until both sides have accepted each other.
@@ -123,7 +129,7 @@ impl Peer {
 
     /// Sends bytes as they are. Whether the student's node takes them shows in what it says next.
     pub fn send_bytes(&mut self, bytes: &[u8]) {
-        let _ = self.stream.write_all(bytes);
+        let _ = lock(&self.writer).write_all(bytes);
     }
 
     /// Offers a chain, and announces it with its headers from block 1 on.
@@ -145,8 +151,11 @@ impl Peer {
         requests_for(hash).iter().any(|item| shelf.asked.contains(item))
     }
 
-    /// Waits until the student's node asks for a block.
+    /// Waits until the student's node asks for a block, unless it has done so already.
     pub fn await_request(&mut self, hash: BlockHash) -> Result<(), Silence> {
+        if self.was_asked_for(hash) {
+            return Ok(());
+        }
         self.expect(|message| {
             let Message::GetData(items) = message else { return None };
             requests_for(hash).iter().any(|item| items.contains(item)).then_some(())
@@ -229,7 +238,13 @@ pub fn frame_of(magic: u32, payload: &[u8]) -> Vec<u8> {
 }
 
 /// Reads until the connection ends, and says why it did.
-fn read(mut stream: TcpStream, magic: u32, shelf: &Mutex<Shelf>, tell: &SyncSender<Said>) -> String {
+fn read(
+    mut stream: TcpStream,
+    writer: &Mutex<TcpStream>,
+    magic: u32,
+    shelf: &Mutex<Shelf>,
+    tell: &SyncSender<Said>,
+) -> String {
     let mut decoder = Decoder::new(magic);
     let mut buffer = vec![0; 64 * 1024];
     let mut farewell = None;
@@ -251,7 +266,7 @@ fn read(mut stream: TcpStream, magic: u32, shelf: &Mutex<Shelf>, tell: &SyncSend
             }
             let reply = reply_to(&message, &mut lock(shelf));
             for reply in reply {
-                let _ = stream.write_all(&frame_of(magic, &encode(&reply)));
+                let _ = lock(writer).write_all(&frame_of(magic, &encode(&reply)));
             }
             if tell.send(Said::Message(Box::new(message))).is_err() {
                 return "the examiner has hung up".to_owned();

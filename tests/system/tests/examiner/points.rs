@@ -81,6 +81,36 @@ fn the_smallest_node_has_full_points() {
     assert_full_points(|wanted| examined(NODE, 60, |stage, _| stage == wanted));
 }
 
+/// This node asks each new peer for the blocks of all headers that it knows, and then waits for them. It asks before
+/// its `VersionAck`, and takes no block from its first peer, so that no timing decides what the examiner has by then.
+#[test]
+fn one_request_in_flight_is_enough() {
+    let ask_at_once = "self.calls = getattr(self, 'calls', 0) + 1
+        peer.takes_blocks = self.calls > 1
+        lacking = [BY_HASH + each.hash for each in self.chain.headers.values() if each.height and not each.transactions]
+        if lacking:
+            peer.asked = dict.fromkeys(lacking, time.time())
+            peer.send(GET_DATA, encode_list(lacking))
+        peer.send(VERSION_ACK)";
+    let edits = [
+        ("peer.send(VERSION_ACK)", ask_at_once),
+        // The examiner's answers may come before its `VersionAck`.
+        ("require((await peer.receive())[0] == VERSION_ACK, \"\", \"the second message is not VersionAck\")", "pass"),
+        ("elif kind == NOT_FOUND:", "elif False:"),
+        ("elif kind == BLOCK:", "elif kind == BLOCK and peer.takes_blocks:"),
+        ("and len(peer.asked) < 16:", "and (names or not peer.asked):"),
+        ("taken, names = {name for each in self.peers for name in each.asked}, []", "taken, names = set(), []"),
+    ];
+    let node = edits.iter().fold(NODE.to_owned(), |node, (text, other)| {
+        assert_eq!(node.matches(text).count(), 1, "{text}");
+        node.replace(text, other)
+    });
+
+    let answers = examined(&node, 15, |stage, question| stage == 2 && question.rule == Some(RuleId::Hdr07));
+    assert_eq!(answers.len(), 1);
+    assert_eq!(answers[0].result, Outcome::Right, "{}", answers[0].in_words());
+}
+
 /// Rules that others cover: bits that are too easy are also not those that the difficulty rule asks for, this node judges an
 /// invalid parent again, and without a coin its value and its signature are wrong too.
 const COVERED: [RuleId; 3] = [RuleId::Hdr02, RuleId::Hdr04, RuleId::In01];

@@ -278,9 +278,10 @@ impl Exam {
         hostile.await_request(good.hash()).after(&sent, "GetData for the block, because its header is right")?;
         hostile.settle().after(&sent, "your node refuses these transactions")?;
         drop(hostile);
-        let mut honest = self.call()?;
+        let right_chain = chain.with(good.clone());
+        let mut honest = self.call_with(&right_chain)?;
         let sent = format!("{sent}; then, from another peer, the right transactions");
-        self.teach(&mut honest, &chain.with(good.clone()), &sent)?;
+        self.teach(&mut honest, &right_chain, &sent)?;
         honest.send(&Message::GetData(vec![InventoryItem::Block(good.hash())]));
         let right = |message: &Message| matches!(message, Message::Block(block) if **block == good).then_some(());
         honest.expect(right).after(&format!("{sent}; then GetData for the block"), "Block, with the right transactions")

@@ -78,7 +78,7 @@ fn bits(chain: &Chain, bits: u32) -> Block {
 impl Exam {
     /// Shows headers, of which the student's node must ask for the last block.
     fn believes(&mut self, chain: &Chain, sent: &str) -> Answered {
-        let mut peer = self.call()?;
+        let mut peer = self.call_with(chain)?;
         peer.show(chain);
         peer.await_request(chain.tip()).after(sent, "GetData for the blocks, up to the last one")?;
         self.chain = chain.clone();
