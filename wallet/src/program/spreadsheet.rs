@@ -1,6 +1,9 @@
 //! The recipients of `send --from-csv`, from a table as spreadsheets save it. A wrong guess would pay a wrong amount, so whatever can be read in two ways is
 //! refused.
 
+mod table;
+mod titles;
+
 use std::path::Path;
 
 use tally_primitives::names::Names;
@@ -17,6 +20,8 @@ use crate::ledger::LabelError;
 use crate::payments::addresses::PaymentRequest;
 use crate::payments::few;
 use crate::payments::plan::{PaymentError, SendAmount, most_recipients};
+use table::TableRow;
+use titles::Sheet;
 
 /// A larger table has more recipients than fit into a transaction.
 const MAX_TABLE_BYTES: u64 = 8 << 20;
@@ -26,6 +31,8 @@ const TOO_MANY_CELLS: &str =
 
 const OTHER_COLUMNS: &str =
     "the address is not in the first column: name the columns in a first line, such as address,amount,label";
+
+const TOTAL: &str = "this row is a total, not a payment: remove it";
 
 /// An error names at most this many wrong lines.
 const MAX_NAMED: usize = 10;
@@ -39,10 +46,9 @@ pub fn read(path: &Path, params: &Params, names: &Names, notices: &Notices) -> R
 }
 
 fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Result<Vec<Payee>, String> {
-    let table = read_table(text).map_err(|error| error.to_string())?;
-    let begins_with_name = |row: &TableRow| row.cell(0).parse().is_ok_and(|name| !names.addresses_of(&name).is_empty());
-    let heading = table.rows.first().filter(|row| is_heading(row) && !begins_with_name(row));
-    let rows = &table.rows[usize::from(heading.is_some())..];
+    let Sheet { separator, heading, rows } = Sheet::read(text, names, notices)?;
+    let heading = heading.as_ref();
+    let rows = &rows[..];
     let columns = match heading {
         Some(heading) => {
             Columns::named(heading, rows, notices).map_err(|problem| format!("line {}: {problem}", heading.line))?
@@ -50,15 +56,14 @@ fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Resul
         None => Columns::USUAL,
     };
     // Programs that write decimal commas separate cells by semicolons or tabs. They may separate thousands by points.
-    let has_commas =
-        matches!(table.separator, ';' | '\t') || rows.iter().any(|row| columns.amount_in(row).contains(','));
+    let has_commas = matches!(separator, ';' | '\t') || rows.iter().any(|row| columns.amount_in(row).contains(','));
     let mut payees: Vec<Payee> = Vec::new();
     let mut mistakes: Vec<(usize, String)> = Vec::new();
     let mut has_max = false;
     for row in rows {
         let amount = columns.amount_in(row);
         let found = if heading.is_none() && is_numeric(row.cell(2)) {
-            Err(two_meanings(amount, row.cell(2), table.separator))
+            Err(two_meanings(amount, row.cell(2), separator))
         } else if row.cells.iter().skip(columns.count).any(|cell| heading.is_some() || !cell.is_empty()) {
             Err(TOO_MANY_CELLS.to_owned())
         } else if has_commas && may_be_thousands(amount) {
@@ -71,6 +76,7 @@ fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Resul
                 mistakes.push((row.line, PaymentError::SeveralMax.to_string()));
             }
             Ok(payee) => payees.push(payee),
+            Err(_) if titles::is_total(row, names) => mistakes.push((row.line, TOTAL.to_owned())),
             Err(problem) => mistakes.push((row.line, problem)),
         }
     }
@@ -304,99 +310,6 @@ fn also_wrong(others: &[(usize, String)]) -> String {
         1 => format!(" (line {} is also wrong)", lines[0]),
         _ => format!(" (lines {} are also wrong)", few(&lines, MAX_NAMED)),
     }
-}
-
-const SEPARATORS: [char; 3] = [',', ';', '\t'];
-
-/// Without empty rows.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Table {
-    separator: char,
-    rows: Vec<TableRow>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct TableRow {
-    /// The line of the file on which the row begins, from 1.
-    line: usize,
-    /// Without white space around them.
-    cells: Vec<String>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the quotation mark on line {line} is never closed")]
-struct OpenQuote {
-    line: usize,
-}
-
-/// Reads a table as spreadsheets save it: RFC 4180, but with a semicolon or a tab instead of the comma in some languages.
-fn read_table(text: &str) -> Result<Table, OpenQuote> {
-    // Windows ends lines with two characters, and Excel on a Mac with the first of them alone.
-    let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    let (separator, text, mut line) = match named_separator(&text) {
-        Some((separator, rest)) => (separator, rest, 2),
-        None => (first_separator(&text), text.as_str(), 1),
-    };
-    let mut rows = Vec::new();
-    let mut row = TableRow { line, cells: Vec::new() };
-    let mut cell = String::new();
-    let mut opened: Option<usize> = None;
-    let mut characters = text.chars().peekable();
-    while let Some(character) = characters.next() {
-        line += usize::from(character == '\n');
-        match character {
-            // Two quotation marks within quotation marks stand for one.
-            '"' if opened.is_some() => match characters.next_if_eq(&'"') {
-                Some(quote) => cell.push(quote),
-                None => opened = None,
-            },
-            _ if opened.is_some() => cell.push(character),
-            '"' if cell.trim().is_empty() => opened = Some(line),
-            '\n' => {
-                row.end_cell(&mut cell);
-                rows.push(std::mem::replace(&mut row, TableRow { line, cells: Vec::new() }));
-            }
-            _ if character == separator => row.end_cell(&mut cell),
-            _ => cell.push(character),
-        }
-    }
-    if let Some(line) = opened {
-        return Err(OpenQuote { line });
-    }
-    row.end_cell(&mut cell);
-    rows.push(row);
-    rows.retain(|row| row.cells.iter().any(|cell| !cell.is_empty()));
-    Ok(Table { separator, rows })
-}
-
-impl TableRow {
-    fn end_cell(&mut self, cell: &mut String) {
-        self.cells.push(cell.trim().to_owned());
-        cell.clear();
-    }
-
-    /// Empty if the row is shorter.
-    fn cell(&self, index: usize) -> &str {
-        self.cells.get(index).map_or("", String::as_str)
-    }
-}
-
-/// Excel understands a first line such as `sep=;`, and some programs write it.
-fn named_separator(text: &str) -> Option<(char, &str)> {
-    let (first, rest) = text.split_once('\n')?;
-    let mut name = first.strip_prefix("sep=")?.chars();
-    let separator = name.next().filter(|separator| SEPARATORS.contains(separator))?;
-    name.next().is_none().then_some((separator, rest))
-}
-
-/// The first separator outside quotation marks. Neither an address nor a heading contains one.
-fn first_separator(text: &str) -> char {
-    let mut is_quoted = false;
-    let mut outside = text.chars().filter(|character| {
-        is_quoted ^= *character == '"';
-        !is_quoted
-    });
-    outside.find(|character| SEPARATORS.contains(character)).unwrap_or(',')
 }
 
 #[cfg(test)]

@@ -1,8 +1,10 @@
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
+use tally_primitives::names::Names;
 use tally_primitives::params::Params;
 
-use super::{OpenQuote, Payee, parse, read_table};
+use super::table::{OpenQuote, read_table};
+use super::{Payee, parse};
 use crate::payments::plan::{SendAmount, most_recipients};
 
 fn address(number: u8) -> Address {
@@ -120,6 +122,50 @@ fn every_mistake_names_its_line() {
     }
     let error = parse("x1,1\nx2,1\nx3,1\n", &Params::devnet(), &Default::default(), &Default::default()).unwrap_err();
     assert!(error.ends_with("(lines 2, 3 are also wrong)"), "{error}");
+}
+
+#[test]
+fn titles_above_the_headings_are_skipped() {
+    let anna = address(1);
+    for text in [
+        format!("Wages\naddress,amount,label\n{anna},2.5,Anna"),
+        format!("Wages, May 2026;;\n;;\nDate;31.05.2026;\nAdresse;Betrag;Name\n{anna};2,5;Anna"),
+        format!("Wages,May\nTotal amount,due soon\naddress,amount,label\n{anna},2.5,Anna"),
+        format!("Löhne\nEmpfänger;Lohn;Wer\n{anna};2,5;Anna"),
+        format!("Amounts to pay\t\t\naddress\tamount\tlabel\n{anna}\t2.5\tAnna"),
+    ] {
+        assert_eq!(paid(&text), Ok(vec![(250_000_000, Some("Anna".to_owned()))]), "{text}");
+    }
+}
+
+#[test]
+fn no_payment_is_skipped_as_a_title() {
+    let anna = address(1);
+    let names = Names(vec![("bob".parse().unwrap(), address(2))]);
+    let mistyped = anna.to_string().replace('1', "b");
+    let refusal = |text: &str| parse(text, &Params::devnet(), &names, &Default::default()).unwrap_err();
+
+    let link = format!("tallystick:{anna}?amount=1");
+    for first in [&format!("{anna},1"), &format!("{mistyped},1"), &format!("pay {anna} too"), &link, "Bob,1", "bob 1"] {
+        let error = refusal(&format!("Wages\n{first}\naddress,amount\n{anna},2"));
+        assert!(error.starts_with("line 2: this row names a recipient"), "{first}: {error}");
+    }
+
+    // Without headings, nothing says where the payments begin.
+    assert!(refusal(&format!("Carl,1\n{anna},2")).starts_with("line 1: 'Carl' is not an address"));
+    assert!(refusal(&format!("Wages\naddress,amount\nCarl,five\n{anna},2")).starts_with("line 3: 'Carl'"));
+}
+
+#[test]
+fn a_total_is_named_as_one() {
+    let anna = address(1);
+    for text in [
+        format!("address,amount\n{anna},2.5\nTotal,2.5"),
+        format!("Name;Adresse;Betrag\nAnna;{anna};2,5\nSumme:;;2,5"),
+        format!("{anna},1\n{anna},1\nTOTAL,2"),
+    ] {
+        assert_eq!(paid(&text), Err("line 3: this row is a total, not a payment: remove it".to_owned()), "{text}");
+    }
 }
 
 #[test]

@@ -1,0 +1,99 @@
+//! The rows and cells of a text that a spreadsheet has saved.
+
+pub const SEPARATORS: [char; 3] = [',', ';', '\t'];
+
+/// Without empty rows.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Table {
+    pub separator: char,
+    pub rows: Vec<TableRow>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TableRow {
+    /// The line of the file on which the row begins, from 1.
+    pub line: usize,
+    /// Without white space around them.
+    pub cells: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the quotation mark on line {line} is never closed")]
+pub struct OpenQuote {
+    pub line: usize,
+}
+
+/// Reads a table as spreadsheets save it: RFC 4180, but with a semicolon or a tab instead of the comma in some languages.
+pub fn read_table(text: &str) -> Result<Table, OpenQuote> {
+    read_table_with(text, None)
+}
+
+/// The same with this separator, unless the table names its own.
+pub fn read_table_with(text: &str, separator: Option<char>) -> Result<Table, OpenQuote> {
+    // Windows ends lines with two characters, and Excel on a Mac with the first of them alone.
+    let text = text.replace("\r\n", "\n").replace('\r', "\n");
+    let (separator, text, mut line) = match named_separator(&text) {
+        Some((separator, rest)) => (separator, rest, 2),
+        None => (separator.unwrap_or_else(|| first_separator(&text)), text.as_str(), 1),
+    };
+    let mut rows = Vec::new();
+    let mut row = TableRow { line, cells: Vec::new() };
+    let mut cell = String::new();
+    let mut opened: Option<usize> = None;
+    let mut characters = text.chars().peekable();
+    while let Some(character) = characters.next() {
+        line += usize::from(character == '\n');
+        match character {
+            // Two quotation marks within quotation marks stand for one.
+            '"' if opened.is_some() => match characters.next_if_eq(&'"') {
+                Some(quote) => cell.push(quote),
+                None => opened = None,
+            },
+            _ if opened.is_some() => cell.push(character),
+            '"' if cell.trim().is_empty() => opened = Some(line),
+            '\n' => {
+                row.end_cell(&mut cell);
+                rows.push(std::mem::replace(&mut row, TableRow { line, cells: Vec::new() }));
+            }
+            _ if character == separator => row.end_cell(&mut cell),
+            _ => cell.push(character),
+        }
+    }
+    if let Some(line) = opened {
+        return Err(OpenQuote { line });
+    }
+    row.end_cell(&mut cell);
+    rows.push(row);
+    rows.retain(|row| row.cells.iter().any(|cell| !cell.is_empty()));
+    Ok(Table { separator, rows })
+}
+
+impl TableRow {
+    fn end_cell(&mut self, cell: &mut String) {
+        self.cells.push(cell.trim().to_owned());
+        cell.clear();
+    }
+
+    /// Empty if the row is shorter.
+    pub fn cell(&self, index: usize) -> &str {
+        self.cells.get(index).map_or("", String::as_str)
+    }
+}
+
+/// Excel understands a first line such as `sep=;`, and some programs write it.
+fn named_separator(text: &str) -> Option<(char, &str)> {
+    let (first, rest) = text.split_once('\n')?;
+    let mut name = first.strip_prefix("sep=")?.chars();
+    let separator = name.next().filter(|separator| SEPARATORS.contains(separator))?;
+    name.next().is_none().then_some((separator, rest))
+}
+
+/// The first separator outside quotation marks. Neither an address nor a heading contains one.
+fn first_separator(text: &str) -> char {
+    let mut is_quoted = false;
+    let mut outside = text.chars().filter(|character| {
+        is_quoted ^= *character == '"';
+        !is_quoted
+    });
+    outside.find(|character| SEPARATORS.contains(character)).unwrap_or(',')
+}
