@@ -344,6 +344,9 @@ impl Context {
         match Closed::read(&self.wallet) {
             // A mistyped wallet has no names at all.
             Err(missing @ FileError::Missing { .. }) if self.name.is_some() => missing.into(),
+            Err(FileError::Missing { path }) if testnet::find(None).is_err() => {
+                ProgramError::NoNames { name: name.clone(), wallet: path }
+            }
             _ => ProgramError::UnknownName {
                 problem: format!("{}; no address has this name either", self.with_own_prefix(error.into())),
                 name: name.clone(),
@@ -693,6 +696,15 @@ impl Config {
         config
     }
 
+    /// An empty value counts as unset, as an empty variable does. As a path it would name the wallet's directory.
+    fn without_empty_values(mut self) -> Config {
+        self.network.take_if(|name| name.is_empty());
+        for path in self.path_settings() {
+            path.take_if(|path| path.as_os_str().is_empty());
+        }
+        self
+    }
+
     fn make_absolute(&mut self, directory: &Path) {
         for path in self.paths() {
             *path = directory.join(expand(path));
@@ -700,13 +712,16 @@ impl Config {
     }
 
     fn paths(&mut self) -> impl Iterator<Item = &mut PathBuf> {
+        self.path_settings().flatten()
+    }
+
+    fn path_settings(&mut self) -> impl Iterator<Item = &mut Option<PathBuf>> {
         self.rpc
             .iter_mut()
             .flat_map(|entry| {
                 [&mut entry.cookie, &mut entry.password_file, &mut entry.token_file, &mut entry.certificate]
             })
             .chain([&mut self.names])
-            .flatten()
     }
 }
 
@@ -721,7 +736,7 @@ fn read(path: &Path) -> Result<Option<(String, Config)>, ConfigError> {
         Err(source) => return Err(ConfigError::Unreadable { path, source }),
     };
     match toml::from_str(&text) {
-        Ok(config) => Ok(Some((text.to_string(), config))),
+        Ok(config) => Ok(Some((text.to_string(), Config::without_empty_values(config)))),
         Err(error) => {
             // Backquotes are for commands: see `tally_process::tally`.
             let message = error.message().replace('\n', " ").replace('`', "'");

@@ -139,7 +139,9 @@ pub fn other_testnets(error: &ProgramError, words: &[OsString]) -> Option<String
         ProgramError::Context(ContextError::Testnet(error)) if error.is_not_running() => {
             return elsewhere::hint_with_variable("wallet");
         }
-        ProgramError::UnknownName { name, testnet: None, .. } => Some(name.to_string()),
+        ProgramError::UnknownName { name, testnet: None, .. } | ProgramError::NoNames { name, .. } => {
+            Some(name.to_string())
+        }
         ProgramError::Wallet(
             WalletError::File(FileError::Missing { .. })
             | WalletError::Nodes(NodesError::Unreachable { testnet: Some(_), .. }),

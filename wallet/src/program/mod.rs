@@ -198,7 +198,8 @@ fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
 
             let text = error.render().to_string();
             let mut tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
-            match local::usage_hint(error, words).as_deref().or(tips.find(|tip| tip.contains("similar"))) {
+            let hint = recipients::hint_for_options(words).or_else(|| local::usage_hint(error, words));
+            match hint.as_deref().or(tips.find(|tip| tip.contains("similar"))) {
                 Some(hint) => lines::say(&format!("hint: {}", one_line(hint))),
                 None => lines::say("hint: `wallet --help` and `wallet COMMAND --help` list all commands and options"),
             }
@@ -265,6 +266,9 @@ pub enum ProgramError {
     /// No address has this name, neither in the wallet nor in the local testnet that it belongs to.
     #[error("{problem}")]
     UnknownName { problem: String, name: Name, testnet: Option<LocalTestnet> },
+    /// Neither a wallet nor a local testnet is there to know a name.
+    #[error("nobody is called {name} here: there is no local testnet, and no wallet file {}", wallet.display())]
+    NoNames { name: Name, wallet: PathBuf },
     #[error("{problem}")]
     NotOfTestnet { wallet: PathBuf, problem: String },
     #[error("{address} is not an address of this wallet")]
@@ -317,6 +321,7 @@ impl ProgramError {
             | ProgramError::Usage { .. }
             | ProgramError::Name { .. }
             | ProgramError::UnknownName { .. }
+            | ProgramError::NoNames { .. }
             | ProgramError::NotOfTestnet { .. }
             | ProgramError::Sweep(SweepError::NoKeys | SweepError::NotAKey { .. } | SweepError::SameWallet) => {
                 Code::Usage
@@ -393,6 +398,9 @@ impl ProgramError {
             }
             ProgramError::Name { .. } | ProgramError::UnknownName { .. } => {
                 "`wallet name` lists the names, `wallet name NAME ADDRESS` adds one, and `wallet name NAME --remove` removes one"
+            }
+            ProgramError::NoNames { .. } => {
+                "`testnet up` starts a local testnet, in which alice and bob have wallets with coins"
             }
             ProgramError::Id(_) => "`wallet history` lists the transactions; a whole id always works",
             ProgramError::NotOurs { .. } => "`wallet addresses` lists them",

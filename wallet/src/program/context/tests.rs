@@ -111,6 +111,16 @@ fn a_foreign_file_is_not_read_as_settings() {
     assert_eq!(fs::read_to_string(Config::path_for(&wallet)).unwrap(), "{}");
 }
 
+#[test]
+fn an_empty_setting_counts_as_unset() {
+    let directory = tempfile::tempdir().unwrap();
+    let wallet = directory.path().join("w");
+    let text = "network = ''\nnames = ''\n[[rpc]]\ncookie = ''\npassword_file = ''\ntoken_file = ''\ncertificate = ''";
+    fs::write(Config::path_for(&wallet), text).unwrap();
+
+    assert_eq!(Config::load(&wallet).unwrap(), Config { rpc: vec![RpcEntry::default()], ..Config::default() });
+}
+
 fn parse(arguments: &[&str]) -> Arguments {
     let program_and_arguments = ["wallet"].iter().chain(arguments).chain(&["balance"]);
     Arguments::try_parse_from(program_and_arguments).unwrap()
