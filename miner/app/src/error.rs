@@ -10,8 +10,12 @@ use tally_rpc::error::FORBIDDEN;
 
 #[derive(Debug, thiserror::Error)]
 pub enum MinerError {
-    #[error("the miner needs a source of work: --network local, --rpc URL or --stratum HOST:PORT")]
+    #[error("the miner needs a source of work: --network NAME, --rpc URL or --stratum HOST:PORT")]
     NoSource,
+    #[error("'{name}' is neither the name of a network nor a network file: {reason}")]
+    BadNetwork { name: String, reason: String },
+    #[error("--network local takes neither credentials nor --wait: it uses the running nodes and their cookies")]
+    NotForLocal,
     #[error(transparent)]
     Testnet(#[from] FindError),
     #[error("the local testnet has no person called {name}: its people are {people}")]
@@ -55,6 +59,8 @@ impl MinerError {
     pub fn exit_code(&self) -> u8 {
         match self {
             MinerError::NoSource
+            | MinerError::BadNetwork { .. }
+            | MinerError::NotForLocal
             | MinerError::UnknownPerson { .. }
             | MinerError::BadAddress(_)
             | MinerError::AddressRefused { .. }
@@ -83,6 +89,7 @@ impl MinerError {
     pub fn hint(&self) -> Option<&'static str> {
         match self {
             MinerError::NoSource => Some("`miner run --network local --address bob` mines in the local testnet"),
+            MinerError::BadNetwork { .. } => Some("give local, mainnet, testnet, devnet or the path of a network file"),
             MinerError::UnknownPerson { .. } => Some("`testnet person NAME` adds one"),
             MinerError::BadAddress(_) => Some("`wallet address` prints one"),
             MinerError::AddressRefused { .. } => Some("use the address of a wallet on the same network as the node"),
@@ -98,7 +105,7 @@ impl MinerError {
             MinerError::NoNonce => Some("change the time, the version or the transactions, and try again"),
             MinerError::KernelUnavailable { .. } => Some("`miner kernels` lists those that do"),
             MinerError::Node(ClientError::Unreachable { .. }) => {
-                Some("start the node, or check --rpc and --cookie; with --wait the miner waits for it")
+                Some("start the node, or name it with --rpc and --cookie; with --wait the miner waits for it")
             }
             MinerError::Node(ClientError::Unauthorized { .. }) => Some(
                 "--cookie is the file .cookie in the node's data directory, --token-file that of a token, --certificate one that `node user` has made",

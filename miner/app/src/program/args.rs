@@ -12,7 +12,7 @@ use tally_process::help::{self, Groups};
 const EXAMPLES: &str = "\
 Examples:
   miner bench
-  miner run --rpc http://127.0.0.1:29741 --cookie ~/.tallystick/devnet/.cookie --address dtally1…
+  miner run --network devnet --address dtally1…
   miner run --network local --address bob --threads 1 --limit 25k
   miner bench --kernel sha2 --threads 1 --seconds 5 --json
   miner kernels
@@ -60,7 +60,8 @@ pub enum Command {
 const RUN_EXAMPLES: &str = "\
 Examples:
   miner run --network local --address bob
-  miner run --rpc http://127.0.0.1:29741 --cookie ~/.tallystick/devnet/.cookie --address dtally1…
+  miner run --network devnet --address dtally1…
+  miner run --rpc 127.0.0.1:29741 --cookie chain/.cookie --address dtally1…
   miner run --rpc 10.0.0.1:9741 --rpc 10.0.0.2:9741 --rpc-user me --address tally1…
   miner run --stratum 127.0.0.1:9743 --user tally1…
   MINER_STRATUM_PASSWORD=secret miner run --stratum stratum+tcp://pool.example:3333 --user me.desk --threads 2
@@ -81,9 +82,9 @@ const RUN_HEADINGS: &Groups = &[
 #[derive(Args)]
 #[command(mut_args = help::group_options(RUN_HEADINGS))]
 pub struct RunArgs {
-    /// Mine for the nodes of the local testnet, instead of --rpc
-    #[arg(long, value_name = "local", value_parser = [tally_process::testnet::LOCAL], hide_possible_values = true)]
-    #[arg(requires = "address", conflicts_with_all = ["rpc", "stratum", "cookie", "rpc_user", "token_file", "certificate", "wait"])]
+    /// Mine for your own node of this network, instead of --rpc: mainnet, testnet, devnet or a network file. With local,
+    /// mine for the nodes of the local testnet
+    #[arg(long, value_name = "NAME|FILE", requires = "address", conflicts_with_all = ["rpc", "stratum"])]
     pub network: Option<String>,
     /// URL of a node's RPC; its host or port is enough. May be repeated
     #[arg(long, conflicts_with = "stratum", requires = "address", value_name = "URL")]

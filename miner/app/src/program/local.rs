@@ -2,12 +2,16 @@
 
 use tally_primitives::names::Name;
 use tally_process::testnet;
+use tally_rpc::client::Auth;
 
 use super::args::RunArgs;
 use crate::error::MinerError;
 
-/// Fills in the testnet's running nodes, and replaces a person's name with their address.
-pub fn complete(args: &mut RunArgs) -> Result<(), MinerError> {
+/// Fills in the testnet's running nodes, and replaces a person's name with their address. Returns each node's cookie.
+pub fn complete(args: &mut RunArgs, given: &[Auth]) -> Result<Vec<Auth>, MinerError> {
+    if args.wait || !given.is_empty() {
+        return Err(MinerError::NotForLocal);
+    }
     let testnet = testnet::find(None)?;
 
     if let Some(name) = args.address.take_if(|text| text.parse::<Name>().is_ok()) {
@@ -17,11 +21,12 @@ pub fn complete(args: &mut RunArgs) -> Result<(), MinerError> {
         args.address = Some(address.to_string());
     }
 
+    let mut cookies = Vec::new();
     for node in testnet.nodes()? {
         args.rpc.push(node.rpc);
-        args.cookie.push(node.cookie);
+        cookies.push(Auth::CookieFile(node.cookie));
     }
-    Ok(())
+    Ok(cookies)
 }
 
 /// Lists the testnets that run elsewhere, if none runs here.

@@ -3,6 +3,7 @@
 pub mod args;
 mod bench;
 mod local;
+mod own_node;
 mod solve;
 
 use std::ffi::OsString;
@@ -17,7 +18,7 @@ use tally_kernels::{EngineConfig, kernel};
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::params::Params;
 use tally_process::lines::is_capable;
-use tally_process::{arguments, lines, signals, wrap};
+use tally_process::{arguments, lines, signals, testnet, wrap};
 use tally_rpc::client::Auth;
 use terminal_size::{Width, terminal_size_of};
 
@@ -107,18 +108,27 @@ fn run(mut args: RunArgs) -> Result<(), MinerError> {
     if !args.stratum.is_empty() {
         return for_pools(&args);
     }
-    if args.network.is_some() {
-        local::complete(&mut args)?;
+
+    let mut auth = given_auth(&args);
+    match args.network.clone() {
+        Some(name) if name == testnet::LOCAL => auth = local::complete(&mut args, &auth)?,
+        Some(name) => {
+            let node = own_node::find(&name, auth)?;
+            args.rpc.push(node.url);
+            auth = node.auth;
+        }
+        None if args.rpc.is_empty() => return Err(MinerError::NoSource),
+        None => {}
     }
-    if args.rpc.is_empty() { Err(MinerError::NoSource) } else { for_nodes(&args) }
+    for_nodes(&args, &auth)
 }
 
-fn for_nodes(args: &RunArgs) -> Result<(), MinerError> {
+fn for_nodes(args: &RunArgs, auth: &[Auth]) -> Result<(), MinerError> {
     // clap requires it with --rpc and --network.
     let text = args.address.as_deref().unwrap_or_default();
-    let address: Address = text.parse().map_err(|error| not_an_address(text, error, args))?;
+    let address: Address = text.parse().map_err(|error| not_an_address(text, error, &args.rpc, auth))?;
     let engine = engine_config(args)?;
-    let nodes = Nodes::new(&args.rpc, usual_port(&address), &auth(args))?;
+    let nodes = Nodes::new(&args.rpc, usual_port(&address), auth)?;
     let mut source = RpcSource::new(nodes, address.clone(), args.wait)?;
     run_session(args, engine, Payee::Address(address.to_string()), &mut source)
 }
@@ -133,8 +143,8 @@ fn usual_port(address: &Address) -> Option<u16> {
 }
 
 /// The error about a text that is not an address. It may say how addresses begin. That depends on the network, which only the node knows.
-fn not_an_address(text: &str, error: AddressError, args: &RunArgs) -> MinerError {
-    let nodes = Nodes::new(&args.rpc, Some(Params::mainnet().rpc_port), &auth(args));
+fn not_an_address(text: &str, error: AddressError, urls: &[String], auth: &[Auth]) -> MinerError {
+    let nodes = Nodes::new(urls, Some(Params::mainnet().rpc_port), auth);
     let answer = nodes.and_then(|nodes| check_address(nodes.current().1, text, PREFIX_PATIENCE));
     if let Err(refused @ MinerError::AddressRefused { .. }) = answer {
         return refused;
@@ -188,7 +198,7 @@ fn engine_config(args: &RunArgs) -> Result<EngineConfig, MinerError> {
 }
 
 /// How the miner proves that it may use the nodes: in one way for all, or for each in its own.
-fn auth(args: &RunArgs) -> Vec<Auth> {
+fn given_auth(args: &RunArgs) -> Vec<Auth> {
     match (&args.rpc_user, &args.rpc_password) {
         (Some(user), Some(password)) => vec![Auth::user(user, password)],
         _ if !args.cookie.is_empty() => args.cookie.iter().cloned().map(Auth::CookieFile).collect(),

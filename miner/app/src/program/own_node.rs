@@ -1,0 +1,48 @@
+//! `miner run --network testnet`: the node that the user runs on this machine.
+
+use std::env;
+use std::fs::File;
+use std::path::Path;
+
+use tally_primitives::params::{MAX_FILE_BYTES, Params};
+use tally_primitives::text;
+use tally_process::home::expand;
+use tally_rpc::client::Auth;
+use tally_rpc::own_node::OwnNode;
+
+use crate::error::MinerError;
+
+/// A node, and what it wants from its clients.
+pub struct Endpoint {
+    pub url: String,
+    pub auth: Vec<Auth>,
+}
+
+/// The node in the network's default data directory. With credentials of the command line, the one at its usual port.
+pub fn find(network: &str, given: Vec<Auth>) -> Result<Endpoint, MinerError> {
+    let params = read_network(network).map_err(|reason| MinerError::BadNetwork { name: network.to_owned(), reason })?;
+    let scheme = if matches!(given[..], [Auth::Certificate(_)]) { "https" } else { "http" };
+    let usual_url = format!("{scheme}://127.0.0.1:{}", params.rpc_port);
+
+    let Some(home) = env::home_dir().filter(|_| given.is_empty()) else {
+        return Ok(Endpoint { url: usual_url, auth: given });
+    };
+    let node = OwnNode::below(&home.join(".tallystick").join(&params.name));
+    let url = node.url().unwrap_or(usual_url);
+    Ok(Endpoint { auth: vec![node.auth(&url)], url })
+}
+
+fn read_network(name: &str) -> Result<Params, String> {
+    if let Some(params) = Params::by_name(name) {
+        return Ok(params);
+    }
+
+    let mut bytes = Vec::new();
+    File::open(expand(Path::new(name)))
+        .and_then(|file| text::read_limited(file, MAX_FILE_BYTES as u64, &mut bytes))
+        .map_err(|error| error.to_string())?;
+
+    let text = text::decode(&bytes).map_err(|error| error.to_string())?;
+    // The parser's later lines quote the file.
+    Params::from_toml(&text).map_err(|error| error.to_string().lines().next().unwrap_or_default().to_owned())
+}
