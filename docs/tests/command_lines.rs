@@ -89,6 +89,18 @@ fn commands_in_help_begin_with_tally() {
     }
 }
 
+/// The directory of the local testnet has another name in a clone than outside of one.
+#[test]
+fn no_example_names_the_default_directory() {
+    for program in NAMES {
+        for (words, text) in help_texts(program) {
+            let mut examples = text.lines().filter(|line| line.starts_with("  tally "));
+            let wrong = examples.find(|line| line.contains("testnet/data") || line.contains("testnet-data"));
+            assert_eq!(wrong, None, "{program} {words:?}");
+        }
+    }
+}
+
 /// Other users can read a command line, but neither the environment nor a closed file.
 #[test]
 fn no_secret_must_be_an_argument() {

@@ -23,7 +23,7 @@ const EXAMPLES: &str = "\
 Examples:
   tally testnet up                 start a network and its page
   tally wallet send bob 12.5       pay Bob from Alice's wallet
-  tally testnet attack --auto --dir testnet/data   run a 51 % attack on it
+  tally testnet attack --auto      run a 51 % attack on a network of its own
   tally miner bench                measure your hash rate
   tally node --network devnet      start a node of the development network
   tally help wallet send           explain a command

@@ -5,6 +5,7 @@ use clap::Command;
 use clap::error::ErrorKind;
 use tally_process::tally::{TALLY, commands_in};
 use tally_process::{shell, testnet};
+use tally_rpc::methods::Method;
 
 /// The words of a command line after `tally`.
 pub type Words<'a> = Vec<&'a str>;
@@ -61,22 +62,40 @@ pub fn without_program<'a>(all: &'a Command, line: &[&'a str]) -> Option<Guess<'
 pub fn in_program<'a>(program: &str, line: &[&'a str]) -> Option<Guess<'a>> {
     let typed = Typed::of(line);
     let command = match (program, &typed.words[..]) {
-        ("wallet", &[unknown @ ("pay" | "transfer"), ref payment @ ..]) => {
-            let command = joined(&sending(payment, &typed.options)?, &typed.options);
-            return Some(Guess::Hint { unknown, commands: vec![for_shell(&command)] });
+        ("wallet", ["pay" | "transfer" | "sendtoaddress", payment @ ..]) => {
+            return typed.hint(&sending(payment, &typed.options)?);
         }
+        ("wallet", ["getnewaddress"]) => return typed.hint(&NEW_ADDRESS),
+        ("wallet", &[question]) if is_bitcoin_question(question) => vec!["wallet", wallet_reading(question)?],
         ("wallet", ["status" | "info"]) => vec!["wallet", "balance"],
         ("wallet", &["tx", id]) => vec!["wallet", "transaction", id],
-        ("testnet", ["info" | "nodes" | "peers"]) => vec!["testnet", "status"],
+        ("testnet", ["info" | "nodes" | "peers" | "ps" | "list"]) => vec!["testnet", "status"],
         ("testnet", ["show", ..]) => typed.words.clone(),
         ("testnet", ["balance", ..]) | (_, ["mempool" | "block" | "blocks" | "tx", ..]) => {
             joined(&["show"], &typed.words)
         }
         ("node", ["status" | "info"]) => vec!["node", "rpc", "getblockchaininfo"],
         ("miner", ["benchmark" | "hashrate"]) => vec!["miner", "bench"],
+        ("miner", [] | ["run"]) if line.contains(&"--benchmark") => return Some(benchmark(&typed.options)),
+        (_, &[method, ..]) if is_method(program, method) => {
+            let command = joined(&[if program == "testnet" { "testnet" } else { "node" }, "rpc"], &typed.words);
+            if !is_reading_method(method) {
+                return typed.hint(&command);
+            }
+            command
+        }
         _ => return None,
     };
     Some(typed.run(&command))
+}
+
+const NEW_ADDRESS: [&str; 3] = ["wallet", "address", "--new"];
+
+/// For cpuminer's `--benchmark`. Of the other options, only the number of threads means the same to `miner bench`.
+fn benchmark<'a>(options: &[&'a str]) -> Guess<'a> {
+    let threads = options.windows(2).find(|pair| ["-t", "--threads"].contains(&pair[0]));
+    let threads = threads.map(|pair| vec!["--threads", pair[1]]).unwrap_or_default();
+    Guess::Hint { unknown: "--benchmark", commands: vec![for_shell(&joined(&["miner", "bench"], &threads))] }
 }
 
 /// A command line with all options at its end, where every program accepts them.
@@ -97,6 +116,11 @@ impl<'a> Typed<'a> {
         joined(&self.words, &self.options)
     }
 
+    /// Names a command that changes something.
+    fn hint(&self, command: &[&'a str]) -> Option<Guess<'a>> {
+        Some(Guess::Hint { unknown: self.words.first()?, commands: vec![for_shell(&joined(command, &self.options))] })
+    }
+
     /// Runs a command that only reads, unless the options could make it write, as in `address --new`.
     fn run(&self, command: &[&'a str]) -> Guess<'a> {
         let line = joined(command, &self.options);
@@ -113,9 +137,8 @@ impl<'a> Typed<'a> {
 fn count_harmless(line: &[&str]) -> usize {
     match line {
         ["--json" | "--no-qr" | "--help" | "-h", rest @ ..] => 1 + count_harmless(rest),
-        ["-w" | "--wallet" | "--dir" | "--network" | "--rpc" | "--cookie" | "--limit", _, rest @ ..] => {
-            2 + count_harmless(rest)
-        }
+        ["-w" | "--wallet" | "--dir" | "--network" | "--rpc" | "--cookie" | "--limit", _, rest @ ..]
+        | ["--data-dir" | "--config" | "--url", _, rest @ ..] => 2 + count_harmless(rest),
         _ => 0,
     }
 }
@@ -128,7 +151,7 @@ fn reading<'a>(words: &[&'a str]) -> Option<Words<'a>> {
         }
         ["chain" | "blockchain"] => vec!["show"],
         ["fee" | "fees"] => vec!["show", "mempool"],
-        ["status" | "info" | "nodes"] => vec!["testnet", "status"],
+        ["status" | "info" | "nodes" | "ps"] => vec!["testnet", "status"],
         ["log" | "logs", ref nodes @ ..] => joined(&["testnet", "logs"], nodes),
         ["open" | "explorer", ref what @ ..] => joined(&["testnet", "open"], what),
         ["peers"] => vec!["node", "peers"],
@@ -149,17 +172,24 @@ fn reading<'a>(words: &[&'a str]) -> Option<Words<'a>> {
 fn wallet_reading(question: &str) -> Option<&str> {
     Some(match question {
         "balance" | "history" | "coins" | "orders" | "address" | "addresses" | "receive" => question,
-        "balances" => "balance",
-        "transactions" | "payments" => "history",
-        "utxos" => "coins",
+        "balances" | "getbalance" | "getbalances" => "balance",
+        "transactions" | "payments" | "listtransactions" => "history",
+        "utxos" | "listunspent" => "coins",
         _ => return None,
     })
+}
+
+/// Whether this is a question of Bitcoin Core's wallet. Our node has no wallet, and so no such method.
+fn is_bitcoin_question(word: &str) -> bool {
+    ["getbalance", "getbalances", "listtransactions", "listunspent"].contains(&word)
 }
 
 /// The commands that may be meant, if it is not a question.
 fn changing<'a>(all: &'a Command, typed: &Typed<'a>) -> Vec<Words<'a>> {
     let known = match typed.words[..] {
-        ["send" | "pay" | "transfer", ref payment @ ..] => sending(payment, &typed.options),
+        ["send" | "pay" | "transfer" | "sendtoaddress", ref payment @ ..] => sending(payment, &typed.options),
+        ["getnewaddress"] => Some(NEW_ADDRESS.to_vec()),
+        [method, ..] if is_method(TALLY, method) => Some(joined(&["node", "rpc"], &typed.words)),
         ["mine", blocks] if is_number(blocks) => Some(vec!["testnet", "mine", "--blocks", blocks]),
         _ => None,
     };
@@ -253,8 +283,14 @@ fn is_address(word: &str) -> bool {
     word.to_ascii_lowercase().contains("tally1")
 }
 
+/// Whether a word after this program can only be meant as an RPC method.
+fn is_method(program: &str, word: &str) -> bool {
+    let has_other_meaning = word == "help" || (word == "stop" && program != "node");
+    Method::find(word).is_some() && !has_other_meaning
+}
+
 fn is_reading_method(word: &str) -> bool {
-    word.strip_prefix("get").is_some_and(|rest| !rest.is_empty())
+    word.starts_with("get") && Method::find(word).is_some()
 }
 
 fn parse(all: &Command, words: &[&str]) -> Result<(), ErrorKind> {

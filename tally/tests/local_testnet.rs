@@ -23,6 +23,16 @@ impl Drop for Up {
     }
 }
 
+/// Kills its process when it is dropped.
+struct Killed(Child);
+
+impl Drop for Killed {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
 impl Shell {
     fn at(dir: &Path) -> Shell {
         fs::create_dir_all(dir).expect("a directory");
@@ -83,6 +93,44 @@ fn all_programs_find_it_from_a_subdirectory() {
     fs::write(below.dir.join(".tallystick/mainnet/node.toml"), "rpc-listen = '127.0.0.1:0'").expect("written");
     below.check("node rpc getblockcount", 5, "`tally testnet rpc METHOD`");
     below.check("node rpc --network local getblockcount", 0, "\n1\n");
+}
+
+#[test]
+fn a_payment_without_a_network_names_it() {
+    let root = tempfile::tempdir().expect("a directory");
+    let text = Shell::at(root.path()).check("wallet send bob 12.5", 2, "`tally testnet up` starts");
+    assert!(text.contains("there is no local testnet") && !text.contains("not an address"), "{text}");
+}
+
+#[test]
+fn options_for_the_recipient_get_the_command() {
+    let root = tempfile::tempdir().expect("a directory");
+    let shell = Shell::at(root.path());
+
+    for options in ["--to bob 5", "5 --to=bob", "--amount 5 --to bob", "bob --amount 5"] {
+        shell.check(&format!("wallet send {options}"), 2, "`tally wallet send bob 5`");
+    }
+    for options in ["--to bob", "--amount 5 --yes", "carol 1 --to bob --yes"] {
+        shell.check(&format!("wallet send {options}"), 2, "`tally wallet send RECIPIENT AMOUNT`");
+    }
+}
+
+#[test]
+fn the_miner_finds_the_node_of_a_network() {
+    let root = tempfile::tempdir().expect("a directory");
+    let shell = Shell::at(root.path());
+    let created = shell.check("wallet create --network devnet --no-passphrase", 0, "");
+    let address = created.split_whitespace().find(|word| word.starts_with("dtally1")).expect("the first address");
+    let mine = format!("miner run --address {address} --threads 1 --blocks 1 --network");
+    shell.check(&format!("{mine} devent"), 2, "neither the name of a network nor a network file");
+
+    let mut node = shell.command("node --network devnet --listen 127.0.0.1:0 --rpc-listen 127.0.0.1:0");
+    let _node = Killed(node.stderr(Stdio::null()).stdout(Stdio::null()).spawn().expect("it starts"));
+    let node_file = root.path().join(".tallystick/devnet/node.json");
+    tally_testing::until("the node answers", || node_file.exists().then_some(()));
+
+    shell.check(&format!("{mine} devnet"), 0, "block 1 accepted");
+    assert_eq!(shell.check("node getblockcount --network devnet", 0, ""), "1\n");
 }
 
 #[test]

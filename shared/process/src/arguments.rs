@@ -10,13 +10,13 @@ use std::path::PathBuf;
 use std::process;
 
 use clap::builder::{OsStr, PathBufValueParser, Resettable, StyledStr, TypedValueParser};
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgMatches, Command, CommandFactory, Error, FromArgMatches, Parser, ValueHint};
 use clap_complete::Shell;
 use tally_primitives::printable::{is_misleading, one_line};
 use tally_primitives::text::plain_hyphen;
 
-use crate::{help, home, lines, shell, tally};
+use crate::{help, home, lines, shell, spelling, tally};
 
 /// Reads this process's command line. Wrong usage ends the program with code 2, and `--help` with code 0.
 pub fn parse<C: Parser>() -> C {
@@ -58,8 +58,7 @@ fn advice(error: &Error) -> String {
     let Some(usage) = text.lines().find_map(|line| line.strip_prefix("Usage: ")) else {
         return "add --help to see what the command accepts".to_owned();
     };
-    let command: Vec<&str> = usage.split(' ').take_while(|word| !word.starts_with(['[', '<', '-'])).collect();
-    format!("`{} --help` shows what the command accepts", command.join(" "))
+    format!("`{} --help` shows what the command accepts", command_in(usage))
 }
 
 /// Reads a command line that begins with the program's name.
@@ -94,7 +93,8 @@ fn checked<T>(
     match read(arguments) {
         Err(error) if is_help(&error) => Err(help_for(describe(), arguments).unwrap_or(error)),
         result => result.map_err(|error| {
-            explain_hyphen(&mut describe(), arguments, harmless(arguments, error, |clean| read(clean).err()))
+            let error = harmless(arguments, error, |clean| read(clean).err());
+            explain_hyphen(&mut describe(), arguments, without_wrong_tips(error))
         }),
     }
 }
@@ -179,6 +179,48 @@ fn harmless(arguments: &[OsString], error: Error, read_again: impl Fn(&[OsString
         let message = message.strip_prefix("error: ").unwrap_or(&message);
         Error::raw(error.kind(), format!("{message}\n\n{}\n", one_line(advice)))
     })
+}
+
+/// Removes tips about commands and options that only share some letters with the typed one, such as `--token-file`
+/// for `--to`.
+fn without_wrong_tips(mut error: Error) -> Error {
+    let Some(typed) = error.get(ContextKind::InvalidArg).or(error.get(ContextKind::InvalidSubcommand)) else {
+        return error;
+    };
+    let typed = typed.to_string();
+    let is_meant = |name: &str| spelling::may_mean(typed.trim_start_matches('-'), name.trim_start_matches('-'));
+
+    if let Some(ContextValue::Strings(mut commands)) = error.remove(ContextKind::SuggestedSubcommand) {
+        commands.retain(|command| is_meant(command));
+        if !commands.is_empty() {
+            error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(commands));
+        }
+    }
+
+    // A tip about the option of a subcommand reads "'send --yes' exists".
+    if let Some(ContextValue::StyledStrs(mut tips)) = error.remove(ContextKind::Suggested) {
+        let option_in = |tip: &str| Some(tip.strip_suffix("' exists")?.rsplit(' ').next()?.to_owned());
+        tips.retain(|tip| option_in(&tip.to_string()).is_none_or(|option| is_meant(&option)));
+        if !tips.is_empty() {
+            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+        }
+    }
+
+    if error.get(ContextKind::SuggestedArg).is_some_and(|option| !is_meant(&option.to_string())) {
+        error.remove(ContextKind::SuggestedArg);
+        // The usage has the suggested option, too.
+        if let Some(usage) = error.remove(ContextKind::Usage) {
+            let usage = format!("{} [OPTIONS]", command_in(&usage.to_string()));
+            error.insert(ContextKind::Usage, ContextValue::StyledStr(usage.into()));
+        }
+    }
+    error
+}
+
+/// A line of usage up to its first option or argument.
+fn command_in(usage: &str) -> String {
+    let words = usage.split(' ').take_while(|word| !word.starts_with(['[', '<', '-']));
+    words.collect::<Vec<_>>().join(" ")
 }
 
 /// The error for an option that begins with a dash. Without it, the option could pass for a text or a file name.

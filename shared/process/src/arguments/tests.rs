@@ -49,6 +49,18 @@ fn wrong_arguments_cannot_write_to_the_terminal() {
 }
 
 #[test]
+fn only_a_typo_or_a_beginning_gets_a_tip() {
+    let text = |word| read(&[word]).unwrap_err().render().to_string();
+
+    for (typed, meant) in [("--lable", "'--label'"), ("--dry", "'--dry-run'"), ("raed", "'read'")] {
+        assert!(text(typed).contains(meant), "{}", text(typed));
+    }
+    for (typed, wrong) in [("--la", "--label"), ("--dry-river", "--dry-run"), ("reboard", "'read'")] {
+        assert!(!text(typed).contains(wrong), "{}", text(typed));
+    }
+}
+
+#[test]
 fn wrong_usage_has_a_problem_and_advice() {
     let cases: [(&[&str], &str, &str); 3] = [
         (&["--dry-rum"], "unexpected argument '--dry-rum' found", "a similar argument exists: '--dry-run'"),

@@ -5,6 +5,7 @@
 
 mod agreement;
 mod clocks;
+mod examples;
 mod finding;
 mod sequences;
 mod shell;
