@@ -6,8 +6,11 @@ use std::process::Child;
 use std::time::{Duration, Instant};
 
 use tally_process::system::{CommandLine, command_lines};
+use tally_rpc::client::Auth;
+use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::topology;
 
+use super::client_with;
 use crate::files::Layout;
 
 pub use tally_process::system::{End, signal};
@@ -36,7 +39,7 @@ pub fn process_of(layout: &Layout, node: &str) -> Option<u32> {
 pub fn end_ours(layout: &Layout, limit: Duration) -> Vec<OurProcess> {
     let found = our_processes(layout);
     for process in &found {
-        signal(process.pid, End::Ask);
+        ask_to_stop(layout, &process.node, process.pid);
     }
     let end = Instant::now() + limit;
     loop {
@@ -51,6 +54,23 @@ pub fn end_ours(layout: &Layout, limit: Duration) -> Vec<OurProcess> {
         }
         std::thread::sleep(Duration::from_millis(20));
     }
+}
+
+/// Asks a node to save its mempool and to end. Windows has no signal for that, so there it gets the RPC call `stop`,
+/// and is killed only if that fails.
+pub(crate) fn ask_to_stop(layout: &Layout, node: &str, pid: u32) {
+    if !(cfg!(windows) && stop_over_rpc(layout, node, pid)) {
+        signal(pid, End::Ask);
+    }
+}
+
+/// Returns whether the node has agreed.
+fn stop_over_rpc(layout: &Layout, node: &str, pid: u32) -> bool {
+    // The files of an untrusted directory could send another program's secret to any address.
+    let is_ours = |file: &NodeFile| file.pid == pid && file.rpc_to_call().ip().is_loopback() && layout.check().is_ok();
+    let Some(file) = NodeFile::read(&layout.node_dir(node)).filter(is_ours) else { return false };
+
+    client_with(&file.into(), Auth::CookieFile(layout.cookie(node))).stop().is_ok()
 }
 
 /// Asks a process that we started to end, and kills it if that takes longer than `limit`.

@@ -1,10 +1,13 @@
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
+use std::{fs, thread};
 
 use tally_process::system::{End, signal};
 
-use super::{OurProcess, end_ours, node_of, our_processes, process_of};
+use super::{OurProcess, end_ours, node_of, our_processes, process_of, stop_over_rpc};
 use crate::files::Layout;
 
 #[test]
@@ -35,6 +38,37 @@ fn a_path_with_spaces_may_be_several_words() {
         assert_eq!(node_of(Path::new("/my little net"), words).as_deref(), Some("node-2"));
         assert_eq!(node_of(Path::new("/my"), words), None);
     }
+}
+
+#[test]
+fn only_the_very_node_is_stopped_over_rpc() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let layout = Layout::create(Some(dir.path())).expect("a layout");
+    let node = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = node.local_addr().expect("an address");
+    assert!(!stop_over_rpc(&layout, "node-1", 7), "it is still starting");
+
+    fs::create_dir(layout.node_dir("node-1")).expect("made");
+    fs::write(layout.cookie("node-1"), "__cookie__:00").expect("written");
+    fs::write(layout.node_file("node-1"), format!(r#"{{"pid":7,"listen":"{address}","rpc":"{address}"}}"#))
+        .expect("written");
+    assert!(!stop_over_rpc(&layout, "node-1", 8), "the file is another process's");
+
+    let answering = thread::spawn(move || answer_once(&node));
+    assert!(stop_over_rpc(&layout, "node-1", 7));
+    assert_eq!(answering.join().expect("it has answered"), "stop");
+}
+
+/// Answers one RPC call, and returns its method.
+fn answer_once(node: &TcpListener) -> String {
+    let mut stream = BufReader::new(node.accept().expect("a client").0);
+    let head: Vec<String> = (&mut stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
+    let length = head.iter().find_map(|line| line.to_lowercase().strip_prefix("content-length: ")?.parse().ok());
+    let call: serde_json::Value = serde_json::from_reader((&mut stream).take(length.expect("a body"))).expect("JSON");
+
+    let body = format!(r#"{{"jsonrpc":"2.0","id":{},"result":"stopping"}}"#, call["id"]);
+    write!(stream.get_mut(), "HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len()).expect("written");
+    call["method"].as_str().unwrap_or_default().to_owned()
 }
 
 #[test]
