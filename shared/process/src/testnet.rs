@@ -20,7 +20,7 @@ use crate::home::{TESTNET_VARIABLE, expand, usual_testnet_in};
 use crate::system::{is_own, may_be_running};
 use crate::{arguments, shell};
 
-pub use trust::{Untrusted, check};
+pub use trust::{Untrusted, check, check_node_settings};
 
 /// The value of `--network` that means the local testnet.
 pub const LOCAL: &str = "local";

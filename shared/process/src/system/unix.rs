@@ -6,7 +6,7 @@ use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitStatus};
+use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -214,9 +214,29 @@ pub fn is_background_job() -> bool {
 
 /// Prepares a command that will outlive its caller. No child of this process inherits the caller's pipes and locks
 /// from here on, apart from the standard streams. The child still has to call [`leave_terminal`].
-pub fn detach(_: &mut Command) {
+pub fn detach(command: &mut Command) {
+    detach_with_files(command, &[]);
+}
+
+/// The same for a command that will read these files. It inherits the descriptors that they name, such as `/dev/fd/3`.
+pub fn detach_with_files(command: &mut Command, files: &[&Path]) {
+    const STANDARD_INPUT: i32 = 0;
     const FIRST_OTHER_DESCRIPTOR: i32 = 3;
-    close_fds::set_fds_cloexec_threadsafe(FIRST_OTHER_DESCRIPTOR, &[]);
+
+    let named: Vec<i32> = files.iter().filter_map(|file| descriptor_of(file)).collect();
+    if named.contains(&STANDARD_INPUT) {
+        command.stdin(Stdio::inherit());
+    }
+    close_fds::set_fds_cloexec_threadsafe(FIRST_OTHER_DESCRIPTOR, &named);
+}
+
+/// The descriptor that a path stands for. Shells write such a path for `<(command)`.
+fn descriptor_of(file: &Path) -> Option<i32> {
+    if file == Path::new("/dev/stdin") {
+        return Some(0);
+    }
+    let number = ["/dev/fd", "/proc/self/fd"].iter().find_map(|folder| file.strip_prefix(folder).ok())?;
+    number.to_str()?.parse().ok()
 }
 
 /// Lets this process outlive its terminal, and keeps that terminal's Ctrl-C away from it.

@@ -277,6 +277,11 @@ pub fn detach(command: &mut Command) {
     command.creation_flags(NEW_PROCESS_GROUP | NO_WINDOW);
 }
 
+/// The same: no path names a handle of this process.
+pub fn detach_with_files(command: &mut Command, _: &[&Path]) {
+    detach(command);
+}
+
 /// Changes nothing: [`detach`] has started this process in another console.
 pub fn leave_terminal() {}
 

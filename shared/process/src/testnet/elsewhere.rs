@@ -51,6 +51,15 @@ fn folder() -> Option<PathBuf> {
     is_own(&home).then(|| home.join(".tallystick").join("running-testnets"))
 }
 
+/// Whether this is the folder of the records, or its parent with nothing else in it. A network's directory may be the
+/// home directory, and then contains them.
+pub fn holds_only_records(path: &Path) -> bool {
+    let Some(folder) = folder().filter(|folder| folder.is_dir() && !path.is_symlink()) else { return false };
+    let is_parent = folder.parent().is_some_and(|parent| is_same_directory(path, parent));
+
+    is_same_directory(path, &folder) || (is_parent && list_directory(path).is_ok_and(|entries| entries.len() == 1))
+}
+
 /// Each record's file, and the directory that it names. A file that is being written is still empty.
 fn records() -> impl Iterator<Item = (PathBuf, PathBuf)> {
     let entries = folder().and_then(|folder| list_directory(&folder).ok()).unwrap_or_default();

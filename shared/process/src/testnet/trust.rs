@@ -14,11 +14,12 @@ use toml::{Table, Value};
 use super::{LOCK_FILE, NETWORK_FILE, SETTINGS_FILE, TRUST_FILE, read_text};
 use crate::files::{is_clutter, is_held};
 use crate::home::expand;
+use crate::node_settings::{self, Mistake};
 use crate::system::is_own;
 
 const NODE_SETTINGS_FILE: &str = "node.toml";
 
-/// Keys of `node.toml` that name neither a file nor a host. A key that is in no list counts as reaching outside.
+/// Keys of `node.toml` that name neither a file nor a host. Any other setting counts as reaching outside.
 const PLAIN_KEYS: &str = "accept-plaintext address-groups assume-valid block-file-size cache index-engine log log-json \
     max-inbound max-inbound-per-group max-outbound max-upload mempool mine mine-limit mine-name mine-threads \
     minimum-chain-work no-batch-verify no-persist-mempool no-signal payout plaintext-peers prune prune-bytes quic \
@@ -60,6 +61,20 @@ pub fn check(dir: &Path) -> Result<(), Untrusted> {
     Ok(())
 }
 
+/// Refuses the `node.toml` in a node's directory if it is not TOML, or has an unknown key. [`check`] cannot tell where
+/// such settings lead, so this node must not be started. The rest of the network is safe.
+pub fn check_node_settings(node_dir: &Path) -> Result<(), Mistake> {
+    let path = node_dir.join(NODE_SETTINGS_FILE);
+    match read_text(&path) {
+        Some(text) => node_settings::check(&path, &text),
+        None if path.is_file() => {
+            let message = format!("the configuration {} is too long, is not text, or cannot be read", path.display());
+            Err(Mistake { message, hint: None })
+        }
+        None => Ok(()),
+    }
+}
+
 fn entries_of(directory: &Path) -> io::Result<Vec<DirEntry>> {
     match fs::read_dir(directory).and_then(Iterator::collect) {
         // A running node removes directories.
@@ -89,10 +104,11 @@ fn problem_of_file(root: &Path, entry: &DirEntry) -> Option<String> {
     // Some file systems ignore letter case.
     let name = entry.file_name().to_string_lossy().to_lowercase();
     let key = match name.as_str() {
-        NODE_SETTINGS_FILE if path.is_file() => match read_table(&path) {
-            Some(table) => table.into_iter().find(|(key, value)| !is_local_setting(root, &path, key, value))?.0,
-            None => return Some("cannot be read as TOML".to_owned()),
-        },
+        // Invalid TOML and unknown keys are left to `check_node_settings`.
+        NODE_SETTINGS_FILE => {
+            let mut settings = read_table(&path)?.into_iter().filter(|(key, _)| node_settings::hint(key).is_some());
+            settings.find(|(key, value)| !is_local_setting(root, &path, key, value))?.0
+        }
         NETWORK_FILE if !is_loopback(read_table(&path)?.get("seeds")?) => "seeds".to_owned(),
         _ => return None,
     };

@@ -123,7 +123,7 @@ Examples:
   testnet partition node-1 node-2  split the network; each side mines its own chain until `testnet heal`
   testnet reset                    start a new chain for the same people
   testnet save lesson.tar.gz       save everything as one file; `testnet up --from` continues it
-  testnet down --delete            stop the network and delete its chain
+  testnet down --delete            stop the network, and delete its chain and wallets
   testnet mission                  list tasks to try, and check them
   testnet lab worlds               simulate 200 random networks with faults
 

@@ -139,6 +139,19 @@ impl Layout {
         })
     }
 
+    /// Refuses to start a node whose `node.toml` has a mistake. A program of the user may know more settings than
+    /// ours, so it gets them if the directory is trusted.
+    pub(crate) fn check_node_settings(&self, node: &str, runs_own_program: bool) -> Result<(), Error> {
+        if runs_own_program && self.is_trusted {
+            return Ok(());
+        }
+        testnet::check_node_settings(&self.node_dir(node)).map_err(|mistake| Error::Refused {
+            message: format!("{node} cannot start: {mistake}"),
+            hint: mistake.hint,
+            code: 1,
+        })
+    }
+
     /// Makes [`Layout::is_gone`] work. Call it with the lock.
     pub(crate) fn watched(self) -> Result<Layout, Error> {
         let lock = WatchedFile::open(&self.lock_file()).map_err(Error::file("open", self.lock_file()))?;
@@ -179,7 +192,7 @@ impl Layout {
         for entry in entries {
             let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
             let is_lock = path == self.lock_file() && is_lock_file(&path);
-            if !is_lock && !is_allowed(&name) {
+            if !is_lock && !is_allowed(&name) && !testnet::elsewhere::holds_only_records(&path) {
                 return Ok(Some(name));
             }
         }

@@ -96,9 +96,27 @@ struct Node {
     /// Why its own program did not start.
     program_failure: Option<String>,
     miner: PausableMiner,
+    /// Whether a mistake in its settings kept it from starting with the others.
+    is_late: bool,
 }
 
 impl Node {
+    /// A node that does not run yet.
+    fn new(plan: Plan) -> Node {
+        Node {
+            plan,
+            log_start: 0,
+            phase: Phase::Down,
+            addresses: None,
+            failed_starts: 0,
+            own_program: None,
+            is_switching: false,
+            program_failure: None,
+            miner: PausableMiner::default(),
+            is_late: false,
+        }
+    }
+
     fn state(&self) -> NodeState {
         let pid = match &self.phase {
             Phase::Starting { process } | Phase::Ready { process, .. } => Some(process.pid()),
@@ -125,6 +143,7 @@ impl Node {
             self.is_switching = false;
         }
 
+        layout.check_node_settings(&plan.name, self.own_program.is_some())?;
         if let Some(own) = &self.own_program {
             plan.program = own.program.clone();
         }
@@ -149,7 +168,49 @@ impl Supervisor {
         speed: f64,
         miner_name: Option<&'static str>,
     ) -> Result<Supervisor, Error> {
-        let mut supervisor = Supervisor {
+        let mut supervisor = Supervisor::new(layout, speed, miner_name);
+        for plan in plans {
+            restore_checkpoint(layout, &plan.name)?;
+            layout.check_node_settings(&plan.name, false)?;
+            supervisor.launch(plan)?;
+        }
+        Ok(supervisor)
+    }
+
+    /// Starts the nodes whose settings have no mistake. The others stay down, and `note` says why. Fails if that
+    /// leaves none.
+    pub(crate) fn start_without_mistaken(
+        layout: &Layout,
+        plans: Vec<Plan>,
+        speed: f64,
+        note: &mut dyn FnMut(&str),
+    ) -> Result<Supervisor, Error> {
+        let mut supervisor = Supervisor::new(layout, speed, None);
+        let mut mistakes = Vec::new();
+        for plan in plans {
+            restore_checkpoint(layout, &plan.name)?;
+            match layout.check_node_settings(&plan.name, false) {
+                Ok(()) => supervisor.launch(plan)?,
+                Err(mistake) => {
+                    mistakes.push((plan.name.clone(), mistake));
+                    supervisor.nodes.push(Node { is_late: true, ..Node::new(plan) });
+                }
+            }
+        }
+
+        let is_none_left = mistakes.len() == supervisor.nodes.len();
+        for (name, mistake) in mistakes {
+            if is_none_left {
+                return Err(mistake);
+            }
+            note(&format!("note: {mistake}"));
+            note(&format!("note: correct the file, and then type `testnet start {name}`"));
+        }
+        Ok(supervisor)
+    }
+
+    fn new(layout: &Layout, speed: f64, miner_name: Option<&'static str>) -> Supervisor {
+        Supervisor {
             layout: layout.clone(),
             nodes: Vec::new(),
             wiring: Wiring::default(),
@@ -158,23 +219,32 @@ impl Supervisor {
             should_pause: false,
             miner_name,
             next_log_check: Instant::now(),
-        };
-        for plan in plans {
-            restore_checkpoint(layout, &plan.name)?;
-            let process = plan.at_speed(speed).start(layout, plan.preferred, &[], miner_name)?;
-            supervisor.nodes.push(Node {
-                plan,
-                log_start: process.log_start(),
-                phase: Phase::Starting { process: Process::Started(process) },
-                addresses: None,
-                failed_starts: 0,
-                own_program: None,
-                is_switching: false,
-                program_failure: None,
-                miner: PausableMiner::default(),
-            });
         }
-        Ok(supervisor)
+    }
+
+    fn launch(&mut self, plan: Plan) -> Result<(), Error> {
+        let process = plan.at_speed(self.speed).start(&self.layout, plan.preferred, &[], self.miner_name)?;
+        let log_start = process.log_start();
+        let phase = Phase::Starting { process: Process::Started(process) };
+
+        self.nodes.push(Node { log_start, phase, ..Node::new(plan) });
+        Ok(())
+    }
+
+    /// Whether a node has missed the start of the network, in which the nodes were linked.
+    pub(crate) fn is_late(&self, node: usize) -> bool {
+        self.nodes[node].is_late
+    }
+
+    /// Fails if a mistake in its settings would keep a node from starting again.
+    pub(crate) fn check_settings(&self, node: usize) -> Result<(), Error> {
+        let node = &self.nodes[node];
+        self.layout.check_node_settings(&node.plan.name, node.own_program.is_some())
+    }
+
+    /// The same for all nodes but those that stay down.
+    pub(crate) fn check_settings_of_running(&self) -> Result<(), Error> {
+        (0..self.nodes.len()).filter(|node| self.runs(*node)).try_for_each(|node| self.check_settings(node))
     }
 
     /// Looks at all nodes once, and reports what happened. It never waits, so call it often.
@@ -424,9 +494,10 @@ impl Supervisor {
     /// Stops a node and starts it again at once, or starts one that is down. A node that is starting is left alone.
     /// Returns the process that ends.
     pub fn restart(&mut self, node: usize, now: Instant) -> Option<u32> {
-        match &mut self.nodes[node].phase {
+        let node = &mut self.nodes[node];
+        match &mut node.phase {
             Phase::Ready { process, leaving } => {
-                process.signal(End::Ask);
+                processes::ask_to_stop(&self.layout, &node.plan.name, process.pid());
                 *leaving = Some(After::Start);
                 Some(process.pid())
             }
@@ -589,7 +660,11 @@ impl Supervisor {
                 std::mem::replace(&mut node.phase, Phase::Down)
             {
                 // A node that stops properly writes to its old path.
-                process.signal(if self.layout.is_gone() { End::Kill } else { End::Ask });
+                if self.layout.is_gone() {
+                    process.signal(End::Kill);
+                } else {
+                    processes::ask_to_stop(&self.layout, &node.plan.name, process.pid());
+                }
                 running.push((node.plan.name.clone(), process));
             }
         }

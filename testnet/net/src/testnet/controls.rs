@@ -241,6 +241,7 @@ impl Testnet {
     /// again.
     pub fn save(&self) -> Result<(), Error> {
         saved::check_saveable(&self.layout)?;
+        self.supervisor().check_settings_of_running()?;
 
         let (saved, ran) = {
             // Until the end: nobody may start a node now.
@@ -272,6 +273,8 @@ impl Testnet {
             return Err(Refusal::about("refusal.runs", name).with_hint("hint.restart").with_code(1).into());
         }
         self.layout.check()?;
+        self.supervisor().check_settings(index)?;
+
         self.supervisor().restart(index, Instant::now());
         self.wait_until_ready(index, name, None)
     }
@@ -279,6 +282,7 @@ impl Testnet {
     /// Restarts a node with the newest rules. It keeps its chain.
     pub fn upgrade(&self, name: &str) -> Result<Answer, Error> {
         let (index, _) = self.node(name)?;
+        self.supervisor().check_settings(index)?;
         if !self.supervisor().upgrade(index) {
             return Err(Refusal::about("refusal.new-rules", name).into());
         }

@@ -121,7 +121,7 @@ impl Testnet {
         let homes = (!options.routers.is_empty()).then(|| Homes::build(&options.routers, &mut plans)).transpose()?;
 
         let speed = conditions.as_ref().map_or(1.0, |conditions| conditions.speed);
-        let mut supervisor = Supervisor::start_at_speed(&layout, plans, speed)?;
+        let mut supervisor = Supervisor::start_without_mistaken(&layout, plans, speed, note)?;
         supervisor.set_homes(homes);
         supervisor.advance_clock(settings.clock_ahead_seconds);
         if let Some(conditions) = &conditions {

@@ -27,7 +27,7 @@ use tally_testnet_core::words::{counted, whole};
 use crate::cleanup::delete_all;
 use crate::files::holder::{Holder, StopRequest};
 use crate::files::{Error, Layout, TemporaryDir, remove_all, remove_if_there, save_json};
-use crate::network::{NodeState, Person, Programs, Settings, State, people, wallets};
+use crate::network::{Addresses, NodeState, Person, Programs, Settings, State, people, wallets};
 use crate::nodes::homes::{Traversal, calls};
 use crate::nodes::{Notice, Supervisor, Watch, client, links, save_date, set_date_of_all};
 use crate::terminal::Interrupts;
@@ -129,10 +129,11 @@ impl Testnet {
         }
     }
 
-    /// The second step of [`Testnet::start_with`]: waits until all nodes answer, and points the wallets to them.
+    /// The second step of [`Testnet::start_with`]: waits until all started nodes answer, and points the wallets to
+    /// them.
     pub fn wait_for_nodes(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<(), Error> {
         let mut wait = Wait::start();
-        let count = usize::from(self.settings.nodes);
+        let count = (0..usize::from(self.settings.nodes)).filter(|node| !self.supervisor().is_late(*node)).count();
         while self.supervisor().ready() < count {
             // A node that ends before it was ever ready would end again.
             self.supervisor().check(None)?;
@@ -146,7 +147,8 @@ impl Testnet {
 
         let state = self.publish(&mut lock(&self.upkeep))?;
         set_date_of_all(&self.layout, &state.nodes, self.supervisor().clock_ahead_seconds());
-        state.nodes.iter().try_for_each(|node| self.import_blocks(&node.name).map(drop))
+        let mut started = state.nodes.iter().filter(|node| node.pid.is_some());
+        started.try_for_each(|node| self.import_blocks(&node.name).map(drop))
     }
 
     /// The last step of [`Testnet::start_with`]: links the nodes, and waits while they gain blocks. If they do not
@@ -183,20 +185,29 @@ impl Testnet {
             return None;
         }
 
+        let all = topology::links(survey.health.len());
+        let down: Vec<usize> = (0..survey.health.len()).filter(|node| self.supervisor().is_down(*node)).collect();
         let mut absent = self.supervisor().wiring().cut.clone();
+        absent.extend(all.iter().filter(|link| down.contains(&link.from) || down.contains(&link.to)));
+
         let open = survey.calls.iter().find(|call| !call.is_settled() && !absent.contains(&call.link));
         absent.extend(survey.calls.iter().filter(|call| call.reached_by.is_none()).map(|call| call.link));
-        let all = topology::links(survey.health.len());
         let is_banned = |link: &&Link| survey.state.banning.keys().any(|node| [link.from, link.to].contains(node));
         absent.extend(all.iter().filter(is_banned));
         absent.retain(|link| all.contains(link));
-        if let Some(text) = open.map(Traversal::to_string).or_else(|| links::missing_peers(&survey.health, &absent)) {
+
+        // A node that stays down has no links, so any answer can stand in for its own.
+        let mut health = survey.health.clone();
+        for node in &down {
+            health[*node] = survey.health.iter().flatten().next().cloned();
+        }
+        if let Some(text) = open.map(Traversal::to_string).or_else(|| links::missing_peers(&health, &absent)) {
             return Some(text);
         }
 
-        let text = links::missing(&survey.health, &absent)?;
+        let text = links::missing(&health, &absent)?;
         let expects_block = matches!(survey.state.mining, Mining::Running { .. }) && waited < TIE_LIMIT;
-        let stays_tied = !expects_block && links::have_equal_work(&survey.health, &absent);
+        let stays_tied = !expects_block && links::have_equal_work(&health, &absent);
         (!stays_tied && !self.rules_divide(survey)).then(|| describe_sync(&survey.health).unwrap_or(text))
     }
 
@@ -286,15 +297,27 @@ impl Testnet {
 
         let state = self.publish(&mut upkeep)?;
         for (node, notice) in &notices {
-            if let Notice::Ready { before: Some(before) } = notice {
-                let wiring = self.supervisor().wiring().clone();
-                links::renew(&self.layout, &state.nodes, *node, before, &wiring);
-                let ahead = self.supervisor().clock_ahead_seconds();
-                set_date_of_all(&self.layout, &state.nodes[*node..=*node], ahead);
+            if let Notice::Ready { before } = notice {
+                self.rejoin(&state.nodes, *node, before.as_ref());
             }
             upkeep.notices.push(describe(notice, &state.nodes[*node]));
         }
         Ok(())
+    }
+
+    /// Gives its links and the network's date to a node that has started after the others. `before` is where it ran.
+    fn rejoin(&self, nodes: &[NodeState], node: usize, before: Option<&Addresses>) {
+        let wiring = self.supervisor().wiring().clone();
+        let is_late = self.supervisor().is_late(node);
+        match before {
+            Some(before) => links::renew(&self.layout, nodes, node, before, &wiring),
+            // A node that does not answer dials it after its own restart.
+            None if is_late => drop(links::make_all(&self.layout, nodes, &wiring)),
+            None => return,
+        }
+
+        let ahead = self.supervisor().clock_ahead_seconds();
+        set_date_of_all(&self.layout, &nodes[node..=node], ahead);
     }
 
     /// Saves the state if an attack's pause has begun or ended.

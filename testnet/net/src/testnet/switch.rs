@@ -32,9 +32,10 @@ impl Testnet {
     pub fn restart(&self, name: &str) -> Result<Answer, Error> {
         let (index, _) = self.node(name)?;
         self.layout.check()?;
+        let own_program = self.layout.offered_program(name).exists();
+        self.layout.check_node_settings(name, own_program)?;
 
-        let own = self.layout.offered_program(name).exists().then(|| self.accept_program(index, name)).transpose()?;
-        let own_program = own.is_some();
+        let own = own_program.then(|| self.accept_program(index, name)).transpose()?;
         if !own_program && self.supervisor().own_program(index).is_none() {
             return self.restart_unchanged(index, name);
         }

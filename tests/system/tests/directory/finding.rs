@@ -81,6 +81,39 @@ fn the_network_keeps_no_descriptor_of_its_caller() {
 }
 
 #[test]
+fn a_detached_start_reads_a_named_descriptor() {
+    let shell = Shell::new();
+    shell.must(UP);
+    shell.must("testnet mine --blocks 3");
+    shell.must("testnet save saved.tar.gz");
+    shell.must("testnet down --delete --yes");
+
+    for from in ["/dev/fd/3 3<saved.tar.gz", "/dev/stdin <saved.tar.gz"] {
+        let mut command = shell.command(Path::new("sh"), &shell.project);
+        command.args(["-c", &format!("\"$0\" testnet up --detach --from {from}")]);
+        Job::start(command.arg(&shell.program)).finish().expect(0, "in sync");
+
+        assert_eq!(shell.must("testnet rpc getblockcount").stdout, "3\n");
+        shell.must("testnet down --delete --yes");
+    }
+}
+
+#[test]
+fn the_record_is_not_a_strangers_file() {
+    for dir in ["../home", "../home/.tallystick"] {
+        let shell = Shell::new();
+        // The second start finds the folder that the first one has left.
+        for _ in 0..2 {
+            shell.must(&format!("{UP} --dir {dir}"));
+            shell.must(&format!("testnet down --delete --yes --dir {dir}"));
+        }
+
+        fs::write(shell.home.join(".tallystick/notes"), "mine").unwrap();
+        shell.run(&format!("{UP} --dir {dir}")).expect(1, "is not a network");
+    }
+}
+
+#[test]
 fn up_says_what_becomes_of_its_chain() {
     let shell = Shell::new();
     for (line, last_words) in [

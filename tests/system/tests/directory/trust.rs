@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::process::Command;
 
-use super::shell::{Shell, UP};
+use super::shell::{Shell, UP, eventually};
 
 fn stopped() -> Shell {
     let shell = Shell::new();
@@ -49,6 +49,61 @@ fn a_network_that_becomes_untrusted_can_be_stopped() {
     fs::write(shell.data().join("node-1/node.toml"), "stratum-listen = '192.0.2.1:0'").unwrap();
     shell.run("testnet restart 1").expect(1, "node.toml sets 'stratum-listen'");
     shell.run("testnet down").expect(0, "stopped 2 nodes");
+    shell.expect_no_process();
+}
+
+#[test]
+fn a_typo_blocks_only_its_node() {
+    let shell = stopped();
+    let runs = |node: &str| !shell.processes(&format!("testnet-data/{node}")).is_empty();
+    let mistake = "node.toml, line 2: there is no setting mempol; did you mean mempool?";
+
+    for (blocked, other) in [("node-1", "node-2"), ("node-2", "node-1")] {
+        let file = shell.data().join(blocked).join("node.toml");
+        let log = shell.data().join(blocked).join("node.log");
+        fs::write(&file, "prune = 550\nmempol = 5").unwrap();
+        fs::remove_file(&log).unwrap();
+
+        assert!(!shell.must(UP).expect(0, mistake).text.contains("--trust-dir"));
+        shell.run("testnet status").expect(0, &format!("is down. `tally testnet start {blocked}`"));
+        for line in ["testnet logs", "wallet send bob 1 --yes", &format!("testnet mine {other}")] {
+            shell.must(line);
+        }
+        shell.run(&format!("testnet start {blocked}")).expect(1, mistake);
+        assert!(runs(other) && !log.exists(), "only {other} may have been launched");
+
+        fs::write(&file, "mempool = 5").unwrap();
+        shell.must(&format!("testnet start {blocked}"));
+        let tip = |node| shell.must(&format!("testnet rpc --node {node} getbestblockhash")).stdout;
+        eventually("the late node has the block", || tip(blocked) == tip(other));
+
+        // A node that could not start again is not stopped.
+        fs::write(&file, "prune = 550\nlog = debug").unwrap();
+        shell.run(&format!("testnet restart {blocked}")).expect(1, "line 2: log: ");
+        assert!(runs(blocked));
+
+        fs::remove_file(&file).unwrap();
+        shell.must("testnet down");
+    }
+}
+
+#[test]
+fn a_typo_hides_nothing_that_reaches_outside() {
+    let shell = stopped();
+    fs::write(shell.data().join("node-1/node.toml"), "log = debug").unwrap();
+
+    fs::write(shell.data().join("node-2/node.toml"), "mempol = 5\nproxy = '127.0.0.1:1'").unwrap();
+    shell.run(UP).expect(1, "node.toml sets 'proxy'");
+
+    fs::write(shell.data().join("node-2/node.toml"), "mempol = 5").unwrap();
+    shell.run(UP).expect(1, "node-1 cannot start");
+
+    for node in ["node-1", "node-2"] {
+        let link = shell.data().join(node).join("notes");
+        symlink(&shell.home, &link).unwrap();
+        shell.run(UP).expect(1, "notes is a link").expect(1, "--trust-dir");
+        fs::remove_file(link).unwrap();
+    }
     shell.expect_no_process();
 }
 

@@ -50,14 +50,33 @@ fn only_settings_for_this_machine_are_accepted() {
         "rpc-allow-host = ['example.org']",
         "tls-key = '../../../outside'",
         "tls-key = '/missing'",
-        "a-later-key = 1",
-        "not TOML",
+        "mempol = 5\nproxy = '127.0.0.1:9050'",
     ];
 
     for text in local.into_iter().chain(reaching) {
         let (_root, dir) = prepare();
         fs::write(dir.join("node-1/checkpoint/Node.toml"), text).unwrap();
         assert_eq!(check(&dir).is_ok(), local.contains(&text), "{text}");
+    }
+}
+
+#[test]
+fn a_mistake_blocks_only_its_node() {
+    let cases: [(&[u8], &str); 4] = [
+        (b"prune = 550\nmempol = 5", "line 2: there is no setting mempol; did you mean mempool?"),
+        (b"[rpc]\nproxy = 'example.org:1'", "line 1: there is no setting rpc"),
+        (b"proxy = 'example.org:1'\nlog = debug", "line 2: log: "),
+        (b"proxy = 'example.org:1' # \xff", "is not text"),
+    ];
+
+    for (text, message) in cases {
+        let (_root, dir) = prepare();
+        fs::write(dir.join("node-1/node.toml"), text).unwrap();
+
+        assert_eq!(check(&dir), Ok(()));
+        assert_eq!(check_node_settings(&dir.join("node-2")), Ok(()));
+        let mistake = check_node_settings(&dir.join("node-1")).unwrap_err();
+        assert!(mistake.message.contains(message), "{mistake}");
     }
 }
 

@@ -8,20 +8,24 @@ use tally_net::files::Error;
 use tally_net::network::programs;
 use tally_net::terminal::{print_line, tell_line};
 use tally_process::lines::say;
-use tally_process::system::{detach, leave_terminal};
+use tally_process::system::{detach_with_files, leave_terminal};
+
+use super::UpArgs;
 
 /// The start of a line that belongs on standard error.
 const NOTE: &str = "note: ";
 
 /// The first process: repeats what the second one prints, up to the empty line that means "ready".
-pub(super) fn start() -> Result<(), Error> {
+pub(super) fn start(args: &UpArgs) -> Result<(), Error> {
     let program = programs::this()?;
     let options = env::args_os().skip(1).skip_while(|word| !word.as_encoded_bytes().starts_with(b"-"));
     let mut command = program.command_with_settings();
     command.args(["up", "--in-background"]).args(options);
     // With our own outputs, it would keep `$(testnet up --detach)` waiting.
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    detach(&mut command);
+
+    let files = [&args.from, &args.certificate.tls_certificate, &args.certificate.tls_key];
+    detach_with_files(&mut command, &Vec::from_iter(files.into_iter().filter_map(|file| file.as_deref())));
     let mut child = command.spawn().map_err(program.start_error())?;
 
     let lines = child.stdout.take().into_iter().flat_map(|output| BufReader::new(output).lines().map_while(Result::ok));

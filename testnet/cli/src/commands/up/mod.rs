@@ -189,7 +189,7 @@ impl UpArgs {
 
 pub fn run(args: &UpArgs) -> Result<(), Error> {
     if args.detach && !args.in_background {
-        return detach::start();
+        return detach::start(args);
     }
 
     let interrupts = if args.until_eof { Interrupts::catch_and_read_input()? } else { Interrupts::catch()? };
