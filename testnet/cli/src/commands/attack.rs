@@ -23,7 +23,6 @@ Examples:
   testnet attack                                      a lesson, step by step
   testnet attack --share 0.3 --confirmations 6 --auto
   testnet attack --share 0.25 --repeat 20 --json      compare 20 attacks with the theory
-  testnet attack --dir testnet/data --auto            attack the network that `testnet up` runs
 
 An attack that fails is not an error: the verdict tells how it ended. Exit codes: 0 done, 1 any other error, 2 wrong usage, 5 nodes do not run or do not answer.")]
 pub struct AttackArgs {

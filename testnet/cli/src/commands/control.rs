@@ -96,7 +96,7 @@ pub fn in_words(action: &Action, answer: &Answer) -> String {
 Examples:
   testnet mine                     mine one block now, with real proof of work
   testnet mine --blocks 100        mine 100 blocks
-  testnet mine 2                   mine one block with node-2
+  testnet mine node-2              mine one block with node-2
   testnet mine node-2 100          mine 100 blocks with it
 
 With each of these blocks the date of all nodes moves on by the usual time between blocks. So the difficulty does \
