@@ -20,7 +20,7 @@ pub const MAX_ENCODED_SIZE: usize = 1_000_000;
 /// The bytes at the front of a coinbase's memo that hold the block's height, as u64.
 pub const COINBASE_HEIGHT_SIZE: usize = 8;
 
-/// The smallest output that nodes usually relay. Less is "dust": spending it would cost more than it brings, while
+/// The smallest output that nodes usually relay. Less is "dust": at 2 notches a byte it is not worth spending, yet
 /// every node would have to keep it. A block may contain dust.
 pub const DUST_LIMIT: Amount = Amount::from_notches(300);
 

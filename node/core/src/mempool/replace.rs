@@ -87,7 +87,7 @@ impl Mempool {
     }
 
     /// Finds the transactions that spend the same coins, with their descendants: they would have to leave. The new one
-    /// must pay more than all of them together, and for its own relay on top. Otherwise somebody could fill the network
+    /// must pay as much as all of them together, and for its own relay on top. Otherwise somebody could fill the network
     /// with replacements for nearly nothing.
     pub(super) fn check_replacement(
         &self,
