@@ -10,8 +10,8 @@
 //! ````
 //!
 //! - The last command must end with the exit code in the info string, or 0 without one. All others must end with 0.
+//! - The manual's output is compared by [`example`](crate::example). The next two rules hold for all other pages.
 //! - In an expected line, `…` stands for any text. A line that is `…` alone stands for any number of lines.
-//! - A placeholder such as `<TXID>` stands for one word, which later commands can use.
 //! - Spaces at the end of a printed line are not compared.
 
 use crate::markdown::Fence;
@@ -25,9 +25,6 @@ pub struct Step {
     pub output: Vec<String>,
     pub exit_code: i32,
 }
-
-/// Placeholders, and the words that stood in their places.
-pub type Captures = Vec<(String, String)>;
 
 pub fn is_checked(fence: &Fence) -> bool {
     is_console(fence) && has_word(fence, "check")
@@ -68,48 +65,21 @@ pub fn steps(fence: &Fence) -> Vec<Step> {
     steps
 }
 
-/// Compares the printed lines with the expected ones. Returns `None` if they differ.
-pub fn compare(expected: &[String], printed: &[String]) -> Option<Captures> {
-    let Some((first, rest)) = expected.split_first() else {
-        return printed.is_empty().then(Vec::new);
-    };
+/// Whether the printed lines are the expected ones.
+pub fn matches(expected: &[String], printed: &[String]) -> bool {
+    let Some((first, rest)) = expected.split_first() else { return printed.is_empty() };
     if first.trim() == ANYTHING {
-        return (0..=printed.len()).find_map(|skipped| compare(rest, &printed[skipped..]));
+        return (0..=printed.len()).any(|skipped| matches(rest, &printed[skipped..]));
     }
-    let (line, others) = printed.split_first()?;
-    Some([compare_line(first.trim_end(), line.trim_end())?, compare(rest, others)?].concat())
+
+    let Some((line, others)) = printed.split_first() else { return false };
+    line_matches(first.trim_end(), line.trim_end()) && matches(rest, others)
 }
 
-fn compare_line(expected: &str, printed: &str) -> Option<Captures> {
-    let Some(start) = expected.char_indices().map(|(at, _)| at).find(|at| is_wildcard(&expected[*at..])) else {
-        return (expected == printed).then(Vec::new);
-    };
-    let (expected, printed) = (&expected[start..], printed.strip_prefix(&expected[..start])?);
-    let mut ends = (0..=printed.len()).filter(|end| printed.is_char_boundary(*end));
-    let Some(name) = placeholder_at(expected) else {
-        return ends.find_map(|end| compare_line(&expected[ANYTHING.len()..], &printed[end..]));
-    };
-    let word = 1..=printed.find(' ').unwrap_or(printed.len());
-    ends.rev().filter(|end| word.contains(end)).find_map(|end| {
-        let later = compare_line(&expected[name.len()..], &printed[end..])?;
-        Some([vec![(name.to_owned(), printed[..end].to_owned())], later].concat())
-    })
-}
-
-fn is_wildcard(text: &str) -> bool {
-    text.starts_with(ANYTHING) || placeholder_at(text).is_some()
-}
-
-/// The placeholder with which the text starts, with its brackets.
-fn placeholder_at(text: &str) -> Option<&str> {
-    let (name, _) = text.strip_prefix('<')?.split_once('>')?;
-    let is_allowed = |letter: char| letter.is_ascii_uppercase() || letter.is_ascii_digit() || "_-".contains(letter);
-    (!name.is_empty() && name.chars().all(is_allowed)).then(|| &text[..name.len() + 2])
-}
-
-/// The first placeholder of a text.
-pub fn placeholder(text: &str) -> Option<&str> {
-    text.match_indices('<').find_map(|(at, _)| placeholder_at(&text[at..]))
+fn line_matches(expected: &str, printed: &str) -> bool {
+    let Some((start, later)) = expected.split_once(ANYTHING) else { return expected == printed };
+    let Some(rest) = printed.strip_prefix(start) else { return false };
+    (0..=rest.len()).any(|skipped| rest.get(skipped..).is_some_and(|rest| line_matches(later, rest)))
 }
 
 /// The commands of all terminal blocks, checked or not.

@@ -14,11 +14,13 @@
 //! | [`rust`] | Rust source with comments and literals blanked out |
 //! | [`markdown`] | fences, links, headings and inline code of a page |
 //! | [`console`] | terminal blocks: commands, the expected output, and how it is compared |
+//! | [`example`] | the real output in the manual, and how it is compared with that of another run |
 //! | [`edits`] | the changes of the source that the course asks for |
 //! | [`programs`] | the built programs, and everything their `--help` mentions |
 
 pub mod console;
 pub mod edits;
+pub mod example;
 pub mod manifest;
 pub mod markdown;
 pub mod programs;

@@ -69,23 +69,14 @@ fn a_backslash_continues_a_command() {
 }
 
 #[test]
-fn a_placeholder_captures_one_word() {
-    let captures = console::compare(&lines("…\n… in <TXID>, …"), &lines("first\nsent in ab12, at last"));
-    assert_eq!(captures, Some(vec![("<TXID>".to_owned(), "ab12".to_owned())]));
-    assert!(console::compare(&lines("in <TXID>"), &lines("in two words")).is_none());
-    assert!(console::compare(&lines("in <TXID>."), &lines("in .")).is_none());
-    assert_eq!(console::placeholder("cat <in >out <h1> <KEY_2>"), Some("<KEY_2>"));
-}
-
-#[test]
 fn output_is_compared_with_wildcards() {
-    assert!(console::compare(&lines("a\nb"), &lines("a  \nb")).is_some());
-    assert!(console::compare(&lines("a\nb"), &lines("a")).is_none());
-    assert!(console::compare(&lines("a"), &lines("a\nb")).is_none());
-    assert!(console::compare(&lines("a … z\n…\nend"), &lines("a b c z\n1\n2\nend")).is_some());
-    assert!(console::compare(&lines("a … z"), &lines("a b c")).is_none());
-    assert!(console::compare(&lines("error: …"), &lines("warning: x")).is_none());
-    assert!(console::compare(&lines("ab…ba"), &lines("aba")).is_none());
+    assert!(console::matches(&lines("a\nb"), &lines("a  \nb")));
+    assert!(!console::matches(&lines("a\nb"), &lines("a")));
+    assert!(!console::matches(&lines("a"), &lines("a\nb")));
+    assert!(console::matches(&lines("a … z\n…\nend"), &lines("a b c z\n1\n2\nend")));
+    assert!(!console::matches(&lines("a … z"), &lines("a b c")));
+    assert!(!console::matches(&lines("error: …"), &lines("warning: x")));
+    assert!(!console::matches(&lines("ab…ba"), &lines("aba")));
 }
 
 #[test]

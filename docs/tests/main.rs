@@ -4,6 +4,7 @@ mod architecture;
 mod book;
 mod checks;
 mod command_lines;
+mod examples;
 mod manifests;
 mod node;
 mod reference;

@@ -9,6 +9,7 @@
 //! | [`network`] | starts `testnet`: networks and relays |
 //! | [`webdriver`] | controls a browser |
 //! | [`sight`] | checks that a page fits on a screen |
+//! | `screen` | a terminal of 80×24, and the text on it |
 //! | [`terminal`] | runs the commands of the book as a reader would |
 
 use std::env;
@@ -17,6 +18,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 pub mod network;
+mod screen;
 pub mod sight;
 pub mod terminal;
 pub mod webdriver;

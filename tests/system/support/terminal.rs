@@ -1,26 +1,30 @@
 //! A reader's terminal. It starts in an empty directory, with an empty `HOME` and with `tally` on the `PATH`. Variables and the
 //! current directory stay from one command to the next. Dropping it stops what still runs, and deletes its files.
 //!
+//! The manual's commands run on a screen, and their output is compared as [`example`] says. Those of other pages write
+//! to a file, and are compared as [`console`] says.
+//!
 //! With `TALLY_PROGRAM=FILE`, that file is `tally`, such as an installed one, and nothing is built.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::Write;
 use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, iter, thread};
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use tally_docs::console::{self, ANYTHING, Step};
+use tally_docs::example::{self, Marks};
 use tally_docs::markdown::Fence;
 use tally_launch::{until, without_settings};
 use tally_net::routers::Namespace;
 use tempfile::{NamedTempFile, TempDir};
 
 use crate::network::PATIENCE;
+use crate::screen::{self, Screen};
 use crate::{require, without_slow_build_notes};
 
 /// Only a command that hangs takes longer. Labs and attacks need minutes on a busy machine.
@@ -29,10 +33,13 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// Before a command is repeated. Without it, waiting for a block would keep a core busy.
 const REPEAT_PAUSE: Duration = Duration::from_millis(250);
 
+/// A repeated command gets this many attempts, however slow it is.
+const LEAST_ATTEMPTS: u32 = 4;
+
 /// The end of a question. The page shows the answer behind it.
 const QUESTION: &str = "[y/N]";
 
-/// Texts in commands, such as `<TXID>`, and what the reader types instead.
+/// Texts in commands, such as an example's id or a fixed address, and what the reader types instead.
 pub type Values = BTreeMap<String, String>;
 
 #[derive(Debug)]
@@ -40,6 +47,13 @@ pub struct Terminal {
     background: Vec<Job>,
     files: TempDir,
     network: Option<Namespace>,
+    has_screen: bool,
+}
+
+/// What a command must print.
+struct Expected<'a> {
+    lines: &'a [String],
+    marks: &'a Marks,
 }
 
 impl Terminal {
@@ -57,7 +71,17 @@ impl Terminal {
         let tally = given.unwrap_or_else(|| tally_testing::programs::path_of("tally"));
         symlink(tally, files.path().join("bin/tally")).expect("a link can be made");
         fs::write(files.path().join("variables"), "").expect("the directory can be written");
-        Terminal { background: Vec::new(), files, network }
+        Terminal { background: Vec::new(), files, network, has_screen: false }
+    }
+
+    /// The same for the manual.
+    pub fn with_screen(network: Option<Namespace>) -> Terminal {
+        Terminal { has_screen: true, ..Terminal::open(network) }
+    }
+
+    /// The file that `tally` starts.
+    pub fn program(&self) -> PathBuf {
+        fs::canonicalize(self.files.path().join("bin/tally")).expect("the program exists")
     }
 
     /// The path of a file as the reader names it: in the first directory, or with `~/`.
@@ -68,103 +92,170 @@ impl Terminal {
 
     /// Runs the commands of a block until one does not do what the block shows.
     pub fn run_block(&mut self, fence: &Fence, values: &mut Values) -> Result<(), String> {
+        let marks = Marks::of(fence)?;
         let steps = console::steps(fence);
         let (last, others) = steps.split_last().ok_or("the block has no command")?;
-        others.iter().try_for_each(|step| self.run(step, values))?;
+        others.iter().try_for_each(|step| self.run(step, &marks, values))?;
+
         if console::has_word(fence, "background") {
-            return self.start(&last.command, &last.output, values).map(drop);
+            return self.start_as(&last.command, &Expected { lines: &last.output, marks: &marks }, values).map(drop);
         }
+
         let repeats_until = console::has_word(fence, "eventually").then(|| Instant::now() + PATIENCE);
-        loop {
-            let has_time = repeats_until.is_some_and(|end| Instant::now() < end);
-            let result = self.run(last, values);
-            if result.is_ok() || !has_time {
-                return result;
+        for attempt in 1.. {
+            let Err(problem) = self.run(last, &marks, values) else { break };
+            if repeats_until.is_none_or(|end| Instant::now() >= end && attempt >= LEAST_ATTEMPTS) {
+                return Err(problem);
             }
             thread::sleep(REPEAT_PAUSE);
         }
+        Ok(())
     }
 
-    fn run(&self, step: &Step, values: &mut Values) -> Result<(), String> {
-        let command = fill_in(&step.command, values)?;
-        let answers: Vec<&str> =
-            step.output.iter().filter_map(|line| Some(line.split_once(QUESTION)?.1.trim())).collect();
-        let mut job = self.spawn(&format!("trap 'export -p >\"$VARIABLES\"' EXIT\n{command}"), !answers.is_empty());
-        for (asked, answer) in answers.iter().enumerate() {
-            until(PATIENCE, PAUSE, || (job.has_ended() || job.text().matches(QUESTION).count() > asked).then_some(()));
+    fn run(&self, step: &Step, marks: &Marks, values: &mut Values) -> Result<(), String> {
+        let command = self.fill_in(&step.command, values);
+        let mut job = self.spawn(&format!("trap 'export -p >\"$VARIABLES\"' EXIT\n{command}"));
+
+        let answers = step.output.iter().filter_map(|line| Some(line.split_once(QUESTION)?.1.trim()));
+        for (asked, answer) in answers.enumerate() {
+            until(PATIENCE, PAUSE, || (job.has_ended() || job.count_questions() > asked).then_some(()));
             // If the command has ended, its output shows why.
-            let _ = job.shell.stdin.as_mut().map(|keyboard| writeln!(keyboard, "{answer}"));
+            let _ = job.screen.as_mut().map(|screen| screen.type_line(answer));
         }
-        let status = until(LONGEST_COMMAND, PAUSE, || job.shell.try_wait().ok()?);
-        let complain = |problem: &str| format!("$ {command}\n{problem}:\n{}", job.text());
-        let status = status.ok_or_else(|| complain("does not end"))?;
+
+        let status = until(LONGEST_COMMAND, PAUSE, || job.status());
+        let lines = self.lines_of(&job.output());
+        let transcript = format!("$ {command}\n{}", lines.join("\n"));
+        let status = status.ok_or_else(|| format!("this does not end:\n{transcript}"))?;
         if status.code() != Some(step.exit_code) {
-            return Err(complain(&format!("ends with {status}, and the page says {}", step.exit_code)));
+            return Err(format!("this ends with {status}, and the page says {}:\n{transcript}", step.exit_code));
         }
-        if !step.output.is_empty() {
-            let captures = console::compare(&step.output, &job.lines(&step.output));
-            values.extend(captures.ok_or_else(|| complain("prints something else"))?);
+
+        // The manual hides no output. Other pages may.
+        let is_compared = self.has_screen || !step.output.is_empty();
+        if is_compared && !self.compare(&Expected { lines: &step.output, marks }, &lines, values) {
+            return Err(format!("this prints something else:\n{transcript}"));
         }
+        println!("{transcript}");
         Ok(())
     }
 
     /// Starts a command as in a window of its own, and waits until its output begins as expected. Returns the lines so far.
     pub fn start(&mut self, command: &str, expected: &[String], values: &mut Values) -> Result<Vec<String>, String> {
-        let command = fill_in(command, values)?;
-        let mut job = self.spawn(&command, false);
-        let beginning: Vec<String> = expected.iter().cloned().chain(iter::once(ANYTHING.to_owned())).collect();
-        let outcome = until(PATIENCE, PAUSE, || {
+        self.start_as(command, &Expected { lines: expected, marks: &Marks::default() }, values)
+    }
+
+    fn start_as(&mut self, command: &str, expected: &Expected, values: &mut Values) -> Result<Vec<String>, String> {
+        let command = self.fill_in(command, values);
+        let mut job = self.spawn(&command);
+
+        let beginning: Vec<String> = expected.lines.iter().cloned().chain(iter::once(ANYTHING.to_owned())).collect();
+        let beginning = Expected { lines: &beginning, marks: expected.marks };
+        let mut lines = Vec::new();
+        let has_begun = until(PATIENCE, PAUSE, || {
             let has_ended = job.has_ended();
-            // Half a line would give half a word to a placeholder.
-            let is_whole = job.text().ends_with('\n') || expected.is_empty();
-            let lines = job.lines(expected);
-            let found = console::compare(&beginning, &lines).filter(|_| is_whole).map(|captures| (captures, lines));
-            (found.is_some() || has_ended).then_some(found)
+            let output = job.output();
+
+            // Half a line could match with half a port.
+            let mut frames =
+                screen::frames(&output).filter(|frame| frame.ends_with(b"\n") || expected.lines.is_empty());
+            let has_begun = frames.any(|frame| {
+                lines = self.lines_of(frame);
+                self.compare(&beginning, &lines, values)
+            });
+            (has_begun || has_ended).then_some(has_begun)
         });
-        let (captures, lines) =
-            outcome.flatten().ok_or_else(|| format!("$ {command}\nprints something else:\n{}", job.text()))?;
-        values.extend(captures);
+
+        let transcript = format!("$ {command}\n{}", lines.join("\n"));
+        if has_begun != Some(true) {
+            return Err(format!("this prints something else:\n{transcript}"));
+        }
+        println!("{transcript}");
         self.background.push(job);
         Ok(lines)
     }
 
-    fn spawn(&self, script: &str, is_asking: bool) -> Job {
-        // With the trap, a shell that is asked to end waits for its command.
-        let script = format!("trap exit TERM; set -a; . \"$VARIABLES\"; cd \"$PWD\"\n{script}");
-        let mut command = if is_asking {
-            // Programs ask only on a terminal, which `script` provides.
-            let mut command = Command::new(require(&["script"], "bsdutils"));
-            command.args(["--quiet", "--return", "--command", &script, "/dev/null"]).stdin(Stdio::piped());
+    fn fill_in(&self, command: &str, values: &Values) -> String {
+        if self.has_screen {
+            return example::with_real_ids(command, values);
+        }
+        values.iter().fold(command.to_owned(), |command, (shown, real)| command.replace(shown, real))
+    }
+
+    /// If the lines are as expected, `values` learns the real ids of an example.
+    fn compare(&self, expected: &Expected, lines: &[String], values: &mut Values) -> bool {
+        if self.has_screen {
+            example::compare(expected.lines, expected.marks, lines, values)
+        } else {
+            console::matches(expected.lines, lines)
+        }
+    }
+
+    /// The lines of a command's output. On a screen, the directories are those of the examples.
+    fn lines_of(&self, output: &[u8]) -> Vec<String> {
+        if !self.has_screen {
+            // Two miners may find a block at the same moment. The wallet then warns, until the next block.
+            let is_chance = |line: &&str| line.contains("they have different blocks at");
+            return without_slow_build_notes(output)
+                .lines()
+                .filter(|line| !is_chance(line))
+                .map(str::to_owned)
+                .collect();
+        }
+
+        let mut text = screen::lines_after(output).join("\n");
+        for (real, shown) in [("work", example::DIRECTORY), ("home", example::HOME)] {
+            let real = self.files.path().join(real).display().to_string();
+            // A program may break its line at the space in the path.
+            for gap in [" ", "\n", "\n  "] {
+                text = text.replace(&real.replace(' ', gap), shown);
+            }
+        }
+        text.lines().map(without_quoted_paths).collect()
+    }
+
+    fn spawn(&self, script: &str) -> Job {
+        let record = NamedTempFile::new_in(self.files.path()).expect("a file can be made");
+        let output = || File::options().append(true).open(record.path()).expect("it was just made");
+
+        let mut screen = None;
+        let mut command = if self.has_screen {
+            let (opened, terminal) = Screen::open(output()).expect("a terminal can be opened");
+            let terminal = || terminal.try_clone().expect("a terminal can be shared");
+            screen = Some(opened);
+
+            // The shell leads a session, and so its own process group.
+            let mut command = Command::new(require(&["setsid"], "util-linux"));
+            without_settings(&mut command).args(["--ctty", "sh"]).env("TERM", "xterm").env_remove("COLUMNS");
+            command.stdin(terminal()).stdout(terminal()).stderr(terminal());
             command
         } else {
             let mut command = Command::new("sh");
-            command.args(["-c", &script]).stdin(Stdio::null());
+            without_settings(&mut command).process_group(0).env("TERM", "dumb").env("COLUMNS", "100");
+            command.env("NO_COLOR", "1").stdin(Stdio::null()).stdout(output()).stderr(output());
             command
         };
+
+        // With the trap, a shell that is asked to end waits for its command.
+        command.args(["-c", &format!("trap exit TERM; set -a; . \"$VARIABLES\"; cd \"$PWD\"\n{script}")]);
         let inherited = env::var_os("PATH").unwrap_or_default();
         let path = env::join_paths(iter::once(self.files.path().join("bin")).chain(env::split_paths(&inherited)));
-        without_settings(&mut command).current_dir(self.path_of("")).process_group(0);
-        command.env("PATH", path.expect("no path has a colon")).env("HOME", self.files.path().join("home"));
-        command.env("VARIABLES", self.files.path().join("variables")).env("SHELL", "/bin/sh").env("no_proxy", "*");
-        command.env("NO_COLOR", "1").env("TERM", "dumb").env("LC_ALL", "C.UTF-8").env("COLUMNS", "100");
-        let screen = NamedTempFile::new_in(self.files.path()).expect("a file can be made");
-        let output = || File::options().append(true).open(screen.path()).expect("it was just made");
-        command.stdout(output()).stderr(output());
+        command.current_dir(self.path_of("")).env("PATH", path.expect("no path has a colon"));
+        command.env("HOME", self.files.path().join("home")).env("VARIABLES", self.files.path().join("variables"));
+        command.env("SHELL", "/bin/sh").env("no_proxy", "*").env("LC_ALL", "C.UTF-8");
+
         let shell = match &self.network {
             Some(network) => network.inside(|| command.spawn()).expect("the namespace can be entered"),
             None => command.spawn(),
         };
-        Job { shell: shell.expect("the shell starts"), screen }
+        Job { shell: shell.expect("the shell starts"), record, screen }
     }
 }
 
-/// Replaces the placeholders of a command or a file.
-pub fn fill_in(text: &str, values: &Values) -> Result<String, String> {
-    let text = values.iter().fold(text.to_owned(), |text, (name, value)| text.replace(name, value));
-    match console::placeholder(&text) {
-        Some(name) => Err(format!("{text}\nuses {name}, which no earlier output has shown")),
-        None => Ok(text),
-    }
+/// Programs quote the test's paths for the shell because of their space, which the examples' paths lack.
+fn without_quoted_paths(line: &str) -> String {
+    let is_path = |word: &&str| word.strip_prefix('"').is_some_and(|path| path.starts_with(example::HOME));
+    line.split(' ').filter(is_path).fold(line.to_owned(), |line, path| line.replace(path, &path.replace('"', "")))
 }
 
 /// A command that was started. Dropping it stops the command.
@@ -172,7 +263,8 @@ pub fn fill_in(text: &str, values: &Values) -> Result<String, String> {
 struct Job {
     shell: Child,
     /// Standard output and standard error, in the order in which the reader sees them.
-    screen: NamedTempFile,
+    record: NamedTempFile,
+    screen: Option<Screen>,
 }
 
 impl Job {
@@ -180,16 +272,17 @@ impl Job {
         !matches!(self.shell.try_wait(), Ok(None))
     }
 
-    fn text(&self) -> String {
-        without_slow_build_notes(&fs::read(self.screen.path()).expect("the output can be read"))
+    /// How the command has ended, as soon as all its output is there.
+    fn status(&mut self) -> Option<ExitStatus> {
+        self.shell.try_wait().ok()?.filter(|_| self.screen.as_ref().is_none_or(Screen::is_closed))
     }
 
-    /// The lines to compare with the expected ones.
-    fn lines(&self, expected: &[String]) -> Vec<String> {
-        // Two miners may find a block at the same moment. The wallet then warns, until the next block.
-        let is_shown = expected.iter().any(|line| line.contains("disagree"));
-        let is_chance = |line: &&str| line.contains("they have different blocks at") && !is_shown;
-        self.text().lines().filter(|line| !is_chance(line)).map(str::to_owned).collect()
+    fn output(&self) -> Vec<u8> {
+        fs::read(self.record.path()).expect("the output can be read")
+    }
+
+    fn count_questions(&self) -> usize {
+        String::from_utf8_lossy(&self.output()).matches(QUESTION).count()
     }
 }
 

@@ -1,15 +1,16 @@
 //! Follows each page of the manual from top to bottom, as a reader does. CONTRIBUTING.md explains the blocks to writers.
 
-use std::fs;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use tally_docs::markdown::{self, Fence};
 use tally_docs::{console, workspace};
 use tally_net::routers::Namespace;
-use tally_system::terminal::{Terminal, Values, fill_in};
+use tally_system::terminal::{Terminal, Values};
 
-/// The words of an info string that say how a block runs.
-const WAYS: [&str; 5] = ["background", "eventually", "second", "copy", "exit"];
+/// The words of an info string that say how a block runs, and how it is compared.
+const WAYS: [&str; 8] = ["background", "eventually", "second", "copy", "exit", "numbers", "text", "rows"];
 
 /// Blocks with these words need more than this test has. `.ci/containers` and `.ci/tor` run theirs.
 const MARKS: [&str; 4] = ["build", "containers", "root", "tor"];
@@ -64,7 +65,8 @@ fn a_wrong_page_fails() {
     assert!(problem("```console\n$ echo one\ntwo\n```").contains("prints something else"));
     assert!(problem("```console,background\n$ echo one\ntwo\n```").contains("prints something else"));
     assert!(problem("```console\n$ false\n$ true\n```").contains("ends with"));
-    assert!(problem("```console\n$ echo <TXID>\n```").contains("no earlier output"));
+    assert!(problem("```console\n$ echo hidden\n```").contains("prints something else"));
+    assert!(problem("```console,numbers=height:7\n$ true\n```").contains("does not show"));
     assert!(problem("```console,later\n$ true\n```").contains("unknown word"));
     assert!(problem("```sh\ntally node\n```").contains("no test runs"));
 }
@@ -72,8 +74,8 @@ fn a_wrong_page_fails() {
 #[test]
 fn a_page_is_one_session() {
     let page = "```text,file=a/b\nthere\n```
-```console\n$ cd a; NAME=b\n$ echo id 7\nid <ID>\n```
-```console\n$ echo <ID> $(cat $NAME)\n7 there\n$ test -t 0 && printf 'Go? [y/N] ' && read it && echo $it\nGo? [y/N] y\ny\n```
+```console\n$ cd a; NAME=b\n$ echo id 99e7f00d\nid 0123abcd\n```
+```console\n$ echo 0123abcd $(cat $NAME) | cut -c 4-\n7f00d there\n$ stty size; printf 'old\\r\\033[Knew'\n24 80\nnew\n$ test -t 0 && printf 'Go? [y/N] ' && read it && echo $it\nGo? [y/N] y\ny\n```
 ```console,second,copy=a/b\n$ echo $NAME $(cat b)\nthere\n```";
     assert_eq!(run_page(page, [None, None]), Ok(()));
 }
@@ -105,13 +107,28 @@ fn two_computers() -> Result<[Namespace; 2], Box<dyn std::error::Error>> {
 }
 
 fn run_page(text: &str, networks: [Option<Namespace>; 2]) -> Result<(), String> {
-    let mut computers = networks.map(Terminal::open);
-    // The script builds `tally` and then does this. `.ci/payment` tests the script.
-    let mut values = Values::from([("./testnet/up".to_owned(), "tally testnet up --dir testnet/data".to_owned())]);
+    let mut computers = networks.map(Terminal::with_screen);
+    if text.contains("$ ./testnet/up") {
+        imitate_clone(&computers[0]);
+    }
+
+    let mut values = Values::new();
     let (fences, _) = markdown::split(text);
     fences.iter().try_for_each(|fence| {
         run_block(fence, &mut computers, &mut values).map_err(|problem| format!("{}: {problem}", fence.line))
     })
+}
+
+/// Makes a `./testnet/up` that does what the real one does after its build. `.ci/payment` tests the real one.
+fn imitate_clone(computer: &Terminal) {
+    let built = computer.path_of("target/release/tally");
+    fs::create_dir_all(built.parent().unwrap()).unwrap();
+    fs::hard_link(computer.program(), &built).or_else(|_| fs::copy(computer.program(), &built).map(drop)).unwrap();
+
+    let script = computer.path_of("testnet/up");
+    fs::create_dir_all(script.parent().unwrap()).unwrap();
+    fs::write(&script, "TALLY_TESTNET_DIR=\"$PWD/testnet/data\" exec target/release/tally testnet up\n").unwrap();
+    fs::set_permissions(script, Permissions::from_mode(0o755)).unwrap();
 }
 
 fn run_block(fence: &Fence, computers: &mut [Terminal; 2], values: &mut Values) -> Result<(), String> {
@@ -119,7 +136,7 @@ fn run_block(fence: &Fence, computers: &mut [Terminal; 2], values: &mut Values) 
     if let Some(name) = console::setting(fence, "file") {
         let path = computers[place].path_of(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, fill_in(&fence.lines.join("\n"), values)? + "\n").unwrap();
+        fs::write(path, fence.lines.join("\n") + "\n").unwrap();
         return Ok(());
     }
     if !console::is_console(fence) {
