@@ -131,6 +131,10 @@ fn the_miner_finds_the_node_of_a_network() {
 
     shell.check(&format!("{mine} devnet"), 0, "block 1 accepted");
     assert_eq!(shell.check("node getblockcount --network devnet", 0, ""), "1\n");
+
+    // As for the wallet, --rpc names another node of that network.
+    shell.check(&format!("{mine} devnet --rpc 127.0.0.1:1"), 5, "http://127.0.0.1:1");
+    shell.check(&format!("{mine} local --rpc 127.0.0.1:1"), 2, "takes no --rpc");
 }
 
 #[test]

@@ -14,7 +14,9 @@ pub enum MinerError {
     NoSource,
     #[error("'{name}' is neither the name of a network nor a network file: {reason}")]
     BadNetwork { name: String, reason: String },
-    #[error("--network local takes neither credentials nor --wait: it uses the running nodes and their cookies")]
+    #[error(
+        "--network local takes no --rpc, no credentials and no --wait: it uses the running nodes and their cookies"
+    )]
     NotForLocal,
     #[error(transparent)]
     Testnet(#[from] FindError),

@@ -423,7 +423,7 @@ fn auth_of(auth: &[Auth], index: usize, nodes: usize) -> Result<Auth, MinerError
     }
 }
 
-fn complete_url(text: &str, usual_port: Option<u16>) -> Result<String, MinerError> {
+pub(crate) fn complete_url(text: &str, usual_port: Option<u16>) -> Result<String, MinerError> {
     // For the miner, `http://HOST` without a port and a path means the node's usual port.
     let short = text.strip_prefix("http://").unwrap_or(text).trim_end_matches('/');
     let url = parse_rpc_url(if short.contains('/') { text } else { short }, usual_port);

@@ -82,9 +82,9 @@ const RUN_HEADINGS: &Groups = &[
 #[derive(Args)]
 #[command(mut_args = help::group_options(RUN_HEADINGS))]
 pub struct RunArgs {
-    /// Mine for your own node of this network, instead of --rpc: mainnet, testnet, devnet or a network file. With local,
-    /// mine for the nodes of the local testnet
-    #[arg(long, value_name = "NAME|FILE", requires = "address", conflicts_with_all = ["rpc", "stratum"])]
+    /// Mine for your own node of this network: mainnet, testnet, devnet or a network file. With local, mine for the
+    /// nodes of the local testnet
+    #[arg(long, value_name = "NAME|FILE", requires = "address", conflicts_with = "stratum")]
     pub network: Option<String>,
     /// URL of a node's RPC; its host or port is enough. May be repeated
     #[arg(long, conflicts_with = "stratum", requires = "address", value_name = "URL")]

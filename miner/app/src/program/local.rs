@@ -8,10 +8,12 @@ use super::args::RunArgs;
 use crate::error::MinerError;
 
 /// Fills in the testnet's running nodes, and replaces a person's name with their address. Returns each node's cookie.
-pub fn complete(args: &mut RunArgs, given: &[Auth]) -> Result<Vec<Auth>, MinerError> {
-    if args.wait || !given.is_empty() {
+pub fn complete(args: &mut RunArgs) -> Result<Vec<Auth>, MinerError> {
+    let has_file = !args.cookie.is_empty() || args.token_file.is_some() || args.certificate.is_some();
+    if has_file || args.rpc_user.is_some() || !args.rpc.is_empty() || args.wait {
         return Err(MinerError::NotForLocal);
     }
+
     let testnet = testnet::find(None)?;
 
     if let Some(name) = args.address.take_if(|text| text.parse::<Name>().is_ok()) {

@@ -109,17 +109,15 @@ fn run(mut args: RunArgs) -> Result<(), MinerError> {
         return for_pools(&args);
     }
 
-    let mut auth = given_auth(&args);
-    match args.network.clone() {
-        Some(name) if name == testnet::LOCAL => auth = local::complete(&mut args, &auth)?,
+    let auth = match args.network.clone() {
+        Some(name) if name == testnet::LOCAL => local::complete(&mut args)?,
         Some(name) => {
-            let node = own_node::find(&name, auth)?;
-            args.rpc.push(node.url);
-            auth = node.auth;
+            let given = given_auth(&args);
+            own_node::complete(&name, &mut args.rpc, given)?
         }
         None if args.rpc.is_empty() => return Err(MinerError::NoSource),
-        None => {}
-    }
+        None => given_auth(&args),
+    };
     for_nodes(&args, &auth)
 }
 

@@ -11,25 +11,31 @@ use tally_rpc::client::Auth;
 use tally_rpc::own_node::OwnNode;
 
 use crate::error::MinerError;
+use crate::getblocktemplate::complete_url;
 
-/// A node, and what it wants from its clients.
-pub struct Endpoint {
-    pub url: String,
-    pub auth: Vec<Auth>,
-}
-
-/// The node in the network's default data directory. With credentials of the command line, the one at its usual port.
-pub fn find(network: &str, given: Vec<Auth>) -> Result<Endpoint, MinerError> {
+/// Without `urls`, adds the node in the network's default data directory, or with `given` credentials the one at the
+/// network's usual port. Returns the credentials to use.
+pub fn complete(network: &str, urls: &mut Vec<String>, given: Vec<Auth>) -> Result<Vec<Auth>, MinerError> {
     let params = read_network(network).map_err(|reason| MinerError::BadNetwork { name: network.to_owned(), reason })?;
+    if !urls.is_empty() {
+        for url in urls {
+            *url = complete_url(url, Some(params.rpc_port))?;
+        }
+        return Ok(given);
+    }
+
     let scheme = if matches!(given[..], [Auth::Certificate(_)]) { "https" } else { "http" };
     let usual_url = format!("{scheme}://127.0.0.1:{}", params.rpc_port);
-
     let Some(home) = env::home_dir().filter(|_| given.is_empty()) else {
-        return Ok(Endpoint { url: usual_url, auth: given });
+        urls.push(usual_url);
+        return Ok(given);
     };
+
     let node = OwnNode::below(&home.join(".tallystick").join(&params.name));
     let url = node.url().unwrap_or(usual_url);
-    Ok(Endpoint { auth: vec![node.auth(&url)], url })
+    let auth = node.auth(&url);
+    urls.push(url);
+    Ok(vec![auth])
 }
 
 fn read_network(name: &str) -> Result<Params, String> {
