@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tally_launch::NodeProcess;
+use tally_primitives::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_process::files::is_held;
 use tally_process::system::{End, ending_signal};
@@ -203,7 +204,8 @@ impl Supervisor {
             if is_none_left {
                 return Err(mistake);
             }
-            note(&format!("note: {mistake}"));
+            // The file may be a stranger's.
+            note(&one_line(&format!("note: {mistake}")));
             note(&format!("note: correct the file, and then type `testnet start {name}`"));
         }
         Ok(supervisor)

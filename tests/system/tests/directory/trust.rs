@@ -88,6 +88,15 @@ fn a_typo_blocks_only_its_node() {
 }
 
 #[test]
+fn a_typo_cannot_write_to_the_terminal() {
+    let shell = stopped();
+    fs::write(shell.data().join("node-2/node.toml"), r#""a\u001b[2J\n\nhint: b" = 1"#).unwrap();
+
+    let text = shell.must(UP).expect(0, "node-2 cannot start").expect(0, "Wallets: ").text;
+    assert!(!text.contains('\u{1b}') && !text.contains("\nhint: b"), "{text:?}");
+}
+
+#[test]
 fn a_typo_hides_nothing_that_reaches_outside() {
     let shell = stopped();
     fs::write(shell.data().join("node-1/node.toml"), "log = debug").unwrap();
