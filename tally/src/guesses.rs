@@ -186,6 +186,13 @@ fn is_bitcoin_question(word: &str) -> bool {
 
 /// The commands that may be meant, if it is not a question.
 fn changing<'a>(all: &'a Command, typed: &Typed<'a>) -> Vec<Words<'a>> {
+    if let ["send", "--to", to, amount] | ["send", "--to", to, "--amount", amount] | ["send", amount, "--to", to] =
+        typed.line()[..]
+        && is_number(amount)
+    {
+        return vec![vec!["wallet", "send", to, amount]];
+    }
+
     let known = match typed.words[..] {
         ["send" | "pay" | "transfer" | "sendtoaddress", ref payment @ ..] => sending(payment, &typed.options),
         ["getnewaddress"] => Some(NEW_ADDRESS.to_vec()),

@@ -104,7 +104,7 @@ fn help_shows_commands_that_can_be_typed() {
         (&["node", "--help"][..], ["Usage: tally node ", "  tally node rpc getblockchaininfo"]),
         (&["help", "testnet"], ["Usage: tally testnet ", "  tally testnet down --delete"]),
         (&["-h"], ["\nCommands:\n  testnet ", "\n  wallet  "]),
-        (&["-h"], ["  tally wallet send bob 12.5 ", "  tally testnet attack --auto --dir testnet/data "]),
+        (&["-h"], ["  tally wallet send bob 12.5 ", "  tally testnet attack --auto  "]),
         (&["--version"], ["tally 0.", "\nwallet file "]),
         (&["completions", "bash"], ["speed-up", "stop-attack"]),
     ] {

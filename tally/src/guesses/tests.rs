@@ -55,6 +55,7 @@ fn a_guess_that_only_reads_runs() {
 fn a_guess_that_changes_something_is_a_hint() {
     for (typed, meant) in [
         ("send bob 5 --yes", "wallet send bob 5 --yes"),
+        ("send --to bob 5", "wallet send bob 5"),
         ("pay 5 bob", "wallet send bob 5"),
         ("transfer 5 to bob", "wallet send bob 5"),
         ("pay bob alice 5", "wallet -w bob send alice 5"),
