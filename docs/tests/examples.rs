@@ -10,7 +10,7 @@ fn lines(text: &str) -> Vec<String> {
 /// Compares as the first command of a page, in a block with these words in its info string.
 fn matches(info: &str, example: &str, printed: &str) -> bool {
     let (fences, _) = markdown::split(&format!("```console,{info}\n{example}\n```"));
-    let marks = Marks::of(&fences[0]).unwrap();
+    let marks = Marks::of(&fences[0]).expect("the marks fit");
     example::compare(&lines(example), &marks, &lines(printed), &mut RealIds::new())
 }
 

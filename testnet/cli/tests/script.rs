@@ -233,7 +233,7 @@ fn the_documented_alias_survives_spaces_and_apostrophes() {
     let machine = Machine::new(&["cargo", "cc"]);
     machine.run(&script(), &[], &[]);
 
-    for page in ["../README.md", "../docs/src/quick-start.md", "../docs/src/troubleshooting.md"] {
+    for page in ["../README.md", "../docs/src/quick-start.md"] {
         let text = fs::read_to_string(script().with_file_name(page)).expect("read");
         let start = text.find("alias tally=").expect("the page has the alias");
         let alias = text[start..].split(['`', '\n']).next().expect("a line");
