@@ -25,11 +25,11 @@ pub struct OpenQuote {
 
 /// Reads a table as spreadsheets save it: RFC 4180, but with a semicolon or a tab instead of the comma in some languages.
 pub fn read_table(text: &str) -> Result<Table, OpenQuote> {
-    read_table_with(text, None)
+    read_rows(text, None, usize::MAX)
 }
 
-/// The same with this separator, unless the table names its own.
-pub fn read_table_with(text: &str, separator: Option<char>) -> Result<Table, OpenQuote> {
+/// The same up to this many rows. A separator that the table names itself comes before the given one.
+pub fn read_rows(text: &str, separator: Option<char>, max_rows: usize) -> Result<Table, OpenQuote> {
     // Windows ends lines with two characters, and Excel on a Mac with the first of them alone.
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let (separator, text, mut line) = match named_separator(&text) {
@@ -53,7 +53,11 @@ pub fn read_table_with(text: &str, separator: Option<char>) -> Result<Table, Ope
             '"' if cell.trim().is_empty() => opened = Some(line),
             '\n' => {
                 row.end_cell(&mut cell);
-                rows.push(std::mem::replace(&mut row, TableRow { line, cells: Vec::new() }));
+                let ended = std::mem::replace(&mut row, TableRow { line, cells: Vec::new() });
+                rows.extend(ended.unless_empty());
+                if rows.len() == max_rows {
+                    return Ok(Table { separator, rows });
+                }
             }
             _ if character == separator => row.end_cell(&mut cell),
             _ => cell.push(character),
@@ -63,8 +67,7 @@ pub fn read_table_with(text: &str, separator: Option<char>) -> Result<Table, Ope
         return Err(OpenQuote { line });
     }
     row.end_cell(&mut cell);
-    rows.push(row);
-    rows.retain(|row| row.cells.iter().any(|cell| !cell.is_empty()));
+    rows.extend(row.unless_empty());
     Ok(Table { separator, rows })
 }
 
@@ -72,6 +75,10 @@ impl TableRow {
     fn end_cell(&mut self, cell: &mut String) {
         self.cells.push(cell.trim().to_owned());
         cell.clear();
+    }
+
+    fn unless_empty(self) -> Option<TableRow> {
+        self.cells.iter().any(|cell| !cell.is_empty()).then_some(self)
     }
 
     /// Empty if the row is shorter.

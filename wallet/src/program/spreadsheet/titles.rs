@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use tally_primitives::names::Names;
 
-use super::table::{SEPARATORS, Table, TableRow, read_table, read_table_with};
+use super::table::{SEPARATORS, Table, TableRow, read_rows, read_table};
 use super::{ADDRESS_WORDS, AMOUNT_WORDS, has_word, is_heading};
 use crate::program::Notices;
 
@@ -25,25 +25,30 @@ pub struct Sheet {
 }
 
 /// A row that may be the headings of a table.
-#[derive(Clone, Copy)]
-struct Candidate<'a> {
-    table: &'a Table,
+struct Candidate {
+    separator: char,
     index: usize,
+    known_headings: usize,
 }
 
 impl Sheet {
     /// Skips the rows above the headings, with a note for each. Fails if one of them may be a payment.
     pub fn read(text: &str, names: &Names, notices: &Notices) -> Result<Sheet, String> {
-        // A title may contain another separator than the table's.
-        let mut tables = vec![read_table(text).map_err(|error| error.to_string())?];
-        tables.extend(SEPARATORS.iter().filter_map(|separator| read_table_with(text, Some(*separator)).ok()));
+        let usual = read_table(text).map_err(|error| error.to_string())?;
 
-        let Some(Candidate { table, index }) = find_heading(&tables, names) else {
-            let Table { separator, rows } = tables.swap_remove(0);
-            return Ok(Sheet { separator, heading: None, rows });
+        // A title may contain another separator than the table's.
+        let others = SEPARATORS.into_iter().filter(|separator| *separator != usual.separator);
+        let tops: Vec<Table> = others.filter_map(|other| read_rows(text, Some(other), MAX_TOP_ROWS).ok()).collect();
+        let Some(Candidate { separator, index, .. }) = find_heading(&usual, &tops, names) else {
+            return Ok(Sheet { separator: usual.separator, heading: None, rows: usual.rows });
         };
-        let titles = &table.rows[..index];
-        let heading = &table.rows[index];
+
+        let mut titles = match separator == usual.separator {
+            true => usual.rows,
+            false => read_rows(text, Some(separator), usize::MAX).map_err(|error| error.to_string())?.rows,
+        };
+        let rows = titles.split_off(index + 1);
+        let heading = titles.remove(index);
 
         if let Some(row) = titles.iter().find(|row| has_recipient(row, names)) {
             return Err(format!(
@@ -54,28 +59,29 @@ impl Sheet {
         for row in titles {
             notices.note(format_args!("line {} is skipped, because it is above the headings", row.line));
         }
-        Ok(Sheet { separator: table.separator, heading: Some(heading.clone()), rows: table.rows[index + 1..].to_vec() })
+        Ok(Sheet { separator, heading: Some(heading), rows })
     }
 }
 
 /// The row with the most known headings. Of equal ones the first is safe: a title that is taken for the headings makes
 /// the real ones an error, but a wrong row that is taken for them would be left unpaid.
-fn find_heading<'a>(tables: &'a [Table], names: &Names) -> Option<Candidate<'a>> {
+fn find_heading(usual: &Table, others: &[Table], names: &Names) -> Option<Candidate> {
     let mut candidates = Vec::new();
-    for table in tables {
+    for table in [usual].into_iter().chain(others) {
         for (index, row) in table.rows.iter().enumerate().take(MAX_TOP_ROWS) {
-            let is_first = index == 0 && table.separator == tables[0].separator;
+            let is_first = index == 0 && table.separator == usual.separator;
             // Somebody may be called like a heading, such as `Name`.
             let may_be_payment = if is_first { is_name(row.cell(0), names) } else { has_recipient(row, names) };
             // Below a payment, only known words are headings.
             let is_below_payment = table.rows[..index].iter().any(|above| has_recipient(above, names));
 
-            if is_heading(row) && !may_be_payment && (!is_below_payment || count_known(row) > 1) {
-                candidates.push(Candidate { table, index });
+            let known_headings = count_known(row);
+            if is_heading(row) && !may_be_payment && (!is_below_payment || known_headings > 1) {
+                candidates.push(Candidate { separator: table.separator, index, known_headings });
             }
         }
     }
-    candidates.into_iter().min_by_key(|Candidate { table, index }| Reverse(count_known(&table.rows[*index])))
+    candidates.into_iter().min_by_key(|candidate| Reverse(candidate.known_headings))
 }
 
 /// How many cells are known headings of the address or of the amount, counting one of each.
