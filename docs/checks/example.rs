@@ -35,7 +35,8 @@ pub fn compare(example: &[String], marks: &Marks, printed: &[String], ids: &mut 
 pub fn with_real_ids(command: &str, ids: &RealIds) -> String {
     let real_of = |example: &str| {
         let (_, real) = ids.iter().find(|(known, _)| known.starts_with(example))?;
-        if ids.contains_key(example) { ids.get(example).map(String::as_str) } else { real.get(..example.len()) }
+        // A real port may be shorter than the example's.
+        Some(real.get(..example.len()).unwrap_or(real))
     };
 
     let mut text = String::new();

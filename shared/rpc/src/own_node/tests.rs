@@ -8,7 +8,8 @@ use crate::client::Auth;
 #[test]
 fn a_moved_node_is_found_where_it_runs() {
     let home = tempfile::tempdir().unwrap();
-    let (usual, other) = (home.path().join("devnet"), home.path().join("disk"));
+    let usual = home.path().join("devnet");
+    let other = home.path().join("disk");
     fs::create_dir_all(&usual).unwrap();
     fs::create_dir_all(&other).unwrap();
     let cookie = || match OwnNode::below(&usual).auth("") {
