@@ -1,18 +1,21 @@
 # Runs the README's commands on the systems that its readers have, and checks formatting, lints and the stable libraries.
-# `.ci/run` has the other checks.
+# `.ci/run` has the other checks. The variable RUSTUP_TOOLCHAIN overrides `rust-toolchain.toml`, which says `stable`.
 name: Test
 
 on:
   pull_request:
   push:
     branches: [main]
+  # A new release of Rust can break the README's commands without any commit.
+  schedule:
+    - cron: "23 4 * * 1"
   workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: test-${{ github.ref }}
+  group: test-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -21,6 +24,8 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
+        # The version that we test, which Cargo.toml names, and the one that a new reader gets.
+        rust: [rust-version, stable]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 90
     defaults:
@@ -35,7 +40,13 @@ jobs:
           path: Jane Doe
           persist-credentials: false
 
-      - run: rustup toolchain install stable --no-self-update --profile minimal --component rustfmt,clippy
+      - name: Install Rust
+        env:
+          RUST: ${{ matrix.rust }}
+        run: |
+          if [[ $RUST == rust-version ]]; then RUST=$(grep '^rust-version = ' Cargo.toml | cut -d '"' -f 2); fi
+          rustup toolchain install "$RUST" --no-self-update --profile minimal --component rustfmt,clippy
+          echo "RUSTUP_TOOLCHAIN=$RUST" >>"$GITHUB_ENV"
 
       - name: Run ./testnet/up, a payment, an attack and a benchmark
         run: .ci/four-uses
@@ -54,6 +65,16 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
 
-      - run: rustup toolchain install stable --no-self-update --profile minimal --component rustfmt,clippy
+      # Each release of Rust brings new lints, which must not fail a change that has nothing to do with them.
+      - name: Check formatting and lints with the version that we test
+        shell: bash
+        run: |
+          rust=$(grep '^rust-version = ' Cargo.toml | cut -d '"' -f 2)
+          rustup toolchain install "$rust" --no-self-update --profile minimal --component rustfmt,clippy
+          RUSTUP_TOOLCHAIN=$rust .ci/run fmt clippy
 
-      - run: .ci/run fmt clippy semver
+      # This step builds the newest cargo-semver-checks, which may need a newer Rust than ours.
+      - name: Compare the stable libraries with the releases
+        run: |
+          rustup toolchain install stable --no-self-update --profile minimal --component rustfmt,clippy
+          .ci/run semver
