@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::io;
 use std::net::UdpSocket;
 use std::os::fd::OwnedFd;
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 pub use rustix::process::Signal;
@@ -30,6 +31,11 @@ pub fn with_file_limit(bytes: u64, program: impl AsRef<OsStr>) -> Command {
     command.args(["-c", r#"trap '' XFSZ; exec "$0" file-limit "$@""#]);
     command.arg(path_of("test-launcher")).arg(bytes.to_string()).arg(program);
     command
+}
+
+/// Makes a named pipe. rustix has no function for that on macOS.
+pub fn make_pipe(path: &Path) {
+    assert!(Command::new("mkfifo").arg(path).status().unwrap().success());
 }
 
 /// An output on which every write fails, and not because a reader has left: a socket without a destination.

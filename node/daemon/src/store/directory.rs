@@ -247,7 +247,7 @@ pub fn lock_directory(directory: &Path) -> Result<FileLock, LockError> {
     let path = directory.join(LOCK_FILE);
     let lock = FileLock::acquire(|| open_lock_file(&path), WAIT_LIMIT);
     // `protect` reports it for the whole directory if other users can still read this file.
-    let _ = close_to_others(&path);
+    let _ = close_node_file(&path);
     lock.map_err(|error| LockError::of(directory, error))
 }
 
@@ -326,7 +326,7 @@ fn close_directory(data_dir: &Path) -> io::Result<Option<String>> {
     let (mut outcome, mut shared) = (Ok(()), None);
     for entry in list_directory(data_dir)? {
         if entry.file_name().to_str().is_some_and(is_node_file_name) {
-            outcome = outcome.and(close_tree_to_others(&entry.path()));
+            outcome = outcome.and(close_node_file(&entry.path()));
         } else if may_be_shared(&entry) {
             shared = Some(entry.file_name().to_string_lossy().into_owned());
         }
@@ -335,6 +335,16 @@ fn close_directory(data_dir: &Path) -> io::Result<Option<String>> {
         outcome = outcome.and(close_to_others(data_dir));
     }
     outcome.map(|()| shared)
+}
+
+/// Closes an entry of the data directory. A link may lead to anybody's file, so it counts only where it puts `blocks`
+/// or `index` on another disk.
+fn close_node_file(path: &Path) -> io::Result<()> {
+    let is_store_directory = (path.ends_with(BLOCKS_DIRECTORY) || path.ends_with(INDEX_DIRECTORY)) && path.is_dir();
+    if path.is_symlink() && !is_store_directory {
+        return Ok(());
+    }
+    close_tree_to_others(path)
 }
 
 /// Whether somebody else may need a file that is not the node's. Nobody shares configuration files, logs, hidden files,

@@ -116,6 +116,9 @@ fn absent_disks_are_not_a_new_node() {
 fn a_file_is_not_taken_for_a_directory() {
     let place = Place::new(&params());
     let tip = stopped_node(&place, Engine::Fjall);
+    let shared_file = place.directory.path().join("shared");
+    fs::write(&shared_file, "").unwrap();
+    fs::set_permissions(&shared_file, fs::Permissions::from_mode(0o666)).unwrap();
 
     for part in ["blocks", "index"].map(|name| place.data_dir("node").join(name)) {
         fs::rename(&part, part.with_extension("away")).unwrap();
@@ -123,8 +126,9 @@ fn a_file_is_not_taken_for_a_directory() {
         assert_stops_for(&place, "node", &part);
 
         fs::remove_file(&part).unwrap();
-        symlink("/dev/null", &part).unwrap();
+        symlink(&shared_file, &part).unwrap();
         assert_stops_for(&place, "node", &part);
+        assert_eq!(shared_file.metadata().unwrap().mode() & 0o777, 0o666, "the node has closed somebody else's file");
 
         fs::remove_file(&part).unwrap();
         symlink(&part, &part).unwrap();

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Write;
 use std::path::PathBuf;
-use std::process::Command;
 
 use rustix::fs::{Mode, OFlags, open};
 use rustix::pty::ptsname;
@@ -33,7 +32,7 @@ fn start_in_session(place: &Place, input: &str) -> NodeProcess {
 
 fn make_pipe(place: &Place) -> PathBuf {
     let path = place.directory.path().join("pipe");
-    assert!(Command::new("mkfifo").arg(&path).status().unwrap().success());
+    tally_testing::unix::make_pipe(&path);
     path
 }
 

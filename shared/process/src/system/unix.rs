@@ -64,10 +64,15 @@ pub fn rights_of_others(path: &Path) -> io::Result<u32> {
     Ok(fs::metadata(path)?.permissions().mode() & OTHERS)
 }
 
-/// Removes the rights of all other users on a file or directory.
+/// Removes the rights of all other users on a file or directory. A device, pipe or socket stays as it is: other programs
+/// need it.
 pub fn close_to_others(path: &Path) -> io::Result<()> {
-    let mode = fs::metadata(path)?.permissions().mode();
-    if mode & OTHERS == 0 { Ok(()) } else { fs::set_permissions(path, Permissions::from_mode(mode & 0o7777 & !OTHERS)) }
+    let found = fs::metadata(path)?;
+    let is_special = !found.is_file() && !found.is_dir();
+    if is_special || found.mode() & OTHERS == 0 {
+        return Ok(());
+    }
+    fs::set_permissions(path, Permissions::from_mode(found.mode() & 0o7777 & !OTHERS))
 }
 
 /// Removes the rights of all others on a file, or on a directory and everything in it, also after an error.

@@ -11,7 +11,7 @@ use tally_node_core::testing;
 use tally_primitives::params::Params;
 use tempfile::TempDir;
 
-use super::{LockError, NAMES, belongs_to_node, left_open, lock_directory, protect, refuse_foreign_files};
+use super::{KEPT_NAMES, LockError, NAMES, belongs_to_node, left_open, lock_directory, protect, refuse_foreign_files};
 use crate::store::error::holder;
 use crate::store::shadow::Shadow;
 use crate::store::tests::{DiskChain, busy_chain, config, inspect};
@@ -122,6 +122,50 @@ fn others_cannot_open_a_data_directory() {
     let modes = ["", "blocks", ".lock", "blocks/blocks-00000.dat"].map(|name| mode(&path.join(name)));
     assert_eq!(modes, [0o700, 0o700, 0o600, 0o600]);
     assert_eq!(mode(&path.join("node.toml")), 0o644, "the operator's file is left alone");
+}
+
+#[test]
+fn what_a_link_leads_to_stays_open() {
+    let outside = TempDir::new().unwrap();
+    let file = outside.path().join("file");
+    fs::write(&file, "").unwrap();
+    set_mode(&file, 0o644);
+    set_mode(outside.path(), 0o755);
+
+    for name in NAMES.into_iter().chain(KEPT_NAMES) {
+        let is_disk = name == "blocks" || name == "index";
+        let targets = if is_disk { vec![&*file] } else { vec![&*file, outside.path()] };
+        for target in targets {
+            let directory = TempDir::new().unwrap();
+            symlink(target, directory.path().join(name)).unwrap();
+
+            drop(lock_directory(directory.path()));
+            protect(directory.path());
+            assert_eq!((mode(&file), mode(outside.path())), (0o644, 0o755), "{name}");
+        }
+    }
+}
+
+#[test]
+fn blocks_on_their_own_disk_are_closed() {
+    let disk = open_directory();
+    let directory = TempDir::new().unwrap();
+    symlink(disk.path().join("blocks"), directory.path().join("blocks")).unwrap();
+
+    protect(directory.path());
+    assert_eq!(mode(&disk.path().join("blocks/blocks-00000.dat")), 0o600);
+}
+
+/// A container may have a device in place of a file. A pipe is the special file that every user can make.
+#[test]
+fn special_files_stay_open() {
+    let directory = open_directory();
+    let pipe = directory.path().join("fees.dat");
+    tally_testing::unix::make_pipe(&pipe);
+    set_mode(&pipe, 0o666);
+
+    protect(directory.path());
+    assert_eq!(mode(&pipe), 0o666);
 }
 
 #[test]
