@@ -76,6 +76,8 @@ services:
     <<: *helper
     container_name: tally-miner-1
     command: [miner, run, --wait, --stratum, "node-1:3333", --user, x, --threads, "1", --limit, "${TALLY_HASHRATE:-40k}"]
+    # The miner does not need the wallets. But `docker compose down --volumes` keeps a volume if only services with a profile use it.
+    volumes: ["wallets:/data:ro"]
   miner-5:
     <<: *helper
     container_name: tally-miner-5

@@ -1,4 +1,4 @@
-# The nodes. `kubectl -n tally scale statefulset node --replicas 100` makes a larger network.
+# The nodes. For a larger network, raise `replicas`: the next `kubectl apply` undoes a `kubectl scale`.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
