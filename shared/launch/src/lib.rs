@@ -10,6 +10,7 @@
 //!
 //! | module | what |
 //! |---|---|
+//! | `cargo_layout` | where Cargo puts tests and examples |
 //! | `build` | for tests: builds the programs of the workspace (feature `testing`) |
 //! | `relay` | for tests and benchmarks: `testnet relay` as a child process (feature `testing`) |
 //! | `socks` | for tests: a proxy that records connections (feature `testing`) |
@@ -30,6 +31,8 @@ use tally_rpc::node_file::{NODE_FILE, NodeFile};
 
 #[cfg(feature = "testing")]
 pub mod build;
+#[doc(hidden)]
+pub mod cargo_layout;
 #[cfg(feature = "testing")]
 pub mod relay;
 #[cfg(feature = "testing")]

@@ -1,6 +1,6 @@
 //! The workspace's programs, built from today's source.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::env;
 use std::path::PathBuf;
 use std::sync::Mutex;
@@ -10,16 +10,14 @@ use tally_primitives::sync::lock;
 
 /// The folder with these programs. The first test that needs a program lets cargo bring it up to date, and the others wait for that.
 pub fn folder_with(names: &[&'static str]) -> PathBuf {
-    static BUILT: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut built = lock(&BUILT);
-    // A test is `target/debug/deps/NAME`, and the programs are beside `deps`.
-    let test = env::current_exe().unwrap();
-    let deps = test.parent().unwrap();
-    if !names.iter().all(|name| built.contains(name)) {
-        programs_beside(deps, names);
-        built.extend(names);
+    static FOLDERS: Mutex<BTreeMap<&str, PathBuf>> = Mutex::new(BTreeMap::new());
+    let mut folders = lock(&FOLDERS);
+
+    if !names.iter().all(|name| folders.contains_key(name)) {
+        let folder = programs_beside(&env::current_exe().unwrap(), names);
+        folders.extend(names.iter().map(|name| (*name, folder.clone())));
     }
-    deps.parent().unwrap().to_owned()
+    folders[names[0]].clone()
 }
 
 /// The path of one program.

@@ -10,6 +10,7 @@ use std::process::Command;
 use std::sync::Arc;
 use std::{env, fs, io};
 
+use tally_launch::cargo_layout::profile_directory;
 use tally_process::shell;
 use tally_process::tally::{self, PROGRAMS, TALLY};
 use tally_process::threads;
@@ -19,6 +20,10 @@ use crate::files::{self, Error};
 use kept::Kept;
 
 pub use tally_launch::without_settings;
+
+/// When Cargo runs a test or an example, it adds the directory of the programs to the library path. On Windows, that is
+/// the `PATH`.
+const LIBRARY_PATHS: [&str; 2] = ["DYLD_FALLBACK_LIBRARY_PATH", "LD_LIBRARY_PATH"];
 
 #[derive(Clone, Debug)]
 pub struct Program {
@@ -114,10 +119,13 @@ impl Programs {
         if tally::is_this_process() {
             return Ok(Programs::within(&own));
         }
-        Programs::find_for(&own, &env::var_os("PATH").unwrap_or_default())
+
+        let search_path = env::var_os("PATH").unwrap_or_default();
+        let library_path = LIBRARY_PATHS.into_iter().find_map(env::var_os).unwrap_or_default();
+        Programs::find_for(&own, &search_path, &library_path)
     }
 
-    fn find_for(own: &Path, search_path: &OsStr) -> Result<Programs, Error> {
+    fn find_for(own: &Path, search_path: &OsStr, library_path: &OsStr) -> Result<Programs, Error> {
         let dir = own.parent().unwrap_or(Path::new(""));
         let beside = Programs::find_in(dir);
         // The separate `testnet` program must not mix its own version with that of another installation.
@@ -126,9 +134,13 @@ impl Programs {
         }
 
         let mut dirs = vec![dir.to_owned()];
-        // Cargo puts examples and tests one level below the programs. `./testnet/up` always fills `release`.
-        if let Some(profile) = dir.parent().filter(|_| dir.ends_with("examples") || dir.ends_with("deps")) {
-            dirs.extend([profile.to_owned(), profile.with_file_name("release")]);
+        if let Some(profile) = profile_directory(own) {
+            // With a separate `build.build-dir`, only the library path leads from a test to the target directory.
+            let in_target = env::split_paths(library_path).filter(|dir| dir.file_name() == profile.file_name());
+            let profiles = Vec::from_iter(in_target.filter(|dir| dir != profile).chain([profile.to_owned()]));
+            dirs.extend(profiles.iter().cloned());
+            // `./testnet/up` always fills `release`.
+            dirs.extend(profiles.iter().map(|dir| dir.with_file_name("release")));
         }
         dirs.extend(env::split_paths(search_path).filter_map(|dir| path::absolute(dir).ok()));
 

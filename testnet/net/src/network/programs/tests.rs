@@ -1,3 +1,4 @@
+use std::ffi::OsStr;
 use std::path::Path;
 
 use tally_process::shell;
@@ -36,10 +37,10 @@ fn tally_starts_itself_under_any_name() {
 
 #[test]
 fn examples_and_tests_find_the_nearest_tally() {
-    for own in ["target/debug/examples/pay", "target/debug/deps/pay-0123"] {
+    for own in ["target/debug/examples/pay", "target/debug/deps/pay-0123", "target/debug/build/pay/0123/out/pay-0123"] {
         let dir = tempfile::tempdir().expect("a directory");
         let search_path = std::env::join_paths(["empty", "bin"].map(|name| dir.path().join(name))).expect("a PATH");
-        let find = || Programs::find_for(&dir.path().join(own), &search_path);
+        let find = || Programs::find_for(&dir.path().join(own), &search_path, OsStr::new(""));
 
         let error = find().expect_err("missing");
         assert!(error.to_string().ends_with("nor on the PATH"), "{error}");
@@ -48,6 +49,30 @@ fn examples_and_tests_find_the_nearest_tally() {
             let tally = dir.path().join(nearer).join("tally");
             std::fs::create_dir_all(dir.path().join(nearer)).expect("created");
             std::fs::write(&tally, "").expect("written");
+            assert_eq!(find().expect("found"), Programs::within(&tally));
+        }
+    }
+}
+
+#[test]
+fn a_separate_build_directory_leads_to_the_target() {
+    for own in ["cache/debug/examples/pay-0123", "cache/debug/build/pay/0123/out/pay-0123"] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let libraries = ["lib", "cache/debug", "target/debug"].map(|name| dir.path().join(name));
+        let library_path = std::env::join_paths(libraries).expect("a path");
+        let find = || Programs::find_for(&dir.path().join(own), dir.path().as_os_str(), &library_path);
+        let add = |folder: &str| {
+            let tally = dir.path().join(folder).join("tally");
+            std::fs::create_dir_all(dir.path().join(folder)).expect("created");
+            std::fs::write(&tally, "").expect("written");
+            tally
+        };
+
+        add("lib");
+        assert!(find().is_err());
+
+        for nearer in ["target/release", "cache/debug", "target/debug"] {
+            let tally = add(nearer);
             assert_eq!(find().expect("found"), Programs::within(&tally));
         }
     }
