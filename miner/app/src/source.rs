@@ -149,13 +149,13 @@ impl Gate {
     /// Takes a place. Returns false if none is free.
     pub fn enter(&self) -> bool {
         let one_more = |inside| (inside < self.places).then_some(inside + 1);
-        self.inside.fetch_update(Ordering::AcqRel, Ordering::Acquire, one_more).is_ok()
+        self.inside.try_update(Ordering::AcqRel, Ordering::Acquire, one_more).is_ok()
     }
 
     pub fn leave(&self) {
         let one_less = |inside: usize| inside.checked_sub(1);
         // To leave without having entered changes nothing.
-        let _ = self.inside.fetch_update(Ordering::AcqRel, Ordering::Acquire, one_less);
+        let _ = self.inside.try_update(Ordering::AcqRel, Ordering::Acquire, one_less);
     }
 }
 

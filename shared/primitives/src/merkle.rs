@@ -19,7 +19,7 @@ pub fn root_and_mutation(leaves: &[Wtxid]) -> (MerkleRoot, bool) {
     let mut row: Vec<Node> = leaves.iter().map(|leaf| leaf.to_bytes()).collect();
     let mut mutated = false;
     while row.len() > 1 {
-        mutated |= row.chunks_exact(2).any(|pair| pair[0] == pair[1]);
+        mutated |= row.as_chunks().0.iter().any(|[left, right]| left == right);
         row = next_row(&row);
     }
     (MerkleRoot::from_bytes(row.first().copied().unwrap_or_default()), mutated)

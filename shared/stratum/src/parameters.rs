@@ -48,6 +48,8 @@ pub(crate) fn word_hex(word: u32) -> String {
 
 /// The parent's hash travels as eight words in the other byte order. This turns it around, in both directions.
 pub(crate) fn word_swapped(mut hash: [u8; 32]) -> [u8; 32] {
-    hash.chunks_exact_mut(4).for_each(<[u8]>::reverse);
+    for word in hash.as_chunks_mut::<4>().0 {
+        word.reverse();
+    }
     hash
 }

@@ -222,8 +222,8 @@ pub(crate) fn short(number: usize) -> u32 {
 /// Random bytes that look like a hash.
 pub fn random_hash(random: &mut Random) -> [u8; 32] {
     let mut bytes = [0; 32];
-    for word in bytes.chunks_exact_mut(8) {
-        word.copy_from_slice(&random.next_u64().to_le_bytes());
+    for word in bytes.as_chunks_mut().0 {
+        *word = random.next_u64().to_le_bytes();
     }
     bytes
 }

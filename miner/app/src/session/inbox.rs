@@ -37,7 +37,7 @@ impl Inbox {
     /// Waits for the next event. Returns [`Event::Wake`] if none comes in time.
     pub(super) fn next(&self, timeout: Duration) -> Event {
         let one_less = |requests: u64| requests.checked_sub(1);
-        if self.stop_requests.fetch_update(Ordering::AcqRel, Ordering::Acquire, one_less).is_ok() {
+        if self.stop_requests.try_update(Ordering::AcqRel, Ordering::Acquire, one_less).is_ok() {
             return Event::Stop;
         }
 

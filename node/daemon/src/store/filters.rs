@@ -155,7 +155,7 @@ impl Filters {
         let mut bytes = vec![0; wanted * RECORD_BYTES];
         self.records.read_exact_at(&mut bytes, place(from.get()))?;
         let mut records = Vec::with_capacity(wanted);
-        for (height, bytes) in (from.get()..).zip(bytes.chunks_exact(RECORD_BYTES)) {
+        for (height, bytes) in (from.get()..).zip(bytes.as_chunks::<RECORD_BYTES>().0) {
             let Some(record) = decode(height, bytes) else {
                 self.truncate(Height::new(height))?;
                 break;

@@ -175,7 +175,9 @@ impl Miner {
         let branch: Vec<MerkleRoot> =
             job[4].as_array().unwrap().iter().map(|node| MerkleRoot::from_bytes(raw(node))).collect();
         let mut parent = raw(&job[1]);
-        parent.chunks_exact_mut(4).for_each(<[u8]>::reverse);
+        for word in parent.as_chunks_mut::<4>().0 {
+            word.reverse();
+        }
         let mut header = Header {
             version: word(5),
             prev_block: BlockHash::from_bytes(parent),

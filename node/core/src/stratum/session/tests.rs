@@ -165,7 +165,9 @@ impl Bench {
         let branch: Vec<MerkleRoot> =
             job[4].as_array().unwrap().iter().map(|node| raw(node.as_str().unwrap())).collect();
         let mut parent = hex::decode(text(1)).unwrap();
-        parent.chunks_exact_mut(4).for_each(<[u8]>::reverse);
+        for word in parent.as_chunks_mut::<4>().0 {
+            word.reverse();
+        }
         let mut header = Header {
             version,
             prev_block: BlockHash::from_bytes(parent.try_into().unwrap()),
